@@ -222,7 +222,7 @@ func (o cellOptions) dateOf(w writtenTime, valid readings, latest time.Time, s s
 	}
 	dates := w.dates(valid, latest)
 	if len(dates) > 1 {
-		return time.Time{}, cellError(s, "can be %s or %s, and the file does not show which; set the date format, with --dates %s",
+		return time.Time{}, cellError(s, "can be %s or %s, and the file does not show which; set the date format with --dates %s",
 			dates[0].Format(time.DateOnly), dates[1].Format(time.DateOnly), strings.Join(valid.names(), " or --dates "))
 	}
 	return dates[0], nil
@@ -246,7 +246,7 @@ func (o cellOptions) instantOf(w writtenTime, day time.Time, s string) (time.Tim
 				return t, nil
 			}
 		}
-		return first, cellError(s, "is not a time in %s; replace %s with a UTC offset, or set the time zone, with --zone", o.zone, w.zone)
+		return first, cellError(s, "is not a time in %s; replace %s with a UTC offset, or set the time zone with --zone", o.zone, w.zone)
 	case !first.Equal(last):
 		return first, cellError(s, "occurs twice in %s, because the clocks were set back; add %s or %s", o.zone, first.Format("-07:00"), last.Format("-07:00"))
 	}

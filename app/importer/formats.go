@@ -131,7 +131,7 @@ func (o cellOptions) check(s string) error {
 	case !utf8.ValidString(s):
 		message = "the text is not UTF-8; correct it, or set the file's encoding, as in --encoding windows-1252"
 	case o.decoded && strings.ContainsRune(s, utf8.RuneError):
-		message = "the text is not valid in the file's encoding; correct it, or set another encoding, with --encoding"
+		message = "the text is not valid in the file's encoding; correct it, or set another encoding with --encoding"
 	case !o.typed:
 	case s[0] == '#':
 		message = "the cell holds the spreadsheet error " + crm.Clip(s) + "; correct its formula, or clear it"

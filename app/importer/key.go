@@ -110,7 +110,7 @@ func (r *runner) checkJoinedKey(d *draft) *rowError {
 	parts := strings.Join(cells, "\x00")
 	if earlier, ok := r.joinedKeys[d.id]; ok && earlier != parts {
 		return &rowError{line: d.row.line, code: crm.CodeDuplicateKey, subject: r.keyName(),
-			text: fmt.Sprintf("%s: different cells of an earlier row also form the key %q; add a key column to the file", r.keyName(), d.key)}
+			text: fmt.Sprintf("%s: an earlier row has other values in the --key-from columns, but they also join to %q; add a key column to the file", r.keyName(), d.key)}
 	}
 	if len(r.joinedKeys) > maxCached {
 		clear(r.joinedKeys)

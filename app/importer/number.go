@@ -236,7 +236,7 @@ func (o cellOptions) separatorOf(n writtenNumber, s string) (readings, error) {
 	case settled.single():
 		return settled, nil
 	case !valid.single():
-		return 0, cellError(s, "can be %s or %s, and the file does not show which; set the decimal separator, with --decimals point or --decimals comma",
+		return 0, cellError(s, "can be %s or %s, and the file does not show which; set the decimal separator with --decimals point or --decimals comma",
 			strings.TrimSuffix(strings.TrimRight(n.plain(n.markAsDecimal(), 0), "0"), "."), n.plain(separators&^n.markAsDecimal(), 0))
 	case o.specified&separators != 0:
 		return 0, cellError(s, "is not a number with a decimal %s", (o.specified & separators).name())
@@ -260,7 +260,7 @@ func (o cellOptions) percentShift(f *crm.Field, n writtenNumber, separator readi
 	case n.percent || !f.Percent || o.readings&units == inPercent || n.magnitude(separator) == 0:
 		return 0, nil
 	case o.readings&units != asFraction:
-		return 0, cellError(s, "can be %s%% or %s%%, and the file does not show which; set the format of percentages, with --percentages fraction or --percentages percent",
+		return 0, cellError(s, "can be %s%% or %s%%, and the file does not show which; set the format of percentages with --percentages fraction or --percentages percent",
 			n.plain(separator, 2), n.plain(separator, 0))
 	case n.magnitude(separator) > 1:
 		return 0, cellError(s, "is not a fraction from 0 to 1; write a percentage as 15%%")

@@ -58,8 +58,8 @@ from the mapped columns, and the records that they link to, so one flat file can
 accounts, orders and order lines.
 
 Date and number formats are detected from the whole file. A row fails if a value such as
-3/4/2026, 1.200, $20 or a discount of 0.15 stays ambiguous. The error names the flag that
-settles it: --dates, --decimals, --currency or --percentages.
+3/4/2026, 1.200, $20 or a discount of 0.15 is still ambiguous. The error names the flag
+to pass: --dates, --decimals, --currency or --percentages.
 
 Rows are matched to records by --key. The default is id for a file from "tradepost export",
 and otherwise external_id. Keys are compared exactly, and the key of a merged record
@@ -68,7 +68,7 @@ new records, and is ignored for existing ones.
 
 Importing the same file again changes nothing. Rows that fail, or that were imported with
 invalid values omitted, are written to FILE.failed.csv with the reason, and the exit code
-is 1. Correct that file and import it; it keeps the formats of the original.
+is 1. Correct that file and import it; its dates and numbers are read as in the original.
 
 At an online branch, the command waits until the masters have processed every row. At an
 offline branch, it reports the number of pending rows. Run "tradepost job show" to see
@@ -117,7 +117,7 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "skip rows in which this column is empty")
 	f.StringArrayVar(&s.Skip, "skip", nil, `skip rows that match "Header=cell", where * is a wildcard (repeatable)`)
 	f.StringVar(&s.Mode, "mode", api.ImportUpsert, "import mode: create, upsert or update")
-	f.StringVar(&s.Currency, "currency", "", "currency for amounts without one, and for symbols such as $ or kr, such as EUR")
+	f.StringVar(&s.Currency, "currency", "", "currency code, such as EUR, for amounts with no currency or an ambiguous symbol like $")
 	f.StringVar(&s.Encoding, "encoding", "", "file encoding, such as windows-1252 (default: detect UTF-8, a byte order mark or windows-1252)")
 	f.StringVar(&s.Dates, "dates", "", "order of day, month and year in dates such as 3/4/26: dmy, mdy or ymd (default: detect)")
 	f.StringVar(&s.Decimals, "decimals", "", "decimal separator: point or comma (default: detect)")
