@@ -201,3 +201,14 @@ func TestImport_ExplainsMissingParent(t *testing.T) {
 	runImport(t, d, cli.ExitFailed, "account", name+".failed.csv")
 	wantExportedRows(t, d, "account", "external_id", `parent.external_id == "E"`, "D")
 }
+
+func TestNationalPhoneNumberInFiltersAndLinks(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "site", "add", "lisbon", "--city", "Lisbon", "--country", "PT")
+	importCounting(t, d, api.JobCounts{Created: 3}, "account", "external_id,name,phone\nP1,Phone 1,+351 21 234 5678\nP2,Phone 2,+34 912 345 678\nP3,Phone 3,\n")
+	for filter, want := range map[string]string{`phone == "21 234 5678"`: "P1", `phone in ["212345678", "912345678"]`: "P1", `phone != "212345678"`: "P2\nP3"} {
+		wantExportedRows(t, d, "account", "external_id", filter, want)
+	}
+	importCounting(t, d, api.JobCounts{Created: 1}, "contact", "last_name,account.phone\nCaller,21 234 5678\n")
+	wantExportedRows(t, d, "contact", "last_name", `account.external_id == "P1"`, "Caller")
+}

@@ -80,7 +80,7 @@ func newTestNode(tb testing.TB) *testNode {
 
 func newTestNodeAt(tb testing.TB, site string) *testNode {
 	tb.Helper()
-	base, err := store.Open(filepath.Join(tb.TempDir(), "base.db"), store.Options{NoSync: true})
+	base, err := store.Open(filepath.Join(tb.TempDir(), "base.db"), store.Options{NoSync: true, Site: site})
 	must(tb, err)
 	tb.Cleanup(func() { must(tb, base.Close()) })
 	d := &testNode{tb: tb, base: base, site: site, now: noon}
