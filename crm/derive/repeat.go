@@ -85,7 +85,7 @@ func (e entity) createNext(d *decide.Draft, r *crm.Record) error {
 			v = next
 		case "at", "ends_at", "remind_at":
 			from := original
-			if e.isNewerThanOriginalDueDate(r, c) { // it was moved along with the due date
+			if e.editedAfterScheduling(r, c) { // it was moved along with the due date
 				from = due
 			}
 			v = crm.InstantMillis(zone.AddDays(v.Time(), int(next.Int()-from.Int())).UnixMilli())
@@ -95,8 +95,8 @@ func (e entity) createNext(d *decide.Draft, r *crm.Record) error {
 	return d.Create(e.Entity, r.ID.Derive("next"), cells...)
 }
 
-// isNewerThanOriginalDueDate reports whether the cell was edited after the occurrence was scheduled.
-func (e entity) isNewerThanOriginalDueDate(r *crm.Record, c crm.Cell) bool {
+// editedAfterScheduling reports whether the cell was edited after the occurrence was scheduled.
+func (e entity) editedAfterScheduling(r *crm.Record, c crm.Cell) bool {
 	f := e.compatibleField("original_due_date")
 	return f != nil && r.Cell(f.ID) != nil && c.Stamp.HLC > r.Cell(f.ID).Stamp.HLC
 }
@@ -122,19 +122,19 @@ func (e entity) ownerTimeZone(d *decide.Draft, r *crm.Record) (businesshours.Zon
 // midnight in UTC. It reports false if the frequency is unknown or the date is after the year 9999.
 func nextOccurrence(first time.Time, frequency string, after time.Time) (time.Time, bool) {
 	days, months := int(crm.DateValue(after).Int()-crm.DateValue(first).Int()), 12*(after.Year()-first.Year())+int(after.Month()-first.Month())
-	occurrence, missed := func(n int) time.Time { return first.AddDate(0, 0, n) }, days
+	occurrence, elapsedPeriods := func(n int) time.Time { return first.AddDate(0, 0, n) }, days
 	switch frequency {
 	case "daily", "workdays":
 	case "weekly":
-		occurrence, missed = func(n int) time.Time { return first.AddDate(0, 0, 7*n) }, days/7
+		occurrence, elapsedPeriods = func(n int) time.Time { return first.AddDate(0, 0, 7*n) }, days/7
 	case "monthly":
-		occurrence, missed = func(n int) time.Time { return addMonths(first, n) }, months
+		occurrence, elapsedPeriods = func(n int) time.Time { return addMonths(first, n) }, months
 	case "yearly":
-		occurrence, missed = func(n int) time.Time { return addMonths(first, 12*n) }, months/12
+		occurrence, elapsedPeriods = func(n int) time.Time { return addMonths(first, 12*n) }, months/12
 	default:
 		return first, false
 	}
-	for n := max(0, missed); ; n++ {
+	for n := max(0, elapsedPeriods); ; n++ {
 		next := occurrence(n)
 		weekend := next.Weekday() == time.Saturday || next.Weekday() == time.Sunday
 		if next.After(after) && (frequency != "workdays" || !weekend) {

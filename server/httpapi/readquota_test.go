@@ -71,7 +71,7 @@ func TestReadQuota(t *testing.T) {
 // detection.
 func BenchmarkAnomalyDetection(b *testing.B) {
 	for _, detectAnomalies := range []bool{false, true, false, true} {
-		b.Run(fmt.Sprintf("watched=%v", detectAnomalies), func(b *testing.B) {
+		b.Run(fmt.Sprintf("detection=%v", detectAnomalies), func(b *testing.B) {
 			s := newTestServer(b, func(c *setup) {
 				c.Authenticate = func(string) (string, error) { return "ana@example.com", nil }
 				c.Core.Audit = openAudit(b, b.TempDir())
