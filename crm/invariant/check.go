@@ -128,7 +128,8 @@ func (c *checker) addSubject(r record, cause string) bool {
 }
 
 func (c *checker) checkSubject(s *subject) error {
-	was, reported := c.before.get(s.e, s.ID), false
+	was := c.before.get(s.e, s.ID)
+	var reported []*invariant
 	for i := range table {
 		inv := &table[i]
 		if inv.onlyAfter != nil && !slices.ContainsFunc(s.causes, func(cause string) bool { return slices.Contains(inv.onlyAfter, cause) }) {
@@ -137,7 +138,7 @@ func (c *checker) checkSubject(s *subject) error {
 		before, after := inv.breaches(c.before, was), inv.breaches(c.after, s.record)
 		worse, unchanged := compare(before, after)
 		worse = slices.DeleteFunc(worse, func(b breach) bool {
-			return inv.byEdits && (reported || !c.counts(b)) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
+			return inv.byEdits && (slices.ContainsFunc(reported, inv.isCoveredBy) || !c.counts(b)) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
 		})
 		if improved, _ := compare(after, before); len(worse) == 0 && len(improved) == 0 {
 			continue
@@ -145,7 +146,9 @@ func (c *checker) checkSubject(s *subject) error {
 		if err := c.report(inv, s.record, worse, unchanged); err != nil {
 			return err
 		}
-		reported = reported || len(worse) > 0
+		if len(worse) > 0 {
+			reported = append(reported, inv)
+		}
 	}
 	return nil
 }

@@ -265,3 +265,23 @@ func TestCompleteRemedy_VoidUnlinksPayments(t *testing.T) {
 		})
 	}
 }
+
+func TestCheck_RepairLeavesUnrelatedCollisionsOpen(t *testing.T) {
+	c := newCluster(t)
+	for _, tc := range []struct {
+		name         string
+		meet         edits
+		repair, want string
+	}{
+		{"hold and two invoices", edits{hold, bill("i", 2), bill("j", 2)}, "edit order/o status=confirmed", "recorded_once"},
+		{"hold, reprice and invoice", edits{hold, reprice, bill("i", 2)}, "edit order/o status=confirmed", "fulfilled_at_order_price"},
+	} {
+		c.run(t, tc.name, func(fx *fixture) {
+			fx.meet(tc.meet...)
+			fx.must(tc.repair)
+			if got := fx.onlyItem().Value(crm.ReviewInvariant).Str(); got != tc.want {
+				fx.Errorf("the open item is about %s, want %s", got, tc.want)
+			}
+		})
+	}
+}

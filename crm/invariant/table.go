@@ -19,6 +19,8 @@ type invariant struct {
 	// byEdits means that the state is legitimate if users chose it knowingly, such as an overpayment. A breach
 	// then counts only because of the edits that caused it; see breach.sides.
 	byEdits bool
+	// coveredBy, if not nil, lists the invariants that the same edits can break; see isCoveredBy.
+	coveredBy []string
 	// onlyAfter, if not nil, lists the entities whose changes can affect the result. It saves a replica the
 	// reads that would make it decide unrelated pending edits again.
 	onlyAfter []string
@@ -48,8 +50,7 @@ var (
 	invoices = []string{"invoice"}
 )
 
-// table lists the invariants. Those with byEdits come last, because they are reported only if nothing else
-// is reported about the subject.
+// table lists the invariants. Those with byEdits come last, because an earlier report can cover them.
 var table = []invariant{
 	// Package decide reports other changes below a deleted record under the same name, so a deletion has one item.
 	{name: "deleted_parent", subjects: []string{"account"}, find: deletedWithBilling, ofDeleted: true,
@@ -98,9 +99,20 @@ var table = []invariant{
 	{name: "payment_within_invoice", subjects: invoices, find: overpaid, byEdits: true, onlyAfter: []string{"invoice", "payment", "credit_note"},
 		message: "Payments or credit notes from two sites add up to more than the total of %s. Refund the difference, or take back a payment or credit note that was recorded in error"},
 	{name: "recorded_once", subjects: []string{"account", "order", "invoice"}, find: recordedTwice, byEdits: true, onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
-		message: "Two sites each recorded the same shipment, invoice, credit note or payment for %s. Dismiss this item if both are correct"},
+		coveredBy: []string{"fulfilled_within_order", "credit_within_invoice", "refund_within_paid", "payment_within_invoice"},
+		message:   "Two sites each recorded the same shipment, invoice, credit note or payment for %s. Dismiss this item if both are correct"},
 	{name: "issued_as_seen", subjects: billingDocuments, find: issuedContent, byEdits: true, onlyAfter: billingDocuments,
 		message: "One site issued %s while another changed the draft, so the customer's copy may differ from it"},
+}
+
+// isCoveredBy reports whether a review item for other also describes a breach of inv, which has byEdits, by
+// the same mutation. By default, any invariant without byEdits does. Unrelated breaches need their own
+// items, or else the repair of one would hide the other.
+func (inv *invariant) isCoveredBy(other *invariant) bool {
+	if inv.coveredBy != nil {
+		return slices.Contains(inv.coveredBy, other.name)
+	}
+	return !other.byEdits
 }
 
 // breaches returns the ways in which the subject breaks the invariant.
