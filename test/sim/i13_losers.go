@@ -22,7 +22,7 @@ func losingValuesKept(h *History) error {
 			return nil
 		}
 		if c.field.ConflictPolicy() == crm.AddWins {
-			return c.checkRemovedElements()
+			return c.checkRemovedElements(h)
 		}
 		current := c.after.Value(c.field.ID)
 		if c.causallySeen(c.before.Stamp) || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) {
@@ -39,10 +39,16 @@ func losingValuesKept(h *History) error {
 }
 
 // checkRemovedElements checks that a patch removes only set elements that its author had seen.
-func (c fieldChange) checkRemovedElements() error {
+func (c fieldChange) checkRemovedElements(h *History) error {
 	current := c.after.Value(c.field.ID).Set()
 	for i, elem := range c.before.Value.Set() {
-		if !slices.Contains(current, elem) && !c.screen.ShowsElem(c.field.ID, elem, c.before.Elems[i]) && !c.seenSuperseded(c.before.Elems[i]) {
+		stamp := c.before.Elems[i]
+		// A patch that lists an element which the branch already shows leaves its stamp as it is there, but adds
+		// it again at the masters if another node has removed it.
+		_, shown := c.screen.Elems[c.field.ID][elem]
+		adder := h.editOf(stamp)
+		readded := shown && adder != nil && adder.Node == c.edit.Node && adder.Disk == c.edit.Disk && adder.At <= c.screen.At
+		if !slices.Contains(current, elem) && !c.screen.ShowsElem(c.field.ID, elem, stamp) && !c.seenSuperseded(stamp) && !readded {
 			return fmt.Errorf("edit %d removed %q from %s.%s at rev %d without having seen it", c.edit.ID, elem, c.key, c.field.Name, c.decision.Rev)
 		}
 	}
