@@ -392,6 +392,9 @@ func (b *inputFixture) checkRejected(ch inputChannel, e *crm.Entity, bad badValu
 		}
 		row[bad.field] = existing[bad.field]
 	}
+	if ch.name == "import update" && bad.text == "" && bad.want != crm.CodeDuplicateKey && e.Field(bad.field).Default != "" {
+		bad.want = "" // an empty cell keeps a value that has a default
+	}
 	before, _ := b.changedSince(crm.Pending, ch, id)
 	got := cmp.Or(ch.send(e.Name, id, row), &crm.Error{})
 	b.removeJobs(ch)
