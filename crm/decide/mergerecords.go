@@ -47,46 +47,56 @@ func (d *decider) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm
 
 // validateMerge validates a merge and returns the survivor, or nil if the two records are already merged.
 func (d *decider) validateMerge(e *crm.Entity, source *crm.Record, survivorID crm.RecordID) (*crm.Record, error) {
-	survivor, err := d.record(e.ID, survivorID)
-	if err != nil {
-		return nil, err
-	}
-	if survivor == nil || survivor.Deleted {
-		s, err := d.survivor(e.ID, survivorID)
-		if err != nil {
-			return nil, err
-		}
-		if s != nil {
-			survivor = s
-		}
-	}
-	switch {
-	case e.System:
+	if e.System {
 		return nil, reject(crm.CodeForbidden, e.Name, "system records cannot be merged")
-	case survivor == nil:
-		return nil, d.rejectMissing(e, survivorID)
+	}
+	survivor, err := mergeTarget(d, e, survivorID)
+	switch {
+	case err != nil:
+		return nil, err
 	case survivor.ID == source.ID && survivorID == source.ID:
 		return nil, reject(crm.CodeInvalid, e.Name, "a record cannot be merged into itself")
 	case survivor.ID == source.ID:
 		return nil, nil
 	case survivor.Deleted:
-		return nil, reject(crm.CodeDeleted, e.Name, "%s is deleted; restore it first, or merge in the other direction", e.TitleOf(survivor))
+		return nil, rejectDeletedSurvivor(e, survivor)
 	case slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.ID >= crm.MergeFieldIDLimit }):
 		return nil, reject(crm.CodeInvalid, e.Name, "its records cannot be merged: it has a field numbered %d or higher", crm.MergeFieldIDLimit)
 	}
 	return survivor, d.checkWritable(e, survivor.Territory)
 }
 
+// mergeTarget returns the record or tombstone that a merge into id leads to. It rejects the mutation if there
+// is none.
+func mergeTarget(d *decider, e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
+	r, err := d.record(e.ID, id)
+	if err != nil || r != nil && !r.Deleted {
+		return r, err
+	}
+	survivor, err := d.survivor(e.ID, id)
+	switch {
+	case survivor != nil || err != nil:
+		return survivor, err
+	case r == nil:
+		return nil, d.rejectMissing(e, id)
+	}
+	return r, nil
+}
+
+func rejectDeletedSurvivor(e *crm.Entity, survivor *crm.Record) error {
+	return reject(crm.CodeDeleted, e.Name, "%s is deleted; restore it first, or merge in the other direction", e.TitleOf(survivor))
+}
+
 // handleConcurrentMerge handles a request to merge a record into requestedID after someone else has merged
 // it into survivor. If both lead to the same record, it does nothing. Otherwise it asks the author whether
 // to merge the two survivors.
 func (d *decider) handleConcurrentMerge(i int, e *crm.Entity, survivor *crm.Record, requestedID crm.RecordID) error {
-	other, err := d.record(e.ID, requestedID)
-	if err == nil && (other == nil || other.Deleted) {
-		other, err = d.survivor(e.ID, requestedID)
-	}
-	if err != nil || other == nil || other.ID == survivor.ID {
+	other, err := mergeTarget(d, e, requestedID)
+	if err != nil || other.ID == survivor.ID {
 		return err
+	}
+	if other.Deleted {
+		return rejectDeletedSurvivor(e, other)
 	}
 	d.parkMergeConflict(i, e, survivor, []crm.Op{crm.MergeOp(e.ID, survivor.ID, other.ID, crm.Version{Timeline: uint32(d.m.Timeline)})},
 		"You merged a record into "+e.TitleOf(other)+", but someone else had already merged it into "+e.TitleOf(survivor)+". Merge these two as well if they are duplicates")

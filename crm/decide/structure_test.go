@@ -277,3 +277,10 @@ func TestDecide_ItemResolvedAtTwoNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestMerge_OfMergedRecordIntoDeletedOneIsRejected(t *testing.T) {
+	view := structureView(t)
+	wantOutcome(t, view.decide(t, 1, 10, seenMerge(place, placeB, placeA)), crm.Accepted, "")
+	wantOutcome(t, view.decide(t, 1, 20, seenOp(crm.OpDelete, place, placeC)), crm.Accepted, "")
+	wantOutcome(t, view.decide(t, 2, 30, seenMerge(place, placeB, placeC)), crm.Rejected, crm.CodeDeleted)
+}
