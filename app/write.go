@@ -145,6 +145,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if err := authorize(rd, req); err != nil {
 			return err
 		}
+		if err := requireErasurePlan(c, req.Ops); err != nil {
+			return err
+		}
 		if err := addInheritedValues(rd, unscoped, req.Ops); err != nil {
 			return err
 		}
@@ -198,6 +201,16 @@ func (a *App) encrypt(rd *store.Reader, req *crm.Request) (err error) {
 	}
 	req.Ops, err = encryptor.EncryptOps(req.Ops)
 	return err
+}
+
+// requireErasurePlan refuses an erasure that was written as an ordinary record. The decision erases whatever
+// the record lists, so only a plan, which leaves out the documents that must be retained, may create one.
+func requireErasurePlan(c Caller, ops []crm.Op) error {
+	createsErasure := func(op crm.Op) bool { return op.Entity == crm.EntityErasure && op.Kind.MayCreate() }
+	if c.ErasurePlanned || c.Actor == ClusterActor || !slices.ContainsFunc(ops, createsErasure) {
+		return nil
+	}
+	return &crm.Error{Code: crm.CodeForbidden, Item: "erasure", Message: "an erasure cannot be created as a record, because that would bypass the retention periods; erase the person with tradepost privacy erase or on the privacy page, or use a retention rule"}
 }
 
 // requireApprover refuses self-approved break-glass access, which only an offline branch may grant.

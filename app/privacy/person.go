@@ -176,6 +176,7 @@ func Erase(ctx context.Context, c *app.Call, in api.ErasureRequest) (out api.Era
 		return out, &crm.Error{Code: crm.CodeGuard, Op: "erase", Item: out.Blockers[0].Entity + " " + out.Blockers[0].Title, Message: out.Blockers[0].Reason + "; close it first, or set force and give a reason. A preview lists all blockers"}
 	}
 	out.Erasures = append(erasuresIn(c, receipts), out.Erasures...)
+	c.ErasurePlanned = true
 	for i, req := range edits {
 		req.Result.HasMoreEdits = i+1 < len(edits)
 		if req.Actor == app.ClusterActor { // only the cluster may remove mentions from an issued document

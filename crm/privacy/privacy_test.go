@@ -136,7 +136,8 @@ func TestErase_CleansReviewQueue(t *testing.T) {
 func TestRetention(t *testing.T) {
 	tm := newTestMaster(t)
 	tm.create("contact/anna first_name=Anna last_name=Xylander", "account/acme name=Acme", "lead/old last_name=Xylander status=dead", "lead/live last_name=Xylander status=new",
-		"case/old subject=Xylander~asks contact=anna status=closed closed_at=2026-03-02T12:00:00Z", "invoice/1 account=acme contact=anna invoice_date=2026-01-05 total=10~EUR")
+		"case/old subject=Xylander~asks contact=anna status=closed closed_at=2026-03-02T12:00:00Z", "invoice/1 account=acme contact=anna invoice_date=2026-01-05 total=10~EUR",
+		"invoice_line/1 invoice=1 quantity=1 unit_price=10~EUR")
 	tm.now = tm.now.AddDate(6, 0, 0)
 	due := map[string]int{}
 	var edits []crm.Request
@@ -152,13 +153,15 @@ func TestRetention(t *testing.T) {
 			due[r.Entity.Name] = d.Count
 			edits = append(edits, d.Request(tm.now, tm.newID()))
 		}
-		contact := v.Schema().Entity("contact")
-		matchAll, err := query.Parse(v.Schema(), contact, "")
-		tm.must(err)
-		d, err := privacy.FindExpired(v, privacy.Rule{Entity: contact, Where: matchAll, Months: 1, Action: privacy.Delete}, privacy.KeepRules(rules), tm.now, 10)
-		tm.must(err)
-		if d.Count != 0 || d.Retained != 1 {
-			t.Errorf("person with an invoice: got %d due and %d retained, want 0 and 1", d.Count, d.Retained)
+		for _, name := range []string{"contact", "invoice_line"} {
+			e := v.Schema().Entity(name)
+			matchAll, err := query.Parse(v.Schema(), e, "")
+			tm.must(err)
+			d, err := privacy.FindExpired(v, privacy.Rule{Entity: e, Where: matchAll, Months: 1, Action: privacy.Delete}, privacy.KeepRules(rules), tm.now, 10)
+			tm.must(err)
+			if d.Count != 0 || d.Retained != 1 {
+				t.Errorf("%s of an invoice: got %d due and %d retained, want 0 and 1", name, d.Count, d.Retained)
+			}
 		}
 	})
 	if due["lead"] != 1 || due["case"] != 1 {

@@ -154,11 +154,24 @@ func FindExpired(v Records, r Rule, keepRules []Rule, now time.Time, limit int) 
 	return d, nil
 }
 
-// isRetained reports whether a rule retains the record or a document that links to it.
+// isRetained reports whether a rule retains the record, the document that it is part of, or a document that
+// links to it.
 func isRetained(v crm.View, keepRules []Rule, e *crm.Entity, rec *crm.Record, now time.Time) (bool, error) {
+	whole := []*crm.Record{rec}
+	if f := e.Field(e.Parent); e.Owned && f != nil {
+		owner, err := v.Record(v.Schema().Entity(f.Target).ID, rec.Value(f.ID).Link())
+		if err != nil {
+			return false, err
+		}
+		if owner != nil {
+			whole = append(whole, owner)
+		}
+	}
 	for _, keepRule := range keepRules {
-		if ok, err := keepRule.matches(v, rec); err != nil || ok && keepRule.PeriodEnd(rec).After(now) {
-			return err == nil, err
+		for _, r := range whole {
+			if ok, err := keepRule.matches(v, r); err != nil || ok && keepRule.PeriodEnd(r).After(now) {
+				return err == nil, err
+			}
 		}
 		for _, f := range keepRule.Entity.Fields {
 			if f.Kind != crm.Link || f.Target != e.Name {

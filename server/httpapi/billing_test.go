@@ -43,3 +43,13 @@ func TestBilling_DeletesDraftsOnly(t *testing.T) {
 	note := post(billing, "invoice/"+issued+"/credit", `{"fields":{"status":"draft"}}`)
 	m.do(t, billing, "DELETE", "/api/v1/credit_note/"+note, "", 200)
 }
+
+func TestBilling_ErasureRecordCannotBypassRetention(t *testing.T) {
+	m := newRBACServer(t)
+	const fields = `{"requested_at":"2026-11-01T00:00:00Z","records":["invoice:01890f3e-7c5a-7d2b-8e4f-0123456789ab"]}`
+	for path, body := range map[string]string{"erasure": fields, "mutations": `{"intent":"person.erase","ops":[{"op":"create","entity":"erasure","fields":` + fields + `}]}`} {
+		if status, response := m.request("system", "POST", "/api/v1/"+path, body); status != 403 || !strings.Contains(response, "retention periods") {
+			t.Errorf("%s: %d %s", path, status, response)
+		}
+	}
+}
