@@ -32,9 +32,13 @@ func checkPayments(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		var err error
 		switch e := entityOf(d, now); {
+		case now.Deleted && e.isPayment():
+			err = e.closeMismatch(d, now)
 		case now.Deleted:
 		case e.isPayment() && (was == nil || was.Deleted || e.parent(was) != e.parent(now) || e.link(was, "invoice") != e.link(now, "invoice")):
-			err = e.checkPayment(d, was, now)
+			if err = e.checkPayment(d, was, now); err == nil && was != nil {
+				err = e.closeMismatch(d, now)
+			}
 		case e.name() == "invoice" && was != nil && (was.Deleted || e.link(was, "account") != e.link(now, "account")):
 			err = e.checkPaymentsOf(d, was, now)
 		}
@@ -80,7 +84,9 @@ func (e entity) checkPaymentsOf(d *decide.Draft, was, invoice *crm.Record) error
 	payments, account := e.entityNamed(d, "payment"), e.link(invoice, "account")
 	for p, err := range e.children(d, invoice.ID, "payment") {
 		switch {
-		case err != nil, account.IsZero(), payments.link(p, "account") == account:
+		case err != nil, account.IsZero():
+		case payments.link(p, "account") == account:
+			err = payments.closeMismatch(d, p)
 		case e.redirectedByMerge(was, invoice, "account"):
 			err = payments.setAccount(d, p, account)
 		default:
@@ -93,11 +99,37 @@ func (e entity) checkPaymentsOf(d *decide.Draft, was, invoice *crm.Record) error
 	return nil
 }
 
+// invariantPaymentAccount names the collision of a payment with an invoice of another account.
+const invariantPaymentAccount = "payment_matches_invoice_account"
+
+// closeMismatch closes the payment's review item about an invoice of another account, if that is repaired. A
+// replica may lack the invoice, so it leaves this to the masters.
+func (e entity) closeMismatch(d *decide.Draft, payment *crm.Record) error {
+	if d.Optimistic() {
+		return nil
+	}
+	item, err := d.OpenCollision(invariantPaymentAccount, payment.ID)
+	if item == nil || err != nil {
+		return err
+	}
+	if payment, err = d.Record(e.ID, payment.ID); err != nil {
+		return err
+	}
+	if invoices, id := e.entityNamed(d, "invoice"), e.link(payment, "invoice"); !payment.Deleted && !id.IsZero() {
+		invoice, err := d.Record(invoices.ID, id)
+		if invoice == nil || err != nil || invoices.link(invoice, "account") != e.parent(payment) {
+			return err
+		}
+	}
+	d.CloseCollision(item)
+	return nil
+}
+
 // accountMismatch describes a payment that is allocated to an invoice of another account.
 func (e entity) accountMismatch(d *decide.Draft, payment, invoice *crm.Record) decide.Collision {
 	unallocate := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: payment.ID, Cells: []crm.Input{{Field: e.Field("invoice").ID}}}
 	return decide.Collision{
-		Invariant: "payment_matches_invoice_account", Subject: payment, Related: []*crm.Record{invoice},
+		Invariant: invariantPaymentAccount, Subject: payment, Related: []*crm.Record{invoice},
 		Refusal: "a payment and its invoice must belong to the same account; choose an invoice of the payment's account, or clear the payment's invoice first",
 		Message: fmt.Sprintf("Payment %s is allocated to invoice %s, which belongs to another account; unallocate the payment or correct its account",
 			e.TitleOf(payment), e.entityNamed(d, "invoice").TitleOf(invoice)),

@@ -265,3 +265,18 @@ func TestCompleteRemedy_VoidUnlinksPayments(t *testing.T) {
 		})
 	}
 }
+
+func TestPaymentOfAnotherAccount_ClosesAfterRepair(t *testing.T) {
+	c := newCluster(t)
+	for _, repair := range []string{"edit payment/p account=other", "edit invoice/i account=acme", "delete payment/p", "merge account/other acme"} {
+		c.run(t, repair, func(fx *fixture) {
+			fx.must("create account/other name=Other; create invoice/i account=acme invoice_date=2026-01-06 total=100_EUR")
+			fx.meet(pay("p", 10), "edit invoice/i account=other")
+			fx.must("edit payment/p reference=R1")
+			fx.onlyItem()
+			if fx.must(repair); len(fx.items()) != 0 {
+				fx.Error("the item is still open")
+			}
+		})
+	}
+}
