@@ -19,6 +19,10 @@ func (s Stamp) Edit() EditID { return EditID{s.Node, s.Seq} }
 // of the same change has no effect. Its value is an [UndoLog].
 const FieldUndone FieldID = 8
 
+// FieldRestored is the system cell that marks the last restore or unmerge of a record, which changes no
+// other cell. Its value is the number of the node that made the edit.
+const FieldRestored FieldID = 9
+
 // maxUndoLog is the number of changes that an UndoLog keeps.
 const maxUndoLog = 256
 

@@ -852,7 +852,7 @@ func TestPurge_LostGrantLeavesNoByte(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		b.want(b.outcome(2), "rejected territory")
-		// The rejected values remain only in the review queue of the site's home territory.
+		// The rejected values remain only in the review queue of the lost territory.
 		if raw, err := os.ReadFile(filepath.Join(b.dir, "journal.db")); err != nil || bytes.Contains(raw, []byte("TYPED")) {
 			t.Errorf("the rejected edit is still in the journal (%v)", err)
 		}

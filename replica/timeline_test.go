@@ -191,7 +191,7 @@ func TestPurge_ReviewItemValuesAfterRestore(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		b.want(b.outcome(rejectedSeq), "rejected territory")
-		b.want(filesContain(t, b.dir, "TYPED"), true)
+		b.want(filesContain(t, b.dir, "TYPED"), false)
 
 		m.disconnect()
 		b.restore(m, saved)

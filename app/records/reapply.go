@@ -151,7 +151,7 @@ func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 
 // dependentsOf returns the open review items that are applied together with item, oldest first. These are
 // the items that depend on it, directly or not. If item itself depends on one that is closed, they also
-// include the later items that depend on that one.
+// include the later items that depend on that one. Edits that the caller may not make are left to others.
 func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err error) {
 	e := rd.Schema().EntityByID(crm.EntityReview)
 	queue, visited := []*crm.Record{item}, map[crm.RecordID]bool{item.ID: true}
@@ -176,7 +176,8 @@ func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err erro
 			if isRetry(other) && !isRetry(queue[0]) { // its edit is also in the item that it failed to close
 				continue
 			}
-			applies := isOpen(other) && !other.Value(crm.ReviewOps).IsNull() && compareAge(item, other) < 0
+			applies := isOpen(other) && !other.Value(crm.ReviewOps).IsNull() && compareAge(item, other) < 0 &&
+				!isForbidden(rd, parseReviewOps(other.Value(crm.ReviewOps).Str())...)
 			if visited[other.ID] || !applies && other.Value(crm.ReviewResolution).Str() != "apply" {
 				continue
 			}

@@ -164,6 +164,9 @@ func (d *decider) run() error {
 	if err := checkStructure(d); err != nil {
 		return err
 	}
+	if err := closeRepaired(d); err != nil {
+		return err
+	}
 	if err := d.erase(); err != nil {
 		return err
 	}
@@ -200,19 +203,27 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 	d.setField(item, crm.ReviewMessage, crm.TextValue(rej.Error()))
 	d.setField(item, crm.ReviewOps, d.reviewOpsValue(ops))
 	d.setField(item, crm.ReviewDependsOn, crm.LinkValue(rej.dependsOn))
-	if rej.reason.Code == crm.CodeTerritory {
-		if err := groupTerritoryRejection(d, item); err != nil {
-			return crm.Decision{}, err
-		}
-	}
 	if len(d.m.Ops) > 0 {
 		d.setSubject(item, d.firstOpOn(rej.record))
 	}
+	if err := placeRejection(d, item, rej); err != nil {
+		return crm.Decision{}, err
+	}
+	writes := []*crm.Record{item}
+	if rej.reason.Code == crm.CodeTerritory {
+		notice, err := groupTerritoryRejection(d, item)
+		if err != nil {
+			return crm.Decision{}, err
+		}
+		if notice != nil {
+			writes = append(writes, notice)
+		}
+	}
 	d.setRuleFields(item, rej)
 	if rej.held {
-		d.describeCollision(item, Collision{Related: []*crm.Record{rej.record}, Message: rej.Error(), Remedies: rej.remedies})
+		d.describeCollision(item, Collision{Related: []*crm.Record{rej.record}, Message: rej.reason.Message, Remedies: rej.remedies})
 	}
-	dec := crm.Decision{Writes: []*crm.Record{item}, Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev,
+	dec := crm.Decision{Writes: writes, Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev,
 		Kind: outcome, Code: rej.reason.Code, Message: rej.Error()}}
 	for _, op := range d.m.Ops {
 		if !op.Kind.MayCreate() {

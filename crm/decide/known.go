@@ -17,6 +17,20 @@ func nodeHad(d *decider, s crm.Stamp) bool {
 	return s.Derived() || (&Draft{d}).Saw(s)
 }
 
+// markRestored records that the mutation restores the working copy r. The cell has a derived stamp, so that it
+// does not count as an edit of r's values.
+func markRestored(d *decider, r *crm.Record) {
+	if !d.Schema().EntityByID(r.Entity).System {
+		r.SetCell(crm.Cell{Field: crm.FieldRestored, Value: crm.IntegerValue(int64(d.m.Node)), Stamp: crm.Stamp{Rev: d.env.Rev, HLC: d.env.HLC}})
+	}
+}
+
+// nodeHadRestore reports whether the author's node had the last restore or unmerge of r, if there was one.
+func nodeHadRestore(d *decider, r *crm.Record) bool {
+	c := r.Cell(crm.FieldRestored)
+	return c == nil || (&Draft{d}).Saw(crm.Stamp{Rev: c.Stamp.Rev, Node: crm.NodeID(c.Value.Int())})
+}
+
 // nodeHadValue is like nodeHad for a value of r. A value that a merge copied has the revision of that merge,
 // so if the node made the merge itself, the value's original stamp counts.
 func nodeHadValue(d *decider, r *crm.Record, s crm.Stamp) (bool, error) {

@@ -266,7 +266,7 @@ func (d *decider) delete(i int, e *crm.Entity, r *crm.Record, op *crm.Op) error 
 	if r.Deleted {
 		return nil
 	}
-	unseen := slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !d.authorSaw(c.Stamp, op) })
+	unseen := !nodeHadRestore(d, r) || slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !d.authorSaw(c.Stamp, op) })
 	if unseen && !e.Secret { // secret records are immutable and never appear in review items
 		d.reportDeleteConflict(i, e, r, op)
 		if e.DeletePolicy() == crm.EditWins {
@@ -340,6 +340,7 @@ func (d *decider) restore(e *crm.Entity, r *crm.Record) error {
 	deleteStamp := r.Stamp
 	r = d.edit(r)
 	r.Deleted, r.Entered = false, d.env.Rev
+	markRestored(d, r)
 	d.scheduleUniqueChecks(e, r)
 	if err := d.assignTerritory(e, r); err != nil {
 		return err

@@ -7,60 +7,189 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// groupTerritoryRejection links the review item of an edit in a territory that its site no longer holds to
-// the oldest open item of the same node and account. Head office can then apply all that a branch did for
-// an account that moved away in one step, and in the original order.
-func groupTerritoryRejection(d *decider, item *crm.Record) error {
-	root, err := unheldRoot(d)
-	if root.IsZero() || err != nil {
+// placeRejection moves the review item of a refused edit from its author's territory to its account's, if
+// the users who hold the account must resolve it: the author's site has lost the account, the edit changes an
+// issued document, or it depends on such an edit. An edit of several accounts stays with its author, because
+// no other site may hold all of its values.
+func placeRejection(d *decider, item *crm.Record, rej *rejection) error {
+	if d.env.Rev == crm.Pending || !rej.held && rej.reason.Code != crm.CodeTerritory && rej.dependsOn.IsZero() {
+		return nil
+	}
+	id, err := commonRoot(d)
+	if id.IsZero() || err != nil {
 		return err
 	}
-	d.setField(item, crm.ReviewAccount, crm.LinkValue(root))
-	if err := explainMove(d, item, root); err != nil {
+	root, err := rootRecord(d, id)
+	if root == nil || root.Deleted || err != nil {
 		return err
 	}
-	var first *crm.Record
-	e := d.Schema().EntityByID(crm.EntityReview)
-	for other, err := range d.Having(e, e.FieldByID(crm.ReviewAccount), crm.LinkValue(root)) {
+	follows := rej.held || d.checkWritable(d.Schema().EntityByID(root.Entity), root.Territory) != nil
+	if !rej.dependsOn.IsZero() {
+		cause, err := d.Record(crm.EntityReview, rej.dependsOn)
 		if err != nil {
 			return err
 		}
+		follows = cause != nil && cause.Root == id
+	}
+	if follows {
+		item.Root, item.Territory = id, root.Territory
+		d.setField(item, crm.ReviewAccount, crm.LinkValue(id))
+	}
+	return nil
+}
+
+// commonRoot returns the root that the records of all ops have or would have, or zero if there is none.
+func commonRoot(d *decider) (root crm.RecordID, err error) {
+	named := map[crm.RecordID]bool{} // the records of the earlier ops
+	rootOf := func(e *crm.Entity, id crm.RecordID) (crm.RecordID, error) {
+		if named[id] {
+			return root, nil
+		}
+		return storedRoot(d, e, id)
+	}
+	for i := range d.m.Ops {
+		op := &d.m.Ops[i]
+		e := d.Schema().EntityByID(op.Entity)
+		own, err := rootOf(e, op.Record)
+		if f := placingLink(d.Schema(), e, op); own.IsZero() && err == nil && f != nil {
+			own, err = rootOf(d.Schema().Entity(f.Target), op.Draft().Value(f.ID).Link())
+		}
+		if own.IsZero() || i > 0 && own != root || err != nil {
+			return crm.RecordID{}, err
+		}
+		root, named[op.Record] = own, true
+	}
+	return root, nil
+}
+
+// placingLink returns the link from which a record that op creates gets its root: its parent or, as for a
+// payment that names only its invoice, a link to a sibling. It returns nil if there is none.
+func placingLink(s *crm.Schema, e *crm.Entity, op *crm.Op) *crm.Field {
+	if e == nil || e.Parent == "" || !op.Kind.MayCreate() {
+		return nil
+	}
+	draft := op.Draft()
+	if f := e.Field(e.Parent); !draft.Value(f.ID).IsNull() {
+		return f
+	}
+	for _, f := range e.Fields {
+		if target := s.Entity(f.Target); target != nil && target.Parent == e.Parent && !draft.Value(f.ID).IsNull() {
+			return f
+		}
+	}
+	return nil
+}
+
+// storedRoot returns the root of a record, or that of the review item that holds its rejected creation.
+func storedRoot(d *decider, e *crm.Entity, id crm.RecordID) (crm.RecordID, error) {
+	if e == nil {
+		return crm.RecordID{}, nil
+	}
+	r, err := d.Record(e.ID, id)
+	if r == nil && err == nil {
+		var refused bool
+		if id, refused, err = d.Refused(id); refused && err == nil {
+			r, err = d.Record(crm.EntityReview, id)
+		}
+	}
+	if r == nil || err != nil {
+		return crm.RecordID{}, err
+	}
+	return r.Root, nil
+}
+
+// rootRecord returns the stored root with the ID, or nil if there is none.
+func rootRecord(d *decider, id crm.RecordID) (*crm.Record, error) {
+	for _, e := range d.Schema().Entities {
+		if e.Parent != "" || e.Field(territoryField) == nil {
+			continue
+		}
+		if r, err := d.Record(e.ID, id); r != nil || err != nil {
+			return r, err
+		}
+	}
+	return nil, nil
+}
+
+// groupTerritoryRejection links the review item of an edit in a territory that its site no longer holds to
+// the oldest open item of the same node and account. All that a branch did for an account that moved away
+// can then be applied in one step, and in the original order.
+//
+// If the item has left the author's site and is the author's first in its group, the result is a notice
+// for the author. Otherwise it is nil.
+func groupTerritoryRejection(d *decider, item *crm.Record) (notice *crm.Record, err error) {
+	root := item.Root
+	if root.IsZero() {
+		if root, err = unheldRoot(d); root.IsZero() || err != nil {
+			return nil, err
+		}
+	}
+	d.setField(item, crm.ReviewAccount, crm.LinkValue(root))
+	if err := explainMove(d, item, root); err != nil {
+		return nil, err
+	}
+	var first *crm.Record
+	notified, e := false, d.Schema().EntityByID(crm.EntityReview)
+	for other, err := range d.Having(e, e.FieldByID(crm.ReviewAccount), crm.LinkValue(root)) {
+		if err != nil {
+			return nil, err
+		}
 		same := func(f crm.FieldID) bool { return other.Value(f).Equal(item.Value(f)) }
-		if same(crm.ReviewCode) && same(crm.ReviewNode) && same(crm.ReviewStatus) && (first == nil || other.Value(crm.ReviewSeq).Int() < first.Value(crm.ReviewSeq).Int()) {
+		if !same(crm.ReviewCode) || !same(crm.ReviewNode) || !same(crm.ReviewStatus) || other.Root != item.Root {
+			continue
+		}
+		notified = notified || same(crm.ReviewActor)
+		if first == nil || other.Value(crm.ReviewSeq).Int() < first.Value(crm.ReviewSeq).Int() {
 			first = other
 		}
 	}
 	if first != nil {
 		d.setField(item, crm.ReviewDependsOn, crm.LinkValue(first.ID))
 	}
-	return nil
+	if notified || item.Root.IsZero() {
+		return nil, nil
+	}
+	notice = d.newReview(crm.KindNotice, -1, nil)
+	d.setSubject(notice, &d.m.Ops[0])
+	d.setField(notice, crm.ReviewMessage, crm.TextValue(item.Value(crm.ReviewMessage).Str()+". Your later edits of the related records await review too"))
+	d.setField(notice, crm.ReviewDependsOn, crm.LinkValue(item.ID))
+	return notice, nil
 }
 
 // explainMove makes the item's message name its record and say who can apply the edit. The name comes from
-// the edit itself, because the item stays at a site that may no longer read the record.
+// the edit itself, because the author's site may no longer read the record.
 func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 	op := &d.m.Ops[0]
 	e := d.Schema().EntityByID(op.Entity)
-	if e == nil || item.Value(crm.ReviewMessage).Str() == erasedMessage {
+	r, err := rootRecord(d, root)
+	if e == nil || r == nil || err != nil || item.Value(crm.ReviewMessage).Str() == erasedMessage {
+		return err
+	}
+	moved, who := "its "+d.Schema().EntityByID(r.Entity).Name, "head office"
+	if op.Record == root {
+		moved = "it"
+	}
+	if !item.Root.IsZero() {
+		who = "a site that holds the territory, or head office,"
+	}
+	d.setField(item, crm.ReviewMessage, crm.TextValue(fmt.Sprintf("%s %s was not saved, because %s has moved to a territory that the author's site does not hold, or that site has lost the territory; %s can apply the edit",
+		e.Label, cmp.Or(crm.Clip(e.TitleOf(op.Draft())), op.Record.String()), moved, who)))
+	return nil
+}
+
+// closeMoveNotices resolves the author's notice about an edit that the mutation applies from a review item.
+func closeMoveNotices(d *decider, item *crm.Record) error {
+	if item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) || item.Value(crm.ReviewStatus).Str() != "resolved" {
 		return nil
 	}
-	for _, rootEntity := range d.Schema().Entities {
-		if rootEntity.Parent != "" || rootEntity.Field(territoryField) == nil {
-			continue
-		}
-		r, err := d.Record(rootEntity.ID, root)
+	e := d.Schema().EntityByID(crm.EntityReview)
+	for other, err := range d.Children(crm.Child{Entity: e, Field: e.FieldByID(crm.ReviewDependsOn)}, item.ID) {
 		if err != nil {
 			return err
 		}
-		if r == nil {
-			continue
+		if other.Value(crm.ReviewKind).Str() == crm.KindNotice && other.Value(crm.ReviewStatus).Str() == "open" {
+			(&Draft{d}).CloseCollision(other)
 		}
-		moved := "its " + rootEntity.Name
-		if op.Record == root {
-			moved = "it"
-		}
-		d.setField(item, crm.ReviewMessage, crm.TextValue(fmt.Sprintf("%s %s was not saved, because %s has moved to a territory that the site does not hold, or the site has lost the territory; head office can apply the edit",
-			e.Label, cmp.Or(crm.Clip(e.TitleOf(op.Draft())), op.Record.String()), moved)))
 	}
 	return nil
 }

@@ -192,6 +192,67 @@ func TestStructure_LaterChildrenJoinTheItem(t *testing.T) {
 	}
 }
 
+func TestStructure_RepairClosesTheItem(t *testing.T) {
+	deleteOrder, restoreOrder, deleteAcme := seenOp(crm.OpDelete, 19, order), seenOp(crm.OpRestore, 19, order), seenOp(crm.OpDelete, 16, acme)
+	newLine, newContact := create(20, added, link(16, order)), create(17, added, txt(16, "Eva"), link(17, acme))
+	cycle := []crm.Op{seenOp(crm.OpPatch, place, placeA, link(16, placeC)), seenOp(crm.OpPatch, place, placeC, link(16, placeB))}
+	for _, c := range []struct {
+		name       string
+		concurrent []crm.Op
+		repair     crm.Op
+		open       int
+	}{
+		{"RestoredOwner", []crm.Op{newLine, deleteOrder}, restoreOrder, 0},
+		{"RestoredParent", []crm.Op{deleteAcme, newContact}, seenOp(crm.OpRestore, 16, acme), 0},
+		{"MovedChild", []crm.Op{deleteAcme, newContact}, seenOp(crm.OpPatch, 17, added, link(17, twin)), 0},
+		{"DeletedChild", []crm.Op{deleteOrder, newLine}, seenOp(crm.OpDelete, 20, added), 0},
+		{"OneOfTwoChildren", []crm.Op{deleteOrder, newLine, create(20, rid(21), link(16, order))}, seenOp(crm.OpDelete, 20, added), 1},
+		{"RestoredAfterEdit", []crm.Op{seenOp(crm.OpPatch, 19, order, link(16, twin)), deleteOrder}, restoreOrder, 0},
+		{"ParkedEdit", []crm.Op{deleteOrder, seenOp(crm.OpPatch, 19, order, link(16, twin))}, restoreOrder, 1},
+		{"ClearedLink", cycle, seenOp(crm.OpPatch, place, placeB, crm.Input{Field: 16}), 0},
+		{"DeletedMember", cycle, seenOp(crm.OpDelete, place, placeC), 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			view := structureView(t)
+			for i, op := range c.concurrent {
+				view.decide(t, crm.NodeID(4+i), 10, op)
+			}
+			if n := len(view.openItems()); n != 1 {
+				t.Fatalf("got %d items before the repair, want 1", n)
+			}
+			wantOutcome(t, view.online(t, true, c.repair), crm.Accepted, "")
+			if n := len(view.openItems()); n != c.open {
+				t.Errorf("got %d open items, want %d", n, c.open)
+			}
+		})
+	}
+}
+
+func TestDelete_UnseenRestore(t *testing.T) {
+	deleteTwin := seenOp(crm.OpDelete, 16, twin)
+	for name, removal := range map[string]crm.Op{"Restore": deleteTwin, "Unmerge": seenMerge(16, twin, acme)} {
+		for _, c := range []struct {
+			name   string
+			node   crm.NodeID
+			synced bool
+			items  int
+		}{{"Unseen", 2, false, 1}, {"Seen", 2, true, 0}, {"Own", 1, false, 0}} {
+			t.Run(name+"/"+c.name, func(t *testing.T) {
+				view := structureView(t)
+				wantOutcome(t, view.decide(t, 1, 10, removal), crm.Accepted, "")
+				wantOutcome(t, view.decide(t, 1, 11, seenOp(crm.OpRestore, 16, twin)), crm.Accepted, "")
+				if c.synced {
+					view.known = view.rev
+				}
+				view.decide(t, c.node, 20, deleteTwin)
+				if items := view.openItems(); len(items) != c.items || !view.records[twin].Deleted {
+					t.Errorf("got %d review items, want %d and the record deleted", len(items), c.items)
+				}
+			})
+		}
+	}
+}
+
 func TestMerge_UnseenEditOfSurvivor(t *testing.T) {
 	for arrival, edit := range map[string]int{"EditFirst": 0, "MergeFirst": 1} {
 		t.Run(arrival, func(t *testing.T) {

@@ -77,6 +77,7 @@ func (d *decider) rebuildMergedRecord(e *crm.Entity, id crm.RecordID, merge *crm
 			r.Cells = append(r.Cells, c)
 		}
 	}
+	markRestored(d, r)
 	d.scheduleUniqueChecks(e, r)
 	if err := d.assignTerritory(e, r); err != nil {
 		return nil, err

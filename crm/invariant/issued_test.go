@@ -118,6 +118,9 @@ func TestIssued_MeetsAnEditOfTheDraft(t *testing.T) {
 			if out := fx.meet(issue, edit)[1]; out.Kind != crm.Parked || out.Applied() || fx.value("invoice/i", "total") != "100.00 EUR" {
 				fx.Errorf("the edit is %v %s", out.Kind, out.Code)
 			}
+			if got := fx.onlyItem().Value(crm.ReviewMessage).Str(); !strings.HasPrefix(got, "An edit of invoice") || !strings.Contains(got, "another site had issued") {
+				fx.Errorf("the message is %q", got)
+			}
 			fx.accept(fx.commit(fx.remedy(fx.onlyItem(), "void invoice/i")))
 		})
 		c.run(t, name+" before", func(fx *fixture) {

@@ -242,6 +242,9 @@ func (b *branchNode) checkPurged() error {
 				p.Allowed[e.ID] = true
 			}
 		}
+		if d := b.sim.history.SurvivingDecision(e.ID); d != nil && !d.Outcome.Applied() && e.Node == b.diskID.Node {
+			p.Allowed[e.ID] = true // the node's own refused edit, whose values never entered a record
+		}
 		if !e.Acked && b.sim.history.SurvivingDecision(e.ID) == nil {
 			p.Allowed[e.ID] = true // the node crashed while saving the edit, so it belongs to no record
 		}
