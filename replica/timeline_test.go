@@ -185,13 +185,14 @@ func TestPurge_ReviewItemValuesAfterRestore(t *testing.T) {
 		m.set(func() { m.holdFeed = true })
 		m.edit(patch(catalog.Account, "mover", crm.Version{Rev: m.head()}, text(accTerritory, "east")))
 		saved := b.backup(m)
-		rejectedSeq := b.commit(patch(catalog.Account, "mover", b.version("mover"), text(accDescription, "TYPED-in vain")))
+		rejectedSeq := b.commit(patch(catalog.Account, "mover", b.version("mover"), text(accDescription, "TYPED-in vain")),
+			account("local", text(accTerritory, "north"))) // with a second account, the item stays at this site
 		synctest.Wait()
 		m.set(func() { m.holdFeed = false })
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		b.want(b.outcome(rejectedSeq), "rejected territory")
-		b.want(filesContain(t, b.dir, "TYPED"), false)
+		b.want(filesContain(t, b.dir, "TYPED"), true)
 
 		m.disconnect()
 		b.restore(m, saved)
