@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer/vobject"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -181,15 +182,11 @@ func (w writtenTime) dates(orders readings, latest time.Time) (out []time.Time) 
 // twoDigitYearsAhead is how many years into the future a two-digit year can reach, as in Unicode's ICU.
 const twoDigitYearsAhead = 20
 
-func isBirthDate(f *crm.Field) bool {
-	return slices.Contains([]string{"birthdate", "birth_date", "birthday", "date_of_birth", "dob"}, f.Name)
-}
-
 // parseTime parses the cell of a date or instant field. A date field takes the date as written, whatever
 // time follows it.
 func (o cellOptions) parseTime(f *crm.Field, s string) (crm.Value, error) {
 	latest := o.today
-	if !isBirthDate(f) {
+	if !app.IsBirthDate(f) {
 		latest = latest.AddDate(twoDigitYearsAhead, 0, 0)
 	}
 	w, ok := scanTime(s)
@@ -204,7 +201,7 @@ func (o cellOptions) parseTime(f *crm.Field, s string) (crm.Value, error) {
 	switch {
 	case err != nil:
 		return crm.Value{}, err
-	case isBirthDate(f) && day.After(latest):
+	case app.IsBirthDate(f) && day.After(latest):
 		return crm.Value{}, cellError(s, "is in the future, so it is not a date of birth")
 	case f.Kind == crm.Date:
 		return crm.DateValue(day), nil
@@ -225,7 +222,7 @@ func (o cellOptions) dateOf(w writtenTime, valid readings, latest time.Time, s s
 	}
 	dates := w.dates(valid, latest)
 	if len(dates) > 1 {
-		return time.Time{}, cellError(s, "can be %s or %s, and the file does not show which; set the date format, with --dates %s",
+		return time.Time{}, cellError(s, "can be %s or %s, and the file does not show which; set the date format with --dates %s",
 			dates[0].Format(time.DateOnly), dates[1].Format(time.DateOnly), strings.Join(valid.names(), " or --dates "))
 	}
 	return dates[0], nil
@@ -249,7 +246,7 @@ func (o cellOptions) instantOf(w writtenTime, day time.Time, s string) (time.Tim
 				return t, nil
 			}
 		}
-		return first, cellError(s, "is not a time in %s; replace %s with a UTC offset, or set the time zone, with --zone", o.zone, w.zone)
+		return first, cellError(s, "is not a time in %s; replace %s with a UTC offset, or set the time zone with --zone", o.zone, w.zone)
 	case !first.Equal(last):
 		return first, cellError(s, "occurs twice in %s, because the clocks were set back; add %s or %s", o.zone, first.Format("-07:00"), last.Format("-07:00"))
 	}

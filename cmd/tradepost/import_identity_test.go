@@ -148,3 +148,67 @@ func TestImport_JoinedColumns(t *testing.T) {
 		wantContains(t, tradepost(t, d, "", "import", "account", tempCSV(t, "A,B\n1,200\n"), "--map", mapping).stderr, want)
 	}
 }
+
+func TestBirthDateIsNotInTheFuture(t *testing.T) {
+	d := newTestNode(t)
+	born := func(days int) string { return "birthdate=" + d.clock().AddDate(0, 0, days).Format("2006-01-02") }
+	mustRun(t, d, "record", "create", "contact", "last_name=Silva", born(-2))
+	for _, args := range [][]string{{"create", "contact", "last_name=Berg"}, {"update", "contact", exportedRows(t, d, "contact", "id", "")}} {
+		r := tradepost(t, d, "", append(append([]string{"record"}, args...), born(2))...)
+		wantContains(t, r.stderr, "birthdate: a date of birth cannot be in the future")
+	}
+}
+
+func TestImport_EditedExport(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "name=Acme")
+	mustRun(t, d, "record", "create", "account", "name=Bolt", "external_id=B")
+	file := mustRun(t, d, "export", "account")
+	importCounting(t, d, api.JobCounts{Unchanged: 2}, "account", file)
+	importCounting(t, d, api.JobCounts{Updated: 1, Unchanged: 1}, "account", strings.Replace(file, "Acme", "Apex", 1))
+	importCounting(t, d, api.JobCounts{Failed: 1, Unchanged: 1}, "account", file, "--key", "external_id")
+	importCounting(t, d, api.JobCounts{Updated: 1, Unchanged: 1}, "account", strings.Replace(mustRun(t, d, "export", "account", "--fields", "id,name"), "Apex", "Axis", 1))
+
+	const added = "id,external_id,name\n,B,Bolt Ltd\n,C,Cog\n,,Dyno\n"
+	importCounting(t, d, api.JobCounts{Updated: 1, Created: 2}, "account", added)
+	importCounting(t, d, api.JobCounts{Unchanged: 3}, "account", added)
+	wantExportedRows(t, d, "account", "external_id,name", `name != "Dyno"`, ",Axis\nB,Bolt Ltd\nC,Cog")
+
+	other := newTestNodeAfter(t, d)
+	importCounting(t, other, api.JobCounts{Created: 1}, "account", "external_id,name\nB,Old name\n")
+	importCounting(t, other, api.JobCounts{Created: 1, Updated: 1}, "account", file)
+}
+
+func TestImport_AgainKeepsAutomaticValues(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme", "payment_terms=Net 30")
+	const header = "external_id,account,invoice_date,number,status,payment_terms,total\n"
+	const invoices = header + "1,A,2026-01-05,,,,120 EUR\n2,A,2026-01-05,,draft,Net 60,\n"
+	const lines = "external_id,invoice,description,quantity,unit_price,amount\n1,1,Bolt,1,100 EUR,100.01 EUR\n"
+	importCounting(t, d, api.JobCounts{Created: 2}, "invoice", invoices)
+	importCounting(t, d, api.JobCounts{Created: 1}, "invoice_line", lines)
+	importCounting(t, d, api.JobCounts{Unchanged: 2}, "invoice", invoices)
+	importCounting(t, d, api.JobCounts{Unchanged: 1}, "invoice_line", lines)
+	importCounting(t, d, api.JobCounts{Updated: 1}, "invoice", header+"2,A,2026-01-05,,,,\n")
+	wantExportedRows(t, d, "invoice", "status,payment_terms,total", "", "draft,Net 30,100.00 EUR\ndraft,,")
+}
+
+func TestImport_ExplainsMissingParent(t *testing.T) {
+	d := newTestNode(t)
+	name := tempCSV(t, "external_id,name,parent\nA,Acme,B\nB,Bolt,A\nC,Cog,C\nD,Dock,E\nE,Elm,\nF,Fir,X\n")
+	r := tradepost(t, d, "", "import", "account", name)
+	wantContains(t, r.stdout+r.stderr, "cycle: A → B → A", "cycle: B → A → B", "cycle: C → C", `"E" comes later in the file, at line 6`, `external_id is "X"`)
+	runImport(t, d, cli.ExitFailed, "account", name+".failed.csv")
+	wantExportedRows(t, d, "account", "external_id", `parent.external_id == "E"`, "D")
+}
+
+func TestNationalPhoneNumberInFiltersAndLinks(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "site", "add", "lisbon", "--city", "Lisbon", "--country", "PT")
+	importCounting(t, d, api.JobCounts{Created: 3}, "account", "external_id,name,phone\nP1,Phone 1,+351 21 234 5678\nP2,Phone 2,+34 912 345 678\nP3,Phone 3,\n")
+	for filter, want := range map[string]string{`phone == "21 234 5678"`: "P1", `phone in ["212345678", "912345678"]`: "P1", `phone != "212345678"`: "P2\nP3"} {
+		wantExportedRows(t, d, "account", "external_id", filter, want)
+	}
+	importCounting(t, d, api.JobCounts{Created: 1}, "contact", "last_name,account.phone\nCaller,21 234 5678\n")
+	wantExportedRows(t, d, "contact", "last_name", `account.external_id == "P1"`, "Caller")
+}

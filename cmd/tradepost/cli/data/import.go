@@ -49,23 +49,26 @@ CRM are recognized automatically. Use --map for other columns:
   --map "Notes="                          ignore the column
   --map "Phone=phone?"                    keep the old value if the cell is empty or invalid
 
-Links are looked up by external_id by default. An empty cell or NULL clears a field,
-except for an opt-out such as do_not_call, which only false clears.
-Fields without a column are left unchanged. --create-links order creates missing orders
+An empty cell or NULL clears a field, unless the value was filled in automatically, such as
+a document number or a default. To clear an opt-out such as do_not_call, write false.
+Fields without a column are left unchanged.
+
+Links are looked up by external_id by default. --create-links order creates missing orders
 from the mapped columns, and the records that they link to, so one flat file can produce
 accounts, orders and order lines.
 
 Date and number formats are detected from the whole file. A row fails if a value such as
-3/4/2026, 1.200, $20 or a discount of 0.15 stays ambiguous. The error names the flag that
-settles it: --dates, --decimals, --currency or --percentages.
+3/4/2026, 1.200, $20 or a discount of 0.15 is still ambiguous. The error names the flag
+to pass: --dates, --decimals, --currency or --percentages.
 
-Rows are matched to records by --key, which defaults to external_id if a column maps to
-it. Keys are compared exactly, and the key of a merged record leads to the survivor. A
-column for created_at dates new records; existing records keep their date.
+Rows are matched to records by --key. The default is id for a file from "tradepost export",
+and otherwise external_id. Keys are compared exactly, and the key of a merged record
+matches the record that it was merged into. A created_at column sets the creation time of
+new records, and is ignored for existing ones.
 
 Importing the same file again changes nothing. Rows that fail, or that were imported with
 invalid values omitted, are written to FILE.failed.csv with the reason, and the exit code
-is 1. Correct that file and import it; it keeps the formats of the original.
+is 1. Correct that file and import it; its dates and numbers are read as in the original.
 
 At an online branch, the command waits until the masters have processed every row. At an
 offline branch, it reports the number of pending rows. Run "tradepost job show" to see
@@ -108,13 +111,13 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.StringArrayVar(&s.MapValue, "map-value", nil, `translate a cell value, as "Header:cell=value" (repeatable)`)
 	f.StringArrayVar(&s.Set, "set", nil, `set a field in every row, as "field=value" (repeatable)`)
 	f.BoolVar(&s.IgnoreUnmapped, "ignore-unmapped", false, "ignore columns that match no field")
-	f.StringVar(&s.Key, "key", "", "unique field, or id, that matches rows to records (default: external_id if a column maps to it)")
+	f.StringVar(&s.Key, "key", "", "unique field, or id, that matches rows to records (default: id in an export, otherwise external_id)")
 	f.StringSliceVar(&s.KeyFrom, "key-from", nil, "columns to join with a hyphen to form the key")
 	f.BoolVar(&s.SkipDuplicates, "skip-duplicates", false, "skip accounts, contacts and leads that are definite duplicates of a record with another key")
 	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "skip rows in which this column is empty")
 	f.StringArrayVar(&s.Skip, "skip", nil, `skip rows that match "Header=cell", where * is a wildcard (repeatable)`)
 	f.StringVar(&s.Mode, "mode", api.ImportUpsert, "import mode: create, upsert or update")
-	f.StringVar(&s.Currency, "currency", "", "currency for amounts without one, and for symbols such as $ or kr, such as EUR")
+	f.StringVar(&s.Currency, "currency", "", "currency code, such as EUR, for amounts with no currency or an ambiguous symbol like $")
 	f.StringVar(&s.Encoding, "encoding", "", "file encoding, such as windows-1252 (default: detect UTF-8, a byte order mark or windows-1252)")
 	f.StringVar(&s.Dates, "dates", "", "order of day, month and year in dates such as 3/4/26: dmy, mdy or ymd (default: detect)")
 	f.StringVar(&s.Decimals, "decimals", "", "decimal separator: point or comma (default: detect)")
