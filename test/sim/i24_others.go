@@ -12,7 +12,7 @@ import (
 // otherFieldsKept checks I24: fields that a mutation does not name keep their values, stamps and elements,
 // including fields that the author's schema lacks. Fields that were and still are derived may change.
 // So may an order's status, which its shipments determine. Merges and the review items of collisions are
-// exempt, and an edit of a merged record applies to its survivor.
+// exempt, a repair may close any review item, and an edit of a merged record applies to its survivor.
 func otherFieldsKept(h *History) error {
 	for _, t := range h.Timelines {
 		for i := range t.Decisions {
@@ -35,6 +35,9 @@ func (d *Decision) checkOtherFields(t *Timeline, before, after *crm.Record) erro
 		return nil
 	}
 	named := map[crm.FieldID]bool{}
+	if after.Entity == crm.EntityReview && after.Value(crm.ReviewResolution).Str() == crm.ResolutionRepaired {
+		named[crm.ReviewStatus] = true
+	}
 	for _, op := range d.Mutation.Ops {
 		targetsRecord := recordOf(op) == keyOf(after) || t.survivorOf(op, d.Rev-1) == after.ID
 		for _, c := range op.Cells {
