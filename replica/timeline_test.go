@@ -185,7 +185,8 @@ func TestPurge_ReviewItemValuesAfterRestore(t *testing.T) {
 		m.set(func() { m.holdFeed = true })
 		m.edit(patch(catalog.Account, "mover", crm.Version{Rev: m.head()}, text(accTerritory, "east")))
 		saved := b.backup(m)
-		rejectedSeq := b.commit(patch(catalog.Account, "mover", b.version("mover"), text(accDescription, "TYPED-in vain")))
+		rejectedSeq := b.commit(patch(catalog.Account, "mover", b.version("mover"), text(accDescription, "TYPED-in vain")),
+			account("local", text(accTerritory, "north"))) // with a second account, the item stays at this site
 		synctest.Wait()
 		m.set(func() { m.holdFeed = false })
 		time.Sleep(10 * time.Minute)
