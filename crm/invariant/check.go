@@ -129,7 +129,7 @@ func (c *checker) addSubject(r record, cause string) bool {
 
 func (c *checker) checkSubject(s *subject) error {
 	was := c.before.get(s.e, s.ID)
-	var reported []*invariant
+	var reported []string
 	for i := range table {
 		inv := &table[i]
 		if inv.onlyAfter != nil && !slices.ContainsFunc(s.causes, func(cause string) bool { return slices.Contains(inv.onlyAfter, cause) }) {
@@ -137,8 +137,9 @@ func (c *checker) checkSubject(s *subject) error {
 		}
 		before, after := inv.breaches(c.before, was), inv.breaches(c.after, s.record)
 		worse, unchanged := compare(before, after)
+		covered := slices.ContainsFunc(inv.coveredBy, func(name string) bool { return slices.Contains(reported, name) })
 		worse = slices.DeleteFunc(worse, func(b breach) bool {
-			return inv.byEdits && (slices.ContainsFunc(reported, inv.isCoveredBy) || !c.counts(b)) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
+			return covered || inv.byEdits && !c.counts(b) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
 		})
 		if improved, _ := compare(after, before); len(worse) == 0 && len(improved) == 0 {
 			continue
@@ -147,7 +148,7 @@ func (c *checker) checkSubject(s *subject) error {
 			return err
 		}
 		if len(worse) > 0 {
-			reported = append(reported, inv)
+			reported = append(reported, inv.name)
 		}
 	}
 	return nil

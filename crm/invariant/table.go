@@ -19,7 +19,8 @@ type invariant struct {
 	// byEdits means that the state is legitimate if users chose it knowingly, such as an overpayment. A breach
 	// then counts only because of the edits that caused it; see breach.sides.
 	byEdits bool
-	// coveredBy, if not nil, lists the invariants that the same edits can break; see isCoveredBy.
+	// coveredBy lists earlier invariants whose review item also describes a breach of this one by the same
+	// mutation. Any other breach needs its own item, or else the repair of one would hide the other.
 	coveredBy []string
 	// onlyAfter, if not nil, lists the entities whose changes can affect the result. It saves a replica the
 	// reads that would make it decide unrelated pending edits again.
@@ -97,22 +98,14 @@ var table = []invariant{
 		refusal: "%s is shipped or invoiced, so it cannot move to another account; first recall its shipments and void or fully credit its invoices, or merge the accounts",
 		message: "One site moved %s to another account while another site shipped or invoiced it"},
 	{name: "payment_within_invoice", subjects: invoices, find: overpaid, byEdits: true, onlyAfter: []string{"invoice", "payment", "credit_note"},
-		message: "Payments or credit notes from two sites add up to more than the total of %s. Refund the difference, or take back a payment or credit note that was recorded in error"},
+		coveredBy: []string{"void_invoice_unsettled", "credit_within_invoice", "refund_within_paid"},
+		message:   "Payments or credit notes from two sites add up to more than the total of %s. Refund the difference, or take back a payment or credit note that was recorded in error"},
 	{name: "recorded_once", subjects: []string{"account", "order", "invoice"}, find: recordedTwice, byEdits: true, onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
 		coveredBy: []string{"fulfilled_within_order", "credit_within_invoice", "refund_within_paid", "payment_within_invoice"},
 		message:   "Two sites each recorded the same shipment, invoice, credit note or payment for %s. Dismiss this item if both are correct"},
 	{name: "issued_as_seen", subjects: billingDocuments, find: issuedContent, byEdits: true, onlyAfter: billingDocuments,
-		message: "One site issued %s while another changed the draft, so the customer's copy may differ from it"},
-}
-
-// isCoveredBy reports whether a review item for other also describes a breach of inv, which has byEdits, by
-// the same mutation. By default, any invariant without byEdits does. Unrelated breaches need their own
-// items, or else the repair of one would hide the other.
-func (inv *invariant) isCoveredBy(other *invariant) bool {
-	if inv.coveredBy != nil {
-		return slices.Contains(inv.coveredBy, other.name)
-	}
-	return !other.byEdits
+		coveredBy: []string{"credit_not_negative", "invoice_lines_priced"},
+		message:   "One site issued %s while another changed the draft, so the customer's copy may differ from it"},
 }
 
 // breaches returns the ways in which the subject breaks the invariant.
