@@ -78,8 +78,15 @@ func (dr *Draft) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 
 // Children yields the live records of c.Entity whose link field c.Field points to parent.
 func (dr *Draft) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return dr.withWrites(dr.d.View.Children(c, parent), func(r *crm.Record) bool {
+		return r.Entity == c.Entity.ID && !r.Deleted && r.Value(c.Field.ID).Link() == parent
+	})
+}
+
+// withWrites yields the stored records that the mutation has not written, then the written ones that match.
+func (dr *Draft) withWrites(stored iter.Seq2[*crm.Record, error], matches func(*crm.Record) bool) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
-		for r, err := range dr.d.View.Children(c, parent) {
+		for r, err := range stored {
 			if err == nil && dr.d.working[r.ID] != nil {
 				continue
 			}
@@ -88,8 +95,7 @@ func (dr *Draft) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Recor
 			}
 		}
 		for _, id := range dr.d.writeOrder {
-			r := dr.d.working[id]
-			if r.Entity == c.Entity.ID && !r.Deleted && r.Value(c.Field.ID).Link() == parent && !yield(r, nil) {
+			if r := dr.d.working[id]; matches(r) && !yield(r, nil) {
 				return
 			}
 		}
@@ -108,21 +114,7 @@ func (dr *Draft) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, 
 
 // Under yields the live records whose Root is root, except the root record itself.
 func (dr *Draft) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return func(yield func(*crm.Record, error) bool) {
-		for r, err := range dr.d.View.Under(root) {
-			if err == nil && dr.d.working[r.ID] != nil {
-				continue
-			}
-			if !yield(r, err) || err != nil {
-				return
-			}
-		}
-		for _, id := range dr.d.writeOrder {
-			if r := dr.d.working[id]; r.Root == root && r.ID != root && !r.Deleted && !yield(r, nil) {
-				return
-			}
-		}
-	}
+	return dr.withWrites(dr.d.View.Under(root), func(r *crm.Record) bool { return r.Root == root && r.ID != root && !r.Deleted })
 }
 
 // SetByOp reports whether an op of the mutation sets or clears the record's field.

@@ -17,22 +17,9 @@ func (dr *Draft) IsOwn(s crm.Stamp) bool { return s == dr.d.stamp }
 
 // Deleted yields the tombstones of c.Entity whose link field c.Field points to parent.
 func (dr *Draft) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return func(yield func(*crm.Record, error) bool) {
-		for r, err := range dr.d.View.Deleted(c, parent) {
-			if err == nil && dr.d.working[r.ID] != nil {
-				continue
-			}
-			if !yield(r, err) || err != nil {
-				return
-			}
-		}
-		for _, id := range dr.d.writeOrder {
-			r := dr.d.working[id]
-			if r.Entity == c.Entity.ID && r.Deleted && r.Value(c.Field.ID).Link() == parent && !yield(r, nil) {
-				return
-			}
-		}
-	}
+	return dr.withWrites(dr.d.View.Deleted(c, parent), func(r *crm.Record) bool {
+		return r.Entity == c.Entity.ID && r.Deleted && r.Value(c.Field.ID).Link() == parent
+	})
 }
 
 // OpenCollision returns the review item for the invariant and subject that was open before the mutation, or
