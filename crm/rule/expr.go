@@ -158,12 +158,15 @@ func (ev *evaluation) ResolveName(name string) (any, bool) {
 	if s.condition != nil {
 		return types.Bool(s.condition.Test(v)), true
 	}
+	if query.IsText(v.Kind()) && s.path.Field.IsIdentifier() {
+		return celValue{v: v, identifier: s.path.Field}, true
+	}
 	return ev.toCEL(v), true
 }
 
 func (ev *evaluation) toCEL(v crm.Value) ref.Val {
 	if v.Kind() == crm.Instant {
-		return celValue{v, ev.UTCOffset}
+		return celValue{v: v, utcOffset: ev.UTCOffset}
 	}
 	return toCEL(v)
 }

@@ -31,7 +31,8 @@ func testEntities() []*crm.Entity {
 		field(19, "amount", crm.Decimal, money), field(20, "discount", crm.Decimal), field(21, "close_date", crm.Date),
 		field(22, "seen_at", crm.Instant), field(23, "done", crm.Bool), field(24, "tags", crm.Choices), field(25, "phone", crm.Phone),
 		field(26, "email", crm.Email), field(27, "site", crm.URL), field(28, "about", crm.Link), field(29, "pieces", crm.Integer),
-		field(30, "address", crm.Address), field(31, "mobile", crm.Phone), field(32, "expected", crm.Decimal, money), field(33, "reason", crm.Text)}}
+		field(30, "address", crm.Address), field(31, "mobile", crm.Phone), field(32, "expected", crm.Decimal, money), field(33, "reason", crm.Text),
+		field(34, "code", crm.Text, func(f *crm.Field) { f.Unique = true })}}
 	return []*crm.Entity{account, deal}
 }
 
@@ -62,9 +63,9 @@ func sampleRecords() Records {
 	values := map[crm.FieldID]crm.Value{16: crm.TextValue("Häusler  renewal"), 17: crm.LinkValue(acmeID), 18: crm.ChoiceValue("won"),
 		19: crm.DecimalValue(150050, 2, "EUR"), 20: crm.DecimalValue(15, 2, ""), 21: day, 22: crm.InstantValue(time.Date(2026, 1, 31, 10, 0, 0, 0, time.UTC)),
 		23: crm.BoolValue(true), 24: crm.ChoicesValue("red", "Blue"), 25: crm.PhoneValue("+351 21 123 45 67"), 26: crm.EmailValue("Ana@Example.com"),
-		29: crm.IntegerValue(-3), 31: crm.PhoneValue("00351 211234567")}
+		29: crm.IntegerValue(-3), 34: crm.TextValue("aB"), 31: crm.PhoneValue("00351 211234567")}
 	now := record(101, otherID, values)
-	values[18], values[19] = crm.ChoiceValue("open"), crm.DecimalValue(100, 0, "EUR")
+	values[18], values[19], values[34] = crm.ChoiceValue("open"), crm.DecimalValue(100, 0, "EUR"), crm.TextValue("Ab")
 	was := record(101, otherID, values)
 	account := record(100, acmeID, map[crm.FieldID]crm.Value{16: crm.TextValue("ACME Ltd"), 17: crm.AddressValue(crm.PostalAddress{City: "Łódź", Country: "Poland"})})
 	return Records{Now: now, Was: was, Linked: func(_ crm.EntityID, id crm.RecordID) (*crm.Record, error) {
@@ -91,6 +92,7 @@ func TestExpr_Value(t *testing.T) {
 		`was.account.name == "acme ltd" && was.account == account`: "true",
 		`updated_by == "ana" && date(updated_at) > close_date`:     "true",
 		`phone == mobile && email != name`:                         "true",
+		`code != was.code && code == "a" + "B"`:                    "true",
 		`tags == was.tags && size(tags) == 2 && size(name) > 3`:    "true",
 		// null equals only null and has no order
 		`reason == "x" || reason > "a" || expected < 5 || expected > amount`: "false",

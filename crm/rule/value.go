@@ -48,8 +48,9 @@ func typeOf(k crm.Kind) *cel.Type {
 
 // A celValue wraps a value other than Null, Bool or Choices for CEL evaluation.
 type celValue struct {
-	v         crm.Value
-	utcOffset crm.UTCOffset // for an Instant: determines its date
+	v          crm.Value
+	utcOffset  crm.UTCOffset // for an Instant: determines its date
+	identifier *crm.Field    // for a text: its field, if that is an identifier
 }
 
 var _ ref.Val = celValue{}
@@ -93,12 +94,17 @@ func (d celValue) ConvertToType(t ref.Type) ref.Val { return types.NewErr("no su
 func (d celValue) Type() ref.Type                   { return typeOf(d.v.Kind()) }
 func (d celValue) Value() any                       { return d.v }
 
-// Equal compares like a filter: text is folded, phone numbers are normalized, and the scale of numbers is
-// ignored.
+// Equal compares like a filter: text is folded unless it is an identifier, phone numbers are normalized, and
+// the scale of numbers is ignored.
 func (d celValue) Equal(other ref.Val) ref.Val {
 	w := fromCEL(other)
 	if d.v.Kind() == crm.Phone && w.Kind() == crm.Phone {
 		return types.Bool(bytes.Equal(crm.AppendKey(nil, d.v), crm.AppendKey(nil, w)))
+	}
+	if o, ok := other.(celValue); ok && query.IsText(d.v.Kind()) && query.IsText(w.Kind()) {
+		if f := cmp.Or(d.identifier, o.identifier); f != nil {
+			return types.Bool(f.EqualityText(d.v.Str()) == f.EqualityText(w.Str()))
+		}
 	}
 	c, ok := compareValues(d.v, w)
 	return types.Bool(ok && c == 0)
