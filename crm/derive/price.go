@@ -138,12 +138,12 @@ func (t priceTerms) matches(price entity, r *crm.Record) bool {
 	if quantity.IsNull() {
 		quantity = crm.DecimalValue(1, 0, "")
 	}
-	return (book == "" || book == crm.FoldText(t.book)) && (t.currency == "" || price.value(r, "price").Currency() == t.currency) &&
+	return (book == "" || book == crm.FoldCase(t.book)) && (t.currency == "" || price.value(r, "price").Currency() == t.currency) &&
 		(from.IsNull() || from.Int() <= t.date) && (until.IsNull() || until.Int() >= t.date) && crm.Compare(minQuantity, quantity) <= 0
 }
 
 func (t priceTerms) bookOf(price entity, r *crm.Record) string {
-	return crm.FoldText(price.value(r, "book").Str())
+	return crm.FoldCase(price.value(r, "book").Str())
 }
 
 // takesPrecedence reports whether price a takes precedence over b. It prefers the customer's price book,

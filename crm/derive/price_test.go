@@ -25,6 +25,7 @@ func TestFillPrices(t *testing.T) {
 		{order("account=dealer order_date=2026-07-01"), "order=o quantity=100 product=net", "7 EUR"},
 		{order("account=dealer order_date=2027-07-01"), "order=o quantity=1 product=net", "11 EUR"},
 		{order("account=acme price_book=Dealers order_date=2026-07-01"), "order=o quantity=1 product=net", "8 EUR"},
+		{order("account=acme price_book=Déalers order_date=2026-07-01"), "order=o quantity=1 product=net", "11 EUR"},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1 product=net unit_price=1_EUR", "1 EUR"},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1 product=net amount=1_EUR", ""},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1", ""},
