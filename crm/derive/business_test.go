@@ -17,7 +17,8 @@ import (
 
 // A fixture decides mutations against a store, like a master. Records are named entity/alias.
 type fixture struct {
-	intent string // of the next edits; "" is an ordinary edit
+	intent    string        // of the next edits; "" is an ordinary edit
+	utcOffset crm.UTCOffset // of the author
 	testing.TB
 	db       *store.DB
 	schema   *crm.Schema
@@ -115,7 +116,7 @@ func (fx *fixture) doAs(node crm.NodeID, seen crm.Rev, texts ...string) crm.Outc
 func (fx *fixture) decide(node crm.NodeID, seen crm.Rev, ops ...crm.Op) (out crm.Outcome) {
 	fx.Helper()
 	fx.seq++
-	m := &crm.Mutation{Node: node, Seq: fx.seq, Actor: fmt.Sprint("clerk", node), Intent: cmp.Or(fx.intent, "test"), Ops: ops}
+	m := &crm.Mutation{Node: node, Seq: fx.seq, Actor: fmt.Sprint("clerk", node), Intent: cmp.Or(fx.intent, "test"), UTCOffset: fx.utcOffset, Ops: ops}
 	for i := range ops {
 		ops[i].BaseVersion.Rev = seen
 	}

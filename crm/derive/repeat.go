@@ -101,19 +101,20 @@ func (e entity) editedAfterScheduling(r *crm.Record, c crm.Cell) bool {
 	return f != nil && r.Cell(f.ID) != nil && c.Stamp.HLC > r.Cell(f.ID).Stamp.HLC
 }
 
-// ownerTimeZone returns the time zone of the record's owner, or UTC if it is unknown.
+// ownerTimeZone returns the time zone of the record's owner or, if that is unknown, the author's UTC offset.
 func (e entity) ownerTimeZone(d *decide.Draft, r *crm.Record) (businesshours.Zone, error) {
-	utc, user := businesshours.Zone{{}}, e.entityNamed(d, "user")
+	fallback, user := businesshours.Zone{{Offset: time.Duration(d.Mutation().UTCOffset) * time.Minute}}, e.entityNamed(d, "user")
 	if user.Entity == nil || e.link(r, "owner").IsZero() {
-		return utc, nil
+		return fallback, nil
 	}
 	owner, err := d.Record(user.ID, e.link(r, "owner"))
 	if owner == nil || err != nil {
-		return utc, err
+		return fallback, err
 	}
-	zone, err := businesshours.ParseZone(user.value(owner, "clock_changes").Str())
-	if err != nil {
-		return utc, nil // user input is not validated for this field, so fall back to UTC
+	transitions := user.value(owner, "clock_changes").Str()
+	zone, err := businesshours.ParseZone(transitions)
+	if transitions == "" || err != nil {
+		return fallback, nil // an API client can store any text in the field
 	}
 	return zone, nil
 }

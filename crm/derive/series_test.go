@@ -51,3 +51,12 @@ func TestBusiness_LateTaskSkipsDaysThatEndedForItsOwner(t *testing.T) {
 	fx.mustAccept(fx.do("edit activity/t done=true"))
 	fx.wantRows("activity", []string{"due_date"}, "1970-01-02", "1970-01-10")
 }
+
+func TestBusiness_LateTaskUsesTheAuthorsDateIfItsOwnerHasNoZone(t *testing.T) {
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("create user/ana name=Ana email=ana@example.com", "create activity/t kind=task owner=ana at=1970-01-01T10:00:00Z due_date=1970-01-02 repeat=daily"))
+	fx.setClock(8*24 + 20)
+	fx.utcOffset = 11 * 60
+	fx.mustAccept(fx.do("edit activity/t done=true"))
+	fx.wantRows("activity", []string{"due_date"}, "1970-01-02", "1970-01-10")
+}
