@@ -3,6 +3,7 @@ package invariant
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
@@ -130,10 +131,20 @@ func (c *checker) alters(doc, was, now record) bool {
 		!isImported(doc) && c.overrides(was, slices.Concat(contentFields, balanceFields))
 }
 
+// lineImportPeriod is how long after its first line a document that was imported without a total accepts
+// more lines. It leaves time to correct and import the rows that failed.
+const lineImportPeriod = 24 * time.Hour
+
 // acceptsLines reports whether lines may be added to a locked document. Package derive keeps the lines of an
-// imported document within its total. Without a total, the first payment or credit note makes it final.
+// imported document within its total. Without a total, the document is final after lineImportPeriod, or with
+// its first payment or credit note.
 func (c *checker) acceptsLines(doc record) bool {
-	return isImported(doc) && (!doc.value("imported_total").IsNull() || len(c.before.settlements(doc)) == 0)
+	if !isImported(doc) || !doc.value("imported_total").IsNull() {
+		return isImported(doc)
+	}
+	expired := func(s crm.Stamp) bool { return c.Now().Time().Sub(s.HLC.Time()) > lineImportPeriod }
+	return len(c.before.settlements(doc)) == 0 &&
+		!slices.ContainsFunc(c.before.lines(doc), func(line record) bool { return slices.ContainsFunc(line.stamps("created_at"), expired) })
 }
 
 // edits reports whether a user's edit changed the field. A merge of the linked record changes the value but

@@ -95,6 +95,14 @@ func TestIssued_Import(t *testing.T) {
 		fx.must(strings.TrimSuffix(header, "total=100_EUR"), lines+line("a"), lines+line("b"), pay("p", 100))
 		fx.expect(crm.CodeIssued, priced("c", "999_EUR"))
 	})
+	c.run(t, "no total, days later", func(fx *fixture) {
+		const day = 24 * 60 * 60 // the fixture's clock advances a second with each edit
+		fx.must(strings.TrimSuffix(header, "total=100_EUR"))
+		fx.seq += 2 * day
+		fx.must(lines+line("a"), lines+line("b"))
+		fx.seq += day
+		fx.expect(crm.CodeIssued, priced("c", "999_EUR"))
+	})
 	c.run(t, "undo", func(fx *fixture) {
 		fx.must(header, lines+line("a"), "as import.undo; delete invoice_line/a", "as import.undo; delete invoice/i", "restore invoice/i", "restore invoice_line/a")
 	})
