@@ -53,7 +53,7 @@ func (c *checker) addAccountOf(r record) {
 		return
 	}
 	// Only the masters can find that a branch's new payment repeats one that the branch did not have.
-	mayRepeat := cause == "payment" && !r.value("reference").IsNull() && !((c.AtMaster() || c.Optimistic()) && c.createdNow(r))
+	mayRepeat := cause == "payment" && !((c.AtMaster() || c.Optimistic()) && c.createdNow(r))
 	if account := c.after.linked(r, "account"); account.exists() && (account.Deleted || mayRepeat) {
 		c.addSubject(account, cause)
 	}

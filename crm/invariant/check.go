@@ -50,7 +50,7 @@ var inputs = map[string]struct{ fields, links []string }{
 	"invoice_line":      {[]string{"quantity"}, []string{"invoice", "order_line"}},
 	"credit_note":       {[]string{"status", "total"}, invoices},
 	"credit_note_line":  {nil, []string{"credit_note"}},
-	"payment":           {[]string{"amount", "reference"}, invoices},
+	"payment":           {[]string{"amount", "reference", "payment_date"}, invoices},
 }
 
 func (c *checker) run() error {

@@ -332,6 +332,8 @@ func deposit(name string, euros int) string {
 	return strings.Replace(pay(name, euros), "invoice=i", "account=acme", 1)
 }
 
+func nextDay(payment string) string { return strings.Replace(payment, "2026-01-08", "2026-01-09", 1) }
+
 func receive(name string, quantity int) string {
 	return fmt.Sprintf("create return_order/%s order=o status=received; create return_order_line/%[1]s return_order=%[1]s product=bolt quantity=%d", name, quantity)
 }

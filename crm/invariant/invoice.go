@@ -1,6 +1,7 @@
 package invariant
 
 import (
+	"cmp"
 	"math/big"
 	"slices"
 	"strings"
@@ -134,8 +135,7 @@ func overpaid(s *state, invoice record) []breach {
 }
 
 // recordedTwice finds identical shipments or invoices of an order, identical credit notes of an invoice, and
-// identical payments of an invoice or account. Equal installments are common, so payments are identical only
-// if they have the same reference.
+// identical payments of an invoice or account.
 func recordedTwice(s *state, subject record) []breach {
 	if subject.e.Name == "order" {
 		return slices.Concat(
@@ -152,9 +152,11 @@ func recordedTwice(s *state, subject record) []breach {
 	return append(found, identicalPayments(s.children(subject, "payment"))...)
 }
 
+// identicalPayments finds payments of the same amount. Equal installments are common, so they must also have
+// the same reference or, if they have none, the same date.
 func identicalPayments(payments []record) []breach {
-	return identical(filter(payments, func(r record) bool { return r.value("reference").Str() != "" }), func(payment record) string {
-		return payment.number("amount").String() + " " + payment.value("reference").Str()
+	return identical(payments, func(payment record) string {
+		return payment.number("amount").String() + " " + cmp.Or(payment.value("reference").Str(), payment.value("payment_date").String())
 	})
 }
 
