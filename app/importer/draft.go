@@ -170,7 +170,7 @@ func (d *draft) put(t target, text string, opts cellOptions) error {
 		}
 		d.address[t.field] = append(d.address[t.field], addressPart{t.part, text, t.optional})
 		return nil
-	case t.optional && text == "":
+	case t.optional && text == "", isUnrevealed(t.field, text):
 		return nil
 	case t.link != nil && text != "":
 		return d.putLink(t, text)
@@ -315,7 +315,7 @@ type change struct {
 func (d *draft) changes(c *existingRecord) ([]change, error) {
 	out := make([]change, 0, len(d.values)+len(d.address))
 	add := func(f *crm.Field, newValue crm.Value) {
-		if oldValue := c.value(f); !newValue.Equal(oldValue) {
+		if oldValue := c.value(f); !equalInFile(f, newValue, oldValue) {
 			out = append(out, change{f.ID, oldValue, newValue})
 		}
 	}

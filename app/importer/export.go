@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/importer/vobject"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -131,6 +132,44 @@ func addressValues(v crm.Value) []string {
 	return []string{a.Street, a.City, a.State, a.PostalCode, a.Country}
 }
 
+// cellText returns the text of v, or a placeholder if v is still encrypted.
+func cellText(v crm.Value) string {
+	if v.Kind() == crm.Encrypted {
+		return api.EncryptedCell
+	}
+	return v.String()
+}
+
+// isUnrevealed reports whether a cell stands for an encrypted value that the export could not show.
+func isUnrevealed(f *crm.Field, text string) bool {
+	return f.Kind == crm.Encrypted && (text == api.EncryptedCell || text == api.UnreadableCell)
+}
+
+// equalInFile reports whether two values of f differ at most in ways that a file does not preserve: line
+// endings, surrounding spaces, and separators inside an element of a set.
+func equalInFile(f *crm.Field, a, b crm.Value) bool {
+	if a.Equal(b) {
+		return true
+	}
+	switch f.Kind {
+	case crm.Text:
+		return equalText(a.Str(), b.Str())
+	case crm.Address:
+		return slices.EqualFunc(addressValues(a), addressValues(b), equalText)
+	case crm.Choices:
+		x, errA := f.ParseText(a.String())
+		y, errB := f.ParseText(b.String())
+		return errA == nil && errB == nil && x.Equal(y)
+	}
+	return false
+}
+
+var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+func equalText(a, b string) bool {
+	return lineEndings.Replace(strings.TrimSpace(a)) == lineEndings.Replace(strings.TrimSpace(b))
+}
+
 type csvWriter struct {
 	columns
 	w     *csv.Writer
@@ -148,7 +187,7 @@ func (w *csvWriter) Add(rec *crm.Record) error {
 				w.cells = append(w.cells, w.escape(s, f.Kind))
 			}
 		case isText(f.Kind):
-			w.cells = append(w.cells, w.escape(v.String(), f.Kind))
+			w.cells = append(w.cells, w.escape(cellText(v), f.Kind))
 		case v.Kind() == crm.Decimal:
 			w.cells = append(w.cells, exportedNumber(f, v))
 		default:
@@ -236,7 +275,7 @@ func (w *vobjectWriter) Add(rec *crm.Record) (err error) {
 		switch c.field.Kind {
 		case crm.Link:
 			if !v.IsNull() {
-				cells[i], err = w.reader().Title(c.target, v.Link())
+				cells[i], err = w.liveTitle(c.target, v.Link())
 			}
 		case crm.Address:
 			cells[i] = c.part.Of(v.Address())
@@ -251,6 +290,17 @@ func (w *vobjectWriter) Add(rec *crm.Record) (err error) {
 		cells[0] = rec.ID.String()
 	}
 	return w.w.Write(cells)
+}
+
+// liveTitle returns the title of a link's target, or "" if the target is deleted or not visible. An import
+// keeps a link that a card omits, whereas the name of a deleted record could match another one.
+func (w *vobjectWriter) liveTitle(e crm.EntityID, id crm.RecordID) (string, error) {
+	rd := w.reader()
+	target, err := rd.Record(e, id)
+	if target == nil || target.Deleted || err != nil {
+		return "", err
+	}
+	return rd.Schema().EntityByID(e).TitleOf(target), nil
 }
 
 func (w *vobjectWriter) Close(io.Writer) error { return w.w.Close() }

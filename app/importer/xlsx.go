@@ -105,7 +105,7 @@ func (w *workbookWriter) cell(f *crm.Field, v crm.Value) (any, error) {
 			format += `"%"`
 		}
 	default:
-		return escapeForImport(v.String()), nil
+		return escapeForImport(cellText(v)), nil
 	}
 	style, ok := w.styles[format]
 	if !ok {

@@ -142,20 +142,33 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// writePage writes the next page into buf.
+// writePage writes the next page into buf. The export permission selects the records, and they are written
+// as the caller reads them. The export scope would drop links to entities that the caller may read but not
+// export, and an import of the file would then clear those links.
 func (x *Export) writePage(rd *app.Reader) (store.Page, error) {
-	exportable, err := rd.ForAction(access.Export)
+	x.rd = rd
+	exportable, err := app.ExportReader(rd.Reader, x.list.Entity)
 	if err != nil {
 		return store.Page{}, err
 	}
-	x.rd = &app.Reader{Reader: exportable, Call: rd.Call}
+	e := rd.Schema().EntityByID(x.list.Entity.ID)
+	for _, f := range x.list.Entity.Fields {
+		if e.FieldByID(f.ID) == nil { // its remaining cells would be empty
+			return store.Page{}, &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "you lost access to the field during the export; start the export again"}
+		}
+	}
 	page, err := exportable.List(x.list)
 	if err != nil {
 		return page, err
 	}
 	for _, rec := range page.Records {
+		if exportable.Restricted() {
+			if rec, err = rd.Record(e.ID, rec.ID); err != nil {
+				return page, err
+			}
+		}
 		if x.reveal {
-			if rec, err = x.decrypted(exportable, rec); err != nil {
+			if rec, err = x.decrypted(rd.Reader, rec); err != nil {
 				return page, err
 			}
 		}
@@ -166,20 +179,16 @@ func (x *Export) writePage(rd *app.Reader) (store.Page, error) {
 	return page, nil
 }
 
-// decrypted returns a copy of the record with its encrypted values decrypted, or cleared if the user may
+// decrypted returns a copy of the record with its encrypted values decrypted, or rec itself if the user may
 // not reveal them.
 func (x *Export) decrypted(rd *store.Reader, rec *crm.Record) (*crm.Record, error) {
 	allowed, err := app.May(rd, access.Reveal, x.list.Entity, rec.ID)
-	if err != nil {
-		return nil, err
+	if !allowed || err != nil {
+		return rec, err
 	}
 	out, keys := rec.Clone(), x.call.App.Env().Keys
 	for i, c := range out.Cells {
 		if c.Value.Kind() != crm.Encrypted {
-			continue
-		}
-		out.Cells[i].Value = crm.Value{}
-		if !allowed {
 			continue
 		}
 		text, err := keys.Encryptor(rd, "").Decrypt(rec, c.Field, c.Value)

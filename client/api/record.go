@@ -90,7 +90,7 @@ func formatObject(raw json.RawMessage) string {
 	case o.Title != "":
 		return o.Title
 	case o.Encrypted:
-		return "(encrypted)"
+		return EncryptedCell
 	case o.ID != "":
 		return o.ID
 	case o.Amount != "":
