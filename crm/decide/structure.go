@@ -73,7 +73,7 @@ func (x *structureCheck) parentField(r *crm.Record) *crm.Field {
 	return e.Field(e.Parent)
 }
 
-// report reports the collision. If the decision already has a review item about one of its records, it adds
+// report reports the collision. If the decision already has a review item about the same problem, it adds
 // the records to that item instead, so that the user gets one item.
 func (x *structureCheck) report(c Collision) error {
 	var refs []string
@@ -94,8 +94,11 @@ func (x *structureCheck) report(c Collision) error {
 	return nil
 }
 
-// itemAbout returns an open review item, written by this decision, that reports a conflict with a deletion
-// or a collision with another invariant and names one of the records. It returns nil if there is none.
+// itemAbout returns an open review item, written by this decision, that covers a collision of the given
+// records, the first of which is its subject. It returns nil if there is none.
+//
+// A conflict with a deletion covers it by naming any of the records. A collision with another invariant must
+// name the subject. Otherwise it is about a different problem, and its repair would close both.
 func (x *structureCheck) itemAbout(refs []string, invariant string) *crm.Record {
 	items := slices.Clone(x.reviews)
 	for _, id := range x.writeOrder {
@@ -105,11 +108,12 @@ func (x *structureCheck) itemAbout(refs []string, invariant string) *crm.Record 
 	}
 	for _, item := range items {
 		other := item.Value(crm.ReviewInvariant).Str()
-		eligible := other != "" && other != invariant || item.Value(crm.ReviewCode).Str() == string(crm.CodeDeleted)
 		isNamed := func(ref string) bool {
 			return ref == subjectRefOf(item) || slices.Contains(item.Value(crm.ReviewRelated).Set(), ref)
 		}
-		if eligible && item.Value(crm.ReviewStatus).Str() == "open" && slices.ContainsFunc(refs, isNamed) {
+		covers := other != "" && other != invariant && isNamed(refs[0]) ||
+			item.Value(crm.ReviewCode).Str() == string(crm.CodeDeleted) && slices.ContainsFunc(refs, isNamed)
+		if covers && item.Value(crm.ReviewStatus).Str() == "open" {
 			return item
 		}
 	}

@@ -279,6 +279,7 @@ func TestCheck_RepairLeavesUnrelatedCollisionsOpen(t *testing.T) {
 		{"hold, reprice and invoice", edits{hold, reprice, bill("i", 2)}, "edit order/o status=confirmed", "fulfilled_at_order_price"},
 		{"cancel, reprice and invoice", edits{cancel, reprice, bill("i", 2)}, "edit order/o status=confirmed", "fulfilled_at_order_price"},
 		{"cancel and two invoices", edits{cancel, bill("i", 2), bill("j", 2)}, "edit order/o status=confirmed", "recorded_once"},
+		{"delete the account, cancel and ship", edits{cancel + "; delete account/acme", ship("s", 4)}, "edit order/o status=confirmed", "deleted_parent"},
 	} {
 		c.run(t, tc.name, func(fx *fixture) {
 			fx.meet(tc.meet...)
