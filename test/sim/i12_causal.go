@@ -8,7 +8,9 @@ import (
 )
 
 // causalEditWins checks I12: if the author of a committed edit had seen the field's current value, the new
-// value wins regardless of clocks, policies and other edits. Disallowed transitions are still parked.
+// value wins regardless of clocks, policies and other edits. Disallowed transitions are still parked, and a
+// derived status may advance from the new value: an order that was shipped while on hold is shipped once it is
+// confirmed again.
 //
 // Cases in which the node cannot prove what the author saw are exempt, at the cost of a spurious conflict
 // (docs/internals/design/0002-sync-verification.md). These are edits from a rolled-back or renumbered disk,
@@ -21,7 +23,7 @@ func causalEditWins(h *History) error {
 		if c.field.ConflictPolicy() == crm.Transition && !c.field.AllowsTransition(c.before.Value.Str(), c.requested.Str()) {
 			return nil
 		}
-		if current := c.after.Value(c.field.ID); !current.Equal(c.requested) {
+		if current := c.after.Value(c.field.ID); !current.Equal(c.requested) && !c.advanced() {
 			return fmt.Errorf("edit %d of %s.%s overwrote the seen value %q, but at rev %d the field is %q instead of %q",
 				c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, c.requested)
 		}
@@ -47,6 +49,13 @@ type fieldChange struct {
 
 // sawPrevious reports whether the author's screen showed the previous value.
 func (c fieldChange) sawPrevious() bool { return c.screen.Shows(c.field.ID, c.before.Stamp) }
+
+// advanced reports whether the decision derived a status that follows the requested one.
+func (c fieldChange) advanced() bool {
+	cell := c.after.Cell(c.field.ID)
+	return c.field.ConflictPolicy() == crm.Transition && cell != nil && cell.Stamp.Derived() && cell.Stamp.Rev == c.decision.Rev &&
+		c.field.AllowsTransition(c.requested.Str(), cell.Value.Str())
+}
 
 // provablySeen reports whether the masters can determine that the author saw the previous value.
 func (c fieldChange) provablySeen() bool {
