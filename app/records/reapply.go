@@ -146,7 +146,7 @@ func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 			return err
 		}
 	}
-	return &crm.Error{Code: crm.CodeTerritory, Item: item.ID.String(), Message: "the record has moved to a territory that this site does not hold; apply the review item at head office"}
+	return &crm.Error{Code: crm.CodeTerritory, Item: item.ID.String(), Message: "the account of this edit is not in this site's territories; apply the review item at head office"}
 }
 
 // dependentsOf returns the open review items that are applied together with item, oldest first. These are

@@ -62,7 +62,7 @@ func TestEditForMovedAccountGoesToItsHolder(t *testing.T) {
 	for user, want := range map[string][]string{"oslo": {"INV-7", "INV-8"}, "billing": {"INV-7"}, "auditor": {"INV-9"}} {
 		got := fx.reviewMessages(user)
 		if !slices.EqualFunc(got, want, func(message, number string) bool {
-			return strings.HasPrefix(message, "Invoice "+number+" was not saved, because its account has moved")
+			return strings.HasPrefix(message, "Invoice "+number+" was not saved, because its account is not in the territories")
 		}) {
 			t.Errorf("%s sees %q, want items about %v", user, got, want)
 		}

@@ -170,9 +170,9 @@ func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 		moved = "it"
 	}
 	if !item.Root.IsZero() {
-		who = "a site that holds the territory, or head office,"
+		who = "head office or a site that holds " + moved
 	}
-	d.setField(item, crm.ReviewMessage, crm.TextValue(fmt.Sprintf("%s %s was not saved, because %s has moved to a territory that the author's site does not hold, or that site has lost the territory; %s can apply the edit",
+	d.setField(item, crm.ReviewMessage, crm.TextValue(fmt.Sprintf("%s %s was not saved, because %s is not in the territories of the site where the edit was made; %s can apply the edit",
 		e.Label, cmp.Or(crm.Clip(e.TitleOf(op.Draft())), op.Record.String()), moved, who)))
 	return nil
 }
