@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
 // intentApply is the intent of an edit that applies a review item.
@@ -76,6 +77,13 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 		return err
 	}
 	ops, closing := ed.Ops[:len(ed.Ops)-1], ed.Ops[len(ed.Ops)-1]
+	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
+	if err != nil {
+		return err
+	}
+	if err := checkDependencies(rd, unscoped, r.current, ops); err != nil {
+		return err
+	}
 	switch {
 	case len(ed.Ops) > crm.MaxOps || encodedSize(ed.Ops) > crm.MaxMutation-maxMutationOverhead:
 		ed.Ops, r.closing = ops, []crm.Op{closing}
