@@ -19,11 +19,12 @@ const intentApply = "review.apply"
 type reapplication struct {
 	id      crm.RecordID                                     // the item that the caller named
 	resolve func(*app.Reader, crm.RecordID, *app.Edit) error // builds the edit that applies and closes one item
+	owners  ownerKeeper
 
 	planned   bool
 	items     []*crm.Record            // the items left to apply
 	current   *crm.Record              // the item of the last edit
-	closing   []crm.Op                 // the op that closes current, if it did not fit into its edit
+	closing   []crm.Op                 // the ops that close current and assign owners, if they did not fit into its edit
 	startRevs map[crm.RecordID]crm.Rev // for each record of the items so far, its revision before the first edit; 0 if it was missing
 }
 
@@ -38,12 +39,12 @@ func (r *reapplication) next(rd *app.Reader, ed *app.Edit) error {
 			return err
 		}
 	}
-	if r.closing != nil {
-		ed.Intent, ed.Ops, r.closing = intentApply, r.closing, nil
+	if n := min(len(r.closing), maxClosingOps); n > 0 {
+		ed.Intent, ed.Ops, r.closing = intentApply, r.closing[:n:n], r.closing[n:]
 	} else if err := r.nextItem(rd, ed); err != nil {
 		return err
 	}
-	ed.Result.HasMoreEdits = len(r.items) > 0 || r.closing != nil
+	ed.Result.HasMoreEdits = len(r.items) > 0 || len(r.closing) > 0
 	if ed.Result.HasMoreEdits || r.current.ID != r.id || len(ed.Result.Records) == 0 { // the response is that of the last edit
 		ed.Result.Records = nil
 		if e, id := subjectOf(rd, named); e != nil {
@@ -76,7 +77,7 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 	if err := r.keepConflicts(rd, ed.Ops); err != nil {
 		return err
 	}
-	ops, closing := ed.Ops[:len(ed.Ops)-1], ed.Ops[len(ed.Ops)-1]
+	ops, closing := ed.Ops[:len(ed.Ops)-1], []crm.Op{ed.Ops[len(ed.Ops)-1]}
 	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
 	if err != nil {
 		return err
@@ -84,14 +85,28 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 	if err := checkDependencies(rd, unscoped, r.current, ops); err != nil {
 		return err
 	}
+	if err := r.owners.keep(rd, unscoped.Schema().Rules, r.current, ops); err != nil {
+		return err
+	}
+	if len(r.items) == 0 {
+		assignments, err := r.owners.takeDeferred(rd)
+		if err != nil {
+			return err
+		}
+		closing = append(closing, assignments...)
+	}
+	ed.Ops = slices.Concat(ops, closing)
 	switch {
-	case len(ed.Ops) > crm.MaxOps || encodedSize(ed.Ops) > crm.MaxMutation-maxMutationOverhead:
-		ed.Ops, r.closing = ops, []crm.Op{closing}
+	case len(ed.Ops) > crm.MaxOps, encodedSize(ed.Ops) > crm.MaxMutation-maxMutationOverhead, endsInMerge(ops) && len(closing) > 1:
+		ed.Ops, r.closing = ops, closing
 	case endsInMerge(ops):
-		ed.Ops = slices.Concat([]crm.Op{closing}, ops)
+		ed.Ops = slices.Concat(closing, ops)
 	}
 	return nil
 }
+
+// maxClosingOps is a number of closing ops that fits into one mutation.
+const maxClosingOps = crm.MaxOps / 4
 
 // maxMutationOverhead bounds the bytes of a mutation apart from its ops: the names, a guard, and an
 // idempotency key with a result of crm.MaxOps records.

@@ -78,3 +78,41 @@ func TestReview_ApplyNamesTheItemToApplyFirst(t *testing.T) {
 	wantRefused(s.orderItem + " was dismissed")
 	s.resolve(t, billingReviewer, s.invoiceItem, `{"action":"apply","fields":{"order":null}}`, 200)
 }
+
+// The sales role can confirm only the orders of its own team, and billing can edit any invoice.
+func TestReview_ApplyKeepsTheAuthorAsOwner(t *testing.T) {
+	s := newRejectedSale(t)
+	s.resolve(t, salesReviewer, s.orderItem, `{"action":"apply","fields":{"number":"X-2"}}`, 200)
+	s.resolve(t, billingReviewer, s.invoiceItem, `{"action":"apply"}`, 200)
+	for path, want := range map[string]struct{ Owner, Status string }{
+		"order/" + orderID:             {s.users[salesAuthor], "confirmed"},
+		"order_line/" + rejectedLineID: {},
+		"invoice/" + rejectedInvoiceID: {s.users[billingAuthor], "draft"},
+	} {
+		var got struct{ Owner, Status string }
+		must(t, json.Unmarshal([]byte(s.do(t, "system", "GET", "/api/v1/"+path, "", 200)), &got))
+		if got != want {
+			t.Errorf("%s: got %+v, want %+v", path, got, want)
+		}
+	}
+	if left := s.openItems(t); len(left) != 0 {
+		t.Errorf("%d items are still open", len(left))
+	}
+}
+
+// Without dependent items, one edit both creates the order and assigns it.
+func TestReview_ApplyOfOneItemKeepsTheAuthorAsOwner(t *testing.T) {
+	s := newRejectedSale(t)
+	for _, item := range s.openItems(t) {
+		if item.ID != s.orderItem {
+			s.resolve(t, "system", item.ID, `{"action":"dismiss"}`, 200)
+		}
+	}
+	s.resolve(t, salesReviewer, s.orderItem, `{"action":"apply","fields":{"number":"X-2"}}`, 200)
+	if got := s.do(t, "system", "GET", "/api/v1/order/"+orderID, "", 200); !strings.Contains(got, `"owner":"`+s.users[salesAuthor]+`"`) {
+		t.Errorf("got %s, want %s as the owner", got, salesAuthor)
+	}
+	if left := s.openItems(t); len(left) != 0 {
+		t.Errorf("got the open items %+v, want none", left)
+	}
+}
