@@ -120,6 +120,13 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	ops, unreverted := rec.Undo(e, versions, merge, u.edit.Node, u.edit.Seq)
 	title := titleOf(e, rec, merge)
 	for _, change := range unreverted {
+		if step, ok := u.reversibleCancellation(e, rec, versions, change.Field); ok {
+			if from := step.From.Str(); from == "confirmed" || from == "shipped" { // "shipped" is derived again from the shipments
+				ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, Undoes: u.edit.Edit(), Cells: []crm.Input{{Field: step.Field, Value: crm.ChoiceValue("confirmed")}}})
+				continue
+			}
+			change.Reason += `; to reopen the order, set its status to "confirmed"`
+		}
 		skipped := api.SkippedChange{Entity: e.Name, Record: rd.Disclose(rec.ID), Title: title, By: change.BlockedBy.Actor, Message: change.Reason}
 		if f := e.FieldByID(change.Field); f != nil {
 			skipped.Field = f.Name
@@ -139,4 +146,20 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	u.opsByRecord = append(u.opsByRecord, ops)
 	u.result.Reverted = append(u.result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(rec.ID), Title: title, Ops: crm.FormatOps(rd.Schema(), ops)})
 	return nil
+}
+
+// reversibleCancellation returns the step in which the edit set the field, if that canceled an order that has
+// been shipped or invoiced. The declared transitions, which [crm.Record.Undo] follows, make a cancellation
+// final, but invariant.AllowsTransition lets such an order be confirmed again.
+func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, field crm.FieldID) (crm.Step, bool) {
+	isSet := func(name string) bool { return e.Field(name) != nil && !rec.Value(e.Field(name).ID).IsNull() }
+	if e.Name != "order" || rec.Deleted || !isSet("status") || e.Field("status").ID != field || rec.Value(field).Str() != "cancelled" || !isSet("shipment_status") && !isSet("invoice_status") {
+		return crm.Step{}, false
+	}
+	for _, s := range crm.History(rec, past) {
+		if s.Field == field && s.FromKnown && s.Stamp == rec.Cell(field).Stamp && s.IsFromMutation(u.edit.Node, u.edit.Seq) {
+			return s, true
+		}
+	}
+	return crm.Step{}, false
 }

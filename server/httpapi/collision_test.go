@@ -82,3 +82,32 @@ func TestMutations_ImportIntentsAreReserved(t *testing.T) {
 		}
 	}
 }
+
+// A cancellation is final, unless its author had not seen that the order was invoiced or shipped.
+func TestCollision_UndoOfCancellation(t *testing.T) {
+	m := newRBACServer(t)
+	account := createdID(t, m.do(t, "system", "POST", "/api/v1/account", `{"name":"Acme"}`, 201))
+	for i, c := range []struct {
+		action, want string
+	}{{"", "cancelled"}, {"invoice", "confirmed"}, {"ship", "shipped"}} {
+		order := createdID(t, m.do(t, "system", "POST", "/api/v1/order", `{"account":"`+account+`","order_date":"2026-11-01","status":"confirmed"}`, 201))
+		m.do(t, "system", "POST", "/api/v1/order_line", `{"order":"`+order+`","line_number":1,"quantity":"10","unit_price":"10 EUR"}`, 201)
+		if c.action != "" {
+			if status, response := m.request("system", "POST", "/api/v1/order/"+order+"/"+c.action, `{}`); status >= 300 {
+				t.Fatal(response)
+			}
+		}
+		id, err := crm.ParseRecordID(order)
+		must(t, err)
+		_, err = m.decide(&crm.Mutation{Node: 99, Seq: crm.Seq(i + 1), Timeline: testLineage.Timeline, KnownRev: 1, Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Order, Record: id,
+			BaseVersion: crm.Version{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}}}}})
+		must(t, err)
+		result := m.do(t, "system", "POST", "/api/v1/undo", fmt.Sprintf(`{"node":99,"seq":%d}`, i+1), 200)
+		if got := m.do(t, "system", "GET", "/api/v1/order/"+order, "", 200); !strings.Contains(got, `"status":"`+c.want+`"`) {
+			t.Errorf("after %q: the undo returned %s and left %s, want the status %s", c.action, result, got, c.want)
+		}
+	}
+	if list := m.do(t, "system", "GET", "/api/v1/reviews", "", 200); strings.Contains(list, "collision") {
+		t.Errorf("the collision is still open: %s", list)
+	}
+}
