@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"path"
 	"regexp"
 	"strconv"
@@ -28,6 +27,10 @@ const (
 	maxOtherXML      = 32 << 20 // for each other part
 	maxSheetText     = 4 << 30  // for the cells of all rows; many cells can refer to one shared string
 )
+
+// maxRowNumber is the highest row number that is used as a line number. With the rows that can follow it in
+// maxSheetXML, line numbers stay within an int32.
+const maxRowNumber = 1 << 30
 
 var errLargeWorkbook = errors.New("the workbook is too large; save its first sheet as CSV and import that")
 
@@ -354,8 +357,8 @@ func (w *workbook) readRow() (fileRow, error) {
 		return fileRow{}, err
 	}
 	number, _ := strconv.Atoi(attribute(start, "r")) // the number is optional
-	if w.line = max(number, w.line+1); w.line >= math.MaxInt32 {
-		return fileRow{}, fmt.Errorf("the row number %d is out of range", w.line)
+	if w.line++; number > w.line && number <= maxRowNumber {
+		w.line = number
 	}
 	row := fileRow{line: w.line, end: int64(w.line)}
 	for column, size := 0, 0; ; {
@@ -369,16 +372,19 @@ func (w *workbook) readRow() (fileRow, error) {
 		}
 		column++
 		if ref := attribute(cell, "r"); ref != "" {
-			if column, _, err = excelize.CellNameToCoordinates(ref); err != nil {
-				return row, err
+			if n, _, err := excelize.CellNameToCoordinates(ref); err == nil && n >= 1 && n <= excelize.MaxColumns {
+				column = n
+			} else if row.malformed == "" {
+				row.malformed = fmt.Sprintf("the cell reference %q is not valid; check that each value is in the right column", crm.Clip(ref))
 			}
-		}
-		if column < 1 || column > excelize.MaxColumns {
-			return row, fmt.Errorf("row %d has a cell beyond the last column", w.line)
 		}
 		content, err := readCellContent(w.decoder)
 		if err != nil {
 			return row, err
+		}
+		if column > excelize.MaxColumns {
+			row.malformed = "the row has a cell beyond the last column of a sheet"
+			continue
 		}
 		text, typed := w.cellText(cell, content)
 		if size += len(text); size > maxRowBytes {

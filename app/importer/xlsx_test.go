@@ -187,15 +187,33 @@ func TestWorkbook_HostileXML(t *testing.T) {
 		"attributes":       {"", "<row" + strings.Repeat(` a=""`, maxAttributes+1) + "/>", crm.CodeTooLarge},
 		"long tag":         {`<si a="` + long + long + long + `"/>`, "", crm.CodeTooLarge},
 		"long string":      {"<si><t>" + long + "</t><t>" + long + "</t></si>", "", crm.CodeTooLarge},
-		"row number":       {"", `<row r="9223372036854775807"/>`, crm.CodeInvalid},
-		"column name":      {"", `<row><c r="ZZZZZZZZZZZZZZ2"><v>1</v></c></row>`, crm.CodeInvalid},
-		"too many cells":   {"", "<row>" + strings.Repeat("<c/>", excelize.MaxColumns+1) + "</row>", crm.CodeInvalid},
 		"unclosed element": {"", "<row><c>", crm.CodeInvalid},
 	} {
 		file := workbookOf(t, "", "", c.shared, nameHeaderXML+c.rows)
 		if _, err := analyzeTable("a.xlsx", "", strings.NewReader(file), fileOptions{}); crm.CodeOf(err) != c.want {
 			t.Errorf("%s: got %v, want code %s", name, err, c.want)
 		}
+	}
+}
+
+func TestWorkbook_MalformedRowFailsAlone(t *testing.T) {
+	const acme = `<c t="str"><v>Acme</v></c>`
+	for name, c := range map[string]struct{ row, want string }{
+		"reference":       {`<row><c r="2A"><v>1</v></c></row>`, `!reference "2A" is not valid`},
+		"column name":     {`<row><c r="ZZZZZZZZZZZZZZ2"><v>1</v></c></row>`, "!is not valid"},
+		"past the sheet":  {`<row><c r="XFE2"><v>1</v></c></row>`, "!is not valid"},
+		"past the header": {"<row>" + acme + acme + "</row>", "!2 cells"},
+		"too many cells":  {"<row>" + strings.Repeat("<c/>", excelize.MaxColumns) + acme + "</row>", "!beyond the last column"},
+		"row number":      {`<row r="9223372036854775807">` + acme + "</row>", "Acme"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := workbookOf(t, "", "", "", nameHeaderXML+c.row+`<row><c t="str"><v>Bolt</v></c></row>`)
+			p := planOf(t, file, api.ImportSpec{Entity: "account"})
+			wantValues(t, p, "name", c.want+" | Bolt")
+			if line := itemsOf(t, p)[0].row.line; line != 2 {
+				t.Errorf("the row is at line %d, want 2", line)
+			}
+		})
 	}
 }
 
