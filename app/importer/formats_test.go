@@ -84,9 +84,16 @@ func TestColumnValues(t *testing.T) {
 		{"opportunity.amount", spec{Currency: "EGP"}, "£20", "20 EGP"},
 		{"account.number_of_employees", spec{}, "1,200 | 12.0 | 1.5 | 5%", "1200 | 12 | !whole number | !whole number"},
 		{"shipment.weight", spec{}, "15% | 0.15 | $5", "0.15 | 0.15 | !not a number"},
-		{"opportunity.probability", spec{}, "15% | 0,5 % | 15 | 0,5", "15 | 0.5 | 15 | 0.5"},
+		{"opportunity.probability", spec{}, "15% | 0,5 % | 15 | 0,5", "15 | 0.5 | 15 | !can be 50% or 0.5%"},
+		{"opportunity.probability", spec{}, "0.15 | 20 | 1 | 0", "!can be 15% or 0.15% | 20 | !--percentages | 0"},
+		{"opportunity.probability", spec{}, "0.15% | 20", "0.15 | 20"},
+		{"opportunity.probability", spec{Percentages: "percent"}, "0.15 | 20", "0.15 | 20"},
 		{"opportunity.probability", spec{}, "0 | 0.15 | 1 | 20%", "0 | !can be 15% or 0.15% | !--percentages | 20"},
-		{"opportunity.probability", spec{}, "0 | 1", "0 | 1"},
+		{"opportunity.probability", spec{}, "0 | 1 | 1.00 | 1%", "0 | !can be 100% or 1% | !--percentages | 1"},
+		{"opportunity.probability", spec{}, "0 | 0.0", "0 | 0.0"},
+		{"opportunity.probability", spec{}, "1 | 10 | 50", "1 | 10 | 50"},
+		{"opportunity.probability", spec{Percentages: "fraction"}, "0 | 1", "0 | 100"},
+		{"opportunity.probability", spec{Percentages: "percent"}, "0 | 1", "0 | 1"},
 		{"opportunity.probability", spec{Percentages: "fraction"}, "0.15 | 1 | 0.5% | 15", "15 | 100 | 0.5 | !not a fraction"},
 		{"opportunity.probability", spec{Percentages: "fraction"}, "19 | 7", "19 | 7"},
 		{"opportunity.probability", spec{Percentages: "percent"}, "0.15", "0.15"},
@@ -141,7 +148,8 @@ func TestRecordedFormats(t *testing.T) {
 	}{
 		{"date order", "close_date\n3/4/2026\n3/14/2026\n", "", "", "close_date", "2026-03-04"},
 		{"contradictory dates", "close_date\n3/4/2026\n3/14/2026\n14/3/2026\n", "\n", "\n3/14/2026,,,,,\n", "close_date", "2026-03-14 | !--dates"},
-		{"percent", "probability\n0.5\n50\n", "", "", "probability", "0.5"},
+		{"percent", "probability\n1\n50\n", "", "", "probability", "1"},
+		{"mixed percentages", "probability\n0.5\n50\n", "", "", "probability", "!--percentages"},
 		{"typed number", sheetXML(t, "", "", "amount", `<c><v>2.125</v></c>`, `<c t="s"><v>0</v></c>`), "", "", "amount", "2.125"},
 		{"error cell", sheetXML(t, "", "", "name", `<c t="e"><v>#N/A</v></c>`), "", "", "name", "!#N/A"},
 		{"corrected error cell", sheetXML(t, "", "", "amount", `<c t="e"><v>#N/A</v></c>`, `<c t="s"><v>0</v></c>`), "#N/A", "1.200", "amount", "1200"},
@@ -160,7 +168,7 @@ func TestRecordedFormats(t *testing.T) {
 }
 
 func TestExportedNumbersAreUnambiguous(t *testing.T) {
-	for _, c := range []struct{ field, value string }{{"amount", "2.125 KWD"}, {"amount", "-1.200"}, {"amount", "1200.125"}, {"probability", "0.5"}} {
+	for _, c := range []struct{ field, value string }{{"amount", "2.125 KWD"}, {"amount", "-1.200"}, {"amount", "1200.125"}, {"probability", "0.5"}, {"probability", "1"}, {"probability", "1.00"}} {
 		f := builtinSchema(t).Entity("opportunity").Field(c.field)
 		v, err := f.ParseText(c.value)
 		must(t, err)

@@ -259,6 +259,8 @@ func (o cellOptions) percentShift(f *crm.Field, n writtenNumber, separator readi
 		return -2, nil
 	case n.percent || !f.Percent || o.readings&units == inPercent || n.magnitude(separator) == 0:
 		return 0, nil
+	case o.readings&units != asFraction && n.magnitude(separator) > 1: // it cannot be a fraction
+		return 0, nil
 	case o.readings&units != asFraction:
 		return 0, cellError(s, "can be %s%% or %s%%, and the file does not show which; set the format of percentages with --percentages fraction or --percentages percent",
 			n.plain(separator, 2), n.plain(separator, 0))
@@ -287,7 +289,11 @@ func exportedNumber(f *crm.Field, v crm.Value) string {
 	return s
 }
 
-// resemblesFraction reports whether v is a percentage above 0 and below 1.
+// resemblesFraction reports whether v is a percentage above 0 and at most 1.
 func resemblesFraction(f *crm.Field, v crm.Value) bool {
-	return f.Percent && v.Int() != 0 && strings.HasPrefix(strings.TrimPrefix(v.Number(), "-"), "0.")
+	if !f.Percent || v.Int() == 0 {
+		return false
+	}
+	n, _ := scanNumber(v.Number())
+	return n.magnitude(decimalPoint) <= 1
 }

@@ -25,7 +25,7 @@ type columnEvidence struct {
 	possible  readings // the date orders and decimal separators that no cell contradicts
 	ambiguous readings // the kinds of reading that the value of some cell depends on
 
-	belowOne, aboveOne bool // of a percentage: some plain number is between 0 and 1, or above 1
+	belowOne, one, aboveOne bool // of a percentage: some plain number is between 0 and 1, is 1, or is above 1
 }
 
 func newProfiler(m *mapping, now time.Time) *profiler {
@@ -102,13 +102,14 @@ func (e *columnEvidence) observeNumber(s string, typed bool) {
 	}
 	if e.field.Percent && !n.percent {
 		x := n.magnitude(valid)
-		e.belowOne, e.aboveOne = e.belowOne || x > 0 && x < 1, e.aboveOne || x > 1
+		e.belowOne, e.one, e.aboveOne = e.belowOne || x > 0 && x < 1, e.one || x == 1, e.aboveOne || x > 1
 	}
 }
 
 // unit returns the possible units of a column of percentages. specified is the user's or the original
 // file's choice, or 0. It does not apply to a column that cannot hold fractions, so that one file can have
-// discounts as fractions and tax rates in percent.
+// discounts as fractions and tax rates in percent. Values above 1 do not settle one below 1, because a
+// column that people typed can mix both units.
 func (e *columnEvidence) unit(header string, specified readings) readings {
 	header = crm.FoldText(header)
 	switch {
@@ -118,7 +119,7 @@ func (e *columnEvidence) unit(header string, specified readings) readings {
 		return inPercent
 	case specified != 0:
 		return specified
-	case e.belowOne && !e.aboveOne:
+	case e.belowOne || e.one:
 		return units
 	}
 	return inPercent

@@ -91,7 +91,7 @@ func (w *workbookWriter) cell(f *crm.Field, v crm.Value) (any, error) {
 	case (v.Kind() == crm.Integer || v.Kind() == crm.Decimal) && len(v.Number()) <= maxExactDigits:
 		n, err := strconv.ParseFloat(v.Number(), 64)
 		_, decimals, ok := strings.Cut(v.Number(), ".")
-		if err != nil || !ok && v.Currency() == "" {
+		if err != nil || !ok && v.Currency() == "" && !resemblesFraction(f, v) {
 			return n, err
 		}
 		format, value = "#,##0", n

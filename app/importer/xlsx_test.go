@@ -151,6 +151,23 @@ func TestWorkbook_CellTypes(t *testing.T) {
 	}
 }
 
+func TestWorkbook_ExportedPercentagesAreUnambiguous(t *testing.T) {
+	e := builtinSchema(t).Entity("opportunity")
+	f := e.Field("probability")
+	for _, text := range []string{"0", "0.5", "1", "1.00", "20"} {
+		v, err := f.ParseText(text)
+		must(t, err)
+		rec := &crm.Record{}
+		rec.SetCell(crm.Cell{Field: f.ID, Value: v})
+		var file strings.Builder
+		w, err := NewWriter(&file, e, ExportOptions{Format: XLSX, Fields: []string{f.Name}}, nil)
+		must(t, err)
+		must(t, w.Add(rec))
+		must(t, w.Close(&file))
+		wantValues(t, planOf(t, file.String(), api.ImportSpec{Entity: e.Name}), f.Name, v.String())
+	}
+}
+
 // A tiny workbook may claim to decompress to gigabytes.
 func TestWorkbook_TooLarge(t *testing.T) {
 	file := sheetXML(t, "", "", "name")
