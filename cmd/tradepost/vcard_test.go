@@ -246,6 +246,15 @@ func TestDocumentedCards(t *testing.T) {
 	wantContains(t, mustRun(t, d, "record", "list", "activity", "--fields", "subject,contact"), "Cake", "Ann Berg")
 }
 
+// --zone applies to a calendar time without a time zone, and to no other.
+func TestImportCalendarInZone(t *testing.T) {
+	d := newTestNode(t)
+	name := tempFile(t, "calendar.ics", "BEGIN:VEVENT\nUID:floating\nDTSTART:20260701T090000\nEND:VEVENT\nBEGIN:VEVENT\nUID:utc\nDTSTART:20260701T090000Z\nEND:VEVENT\n")
+	runImport(t, d, cli.ExitOK, "activity", name, "--zone", "Asia/Kathmandu")
+	wantExportedRows(t, d, "activity", "at", `external_id == "floating"`, "2026-07-01T03:15:00.000Z")
+	wantExportedRows(t, d, "activity", "at", `external_id == "utc"`, "2026-07-01T09:00:00.000Z")
+}
+
 func TestImportCardsResumes(t *testing.T) {
 	var b strings.Builder
 	for i := range 250 {
