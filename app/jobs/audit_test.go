@@ -3,15 +3,18 @@ package jobs
 import (
 	"path/filepath"
 	"testing"
+	"time"
 
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
-// An import writes an audit entry before each edit, and makes no edit that it cannot log.
+// An import writes an audit entry before each edit, and makes no edit that it cannot log. The entry has the
+// time of the import, even if the file sets created_at.
 func TestJobs_AreAudited(t *testing.T) {
 	privateKey, _, err := note.GenerateKey(nil, "node-4.example")
 	must(t, err)
@@ -29,9 +32,13 @@ func TestJobs_AreAudited(t *testing.T) {
 	}
 	node.audit = log
 	j, _ := node.startJobs(t.TempDir())
-	id := startImport(t, j, "external_id,name\nA,Acme\nB,Bolt\n", accountSpec)
+	start := time.Now().Truncate(time.Millisecond)
+	id := startImport(t, j, "external_id,name,created_at\nA,Acme,2015-03-02T08:00:00Z\nB,Bolt,2015-03-02T08:00:00Z\n", accountSpec)
 	if got := waitForJob(t, j, id); got.Counts.Created != 2 {
 		t.Fatalf("job = %+v, want 2 created", got)
+	}
+	if got := node.accounts()["Acme"].Value(crm.FieldCreatedAt).Time(); got.Year() != 2015 {
+		t.Errorf("created_at = %v, want the time in the file", got)
 	}
 	_, err = j.Undo(id, app.Caller{Actor: "ana"})
 	must(t, err)
@@ -41,6 +48,9 @@ func TestJobs_AreAudited(t *testing.T) {
 	for entry, err := range audit.Read(dir, audit.Query{}) {
 		must(t, err)
 		actions = append(actions, entry.Actor+" "+entry.Action)
+		if entry.Time.Before(start) || entry.Time.After(time.Now()) {
+			t.Errorf("%s is logged at %v, want a time since %v", entry.Action, entry.Time, start)
+		}
 		if len(entry.Records) != 2 {
 			t.Errorf("%s of %d records, want 2", entry.Action, len(entry.Records))
 		}
