@@ -133,6 +133,41 @@ func TestJobs_Undo(t *testing.T) {
 	}
 }
 
+// Another node may undo an imported change of a counter from the record's history, before it learns that the
+// import was undone. The change is subtracted once.
+func TestJobs_UndoOfCounterTakesEffectOnce(t *testing.T) {
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
+	var contact *crm.Record
+	points := func() (cell crm.Cell) {
+		_, err := node.Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
+			e := rd.Schema().Entity("contact")
+			for rec, err := range rd.Scan(e) {
+				must(t, err)
+				contact, cell = rec, *rec.Cell(e.Field("points").ID)
+			}
+			return nil
+		})
+		must(t, err)
+		return cell
+	}
+	spec := api.ImportSpec{Entity: "contact"}
+	waitForJob(t, j, startImport(t, j, "external_id,last_name,points\n1,Berg,100\n", spec))
+	id := startImport(t, j, "external_id,last_name,points\n1,Berg,130\n", spec)
+	waitForJob(t, j, id)
+	imported := points()
+	_, err := j.Undo(id, app.Caller{Actor: "ana"})
+	must(t, err)
+	if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Restored: 1}) {
+		t.Fatalf("undo result = %+v, want 1 restored", *got.Undo)
+	}
+	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpCounterAdd, Entity: contact.Entity, Record: contact.ID, Undoes: imported.Stamp.Edit(),
+		Cells: []crm.Input{{Field: imported.Field, Value: crm.IntegerValue(-30)}}}}})
+	if got := points().Value.Int(); got != 100 {
+		t.Errorf("got %d points after both undos, want 100", got)
+	}
+}
+
 // A hookNode runs a callback after the first edit of an import.
 type hookNode struct {
 	*testNode
