@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // An ownerKeeper gives the records that a reapplication creates to the authors of the original edits. Without
@@ -87,19 +88,9 @@ func (k *ownerKeeper) takeDeferred(rd *app.Reader) (out []crm.Op, err error) {
 	return out, nil
 }
 
-// belongsToCreator reports whether the decision gives the record that op creates to its creator. It must
-// agree with assignOwners in package derive.
+// belongsToCreator reports whether the decision gives the record that op creates to its creator.
 func belongsToCreator(rules []*crm.Rule, e *crm.Entity, op *crm.Op) bool {
-	owner, queue := e.Field("owner"), e.Field("queue")
-	switch {
-	case e.System, e.Name == "user", owner == nil, owner.Target != "user", owner.Retired:
-		return false
-	case e.Owned && e.Name != "shipment" && e.Name != "return_order":
-		return false
-	case queue != nil && !op.Draft().Value(queue.ID).IsNull():
-		return false
-	}
-	return !slices.ContainsFunc(rules, func(r *crm.Rule) bool {
+	return derive.NeedsOwner(e, op.Draft()) && !slices.ContainsFunc(rules, func(r *crm.Rule) bool {
 		assigns := r.Kind == crm.RuleDefault || r.Kind == crm.RuleComputed
 		return r.Active && assigns && r.Entity == e.Name && (r.Field == "owner" || r.Field == "queue")
 	})

@@ -21,7 +21,7 @@ func assignOwners(d *decide.Draft) error {
 			continue
 		}
 		e, actor := entityOf(d, now), now.Value(crm.FieldCreatedBy).Str()
-		if !strings.Contains(actor, "@") || !e.needsOwner(now) {
+		if !strings.Contains(actor, "@") || !NeedsOwner(e.Entity, now) {
 			continue
 		}
 		creator, known := users[actor]
@@ -39,9 +39,10 @@ func assignOwners(d *decide.Draft) error {
 	return nil
 }
 
-// needsOwner reports whether r has no owner, and an empty owner has no meaning of its own.
-func (e entity) needsOwner(r *crm.Record) bool {
-	if e.Entity == nil || e.System {
+// NeedsOwner reports whether the new record r of entity e has no owner, and an empty owner has no meaning of
+// its own. Such a record goes to its creator, unless a rule assigns it first. e may be nil.
+func NeedsOwner(e *crm.Entity, r *crm.Record) bool {
+	if e == nil || e.System {
 		return false
 	}
 	switch f := e.Field("owner"); {
@@ -52,5 +53,5 @@ func (e entity) needsOwner(r *crm.Record) bool {
 	case e.Owned: // a part, such as a line, belongs to its parent's owner; these two are documents of their own
 		return e.Name == "shipment" || e.Name == "return_order"
 	}
-	return e.link(r, "queue").IsZero() // a case or task in a queue is waiting for a user to take it
+	return entity{e}.link(r, "queue").IsZero() // a case or task in a queue is waiting for a user to take it
 }
