@@ -101,7 +101,7 @@ func (sim *simulation) injectCorruption(words []string, kind Corruption, do func
 		}
 		c := &Corruption{At: sim.scheduler.now, Disk: b.diskID, Record: keyOf(r), Territory: r.Territory, Rev: r.Stamp.Rev, BaseRev: b.rep.Status().Cursor, ChecksumsValid: kind.ChecksumsValid, Missing: kind.Missing}
 		c.Timeline, _ = b.basePosition()
-		if err := do(b, r); crm.CodeOf(err) == crm.CodeDiskFull {
+		if err := b.disk.withoutCrash(func() error { return do(b, r) }); crm.CodeOf(err) == crm.CodeDiskFull {
 			return nil
 		} else if err != nil {
 			return err

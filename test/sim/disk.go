@@ -56,6 +56,15 @@ func (d *disk) hooks() *store.Disk {
 	return &store.Disk{Before: d.before, Sync: d.sync, After: d.after}
 }
 
+// withoutCrash runs a write of the simulator's own. A scheduled crash or sync failure waits for the node's next
+// write, because it would leave a change on the disk that the history does not have.
+func (d *disk) withoutCrash(write func() error) error {
+	point, file := d.crashPoint, d.failSyncFile
+	d.crashPoint, d.failSyncFile = nil, ""
+	defer func() { d.crashPoint, d.failSyncFile = point, file }()
+	return write()
+}
+
 func (d *disk) before(op store.DiskOp, path string) error {
 	if d.dead {
 		return syscall.EIO
