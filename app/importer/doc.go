@@ -6,6 +6,8 @@
 // [Plan.Run] then processes the rows in batches: it looks up existing records, determines each row's
 // outcome, and commits the changes in a few mutations while the next batch is being read.
 //
+// Rows are imported in file order, except that a row follows the rows that it links to.
+//
 // A cell is stored only if it has one meaning. The analysis narrows down each column's date order, decimal
 // separator and unit of percentages, and a cell that stays ambiguous fails its row.
 //

@@ -227,10 +227,7 @@ func (m *mapping) setKeyAndID(d *draft, opts cellOptions) *rowError {
 		return nil
 	}
 	if m.keyFrom != nil {
-		var parts []string
-		for _, i := range m.keyFrom {
-			parts = append(parts, m.cell(d.row, i))
-		}
+		parts := m.keyCells(d.row)
 		if slices.Contains(parts, "") {
 			return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key: a column of --key-from is empty", nil}
 		}
@@ -261,6 +258,14 @@ func (m *mapping) setKeyAndID(d *draft, opts cellOptions) *rowError {
 	}
 	d.id = id
 	return nil
+}
+
+// keyCells returns a row's cells in the columns of --key-from.
+func (m *mapping) keyCells(row fileRow) (cells []string) {
+	for _, i := range m.keyFrom {
+		cells = append(cells, m.cell(row, i))
+	}
+	return cells
 }
 
 func (d *draft) inputs() (out []crm.Input) {

@@ -61,12 +61,15 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 		values[i] = l.value
 	}
 	e := list[0].mapping.entity
+	for _, l := range list {
+		if found := r.dryRunTargets[l.key()]; found != nil {
+			r.linkTargets[l.key()] = slices.Clone(found)
+		}
+	}
 	add := func(rec *crm.Record, v crm.Value) {
 		k := linkKeyOf(lookupField, v)
-		if !slices.ContainsFunc(r.linkTargets[k], func(c candidate) bool { return c.id == rec.ID }) {
-			r.linkTargets[k] = append(r.linkTargets[k], candidate{rec.ID, v})
-		}
-		if r.priorEdits[rec.ID] { // created by this import before it was interrupted
+		r.linkTargets[k] = addCandidate(r.linkTargets[k], candidate{rec.ID, v})
+		if r.priorEdits[rec.ID] && rec.ID == r.targetID(linkRef{linkMapping: list[0].linkMapping, value: v}) { // created for a link before the import was interrupted
 			delete(r.priorEdits, rec.ID)
 			r.countLinkTarget(Edit{Entity: rec.Entity, Record: rec.ID}, newExistingRecord(rd, rec).pendingSeqs())
 		}
@@ -89,6 +92,32 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 	return nil
 }
 
+func addCandidate(list []candidate, c candidate) []candidate {
+	if slices.ContainsFunc(list, func(o candidate) bool { return o.id == c.id }) {
+		return list
+	}
+	return append(list, c)
+}
+
+// maxDryRunCandidates limits the records with one value that a dry run remembers. Two make a link ambiguous,
+// unless one is spelled exactly like it.
+const maxDryRunCandidates = 10
+
+// addDryRunTargets remembers the batch's records that other rows link to, because no lookup will find them.
+func (r *runner) addDryRunTargets() {
+	for _, l := range r.hierarchy.links {
+		for _, it := range r.items {
+			if it.draft == nil || it.record.IsZero() || !it.viable() {
+				continue
+			}
+			v := it.draft.values[l.lookupField]
+			if k := l.key(v); r.hierarchy.rows[k].linked && len(r.dryRunTargets[k.linkKey]) < maxDryRunCandidates {
+				r.dryRunTargets[k.linkKey] = addCandidate(r.dryRunTargets[k.linkKey], candidate{it.record, v})
+			}
+		}
+	}
+}
+
 // countLinkTarget counts a record that was created for a link. seqs are its unconfirmed mutations.
 func (r *runner) countLinkTarget(e Edit, seqs []crm.Seq) {
 	if r.Retry.hasLogged(e) {
@@ -101,12 +130,12 @@ func (r *runner) countLinkTarget(e Edit, seqs []crm.Seq) {
 }
 
 // draftMissingTargets drafts the missing link targets that may be created. If several rows name one
-// target, the first row with enough data creates it.
+// target, the first row with enough data creates it. A target that has its own row is left to that row.
 func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
 	for _, d := range drafts {
 		for i, l := range d.links {
 			k := l.key()
-			if len(r.linkTargets[k]) > 0 || r.newTargets[k] != nil || !l.create {
+			if len(r.linkTargets[k]) > 0 || r.newTargets[k] != nil || !l.create || r.hierarchy.rowFor(l.linkMapping, l.value).line != 0 {
 				continue
 			}
 			linkTarget, rowErr := l.mapping.parseValues(d.row, r.cellOpts)

@@ -32,7 +32,7 @@ type Plan struct {
 	mapping       *mapping
 	mappedColumns []int // indexes of the mapped columns
 
-	hierarchy       hierarchy
+	hierarchy       *hierarchy
 	evidence        []*columnEvidence
 	fromSpreadsheet bool // the file is a workbook or has a byte order mark
 }
@@ -74,7 +74,6 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 		return err
 	}
 	defer f.Close()
-	p.hierarchy = hierarchy{}
 	var prof *profiler
 	var table *fileTable
 	result, err := analyzeFile(p.file.Name, e.Name, f, p.fileOptions(), func(t *fileTable) (err error) {
@@ -82,6 +81,7 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 			return err
 		}
 		table, prof, p.Delimiter = t, newProfiler(p.mapping, p.file.UploadedAt), string(t.comma)
+		p.hierarchy = newHierarchy(p.mapping)
 		next := t.next
 		t.next = func() (fileRow, error) {
 			if err := ctx.Err(); err != nil {
@@ -92,7 +92,7 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 		return nil
 	}, func(row fileRow) {
 		prof.observeRow(row)
-		p.hierarchy.add(p.mapping, row)
+		p.hierarchy.add(row)
 	})
 	if err != nil {
 		return err

@@ -77,7 +77,7 @@ func (r *runner) precheck(it *item) *rowError {
 		case errors.Is(err, errNotCreated):
 			createsLink = true
 		case err != nil && !l.optional:
-			return cmp.Or(l.createErr, r.mapping.rowError(d.row, l.column, err))
+			return cmp.Or(l.createErr, r.mapping.rowError(d.row, l.column, cmp.Or(r.hierarchy.explain(l, d.row.line), err)))
 		}
 	}
 	if !createsLink {

@@ -25,10 +25,16 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 		return nil, err
 	}
 	defer close()
+	if p.hierarchy.hasForwardLinks { // the first rows may link to any that were analyzed
+		t.limit(max(n, p.Rows))
+	} else {
+		t.limit(n)
+	}
+	p.hierarchy.reorder(t)
 	out := []api.PreviewRow{}
 	r := p.newRunner(Run{Node: node, Actor: actor, DryRun: true, OnBatchDone: func(int64, Results) error { return nil }})
 	r.onResult = func(it *item, p *Problem) { out = append(out, r.preview(it, p)) }
-	for range n {
+	for {
 		row, err := t.next()
 		if errors.Is(err, io.EOF) {
 			break
@@ -44,7 +50,11 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 		}
 		r.add(it)
 	}
-	return out, r.flush(ctx)
+	if err := r.flush(ctx); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(out, func(a, b api.PreviewRow) int { return a.Line - b.Line })
+	return out[:min(n, len(out))], nil
 }
 
 func (r *runner) preview(it *item, p *Problem) api.PreviewRow {

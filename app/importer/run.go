@@ -37,7 +37,7 @@ type Run struct {
 	Node   Node
 	Actor  string
 	DryRun bool  // do all lookups but change nothing
-	From   int64 // file offset at which to resume an interrupted run; 0 is the start
+	From   int64 // offset at which to resume an interrupted run, as passed to OnBatchDone; 0 is the start
 
 	// FirstPendingSeq is a lower bound on the sequence number of the first mutation that an interrupted run
 	// left unconfirmed, or 0 if there is none.
@@ -70,7 +70,7 @@ type Change struct {
 // Results holds the outcomes of consecutive rows.
 type Results struct {
 	api.JobCounts
-	Problems  []Problem   // in row order
+	Problems  []Problem   // in the order of import
 	Tentative []Tentative // the results that the masters have yet to confirm
 }
 
@@ -96,6 +96,8 @@ type runner struct {
 	joinedKeys  map[crm.RecordID]string  // see checkJoinedKey
 	seed        maphash.Seed
 
+	dryRunTargets map[linkKey][]candidate // the records that a dry run would have stored, if other rows link to them
+
 	onResult func(*item, *Problem) // if not nil, called with each row's outcome
 
 	logMu sync.Mutex // held while Log is called
@@ -118,6 +120,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 		return err
 	}
 	defer close()
+	p.hierarchy.reorder(t)
 	r := p.newRunner(run)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -145,7 +148,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 }
 
 func (p *Plan) newRunner(run Run) *runner {
-	r := &runner{Run: run, Plan: p, linkTargets: map[linkKey][]candidate{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, joinedKeys: map[crm.RecordID]string{}, seed: maphash.MakeSeed()}
+	r := &runner{Run: run, Plan: p, linkTargets: map[linkKey][]candidate{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, joinedKeys: map[crm.RecordID]string{}, seed: maphash.MakeSeed(), dryRunTargets: map[linkKey][]candidate{}}
 	for _, e := range run.PriorEdits {
 		r.priorEdits[e.Record] = r.priorEdits[e.Record] || e.Changes == nil
 	}
@@ -243,7 +246,12 @@ func (r *runner) conflictsWithBatch(it *item) bool {
 // dependsOnBatch reports whether the item links to a record that the current batch creates, such as a
 // company's parent.
 func (r *runner) dependsOnBatch(it *item) bool {
-	return it.draft != nil && slices.ContainsFunc(it.draft.links, func(l linkRef) bool { return l.mapping.entity == r.mapping.entity && r.linkKeys[l.key()] })
+	if it.draft == nil {
+		return false
+	}
+	byValue := func(l linkRef) bool { return l.mapping.entity == r.mapping.entity && r.linkKeys[l.key()] }
+	byID := func(l selfLink) bool { return r.itemsByID[it.draft.values[l.field].Link()] != nil }
+	return slices.ContainsFunc(it.draft.links, byValue) || slices.ContainsFunc(r.hierarchy.links, byID)
 }
 
 // add adds an item to the batch. A row that repeats the last values for its key is marked unchanged
@@ -294,9 +302,10 @@ func (r *runner) updateCaches() {
 		clear(r.linkTargets)
 	}
 	for k := range r.linkKeys { // the batch may have added a candidate
-		if !r.DryRun {
-			delete(r.linkTargets, k)
-		}
+		delete(r.linkTargets, k)
+	}
+	if r.DryRun {
+		r.addDryRunTargets()
 	}
 	for id, it := range r.itemsByID {
 		if it.err == nil {

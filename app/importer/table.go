@@ -56,6 +56,17 @@ func (t *fileTable) warnings() []string {
 	return nil
 }
 
+// limit makes the table end after n more rows.
+func (t *fileTable) limit(n int) {
+	next := t.next
+	t.next = func() (fileRow, error) {
+		if n--; n < 0 {
+			return fileRow{}, io.EOF
+		}
+		return next()
+	}
+}
+
 func (t *fileTable) release() error {
 	if t.close == nil {
 		return nil
@@ -66,7 +77,7 @@ func (t *fileTable) release() error {
 // A fileRow is one row of a fileTable.
 type fileRow struct {
 	line    int   // line at which the row starts, from 1
-	end     int64 // offset just past the row in the decoded text
+	end     int64 // offset just past the row in the decoded text; but see hierarchy.reorder
 	cells   []string
 	err     *rowError // why the row cannot be imported
 	dropped *rowError // errors for the invalid values that were dropped

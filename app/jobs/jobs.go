@@ -67,7 +67,7 @@ type jobEntry struct {
 
 // A checkpoint is a job's progress. It refers only to durable data.
 type checkpoint struct {
-	Offset          int64      `json:"offset"`        // bytes of the uploaded file that the first pass has processed
+	Offset          int64      `json:"offset"`        // how far the first pass has processed the file; see importer.Run.From
 	FailedRowsBytes int64      `json:"failed_bytes"`  // length of failed.csv
 	EditLogBytes    int64      `json:"edits_bytes"`   // length of the edit log
 	Windows         seqWindows `json:"windows"`       // the sequence number ranges that identify this job's edits

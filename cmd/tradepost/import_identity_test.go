@@ -197,8 +197,7 @@ func TestImport_ExplainsMissingParent(t *testing.T) {
 	d := newTestNode(t)
 	name := tempCSV(t, "external_id,name,parent\nA,Acme,B\nB,Bolt,A\nC,Cog,C\nD,Dock,E\nE,Elm,\nF,Fir,X\n")
 	r := tradepost(t, d, "", "import", "account", name)
-	wantContains(t, r.stdout+r.stderr, "cycle: A → B → A", "cycle: B → A → B", "cycle: C → C", `"E" comes later in the file, at line 6`, `external_id is "X"`)
-	runImport(t, d, cli.ExitFailed, "account", name+".failed.csv")
+	wantContains(t, r.stdout+r.stderr, "cycle: A → B → A", "cycle: B → A → B", "cycle: C → C", `external_id is "X"`)
 	wantExportedRows(t, d, "account", "external_id", `parent.external_id == "E"`, "D")
 }
 
