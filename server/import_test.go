@@ -336,6 +336,22 @@ func TestImport_Online(t *testing.T) {
 		wantJob(t, master.jobs, importCSV(t, master.jobs, spec, rows), api.JobDone, api.JobCounts{Created: 1, Failed: 3, Linked: 1}, "2 required", "3 not_found", "4 required")
 		wantNames(t, "M", map[string]string{"M2": "M2"})
 	})
+	t.Run("RejectedRowCreatesNoLink", func(t *testing.T) {
+		spec := api.ImportSpec{Entity: "account", Map: []string{"group=parent.external_id", "group=parent.name"}, CreateLinks: []string{"parent"}}
+		for prefix, j := range map[string]*jobs.Jobs{"S": branch.jobs, "T": lockstepJobs(t, branch, nil)} {
+			occupyKeyAtMaster(t, master, branch, prefix+"0")
+			occupyKeyAtMaster(t, master, branch, prefix+"1")
+			rows := strings.ReplaceAll("external_id,name,group\n#0,Ash,#8\n#1,Elm,#9\n#2,Fir #,#9\n", "#", prefix)
+			wantJob(t, j, importCSV(t, j, spec, rows), api.JobDone, api.JobCounts{Created: 1, Failed: 2, Linked: 1}, "2 already_exists", "3 already_exists")
+			wantNames(t, prefix, map[string]string{prefix + "0": "Held " + prefix + "0", prefix + "1": "Held " + prefix + "1", prefix + "2": "Fir " + prefix, prefix + "9": prefix + "9"})
+		}
+	})
+	t.Run("LaterParentOfRetriedRow", func(t *testing.T) {
+		occupyKeyAtMaster(t, master, branch, "U2")
+		job := importCSV(t, branch.jobs, accountImport, "external_id,name,parent\nU0,Ulmus,U1\nU1,Upas,\nU2,Taken,\n")
+		wantJob(t, branch.jobs, job, api.JobDone, api.JobCounts{Created: 2, Failed: 1}, "4 already_exists")
+		wantNames(t, "U", map[string]string{"U0": "Ulmus", "U1": "Upas", "U2": "Held U2"})
+	})
 	t.Run("ForbiddenRowFailsAlone", func(t *testing.T) {
 		addSalesUser(t, master, branch, "ana@example.com")
 		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nN,Not hers\n"), api.JobDone, api.JobCounts{Created: 1})

@@ -81,8 +81,7 @@ func (r *runner) process(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.precheckAndPruneTargets(unmerged)
-	if err := r.createTargets(ctx); err != nil {
+	if err := r.planTargets(ctx); err != nil {
 		return err
 	}
 	var steps []*step
@@ -97,7 +96,7 @@ func (r *runner) process(ctx context.Context) error {
 			steps = append(steps, st)
 		}
 	}
-	if err := r.commit(ctx, steps); err != nil || r.Retry == nil {
+	if err := r.commitWithTargets(ctx, steps); err != nil || r.Retry == nil {
 		return err
 	}
 	return r.reportDuplicates(ctx, drafts)
@@ -136,7 +135,7 @@ func (r *runner) needsMissingRecord(it *item) bool {
 		return false
 	}
 	return it.err.code == crm.CodeDependsOn ||
-		it.err.code == crm.CodeNotFound && slices.ContainsFunc(r.mapping.links, func(lm *linkMapping) bool { return lm.mapping.entity == r.mapping.entity })
+		it.err.code == crm.CodeNotFound && slices.ContainsFunc(r.mapping.links, func(lm *linkMapping) bool { return lm.create || lm.mapping.entity == r.mapping.entity })
 }
 
 // addResult adds a row's result to the batch's results. If recordsMayBeMissing is true, a row that failed
@@ -245,9 +244,9 @@ func (r *runner) planStep(it *item) *step {
 	case conflictAuthor != "":
 		it.err = &rowError{line: d.row.line, code: crm.CodeConflict, text: conflictAuthor + " changed the record while this row awaited the masters; import the row again to overwrite that change"}
 	case existing != nil:
-		return &step{item: it, edit: Edit{r.mapping.entity.ID, existing.ID, toEditChanges(changes)}, version: existing.version}
+		return &step{item: it, edit: Edit{r.mapping.entity.ID, existing.ID, toEditChanges(changes)}, version: existing.version, targets: r.neededTargets(d, existing)}
 	default:
-		st := &step{item: it, edit: Edit{r.mapping.entity.ID, d.id, nil}, cells: inputs(changes)}
+		st := &step{item: it, edit: Edit{r.mapping.entity.ID, d.id, nil}, cells: inputs(changes), targets: r.neededTargets(d, nil)}
 		if id, ok := derive.FixedID(r.mapping.entity, st.cells); ok {
 			st.edit.Record = id // if the record exists, the create is refused and the row is retried as an update
 		}

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -20,12 +21,12 @@ const (
 
 // A step is the op for one row, or for one record created for a link.
 type step struct {
-	item      *item // nil if the step creates a link target
-	newTarget *newTarget
-	edit      Edit
-	version   crm.Version // for an update
-	cells     []crm.Input // for a create
-	seq       crm.Seq     // sequence number of its mutation if the masters have not confirmed it; otherwise 0
+	item    *item        // nil if the step creates a link target
+	targets []*newTarget // the link targets that must be created before or with it
+	edit    Edit
+	version crm.Version // for an update
+	cells   []crm.Input // for a create
+	seq     crm.Seq     // sequence number of its mutation if the masters have not confirmed it; otherwise 0
 }
 
 func (s *step) op() crm.Op {
@@ -65,13 +66,7 @@ func (r *runner) commit(ctx context.Context, steps []*step) error {
 		}
 		return nil
 	}
-	var edits []Edit
-	for _, s := range steps {
-		if !r.Retry.hasLogged(s.edit) {
-			edits = append(edits, s.edit)
-		}
-	}
-	if err := r.logEdits(edits); err != nil {
+	if err := r.logSteps(steps); err != nil {
 		return err
 	}
 	rows := mutationRows
@@ -115,15 +110,23 @@ func (r *runner) awaitOutcomes(ctx context.Context, steps []*step) error {
 }
 
 // groupSteps splits the steps into groups that can be sent concurrently. Each group holds consecutive
-// steps of one entity. It is sized for one mutation, except that records that need a document number all
+// steps. It is sized for one mutation, except that records that need a document number all
 // go into one group. An order's lines stay in one group where possible, because pending mutations that
 // change the same record must be rebased together.
 func (r *runner) groupSteps(steps []*step) (out [][]*step) {
+	e, counted := r.mapping.entity, map[*newTarget]bool{}
+	ordered := needsNumbering(e, steps) || slices.ContainsFunc(targetsOf(steps), func(nt *newTarget) bool {
+		return needsNumbering(nt.mapping.entity, []*step{nt.step})
+	})
 	for len(steps) > 0 {
-		e := r.mapping.schema.EntityByID(steps[0].edit.Entity)
-		ordered, n, size, end := needsNumbering(e, steps), 0, 0, 0
-		for n < len(steps) && steps[n].edit.Entity == e.ID && (ordered || n < 3*mutationRows && size < mutationBytes) {
+		n, size, end := 0, 0, 0
+		for n < len(steps) && (ordered || n < 3*mutationRows && size < mutationBytes) {
 			size += steps[n].size()
+			for _, nt := range steps[n].targets {
+				if !counted[nt] {
+					counted[nt], size = true, size+nt.step.size()
+				}
+			}
 			if n++; n == len(steps) || steps[n-1].ownerID(e) != steps[n].ownerID(e) {
 				end = n
 			}
@@ -150,8 +153,15 @@ func (s *step) ownerID(e *crm.Entity) crm.RecordID {
 	return s.cells[i].Value.Link()
 }
 
-func (r *runner) logEdits(edits []Edit) error {
-	if len(edits) == 0 {
+// logSteps adds the edits of the steps to the edit log.
+func (r *runner) logSteps(steps []*step) error {
+	var edits []Edit
+	for _, s := range steps {
+		if !r.Retry.hasLogged(s.edit) {
+			edits = append(edits, s.edit)
+		}
+	}
+	if len(edits) == 0 || r.DryRun {
 		return nil
 	}
 	r.logMu.Lock()
@@ -163,7 +173,7 @@ func (r *runner) logEdits(edits []Edit) error {
 func needsNumbering(e *crm.Entity, steps []*step) bool {
 	return slices.ContainsFunc(e.Fields, func(f *crm.Field) bool {
 		return f.Series != "" && slices.ContainsFunc(steps, func(s *step) bool {
-			return s.edit.Entity == e.ID && s.edit.Changes == nil && !slices.ContainsFunc(s.cells, func(c crm.Input) bool { return c.Field == f.ID })
+			return s.edit.Changes == nil && !slices.ContainsFunc(s.cells, func(c crm.Input) bool { return c.Field == f.ID })
 		})
 	})
 }
@@ -171,33 +181,55 @@ func needsNumbering(e *crm.Entity, steps []*step) bool {
 // sendAll sends the steps as one mutation. If that is refused, it retries each half to isolate the steps
 // at fault.
 func (r *runner) sendAll(ctx context.Context, steps []*step) error {
-	return bisect(steps, func(steps []*step) error {
-		req := crm.Request{Actor: r.Actor, Intent: r.mapping.schema.EntityByID(steps[0].edit.Entity).Name + crm.IntentImportSuffix, Ops: make([]crm.Op, len(steps))}
-		for i, s := range steps {
-			req.Ops[i] = s.op()
-		}
-		seq, err := submit(ctx, r.Node, req)
-		if err == nil {
-			for _, s := range steps {
-				s.seq = seq
-				r.markAccepted(s)
-			}
-		}
-		return err
-	}, func(s *step, err error) error { return r.handleRefusal(ctx, s, err) })
+	return bisect(steps, func(steps []*step) error { return r.send(ctx, steps) }, func(s *step, err error) error { return r.handleRefusal(ctx, s, err) })
 }
 
-// markAccepted records that the node accepted a step.
+// send sends one mutation with the steps and the link targets that they still lack.
+func (r *runner) send(ctx context.Context, steps []*step) error {
+	targets := lockMissingTargets(steps)
+	defer func() {
+		for _, nt := range targets {
+			nt.mu.Unlock()
+		}
+	}()
+	seq, err := submit(ctx, r.Node, r.request(targets, steps))
+	if err != nil {
+		return err
+	}
+	if r.Retry != nil && seq != 0 && len(targets) > 0 { // if the masters reject this row, the next one must create its targets
+		if o, err := AwaitOutcome(ctx, r.Node, seq); err != nil || !o.Applied() {
+			return cmp.Or(err, outcomeError(o))
+		}
+	}
+	for _, nt := range targets {
+		if nt.created = true; seq != 0 {
+			nt.seqs = []crm.Seq{seq}
+		}
+	}
+	for _, s := range steps {
+		s.seq = seq
+		r.markAccepted(s)
+	}
+	return nil
+}
+
+// request returns the request that creates the link targets and then applies the steps.
+func (r *runner) request(targets []*newTarget, steps []*step) crm.Request {
+	req := crm.Request{Actor: r.Actor, Intent: r.mapping.entity.Name + crm.IntentImportSuffix, Ops: make([]crm.Op, 0, len(targets)+len(steps))}
+	for _, nt := range targets {
+		req.Ops = append(req.Ops, nt.step.op())
+	}
+	for _, s := range steps {
+		req.Ops = append(req.Ops, s.op())
+	}
+	return req
+}
+
+// markAccepted records that the node accepted a row's step.
 func (r *runner) markAccepted(s *step) {
-	var seqs []crm.Seq
-	if s.seq != 0 {
-		seqs = []crm.Seq{s.seq}
+	if s.item.outcome, s.item.record = Updated, s.edit.Record; s.seq != 0 {
+		s.item.seqs = append(s.item.seqs, s.seq)
 	}
-	if s.newTarget != nil {
-		s.newTarget.err, s.newTarget.seqs = nil, seqs
-		return
-	}
-	s.item.outcome, s.item.record, s.item.seqs = Updated, s.edit.Record, append(s.item.seqs, seqs...)
 	if s.edit.Changes == nil {
 		s.item.outcome = Created
 	}
@@ -206,10 +238,6 @@ func (r *runner) markAccepted(s *step) {
 // handleRefusal handles a step that was refused on its own. If a create failed because the record was
 // created concurrently, the row is planned again as an update.
 func (r *runner) handleRefusal(ctx context.Context, s *step, refusalErr error) error {
-	if s.newTarget != nil {
-		s.newTarget.err = refusalErr
-		return nil
-	}
 	rowErr := r.mapping.rowError(s.item.draft.row, -1, refusalErr)
 	if crm.CodeOf(refusalErr) != crm.CodeExists || s.edit.Changes != nil || s.item.existing != nil {
 		s.item.err = rowErr

@@ -2,9 +2,7 @@ package importer
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -14,18 +12,6 @@ import (
 )
 
 func (l linkRef) key() linkKey { return linkKeyOf(l.lookupField, l.value) }
-
-// A newTarget is a record that the import creates because rows link to it and it does not exist.
-type newTarget struct {
-	linkRef
-	draft *draft
-	id    crm.RecordID
-	round int       // creation round: 1 if it links to no other new target, otherwise one more than the highest round among those
-	err   error     // why it could not be created; errNotCreated until it is created
-	seqs  []crm.Seq // the mutation that creates it, if that is unconfirmed
-}
-
-var errNotCreated = &crm.Error{Code: crm.CodeInternal, Message: "a linked record was not created"}
 
 // resolveLinks looks up the items' link targets and drafts the missing ones that may be created. It
 // repeats this for the new drafts until all links are handled.
@@ -149,7 +135,7 @@ func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
 			if d.links[i].createErr = rowErr; rowErr != nil {
 				continue
 			}
-			r.newTargets[k] = &newTarget{linkRef: l, draft: linkTarget, id: r.targetID(l), err: errNotCreated}
+			r.newTargets[k] = &newTarget{linkRef: l, draft: linkTarget, id: r.targetID(l), err: errNotPlanned}
 			out = append(out, linkTarget)
 		}
 	}
@@ -163,89 +149,12 @@ func (r *runner) targetID(l linkRef) crm.RecordID {
 	return crm.ImportedID("link", r.site, l.mapping.entity.Name, l.lookupField.Name, l.key().value)
 }
 
-// createTargets creates the missing link targets in dependency order.
-func (r *runner) createTargets(ctx context.Context) error {
-	all := slices.Collect(maps.Values(r.newTargets))
-	for _, nt := range all {
-		r.computeRound(nt)
-	}
-	slices.SortFunc(all, func(a, b *newTarget) int {
-		return cmp.Or(a.round-b.round, cmp.Compare(a.mapping.entity.ID, b.mapping.entity.ID), a.draft.row.line-b.draft.row.line)
-	})
-	for len(all) > 0 {
-		n := 0
-		for n < len(all) && all[n].round == all[0].round {
-			n++
-		}
-		var steps []*step
-		for _, nt := range all[:n] {
-			st, err := r.createStep(nt)
-			if nt.err = err; err == nil {
-				nt.err = errNotCreated
-				steps = append(steps, st)
-			}
-		}
-		if err := r.commit(ctx, steps); err != nil {
-			return err
-		}
-		for _, nt := range all[:n] {
-			if nt.err == nil {
-				r.countLinkTarget(Edit{Entity: nt.mapping.entity.ID, Record: nt.id}, nt.seqs)
-			} else if crm.CodeOf(nt.err) == crm.CodeExists { // the derived id is taken, so the record was created earlier and then renamed or deleted
-				nt.err = r.checkNotDeleted(ctx, nt)
-			}
-			if nt.err == nil {
-				r.linkTargets[nt.key()] = []candidate{{nt.id, nt.value}}
-			}
-		}
-		all = all[n:]
-	}
-	return nil
-}
-
-// computeRound sets and returns the round in which a link target is created.
-func (r *runner) computeRound(nt *newTarget) int {
-	if nt.round > 0 {
-		return nt.round
-	}
-	nt.round = 1 // also breaks cycles, such as companies that own each other
-	for _, l := range nt.draft.links {
-		if linkTarget := r.newTargets[l.key()]; linkTarget != nil {
-			nt.round = max(nt.round, r.computeRound(linkTarget)+1)
-		}
-	}
-	return nt.round
-}
-
-func (r *runner) createStep(nt *newTarget) (*step, error) {
-	if rowErr := r.fillLinks(nt.draft, nil); rowErr != nil {
-		return nil, &crm.Error{Code: rowErr.code, Message: rowErr.text}
-	}
-	changes, err := nt.draft.changes(nil)
-	if err != nil {
-		return nil, err
-	}
-	return &step{newTarget: nt, edit: Edit{Entity: nt.mapping.entity.ID, Record: nt.id}, cells: inputs(changes)}, nil
-}
-
 func inputs(changes []change) []crm.Input {
 	out := make([]crm.Input, len(changes))
 	for i, c := range changes {
 		out[i] = crm.Input{Field: c.field, Value: c.newValue}
 	}
 	return out
-}
-
-// checkNotDeleted returns an error if the record with the link target's id was deleted.
-func (r *runner) checkNotDeleted(ctx context.Context, nt *newTarget) error {
-	_, err := r.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
-		rec, err := rd.Record(nt.mapping.entity.ID, nt.id)
-		if err == nil && rec != nil && rec.Deleted {
-			err = deletedError(nt.mapping.entity, rec)
-		}
-		return err
-	})
-	return err
 }
 
 // fillLinks sets the draft's link fields to the ids of their targets. It returns an error if a link cannot
@@ -284,7 +193,7 @@ func (r *runner) linkValue(l linkRef, oldValue crm.Value) (crm.Value, error) {
 	case len(ids) == 1:
 		return crm.LinkValue(ids[0]), nil
 	case len(ids) == 0 && r.newTargets[k] != nil:
-		return oldValue, r.newTargets[k].err
+		return crm.LinkValue(r.newTargets[k].id), r.newTargets[k].err
 	case len(ids) == 0:
 		return oldValue, &crm.Error{Code: crm.CodeNotFound, Message: r.linkNotFoundMessage(l)}
 	}

@@ -1,18 +1,13 @@
 package importer
 
 import (
-	"cmp"
-	"errors"
-	"maps"
-
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // authorize fails the rows that the user has no permission to store. The commit checks permissions again
-// once the links are resolved. Checking early lets a dry run report these rows, and prevents link targets
-// from being created for them.
+// once the links are resolved. Checking early lets a dry run report these rows.
 func (r *runner) authorize(rd *store.Reader, items []*item) error {
 	if !rd.Restricted() {
 		return nil
@@ -42,57 +37,9 @@ func (r *runner) authorize(rd *store.Reader, items []*item) error {
 // viable reports whether the row has neither failed nor been skipped.
 func (it *item) viable() bool { return it.err == nil && it.skipReason == "" }
 
-// precheckAndPruneTargets fails the rows that cannot be stored even once their linked records exist. It
-// then cancels the creation of the link targets that no remaining row needs.
-func (r *runner) precheckAndPruneTargets(items []*item) {
-	if len(r.newTargets) == 0 {
-		return
-	}
-	used := map[linkKey]bool{}
-	var markUsed func(*draft)
-	markUsed = func(d *draft) {
-		for _, l := range d.links {
-			if nt := r.newTargets[l.key()]; nt != nil && !used[l.key()] {
-				used[l.key()] = true
-				markUsed(nt.draft)
-			}
-		}
-	}
-	for _, it := range items {
-		if it.viable() {
-			it.err = r.precheck(it)
-		}
-		if it.viable() {
-			markUsed(it.draft)
-		}
-	}
-	maps.DeleteFunc(r.newTargets, func(k linkKey, _ *newTarget) bool { return !used[k] })
-}
-
-// precheck returns why a row will fail, as far as that is known before its linked records exist.
-func (r *runner) precheck(it *item) *rowError {
-	d, createsLink := it.draft, false
-	for _, l := range d.links {
-		switch _, err := r.linkValue(l, it.existing.value(l.field)); {
-		case errors.Is(err, errNotCreated):
-			createsLink = true
-		case err != nil && !l.optional:
-			return cmp.Or(l.createErr, r.mapping.rowError(d.row, l.column, cmp.Or(r.hierarchy.explain(l, d.row.line), err)))
-		}
-	}
-	if !createsLink {
-		return nil
-	}
-	if _, err := d.changes(it.existing); err != nil {
-		return r.mapping.rowError(d.row, -1, err)
-	}
-	return r.checkModeAndRequired(it, d.links...)
-}
-
 // checkModeAndRequired validates a row that is new or differs from its record. It returns an error if the
 // import's mode does not allow the row, a required value is missing, or a historical time is in the future.
-// The links in pending are not resolved yet, but count as filled.
-func (r *runner) checkModeAndRequired(it *item, pending ...linkRef) *rowError {
+func (r *runner) checkModeAndRequired(it *item) *rowError {
 	d := it.draft
 	switch {
 	case it.existing != nil && r.spec.Mode == api.ImportCreate && !r.priorEdits[d.id]:
@@ -102,7 +49,7 @@ func (r *runner) checkModeAndRequired(it *item, pending ...linkRef) *rowError {
 	case r.spec.Mode == api.ImportUpdate:
 		return r.notFoundError(d)
 	}
-	if f := r.mapping.missingRequiredField(d, pending...); f != nil {
+	if f := r.mapping.missingRequiredField(d); f != nil {
 		return &rowError{line: d.row.line, code: crm.CodeRequired, subject: f.Name, text: f.Name + ": required for a new " + r.mapping.entity.Name}
 	}
 	for _, t := range r.mapping.targets {

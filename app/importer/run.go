@@ -18,6 +18,7 @@ import (
 type Node interface {
 	Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error)
 	Commit(ctx context.Context, req crm.Request) (crm.Receipt, error)
+	Try(ctx context.Context, req crm.Request) (crm.Decision, error)
 	Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error)
 }
 

@@ -43,6 +43,13 @@ func (n actorNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, er
 	return n.app.Commit(ctx, n.caller(), req)
 }
 
+func (n actorNode) Try(ctx context.Context, req crm.Request) (crm.Decision, error) {
+	return n.app.Try(ctx, n.caller(), app.Local, func(_ *store.Reader, dst *crm.Request) error {
+		*dst = req
+		return nil
+	})
+}
+
 func (n actorNode) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 	return n.app.Await(ctx, seq)
 }

@@ -137,3 +137,33 @@ func TestImport_LinksToLaterRowsResume(t *testing.T) {
 		})
 	}
 }
+
+// A row that is refused only when it is saved leaves no linked record, unless another row needs it.
+func TestImport_RefusedRowCreatesNoLink(t *testing.T) {
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
+	spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.name", "group=account.parent.name"}, CreateLinks: []string{"account"}}
+	const header, nobody = "last_name,firm,group,reports_to\n", "0190a000-0000-7000-8000-000000000001"
+	file := header + "Berg,Alone,Lone group," + nobody + "\nDahl,Shared,Group," + nobody + "\n" + strings.Repeat("Lund,Shared,Group,\n", 250)
+	id := startImport(t, j, file, spec)
+	got := waitForJob(t, j, id)
+	if want := (api.JobCounts{Created: 250, Failed: 2, Linked: 2}); got.Counts != want {
+		t.Errorf("got %+v (error %+v), want %+v", got.Counts, got.Error, want)
+	}
+	if diff := cmp.Diff(map[string]string{"Shared": "Group", "Group": ""}, node.parents()); diff != "" {
+		t.Error(diff)
+	}
+
+	shared, name := node.accounts()["Shared"], accountFieldID(node, "name")
+	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: shared.Entity, Record: shared.ID, Cells: []crm.Input{{Field: name, Value: crm.TextValue("Renamed")}}}}})
+	id = startImport(t, j, header+"Berg,Alone,Lone group,\nDahl,Shared,Group,\n", spec)
+	if got := waitForJob(t, j, id).Counts; got != (api.JobCounts{Created: 2, Linked: 2}) {
+		t.Errorf("corrected rows: got %+v, want 2 rows and 2 linked records", got)
+	}
+	_, err := j.Undo(id, app.Caller{Actor: "ana"})
+	must(t, err)
+	if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Deleted: 4}) {
+		t.Errorf("undo: got %+v, skipped %+v, want 4 deleted", *got.Undo, got.Skipped)
+	}
+	wantFailures(t, j, waitForJob(t, j, startImport(t, j, header+"Moe,Alone,Group,\n", spec)).ID, map[int]string{2: "column 2 (firm): the account was deleted"})
+}

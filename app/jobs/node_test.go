@@ -74,31 +74,47 @@ func (n *testNode) Commit(_ context.Context, req crm.Request) (crm.Receipt, erro
 			return crm.Receipt{}, err
 		}
 	}
-	m := req.Mutation(2, lineage)
-	m.Seq, m.HLC = n.seq+1, crm.NewHLC(noon.UnixMilli()+int64(n.seq))
 	err := n.base.Update(func(tx *store.Tx) error {
-		rev, err := tx.Rev()
+		dec, rev, err := n.decide(tx, req)
 		if err != nil {
 			return err
-		}
-		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Lineage: lineage})
-		if err != nil {
-			return err
-		}
-		if out := dec.Outcome; out.Kind == crm.Rejected {
-			return &crm.Error{Code: out.Code, Message: out.Message}
 		}
 		for _, r := range dec.Writes {
 			if err := tx.Put(r); err != nil {
 				return err
 			}
 		}
-		return tx.SetRev(rev + 1)
+		return tx.SetRev(rev)
 	})
 	if err == nil {
-		n.seq = m.Seq
+		n.seq++
 	}
 	return crm.Receipt{Node: 2, Seq: n.seq, Outcome: &crm.Outcome{Kind: crm.Accepted}}, err
+}
+
+func (n *testNode) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	err = n.base.View(func(tx *store.Tx) error {
+		dec, _, err = n.decide(tx, req)
+		return err
+	})
+	return dec, err
+}
+
+// decide decides the node's next mutation, and returns its revision. A rejection is an error.
+func (n *testNode) decide(tx *store.Tx, req crm.Request) (crm.Decision, crm.Rev, error) {
+	rev, err := tx.Rev()
+	if err != nil {
+		return crm.Decision{}, 0, err
+	}
+	m := req.Mutation(2, lineage)
+	m.Seq, m.HLC = n.seq+1, crm.NewHLC(noon.UnixMilli()+int64(n.seq))
+	dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Lineage: lineage})
+	if out := dec.Outcome; err == nil && out.Kind == crm.Rejected {
+		err = &crm.Error{Code: out.Code, Message: out.Message}
+	}
+	return dec, rev + 1, err
 }
 
 func (n *testNode) Await(context.Context, crm.Seq) (crm.Outcome, error) {

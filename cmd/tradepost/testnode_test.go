@@ -226,8 +226,10 @@ func (d *testNode) Try(_ context.Context, req crm.Request) (dec crm.Decision, er
 	m := req.Mutation(testNodeID, testLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
 	err = d.base.View(func(tx *store.Tx) error {
-		dec, err = decide.Decide(tx, m, d.decideEnv(crm.Pending, m.HLC))
-		return err
+		if dec, err = decide.Decide(tx, m, d.decideEnv(crm.Pending, m.HLC)); err != nil {
+			return err
+		}
+		return dec.TrialErr(req.Intent)
 	})
 	return dec, err
 }
