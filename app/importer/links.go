@@ -2,9 +2,7 @@ package importer
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -14,18 +12,6 @@ import (
 )
 
 func (l linkRef) key() linkKey { return linkKeyOf(l.lookupField, l.value) }
-
-// A newTarget is a record that the import creates because rows link to it and it does not exist.
-type newTarget struct {
-	linkRef
-	draft *draft
-	id    crm.RecordID
-	round int       // creation round: 1 if it links to no other new target, otherwise one more than the highest round among those
-	err   error     // why it could not be created; errNotCreated until it is created
-	seqs  []crm.Seq // the mutation that creates it, if that is unconfirmed
-}
-
-var errNotCreated = &crm.Error{Code: crm.CodeInternal, Message: "a linked record was not created"}
 
 // resolveLinks looks up the items' link targets and drafts the missing ones that may be created. It
 // repeats this for the new drafts until all links are handled.
@@ -61,12 +47,15 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 		values[i] = l.value
 	}
 	e := list[0].mapping.entity
+	for _, l := range list {
+		if found := r.dryRunTargets[l.key()]; found != nil {
+			r.linkTargets[l.key()] = slices.Clone(found)
+		}
+	}
 	add := func(rec *crm.Record, v crm.Value) {
 		k := linkKeyOf(lookupField, v)
-		if !slices.ContainsFunc(r.linkTargets[k], func(c candidate) bool { return c.id == rec.ID }) {
-			r.linkTargets[k] = append(r.linkTargets[k], candidate{rec.ID, v})
-		}
-		if r.priorEdits[rec.ID] { // created by this import before it was interrupted
+		r.linkTargets[k] = addCandidate(r.linkTargets[k], candidate{rec.ID, v})
+		if r.priorEdits[rec.ID] && rec.ID == r.targetID(linkRef{linkMapping: list[0].linkMapping, value: v}) { // created for a link before the import was interrupted
 			delete(r.priorEdits, rec.ID)
 			r.countLinkTarget(Edit{Entity: rec.Entity, Record: rec.ID}, newExistingRecord(rd, rec).pendingSeqs())
 		}
@@ -89,6 +78,32 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 	return nil
 }
 
+func addCandidate(list []candidate, c candidate) []candidate {
+	if slices.ContainsFunc(list, func(o candidate) bool { return o.id == c.id }) {
+		return list
+	}
+	return append(list, c)
+}
+
+// maxDryRunCandidates limits the records with one value that a dry run remembers. Two make a link ambiguous,
+// unless one is spelled exactly like it.
+const maxDryRunCandidates = 10
+
+// addDryRunTargets remembers the batch's records that other rows link to, because no lookup will find them.
+func (r *runner) addDryRunTargets() {
+	for _, l := range r.hierarchy.links {
+		for _, it := range r.items {
+			if it.draft == nil || it.record.IsZero() || !it.viable() {
+				continue
+			}
+			v := it.draft.values[l.lookupField]
+			if k := l.key(v); r.hierarchy.rows[k].linked && len(r.dryRunTargets[k.linkKey]) < maxDryRunCandidates {
+				r.dryRunTargets[k.linkKey] = addCandidate(r.dryRunTargets[k.linkKey], candidate{it.record, v})
+			}
+		}
+	}
+}
+
 // countLinkTarget counts a record that was created for a link. seqs are its unconfirmed mutations.
 func (r *runner) countLinkTarget(e Edit, seqs []crm.Seq) {
 	if r.Retry.hasLogged(e) {
@@ -101,12 +116,12 @@ func (r *runner) countLinkTarget(e Edit, seqs []crm.Seq) {
 }
 
 // draftMissingTargets drafts the missing link targets that may be created. If several rows name one
-// target, the first row with enough data creates it.
+// target, the first row with enough data creates it. A target that has its own row is left to that row.
 func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
 	for _, d := range drafts {
 		for i, l := range d.links {
 			k := l.key()
-			if len(r.linkTargets[k]) > 0 || r.newTargets[k] != nil || !l.create {
+			if len(r.linkTargets[k]) > 0 || r.newTargets[k] != nil || !l.create || r.hierarchy.rowFor(l.linkMapping, l.value).line != 0 {
 				continue
 			}
 			linkTarget, rowErr := l.mapping.parseValues(d.row, r.cellOpts)
@@ -120,7 +135,7 @@ func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
 			if d.links[i].createErr = rowErr; rowErr != nil {
 				continue
 			}
-			r.newTargets[k] = &newTarget{linkRef: l, draft: linkTarget, id: r.targetID(l), err: errNotCreated}
+			r.newTargets[k] = &newTarget{linkRef: l, draft: linkTarget, id: r.targetID(l), err: errNotPlanned}
 			out = append(out, linkTarget)
 		}
 	}
@@ -134,89 +149,12 @@ func (r *runner) targetID(l linkRef) crm.RecordID {
 	return crm.ImportedID("link", r.site, l.mapping.entity.Name, l.lookupField.Name, l.key().value)
 }
 
-// createTargets creates the missing link targets in dependency order.
-func (r *runner) createTargets(ctx context.Context) error {
-	all := slices.Collect(maps.Values(r.newTargets))
-	for _, nt := range all {
-		r.computeRound(nt)
-	}
-	slices.SortFunc(all, func(a, b *newTarget) int {
-		return cmp.Or(a.round-b.round, cmp.Compare(a.mapping.entity.ID, b.mapping.entity.ID), a.draft.row.line-b.draft.row.line)
-	})
-	for len(all) > 0 {
-		n := 0
-		for n < len(all) && all[n].round == all[0].round {
-			n++
-		}
-		var steps []*step
-		for _, nt := range all[:n] {
-			st, err := r.createStep(nt)
-			if nt.err = err; err == nil {
-				nt.err = errNotCreated
-				steps = append(steps, st)
-			}
-		}
-		if err := r.commit(ctx, steps); err != nil {
-			return err
-		}
-		for _, nt := range all[:n] {
-			if nt.err == nil {
-				r.countLinkTarget(Edit{Entity: nt.mapping.entity.ID, Record: nt.id}, nt.seqs)
-			} else if crm.CodeOf(nt.err) == crm.CodeExists { // the derived id is taken, so the record was created earlier and then renamed or deleted
-				nt.err = r.checkNotDeleted(ctx, nt)
-			}
-			if nt.err == nil {
-				r.linkTargets[nt.key()] = []candidate{{nt.id, nt.value}}
-			}
-		}
-		all = all[n:]
-	}
-	return nil
-}
-
-// computeRound sets and returns the round in which a link target is created.
-func (r *runner) computeRound(nt *newTarget) int {
-	if nt.round > 0 {
-		return nt.round
-	}
-	nt.round = 1 // also breaks cycles, such as companies that own each other
-	for _, l := range nt.draft.links {
-		if linkTarget := r.newTargets[l.key()]; linkTarget != nil {
-			nt.round = max(nt.round, r.computeRound(linkTarget)+1)
-		}
-	}
-	return nt.round
-}
-
-func (r *runner) createStep(nt *newTarget) (*step, error) {
-	if rowErr := r.fillLinks(nt.draft, nil); rowErr != nil {
-		return nil, &crm.Error{Code: rowErr.code, Message: rowErr.text}
-	}
-	changes, err := nt.draft.changes(nil)
-	if err != nil {
-		return nil, err
-	}
-	return &step{newTarget: nt, edit: Edit{Entity: nt.mapping.entity.ID, Record: nt.id}, cells: inputs(changes)}, nil
-}
-
 func inputs(changes []change) []crm.Input {
 	out := make([]crm.Input, len(changes))
 	for i, c := range changes {
 		out[i] = crm.Input{Field: c.field, Value: c.newValue}
 	}
 	return out
-}
-
-// checkNotDeleted returns an error if the record with the link target's id was deleted.
-func (r *runner) checkNotDeleted(ctx context.Context, nt *newTarget) error {
-	_, err := r.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
-		rec, err := rd.Record(nt.mapping.entity.ID, nt.id)
-		if err == nil && rec != nil && rec.Deleted {
-			err = deletedError(nt.mapping.entity, rec)
-		}
-		return err
-	})
-	return err
 }
 
 // fillLinks sets the draft's link fields to the ids of their targets. It returns an error if a link cannot
@@ -255,7 +193,7 @@ func (r *runner) linkValue(l linkRef, oldValue crm.Value) (crm.Value, error) {
 	case len(ids) == 1:
 		return crm.LinkValue(ids[0]), nil
 	case len(ids) == 0 && r.newTargets[k] != nil:
-		return oldValue, r.newTargets[k].err
+		return crm.LinkValue(r.newTargets[k].id), r.newTargets[k].err
 	case len(ids) == 0:
 		return oldValue, &crm.Error{Code: crm.CodeNotFound, Message: r.linkNotFoundMessage(l)}
 	}
