@@ -49,13 +49,30 @@ func (h *History) assignedNumbers() (map[string]EditID, error) {
 		}
 		d := h.SurvivingDecision(e.ID)
 		for _, n := range slices.Concat(e.Numbers, d.numbers()) {
-			if other := out[n]; other != 0 && other != e.ID && tookEffect(d) && tookEffect(h.SurvivingDecision(other)) {
+			if other := out[n]; other != 0 && other != e.ID && tookEffect(d) && tookEffect(h.SurvivingDecision(other)) && !h.repeatsDeletedNumber(n, h.Edit(other), e) {
 				return nil, fmt.Errorf("number %s is given to edits %d and %d", n, other, e.ID)
 			}
 			out[n] = e.ID
 		}
 	}
 	return out, nil
+}
+
+// repeatsDeletedNumber reports whether two applied edits come from copies of one disk, and the first one's
+// document was deleted when the second was decided. The masters then see no duplicate. See "Known limitations"
+// in docs/internals/testing.md.
+func (h *History) repeatsDeletedNumber(number string, a, b *Edit) bool {
+	if a.Disk.Node != b.Disk.Node || a.Disk == b.Disk {
+		return false
+	}
+	first, second := h.SurvivingDecision(a.ID), h.SurvivingDecision(b.ID)
+	if first.Rev > second.Rev {
+		first, second = second, first
+	}
+	return slices.ContainsFunc(first.Writes, func(r *crm.Record) bool {
+		later := h.NewestTimeline().State(keyOf(r), second.Rev)
+		return r.Value(numberField).Str() == number && later != nil && later.Deleted
+	})
 }
 
 // numbers returns the numbers of the documents that the edit creates.
