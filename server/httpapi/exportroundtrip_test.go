@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -66,9 +65,9 @@ func TestExport_ImportChangesNothing(t *testing.T) {
 	actors := []string{sample.Salesperson.Email, sample.Admin.Email}
 	for _, role := range []string{"manager", "service", "billing", "shipping", "data_protection"} {
 		actors = append(actors, role+"@example.com")
-		m.create(t, "system", "user", fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"site":"lisbon"}`, role))
+		m.create(t, "system", "user", `{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"site":"lisbon"}`, role)
 	}
-	m.create(t, "service@example.com", "case", `{"subject":"Late","account":"`+m.create(t, "system", "account", `{"name":"Acme","territory":"lis"}`)+`"}`)
+	m.create(t, "service@example.com", "case", `{"subject":"Late","account":%q}`, m.create(t, "system", "account", `{"name":"Acme","territory":"lis"}`))
 	for _, actor := range actors {
 		n, rows := actorNode{m.testServer, actor}, 0
 		for _, e := range catalog.Entities() {
@@ -104,10 +103,10 @@ func TestExport_ImportKeepsDifficultValues(t *testing.T) {
 	user := m.create(t, "system", "user", `{"name":"Rui","email":"rui@example.com","roles":["clerk"],"site":"lisbon"}`)
 	accounts := map[string]string{"Hidden": m.create(t, "system", "account", `{"name":"Secret Ltd","territory":"lis"}`)}
 	for _, name := range []string{"First", "Second", "Deleted"} {
-		accounts[name] = m.create(t, "system", "account", `{"name":"Acme","description":"not for export","territory":"lis","owner":"`+user+`"}`)
+		accounts[name] = m.create(t, "system", "account", `{"name":"Acme","description":"not for export","territory":"lis","owner":%q}`, user)
 	}
 	for name, id := range accounts {
-		m.create(t, "system", "contact", fmt.Sprintf(`{"last_name":%q,"account":%q,"description":"a\r\nb","tags":["x;y"],"mailing_address":{"street":"Rua 1\r\n2B","city":"Porto "}}`, name, id))
+		m.create(t, "system", "contact", `{"last_name":%q,"account":%q,"description":"a\r\nb","tags":["x;y"],"mailing_address":{"street":"Rua 1\r\n2B","city":"Porto "}}`, name, id)
 	}
 	n := actorNode{m.testServer, rui}
 	deleted, err := crm.ParseRecordID(accounts["Deleted"])
