@@ -202,7 +202,7 @@ func (r *runner) linkValue(l linkRef, oldValue crm.Value) (crm.Value, error) {
 
 // linkNotFoundMessage returns the message for a link target that was not found, with advice.
 func (r *runner) linkNotFoundMessage(l linkRef) string {
-	s := fmt.Sprintf("this node holds no %s whose %s is %q", l.mapping.entity.Name, l.lookupField.Name, l.value)
+	s := fmt.Sprintf("no %s whose %s is %q is visible to you at this node", l.mapping.entity.Name, l.lookupField.Name, l.value)
 	title, link := l.mapping.entity.Title, l.mapping.pathPrefix[:len(l.mapping.pathPrefix)-1]
 	if l.column < 0 { // the value is a constant from the command line, not a cell of a file
 		if len(title) == 1 && title[0] != l.lookupField.Name {
