@@ -197,6 +197,21 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	}
 }
 
+// An unchanged export does not wait for the pending edits that it repeats. If the master rejected them, the
+// second pass would send them again.
+func TestImport_UnchangedExportOfPendingRecord(t *testing.T) {
+	master, branch := newPair(t)
+	eventually(t, branch.keys.CheckCanEncrypt)
+	master.stop()
+	waitConnected(t, branch, false)
+	created, err := branch.api.Create(t.Context(), "account", api.Fields{"name": "Larch"}, 0)
+	must(t, err)
+	for _, key := range []string{"", "id"} {
+		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: key}, "id,name\n"+created.Item.ID+",Larch\n")
+		wantJob(t, branch.jobs, job, api.JobDone, api.JobCounts{Unchanged: 1})
+	}
+}
+
 // addSalesUser creates a user at the branch's site, waits until it has replicated, and returns its ID.
 func addSalesUser(t *testing.T, master, branch *testNode, email string) string {
 	t.Helper()

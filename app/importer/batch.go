@@ -238,6 +238,8 @@ func (r *runner) planStep(it *item) *step {
 			if createdEarlier {
 				it.outcome = Created
 			}
+		} else if d.key.String() == existing.ID.String() {
+			it.seqs = nil // a row with the record's ID is an export: it repeats pending edits that have their own outcomes
 		}
 	case modeErr != nil:
 		it.err = modeErr
