@@ -85,6 +85,9 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			if i == 0 && (f.field == nil || !f.isStored(s)) {
 				return nil
 			}
+			if i > 0 && f.isSetAgainBy(s, d) {
+				return nil
+			}
 			item = nil
 			continue
 		case i == 0 && f.isRepeated(s):
@@ -108,6 +111,12 @@ func (f fact) follow(final state, decisions []*Decision) error {
 // or the value is derived.
 func (f fact) isStored(s state) bool {
 	return s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp.Actor == f.edit.ID.Actor()
+}
+
+// isSetAgainBy reports whether d sets the fact's field for an author who had seen the fact. That supersedes it
+// even if the value stays the same, as it does when a link to a merged record leads to the survivor.
+func (f fact) isSetAgainBy(s state, d *Decision) bool {
+	return f.field != nil && d.Mutation != nil && tookEffect(d) && isSetLater(d.Mutation.Ops, f.op, f.field.ID) && s.hadSeen(s.Edit(d.Edit), f.edit)
 }
 
 // isRepeated reports whether the edit left a live record unchanged, because it already had the value.
