@@ -27,6 +27,8 @@ type fixture struct {
 	writable func(crm.TerritoryID) bool // territories that the author's site can write; nil for all
 	site     string                     // site of the edits; "" for head office
 	fixedIDs map[string]crm.RecordID    // by record name, the IDs that are determined by a record's values (see derive.FixedID)
+
+	sequential bool // every site has seen all edits, so it refuses one that breaks an invariant
 }
 
 func newFixture(tb testing.TB, custom ...*crm.Entity) *fixture {
@@ -128,6 +130,10 @@ func (fx *fixture) decide(node crm.NodeID, seen crm.Rev, ops ...crm.Op) (out crm
 		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(fx.seq) * 1000), Site: cmp.Or(fx.site, "hq"), Home: crm.FirstTerritory, AtMaster: fx.site == "", Business: fx.rules, Writable: fx.writable})
 		if err != nil {
 			return err
+		}
+		if fx.sequential && dec.Violation != nil {
+			out = crm.Outcome{Kind: crm.Rejected, Code: dec.Violation.Code, Message: dec.Violation.Message}
+			return nil
 		}
 		out = dec.Outcome
 		for _, r := range dec.Writes {

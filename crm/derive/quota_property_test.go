@@ -49,7 +49,7 @@ func TestEscrow_Invariants(t *testing.T) {
 		}
 		defer db.Close()
 		fx := *base
-		fx.db = db
+		fx.db, fx.sequential = db, true
 		sim := &simulation{fixture: &fx, rapid: rt, aliases: map[string][]string{}}
 		rt.Repeat(map[string]func(*rapid.T){
 			"order":  sim.createOrder,
