@@ -27,6 +27,17 @@ test("live updates work with seven tabs open, even after the first is closed", a
   await lastTab.getByRole("heading", { level: 1, name: "Tabs Three" }).waitFor();
 });
 
+test("the home page counts an opportunity without an amount", async ({ cluster, open }) => {
+  const fields = [`account=${await createAccount(cluster, "Undecided")}`, "name=No amount yet"];
+  await cluster.run("sydney", "record", "create", "opportunity", ...fields, "owner.email=ana@example.com");
+  const page = await open("sydney");
+  const stages = page.locator("section", { hasText: "Open opportunities by stage" }).getByRole("listitem");
+  await stages
+    .filter({ hasText: /^[\p{L} ]+ \d+$/u })
+    .first()
+    .waitFor();
+});
+
 test("markup is shown as text, the back button keeps a draft, and a 10 MB paste is rejected", async ({
   cluster,
   open,

@@ -222,7 +222,7 @@ function Funnel({ stageTotals: unsorted }: { stageTotals: StageTotal[] }) {
           {stageLabel(s.stage)} <span className={classes.count}>{s.count.toLocaleString(i18n.locale)}</span>
         </Text>
         <Text size="sm" className={classes.end}>
-          {formatMoney(s.sum)}
+          {s.sum.currency && formatMoney(s.sum)}
         </Text>
       </Group>
       <svg className={classes.bar} viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">

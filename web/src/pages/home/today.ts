@@ -43,7 +43,8 @@ export const useOpenOpportunities = (actor?: string) =>
       ),
   });
 
-// A StageTotal is the count and amount of the opportunities in one stage and currency.
+// A StageTotal is the count and amount of the opportunities in one stage and currency. The currency is
+// empty for the opportunities without an amount.
 export interface StageTotal {
   stage: string;
   count: number;
