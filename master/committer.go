@@ -144,6 +144,9 @@ func (c *committer) commit(ctx context.Context, req crm.Request) (crm.Receipt, e
 	unavailable := func(cause error) (crm.Receipt, error) {
 		return crm.Receipt{}, &crm.Error{Code: crm.CodeUnavailable, Op: req.Intent, Message: "nothing was changed", Err: cause}
 	}
+	if err := ctx.Err(); err != nil { // the select below would choose at random between the queue and ctx
+		return unavailable(err)
+	}
 	select {
 	case c.queue <- pending:
 	case <-ctx.Done():
