@@ -322,8 +322,7 @@ func TestGossip_StopsWhilePartitioned(t *testing.T) {
 }
 
 func TestGossip_LoopbackUDP(t *testing.T) {
-	var seeds []string
-	cfg := func(node uint32) Config {
+	cfg := func(node uint32, seeds ...string) Config {
 		return Config{
 			Meta: Meta{Node: node, Role: "master"}, Key: testKey, Label: "cluster-a", Preset: LAN,
 			Bind: "127.0.0.1:0", Seeds: func(context.Context) []string { return seeds },
@@ -332,8 +331,7 @@ func TestGossip_LoopbackUDP(t *testing.T) {
 	}
 	one, stopOne := run(t, cfg(1))
 	defer stopOne()
-	seeds = []string{strings.Replace(one.Address(), "127.0.0.1", "localhost", 1)}
-	two, stopTwo := run(t, cfg(2))
+	two, stopTwo := run(t, cfg(2, strings.Replace(one.Address(), "127.0.0.1", "localhost", 1)))
 	defer stopTwo()
 	for _, g := range []*Gossip{one, two} {
 		waitFor(t, g, 30*time.Second, func() bool { return states(g) == "1 alive, 2 alive" })
