@@ -24,9 +24,11 @@ type PhoneNumber struct {
 // that end with it.
 const MinPhoneSuffix = 8
 
-// phonePunctuation lists what can stand between the digits of a number. It includes the invisible direction
-// marks that come with a number copied from a mobile phone.
-const phonePunctuation = " ()[]-./\u00a0\u202f\u3000‐‑‒–—−ー（）－．／\u200e\u200f\u202a\u202c\u202d"
+// isPhonePunctuation reports whether r can stand between the digits of a number. That includes invisible
+// characters, such as direction marks and soft hyphens, which come with a number copied from elsewhere.
+func isPhonePunctuation(r rune) bool {
+	return strings.ContainsRune(" ()[]-./−ー（）．／·", r) || r > unicode.MaxASCII && unicode.In(r, unicode.Zs, unicode.Pd, unicode.Cf)
+}
 
 // SplitPhone splits s at its first phone number. If s has no digit, all of it is the Label.
 func SplitPhone(s string) PhoneNumber {
@@ -42,7 +44,7 @@ func SplitPhone(s string) PhoneNumber {
 			beforeParenthesis = end
 		} else if r == ')' {
 			beforeParenthesis = 0
-		} else if !strings.ContainsRune(phonePunctuation, r) {
+		} else if !isPhonePunctuation(r) {
 			break
 		}
 	}
@@ -52,7 +54,7 @@ func SplitPhone(s string) PhoneNumber {
 	if strings.HasPrefix(s[end:], ")") {
 		end++
 	}
-	label := strings.TrimRight(s[:start], phonePunctuation+"+＋")
+	label := strings.TrimRightFunc(s[:start], func(r rune) bool { return isPhonePunctuation(r) || r == '+' || r == '＋' })
 	p := PhoneNumber{Label: label, Number: s[len(label):end], Rest: s[end:]}
 	digits := PhoneDigits(p.Number)
 	if p.International = p.HasPlus() || strings.HasPrefix(digits, "00"); p.International {
