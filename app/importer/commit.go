@@ -69,15 +69,21 @@ func (r *runner) commit(ctx context.Context, steps []*step) error {
 	if err := r.logSteps(steps); err != nil {
 		return err
 	}
-	rows := mutationRows
-	if r.Retry != nil {
-		rows = 1
-	}
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(maxInFlight)
+	if r.mustKeepOrder(steps) {
+		g.SetLimit(1)
+	}
 	for _, group := range r.groupSteps(steps) {
+		rows := len(group)
+		if r.Retry != nil {
+			rows = 1 // so that the masters give each row its own outcome
+		}
 		g.Go(func() error {
 			for chunk := range slices.Chunk(group, rows) {
+				if err := groupCtx.Err(); err != nil {
+					return err
+				}
 				if err := r.sendAll(groupCtx, chunk); err != nil {
 					return err
 				}
@@ -109,18 +115,21 @@ func (r *runner) awaitOutcomes(ctx context.Context, steps []*step) error {
 	return nil
 }
 
-// groupSteps splits the steps into groups that can be sent concurrently. Each group holds consecutive
-// steps. It is sized for one mutation, except that records that need a document number all
-// go into one group. An order's lines stay in one group where possible, because pending mutations that
-// change the same record must be rebased together.
-func (r *runner) groupSteps(steps []*step) (out [][]*step) {
-	e, counted := r.mapping.entity, map[*newTarget]bool{}
-	ordered := needsNumbering(e, steps) || slices.ContainsFunc(targetsOf(steps), func(nt *newTarget) bool {
+// mustKeepOrder reports whether the node will assign a document number to a record that the steps create.
+func (r *runner) mustKeepOrder(steps []*step) bool {
+	return needsNumbering(r.mapping.entity, steps) || slices.ContainsFunc(targetsOf(steps), func(nt *newTarget) bool {
 		return needsNumbering(nt.mapping.entity, []*step{nt.step})
 	})
+}
+
+// groupSteps splits the steps into groups of consecutive steps, each sized for one mutation. An order's
+// lines stay in one group where possible, because pending mutations that change the same record must be
+// rebased together.
+func (r *runner) groupSteps(steps []*step) (out [][]*step) {
+	e, counted := r.mapping.entity, map[*newTarget]bool{}
 	for len(steps) > 0 {
 		n, size, end := 0, 0, 0
-		for n < len(steps) && (ordered || n < 3*mutationRows && size < mutationBytes) {
+		for n < len(steps) && n < 3*mutationRows && size < mutationBytes {
 			size += steps[n].size()
 			for _, nt := range steps[n].targets {
 				if !counted[nt] {
@@ -130,11 +139,11 @@ func (r *runner) groupSteps(steps []*step) (out [][]*step) {
 			if n++; n == len(steps) || steps[n-1].ownerID(e) != steps[n].ownerID(e) {
 				end = n
 			}
-			if !ordered && end >= mutationRows {
+			if end >= mutationRows {
 				break
 			}
 		}
-		if ordered || end == 0 {
+		if end == 0 {
 			end = n
 		}
 		out, steps = append(out, steps[:end]), steps[end:]
