@@ -197,6 +197,7 @@ func (tx *JournalTx) Touch(k RecordKey, seq crm.Seq) error {
 	if err := tx.put(bucketTouch, append(k.bytes(), seqKey(seq)...), nil); err != nil {
 		return err
 	}
+	tx.topBucket(bucketTouched).FillPercent = sequentialFillPercent // new mutations have the highest seq
 	return tx.put(bucketTouched, appendRecordKey(seqKey(seq), k), nil)
 }
 
