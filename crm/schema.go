@@ -46,6 +46,7 @@ type Entity struct {
 	Label        string       `json:"label"`  // display name
 	Plural       string       `json:"plural"` // plural display name
 	Home         Home         `json:"home"`
+	Scope        Scope        `json:"scope"`                  // Finish replaces "" with ScopeTerritory
 	Parent       string       `json:"parent,omitempty"`       // the Link field that leads toward the root account
 	Owned        bool         `json:"owned,omitempty"`        // deleted and restored with its parent
 	Delete       DeletePolicy `json:"delete,omitempty"`       // "" is DeleteReview
@@ -184,6 +185,12 @@ func (e *Entity) Finish() error {
 			return fmt.Errorf("entity %s: field %s is of kind %s, so it cannot be unique, searched or have a default", e.Name, f.Name, f.Kind)
 		}
 		e.byName[f.Name], e.byID[f.ID] = f, f
+	}
+	if e.Scope == "" {
+		e.Scope = ScopeTerritory
+	}
+	if !slices.Contains(Scopes, e.Scope) {
+		return fmt.Errorf("entity %s: scope %.40q is not territory, site or company", e.Name, e.Scope)
 	}
 	if e.Parent != "" && (e.byName[e.Parent] == nil || e.byName[e.Parent].Kind != Link) {
 		return fmt.Errorf("entity %s: parent %q is not a link field of it", e.Name, e.Parent)

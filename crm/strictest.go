@@ -17,12 +17,13 @@ func (f *Field) Stricter(a, b Value) bool {
 // time.
 func (f *Field) IsOptOut(v Value) bool { return f.Stricter(v, Value{}) }
 
-// OnlyOptsOut reports whether op is a patch of a record of e whose values are all opt-outs.
-func (op *Op) OnlyOptsOut(e *Entity) bool {
+// OnlyOptsOut reports whether op does nothing but opt out r, a record of e: r is live, and op is a patch whose
+// values are all opt-outs at least as strict as r's.
+func (op *Op) OnlyOptsOut(e *Entity, r *Record) bool {
 	for _, c := range op.Cells {
-		if f := e.FieldByID(c.Field); f == nil || !f.IsOptOut(c.Value) {
+		if f := e.FieldByID(c.Field); f == nil || !f.IsOptOut(c.Value) || f.Stricter(r.Value(f.ID), c.Value) {
 			return false
 		}
 	}
-	return op.Kind == OpPatch && len(op.Cells) > 0
+	return op.Kind == OpPatch && len(op.Cells) > 0 && !r.Deleted
 }

@@ -15,7 +15,7 @@ const (
 
 func credentialEntity() *Entity {
 	setImmutable := func(f *Field) { f.Immutable = true }
-	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeShared, System: true, Secret: true,
+	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeShared, Scope: ScopeSite, System: true, Secret: true,
 		Delete: DeleteWins, Title: []string{"kind"}, Fields: []*Field{
 			field(CredentialUser, "user", "User", Text).with(required).with(setImmutable).with(indexed),
 			field(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(options("password", "totp", "recovery", "passkey", "identity", "invitation")),

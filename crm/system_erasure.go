@@ -20,7 +20,7 @@ const (
 )
 
 func erasureEntity() *Entity {
-	return &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures", Home: HomeShared, System: true, Title: []string{"requested_at"},
+	return &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
 		Fields: []*Field{
 			field(ErasureRecords, "records", "Records", Choices).with(indexed), field(ErasureReason, "reason", "Reason", Text).with(maxBytes(500)),
 			field(ErasureRequestedAt, "requested_at", "Requested", Instant).with(required).with(indexed), field(ErasureHolds, "holds", "Retention holds", Text),

@@ -84,9 +84,11 @@ func TestLease_Expired(t *testing.T) { inVirtualTime(t, testLeaseExpired) }
 func testLeaseExpired(t *testing.T) {
 	master, lisbon := newPair(t)
 	ctx := t.Context()
-	user, err := lisbon.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon"}, 0)
+	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon", "roles": []string{"admin"}}, 0)
 	must(t, err)
-	must(t, lisbon.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
+	must(t, master.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
+	_, err = lisbon.api.Create(ctx, "account", api.Fields{"name": "Acme"}, waitCommitted) // the password arrives before this outcome
+	must(t, err)
 	eventually(t, func() error {
 		if !lisbon.lease.refresh().hasLease {
 			return errors.New("the first lease has not arrived")

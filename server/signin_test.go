@@ -21,7 +21,7 @@ func TestSignIn_AcrossNodes(t *testing.T) { inVirtualTime(t, testSignInAcrossNod
 func testSignInAcrossNodes(t *testing.T) {
 	hq, lisbon := newPair(t)
 	ctx := t.Context()
-	user, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
+	user, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"admin"}}, 0)
 	must(t, err)
 	must(t, hq.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
 
@@ -37,7 +37,7 @@ func testSignInAcrossNodes(t *testing.T) {
 		must(t, resp.Body.Close())
 		return resp.StatusCode
 	}
-	laterUser, err := hq.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com"}, 0)
+	laterUser, err := hq.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "roles": []string{"admin"}}, 0)
 	must(t, err)
 	eventually(t, func() error { // once this later edit has replicated, so has the password
 		_, _, err := lisbon.api.Get(ctx, "user", laterUser.Item.ID, client.ReadOptions{})
@@ -80,7 +80,7 @@ func testSignInReusedEmailAddress(t *testing.T) {
 	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, testEnv)
 	must(t, err)
 	hq, ctx := startNode(t, s), t.Context()
-	ana := api.Fields{"name": "Ana", "email": "ana@example.com"}
+	ana := api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"admin"}}
 	var former client.EditResult
 	eventually(t, func() (err error) { former, err = hq.api.Create(ctx, "user", ana, 0); return err })
 	token, err := hq.api.CreateUserToken(ctx, "user", former.Item.ID)

@@ -77,6 +77,9 @@ func (r *Reader) ShowsAll(e crm.EntityID) bool { return r.scope == nil || r.scop
 // Restricted reports whether an access scope restricts the Reader.
 func (r *Reader) Restricted() bool { return r.scope != nil }
 
+// LacksRole reports whether the actor is an active user without a role.
+func (r *Reader) LacksRole() bool { return r.scope != nil && r.scope.LacksRole() }
+
 // PrecheckOps returns an error if the actor lacks permission for the edit. Call it before processing the
 // edit; see [access.Scope.PrecheckOps].
 func (r *Reader) PrecheckOps(ops []crm.Op) error {

@@ -75,6 +75,8 @@ var Catalog = []Group{
 			"Sign in, or send a bearer token that this node issued."},
 		{"forbidden", 403, ExitDenied, "The caller does not have permission.",
 			"Ask an admin for the permission. Some operations are allowed only at a master."},
+		{"no_role", 403, ExitDenied, "The user has no role, and so no access.",
+			"Ask an admin to assign a role with `tradepost user edit EMAIL --role ROLE`."},
 		{"territory", 403, ExitDenied, "The record's territory is not assigned to this site.",
 			"Ask an admin to assign the territory, or make the edit at a site that has it."},
 		{"second_factor_required", 401, ExitDenied, "The password is correct, but a second factor is also required.",

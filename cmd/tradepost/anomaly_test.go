@@ -30,7 +30,10 @@ func (d *testNode) enableAudit(t *testing.T) func(...string) result {
 	t.Cleanup(func() { d.audit.Close() })
 	d.anomalies = anomaly.New(anomaly.DefaultPolicy())
 	d.serve()
-	mustRun(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis")
+	for _, req := range catalog.RoleRequests("system") {
+		d.mustCommit(req)
+	}
+	mustRun(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis", "--role", "admin")
 	token := filepath.Join(t.TempDir(), "ana.token")
 	must(t, os.WriteFile(token, []byte(mustRun(t, d, "user", "token", "ana@example.com")), 0o600))
 	return func(args ...string) result { return tradepost(t, d, "", append(args, "--token-file", token)...) }
@@ -39,9 +42,6 @@ func (d *testNode) enableAudit(t *testing.T) func(...string) result {
 // TestBreakGlassLifecycle requests, approves and ends break-glass access.
 func TestBreakGlassLifecycle(t *testing.T) {
 	d := newTestNode(t)
-	for _, req := range catalog.RoleRequests("system") {
-		d.mustCommit(req)
-	}
 	runAsAna := d.enableAudit(t)
 	request := runAsAna("role", "break-glass", "request", "service", "Rui is ill", "--ticket", "4711", "--minutes", "30")
 	if request.code != cli.ExitOK {

@@ -159,7 +159,7 @@ func TestOf(t *testing.T) {
 	fx := newFixture(t)
 	fx.addUser("leaver", fields{"active": false, "roles": []string{"admin"}})
 	fx.addUser("novice", fields{})
-	for user, wantFullAccess := range map[string]bool{"admin": true, "backup script": true, "admin@example.com": true, "ADMIN@Example.com": true, "novice@example.com": true,
+	for user, wantFullAccess := range map[string]bool{"admin": true, "backup script": true, "admin@example.com": true, "ADMIN@Example.com": true, "novice@example.com": false,
 		"nobody@example.com": false, "sales@example.com": false, "manager@example.com": false, "leaver@example.com": false} {
 		fx.withScope(user, func(_ *store.Tx, s *access.Scope) error {
 			if (s == nil) != wantFullAccess {
@@ -171,14 +171,6 @@ func TestOf(t *testing.T) {
 	fx.withScope("leaver@example.com", func(_ *store.Tx, s *access.Scope) error {
 		if names := s.Schema().EntityNames(); len(names) > 0 {
 			t.Errorf("deactivated user sees %v, want nothing", names)
-		}
-		return nil
-	})
-	fx.assertAccepted(fx.decide("admin@example.com", 0, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityPermission, Record: catalog.PermissionID(access.Unassigned, "*"), BaseVersion: crm.Version{Rev: crm.Pending},
-		Cells: []crm.Input{{Field: crm.PermissionRead, Value: crm.ChoiceValue("none")}}}))
-	fx.withScope("novice@example.com", func(_ *store.Tx, s *access.Scope) error {
-		if s == nil || len(s.Schema().EntityNames()) > 0 {
-			t.Error("a user without a role still has access after it was revoked")
 		}
 		return nil
 	})

@@ -28,22 +28,9 @@ func attachmentGrant(roles []string, permissions []map[string]permission, action
 
 // mayAccessAttachment reports whether the actor may perform the action on a file or file part.
 func (s *Scope) mayAccessAttachment(a Action, r Row) (bool, error) {
-	schema := s.view.Schema()
-	e := schema.EntityByID(r.Entity)
-	if e.Name == "file_part" {
-		fileEntity := schema.Entity("file")
-		file, err := s.view.Record(fileEntity.ID, r.Value(e.Field(e.Parent).ID).Link())
-		if file == nil || err != nil {
-			return false, err
-		}
-		e, r = fileEntity, rowOf(file)
-	}
-	targetEntity := schema.Entity(r.Value(e.Field("entity").ID).Str())
-	id, parseErr := crm.ParseRecordID(r.Value(e.Field("record").ID).Str())
-	if targetEntity == nil || parseErr != nil || isAttachment[targetEntity.Name] {
-		return false, nil
-	}
-	target, err := s.targetRecord(&crm.Op{Entity: targetEntity.ID, Record: id})
+	target, err := attachedTo(s.view.Schema(), r, func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+		return s.targetRecord(&crm.Op{Entity: e, Record: id})
+	})
 	if target == nil || err != nil {
 		return false, err
 	}
@@ -53,4 +40,23 @@ func (s *Scope) mayAccessAttachment(a Action, r Row) (bool, error) {
 		}
 	}
 	return s.CanRead(rowOf(target))
+}
+
+// attachedTo returns the record that a file or file part is attached to, or nil if load does not find it.
+func attachedTo(schema *crm.Schema, r Row, load func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (*crm.Record, error) {
+	e := schema.EntityByID(r.Entity)
+	if e.Name == "file_part" {
+		fileEntity := schema.Entity("file")
+		file, err := load(fileEntity.ID, r.Value(e.Field(e.Parent).ID).Link())
+		if file == nil || err != nil {
+			return nil, err
+		}
+		e, r = fileEntity, rowOf(file)
+	}
+	targetEntity := schema.Entity(r.Value(e.Field("entity").ID).Str())
+	id, parseErr := crm.ParseRecordID(r.Value(e.Field("record").ID).Str())
+	if targetEntity == nil || parseErr != nil || isAttachment[targetEntity.Name] {
+		return nil, nil
+	}
+	return load(targetEntity.ID, id)
 }

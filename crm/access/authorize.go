@@ -29,6 +29,9 @@ func Authorize(d *decide.Draft) error {
 			return err
 		}
 	}
+	if err := checkSettingAttachments(d); err != nil {
+		return err
+	}
 	m := d.Mutation()
 	s, err := At(d.Before(), m.Actor, d.Now().Time())
 	if s == nil || err != nil {
@@ -39,7 +42,7 @@ func Authorize(d *decide.Draft) error {
 			return err
 		}
 	}
-	return nil
+	return s.authorizeSettings(d)
 }
 
 // PrecheckOps checks the actor's permissions as far as possible before the ops are evaluated. It runs
@@ -59,6 +62,9 @@ func (s *Scope) authorize(d *decide.Draft, op *crm.Op) error {
 	if denied == nil && err == nil && !op.MergeSurvivorID().IsZero() {
 		r, denied, err = s.checkMergedFields(d, op)
 	}
+	if denied == nil && err == nil {
+		r, denied, err = s.checkPlacement(d, op)
+	}
 	if denied == nil || err != nil {
 		return err
 	}
@@ -76,7 +82,7 @@ func (s *Scope) checkOp(op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, c
 	switch {
 	case r != nil:
 		if ok, err = s.May(a, r); !ok && err == nil {
-			ok, err = s.mayOptOutMerged(e, op)
+			ok, err = s.mayOptOutMerged(e, op, r)
 		}
 	case newRecord == nil:
 		a, r = Create, op.Draft()
@@ -209,6 +215,9 @@ func (s *Scope) targetRecord(op *crm.Op) (*crm.Record, error) {
 func (s *Scope) denialError(e *crm.Entity, r *crm.Record, a Action) *crm.Error {
 	if canRead, err := s.May(Read, r); a != Create && (err != nil || !canRead) {
 		return &crm.Error{Code: crm.CodeNotFound, Item: e.Name, Message: "no record " + r.ID.String()}
+	}
+	if e.IsSettings() && !e.System {
+		return s.settingDenial(e, a)
 	}
 	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: fmt.Sprintf("your role does not let you %s %s; ask an administrator", a, describeDenied(e, s.grants[e.ID].levels[a]))}
 }

@@ -77,6 +77,9 @@ func (s *Scope) explainAction(a Action, r *crm.Record) (Reason, error) {
 			break
 		}
 		ok, err := s.levelCovers(level, rowOf(r))
+		if ok && a.writes() && l != All {
+			ok, err = s.May(a, r) // a site setting must also belong to the actor's site
+		}
 		if err != nil {
 			return result, err
 		}

@@ -12,9 +12,6 @@ type mfaCacheKey struct{}
 // MFARequiredSince returns the earliest time at which one of the roles began to require MFA, or zero if
 // none does.
 func MFARequiredSince(s *crm.Schema, roles []string) (since time.Time) {
-	if len(roles) == 0 {
-		roles = []string{Unassigned}
-	}
 	sinceByRole := s.Compiled(mfaCacheKey{}, func(s *crm.Schema) any {
 		sinceByRole := map[string]time.Time{}
 		for _, r := range s.Permissions {

@@ -4,8 +4,8 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // mayOptOutMerged reports whether op only opts out a merged record that the actor could edit before the
 // merge. Such an opt-out must reach the survivor, whoever owns it.
-func (s *Scope) mayOptOutMerged(e *crm.Entity, op *crm.Op) (bool, error) {
-	if !op.OnlyOptsOut(e) {
+func (s *Scope) mayOptOutMerged(e *crm.Entity, op *crm.Op, survivor *crm.Record) (bool, error) {
+	if !op.OnlyOptsOut(e, survivor) {
 		return false, nil
 	}
 	merge, err := s.view.Record(crm.EntityMerge, crm.MergeID(e.ID, op.Record))

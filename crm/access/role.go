@@ -46,9 +46,6 @@ func (l Level) String() string { return levelNames[l] }
 // String returns the action's name as stored in a permission.
 func (a Action) String() string { return actionNames[a] }
 
-// Unassigned is the role of users who have none.
-const Unassigned = "unassigned"
-
 // publicSystemEntities lists the system entities that every user can read. The others need full access or an explicit
 // permission.
 var publicSystemEntities = []crm.EntityID{crm.EntityTerritory, crm.EntitySite, crm.EntityNode, crm.EntityReview, crm.EntityMerge}
@@ -119,6 +116,8 @@ type roles struct {
 	fullAccess bool   // one of the roles allows everything
 	action     Action // reads are limited to records on which this action is also allowed
 	changedRev crm.Rev
+
+	anyRoleExists bool
 }
 
 // rolesKey is the schema cache key for compiled roles.
@@ -143,6 +142,7 @@ func compileRoles(s *crm.Schema, names []string, action Action) *roles {
 				out.changedRev = max(out.changedRev, r.Stamp.Rev)
 			}
 		}
+		out.anyRoleExists = out.anyRoleExists || len(byRole[i]) > 0
 		out.fullAccess = out.fullAccess || len(byRole[i]) == 1 && byRole[i][crm.EveryEntity].allowsEverything()
 	}
 	for _, e := range s.Entities {
@@ -160,7 +160,8 @@ func compileRoles(s *crm.Schema, names []string, action Action) *roles {
 			switch {
 			case explicit:
 			case !e.System:
-				p = byEntity[crm.EveryEntity]
+				p = byEntity[crm.EveryEntity].asDefaultFor(e)
+			case len(byEntity) == 0: // there is no such role
 			case names[i] == Customer:
 				if e.ID == crm.EntityReview || e.ID == crm.EntityMerge {
 					p.levels[Read] = Own

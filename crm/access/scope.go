@@ -15,6 +15,7 @@ type Scope struct {
 	view              crm.View
 	actor             string
 	user              crm.RecordID // the actor's user record; zero if the actor is not a user
+	activeUser        bool
 	team              string
 	*customerIdentity // set if the actor is a customer
 	site              string
@@ -75,7 +76,7 @@ func ForAction(v crm.View, actor string, action Action, breakGlass *crm.Record) 
 // scopeOf is like ForAction, but also returns a scope for a role with full access.
 func scopeOf(v crm.View, actor string, action Action, breakGlass *crm.Record) (*Scope, error) {
 	schema := v.Schema()
-	if len(schema.Permissions) == 0 && !IsCustomer(actor) && !IsServiceAccount(actor) || !NeedsAuthorization(actor) {
+	if !NeedsAuthorization(actor) {
 		return nil, nil
 	}
 	s := &Scope{view: v, actor: actor}
@@ -100,9 +101,6 @@ func (s *Scope) loadActor(e *crm.Entity) ([]string, error) {
 	if IsServiceAccount(s.actor) {
 		return s.loadServiceAccount()
 	}
-	if !hasUniqueEmail(e) {
-		return []string{Unassigned}, nil
-	}
 	user, err := s.userOf(e, s.actor)
 	if user == nil || err != nil {
 		return nil, err // the user no longer exists but still has a valid token, so grant no roles
@@ -114,14 +112,11 @@ func (s *Scope) loadActor(e *crm.Entity) ([]string, error) {
 		return crm.Value{}
 	}
 	s.user, s.team, s.site, s.changedRev = user.ID, value("team").Str(), value("site").Str(), user.Stamp.Rev
-	names := value("roles").Set()
-	switch active := value("active"); {
-	case !active.IsNull() && !active.Bool():
+	if active := value("active"); !active.IsNull() && !active.Bool() {
 		return nil, nil
-	case len(names) == 0:
-		return []string{Unassigned}, nil
 	}
-	return names, nil
+	s.activeUser = true
+	return value("roles").Set(), nil
 }
 
 // hasUniqueEmail reports whether records of e, the entity "user", can be looked up by email address.
@@ -140,6 +135,10 @@ func (s *Scope) userOf(e *crm.Entity, address string) (*crm.Record, error) {
 	}
 	return s.view.Record(e.ID, id)
 }
+
+// LacksRole reports whether the actor is an active user who has no role, or only names of roles that do not
+// exist.
+func (s *Scope) LacksRole() bool { return s.activeUser && !s.anyRoleExists }
 
 // Schema returns the part of the schema that is visible to the actor.
 func (s *Scope) Schema() *crm.Schema { return s.schema }
@@ -252,6 +251,11 @@ func (s *Scope) may(a Action, r Row) (bool, error) {
 	l := s.level(a, r.Entity)
 	if g.inherited && l != None {
 		return s.mayAccessAttachment(a, r)
+	}
+	if a.writes() {
+		if e := s.view.Schema().EntityByID(r.Entity); e.IsSettings() && !e.System {
+			return s.mayChangeSetting(l, e, r)
+		}
 	}
 	ok, err := s.levelCovers(l, r)
 	if ok || err != nil || l == None {

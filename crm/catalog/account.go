@@ -5,7 +5,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // account is the root record of a customer. Its territory field determines the territory of all of that
 // customer's records.
 func account() *crm.Entity {
-	return &crm.Entity{ID: Account, Name: "account", Label: "Account", Plural: "Accounts", Home: crm.HomeRoot, Title: []string{"name"},
+	return &crm.Entity{ID: Account, Name: "account", Label: "Account", Plural: "Accounts", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"territory", "name"}}, {ID: 2, Fields: []string{"owner", "name"}}},
 		Fields: []*crm.Field{
 			externalID("AccountId", "CustomerID", "customerNumber", "Company ID", "Legacy ID"),

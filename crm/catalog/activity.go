@@ -5,7 +5,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // activity is a logged interaction or a task, such as a call, an email or a meeting. Activities are
 // normally append-only, except that tasks are marked as completed.
 func activity() *crm.Entity {
-	return &crm.Entity{ID: Activity, Name: "activity", Label: "Activity", Plural: "Activities", Home: crm.HomeRoot, Parent: "account",
+	return &crm.Entity{ID: Activity, Name: "activity", Label: "Activity", Plural: "Activities", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
 		Title: []string{"subject"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "at"}}, {ID: 2, Fields: []string{"owner", "done", "due_date"}}, {ID: 3, Fields: []string{"queue", "done", "due_date"}},
 			{ID: 4, Fields: []string{"done", "due_date"}}, {ID: 5, Fields: []string{"done", "remind_at"}}, {ID: 6, Fields: []string{"kind", "done", "due_date", "at"}}},

@@ -4,7 +4,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // contact is a person at an account.
 func contact() *crm.Entity {
-	return &crm.Entity{ID: Contact, Name: "contact", Label: "Contact", Plural: "Contacts", Home: crm.HomeRoot, Parent: "account",
+	return &crm.Entity{ID: Contact, Name: "contact", Label: "Contact", Plural: "Contacts", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
 		Title: []string{"first_name", "last_name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "last_name", "first_name"}}, {ID: 2, Fields: []string{"last_name", "first_name"}},
 			{ID: 3, Fields: []string{"owner", "last_name"}}},

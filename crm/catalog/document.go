@@ -29,7 +29,7 @@ func documentFields(specific ...*crm.Field) []*crm.Field {
 // documentLine defines the entity for a document's line items, which are deleted and restored with the
 // document. parentLinkOpts apply to the field that links to the document.
 func documentLine(id crm.EntityID, docName, label string, parentLinkOpts ...fieldOption) *crm.Entity {
-	return &crm.Entity{ID: id, Name: docName + "_line", Label: label + " line", Plural: label + " lines", Home: crm.HomeRoot, Parent: docName, Owned: true,
+	return &crm.Entity{ID: id, Name: docName + "_line", Label: label + " line", Plural: label + " lines", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: docName, Owned: true,
 		Title:   []string{"line_number", "description"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{docName, "line_number"}}},
 		Fields: []*crm.Field{

@@ -20,7 +20,7 @@ const (
 // still uploading. Package access makes it visible to users who can see the record, and package derive
 // keeps it in the record's territory.
 func file() *crm.Entity {
-	return &crm.Entity{ID: File, Name: "file", Label: "File", Plural: "Files", Home: crm.HomeRoot, Parent: "account", Title: []string{"name"},
+	return &crm.Entity{ID: File, Name: "file", Label: "File", Plural: "Files", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -37,7 +37,7 @@ func file() *crm.Entity {
 
 // filePart is one chunk of a file. See [PartID] for its ID.
 func filePart() *crm.Entity {
-	return &crm.Entity{ID: FilePart, Name: "file_part", Label: "File part", Plural: "File parts", Home: crm.HomeRoot, Parent: "file", Owned: true, Title: []string{"number"},
+	return &crm.Entity{ID: FilePart, Name: "file_part", Label: "File part", Plural: "File parts", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "file", Owned: true, Title: []string{"number"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),

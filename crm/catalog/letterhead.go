@@ -5,7 +5,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // letterhead holds the seller details that are legally required on an invoice, and the company's fiscal
 // year. A site's letterhead takes precedence over the default one, which has no site.
 func letterhead() *crm.Entity {
-	return &crm.Entity{ID: Letterhead, Name: "letterhead", Label: "Letterhead", Plural: "Letterheads", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: Letterhead, Name: "letterhead", Label: "Letterhead", Plural: "Letterheads", Home: crm.HomeShared, Scope: crm.ScopeSite, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("Legacy ID"),
 			owner("Letterhead owner"),

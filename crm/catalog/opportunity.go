@@ -8,7 +8,7 @@ import (
 
 // opportunity is a potential sale.
 func opportunity() *crm.Entity {
-	return &crm.Entity{ID: Opportunity, Name: "opportunity", Label: "Opportunity", Plural: "Opportunities", Home: crm.HomeRoot, Parent: "account",
+	return &crm.Entity{ID: Opportunity, Name: "opportunity", Label: "Opportunity", Plural: "Opportunities", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
 		Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "close_date"}}, {ID: 2, Fields: []string{"stage", "owner"}},
 			{ID: 3, Fields: []string{"owner", "close_date"}}},

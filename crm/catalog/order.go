@@ -6,7 +6,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // package invariant. The order uses the allocations of the site that created it, and needs approval if
 // they are insufficient.
 func order() *crm.Entity {
-	return &crm.Entity{ID: Order, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeRoot, Parent: "account", Title: []string{"number"},
+	return &crm.Entity{ID: Order, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "order_date"}}, {ID: 2, Fields: []string{"status", "order_date"}},
 			{ID: 3, Fields: []string{"owner", "order_date"}}},
 		Fields: documentFields(

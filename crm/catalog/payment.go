@@ -7,7 +7,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // the invoice. A payment is kept when its invoice is deleted, because deleting an invoice does not undo the
 // transfer of money.
 func payment() *crm.Entity {
-	return &crm.Entity{ID: Payment, Name: "payment", Label: "Payment", Plural: "Payments", Home: crm.HomeRoot, Parent: "account", Title: []string{"number"},
+	return &crm.Entity{ID: Payment, Name: "payment", Label: "Payment", Plural: "Payments", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"invoice", "payment_date"}}, {ID: 2, Fields: []string{"account", "payment_date"}}},
 		Fields: []*crm.Field{
 			externalID("PaymentId", "Transaction ID", "Legacy ID"),

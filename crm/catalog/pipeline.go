@@ -9,7 +9,7 @@ import (
 // pipeline is a sequence of opportunity stages. An opportunity without a pipeline uses the one named
 // Sales.
 func pipeline() *crm.Entity {
-	return &crm.Entity{ID: Pipeline, Name: "pipeline", Label: "Pipeline", Plural: "Pipelines", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: Pipeline, Name: "pipeline", Label: "Pipeline", Plural: "Pipelines", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("PipelineId", "Legacy ID"),
 			owner("Pipeline owner"),
@@ -21,7 +21,7 @@ func pipeline() *crm.Entity {
 // stage is a step in a pipeline. Its probability and forecast category are the defaults for the
 // opportunities in it.
 func stage() *crm.Entity {
-	return &crm.Entity{ID: Stage, Name: "stage", Label: "Stage", Plural: "Stages", Home: crm.HomeShared, Parent: "pipeline", Owned: true, Title: []string{"name"},
+	return &crm.Entity{ID: Stage, Name: "stage", Label: "Stage", Plural: "Stages", Home: crm.HomeShared, Scope: crm.ScopeCompany, Parent: "pipeline", Owned: true, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"pipeline", "position"}}},
 		Fields: []*crm.Field{
 			externalID("StageId", "Legacy ID"),
@@ -39,7 +39,7 @@ func stage() *crm.Entity {
 // decision as the stage change, so created_at and created_by record when and by whom the stage was
 // changed, even offline.
 func stageChange() *crm.Entity {
-	return &crm.Entity{ID: StageChange, Name: "stage_change", Label: "Stage change", Plural: "Stage changes", Home: crm.HomeRoot, Parent: "opportunity", Owned: true,
+	return &crm.Entity{ID: StageChange, Name: "stage_change", Label: "Stage change", Plural: "Stage changes", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
 		Title:   []string{"from_stage", "to_stage"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"opportunity", "created_at"}}},
 		Fields: []*crm.Field{

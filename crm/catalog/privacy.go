@@ -5,7 +5,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // consent records a person's consent, or another lawful basis for contacting them. It can only be added
 // and withdrawn. Package derive maintains a summary on the contact or lead.
 func consent() *crm.Entity {
-	return &crm.Entity{ID: Consent, Name: "consent", Label: "Consent", Plural: "Consents", Home: crm.HomeRoot, Parent: "contact", Title: []string{"purpose", "channel"},
+	return &crm.Entity{ID: Consent, Name: "consent", Label: "Consent", Plural: "Consents", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "contact", Title: []string{"purpose", "channel"},
 		Fields: []*crm.Field{
 			externalID("ConsentId"),
 			owner("Consent owner"),
@@ -29,7 +29,7 @@ func consentSummary(id crm.FieldID) *crm.Field {
 
 // retentionRule sets a minimum or maximum retention period for the records of an entity.
 func retentionRule() *crm.Entity {
-	return &crm.Entity{ID: RetentionRule, Name: "retention_rule", Label: "Retention rule", Plural: "Retention rules", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: RetentionRule, Name: "retention_rule", Label: "Retention rule", Plural: "Retention rules", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -46,7 +46,7 @@ func retentionRule() *crm.Entity {
 
 // processingActivity is an entry in the record of processing activities (GDPR, article 30).
 func processingActivity() *crm.Entity {
-	return &crm.Entity{ID: Processing, Name: "processing", Label: "Processing activity", Plural: "Processing activities", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: Processing, Name: "processing", Label: "Processing activity", Plural: "Processing activities", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner("Responsible"),

@@ -10,12 +10,13 @@ import (
 // builtinRoles are the roles of a new cluster. Each line lists entities, then the access levels for read,
 // create, edit, delete, export and reveal (of encrypted fields), then optional field lists: "-" for hidden
 // fields, "+" for the only visible fields and "=" for read-only fields. The "*" line applies to all
-// entities that the role does not list.
+// entities that the role does not list, but does not allow changing settings.
 var builtinRoles = []struct{ name, permissions string }{
 	{"admin", `
 		* all all all all all all`},
 	{"manager", `
 		* territory territory territory territory territory none
+		letterhead territory territory territory territory territory none
 		break_glass all own all none none none
 		user all none none none none none`},
 	{"sales", `
@@ -77,9 +78,6 @@ var builtinRoles = []struct{ name, permissions string }{
 		case own own none none none none +number,subject,status,type,contact,order,product,description,closed_at,resolution =status,closed_at,resolution
 		message own own none none none none +case,body,from
 		feedback own own none none none none +kind,score,comment,given_at,contact,case,order`},
-	// Users without a role have full access until an admin restricts this role.
-	{"unassigned", `
-		* all all all all all all`},
 }
 
 // Fields of a document and of a line item that customers can see.

@@ -2,9 +2,9 @@ package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// calendar defines business hours. Each site can have its own.
+// calendar defines business hours. Head office can set up one for each site.
 func calendar() *crm.Entity {
-	return &crm.Entity{ID: Calendar, Name: "calendar", Label: "Calendar", Plural: "Calendars", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: Calendar, Name: "calendar", Label: "Calendar", Plural: "Calendars", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("BusinessHoursId", "Legacy ID"),
 			owner("Calendar owner"),
@@ -20,7 +20,7 @@ func calendar() *crm.Entity {
 // code: an urgent case of an account with the service level "gold" uses the first of "gold/urgent",
 // "gold", "urgent" and "standard" that exists.
 func serviceLevel() *crm.Entity {
-	return &crm.Entity{ID: ServiceLevel, Name: "service_level", Label: "Service level", Plural: "Service levels", Home: crm.HomeShared, Title: []string{"code"},
+	return &crm.Entity{ID: ServiceLevel, Name: "service_level", Label: "Service level", Plural: "Service levels", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"code"},
 		Fields: []*crm.Field{
 			externalID("SlaProcessId", "EntitlementId", "Legacy ID"),
 			owner("Service level owner"),
@@ -34,7 +34,7 @@ func serviceLevel() *crm.Entity {
 
 // queue holds cases and tasks until a user takes them on.
 func queue() *crm.Entity {
-	return &crm.Entity{ID: Queue, Name: "queue", Label: "Queue", Plural: "Queues", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: Queue, Name: "queue", Label: "Queue", Plural: "Queues", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("QueueId", "GroupId", "Legacy ID"),
 			owner("Queue owner"),
@@ -46,7 +46,7 @@ func queue() *crm.Entity {
 
 // article is a knowledge base article.
 func article() *crm.Entity {
-	return &crm.Entity{ID: Article, Name: "article", Label: "Article", Plural: "Articles", Home: crm.HomeShared, Title: []string{"title"},
+	return &crm.Entity{ID: Article, Name: "article", Label: "Article", Plural: "Articles", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"title"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"status", "title"}}},
 		Fields: []*crm.Field{
 			externalID("KnowledgeArticleId", "ArticleNumber", "Legacy ID"),

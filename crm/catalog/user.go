@@ -4,7 +4,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // user is a staff member. Users are replicated to every site.
 func user() *crm.Entity {
-	return &crm.Entity{ID: User, Name: "user", Label: "User", Plural: "Users", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: User, Name: "user", Label: "User", Plural: "Users", Home: crm.HomeShared, Scope: crm.ScopeSite, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"site", "name"}}},
 		Fields: []*crm.Field{
 			externalID("UserId", "EmployeeID", "employeeNumber", "Legacy ID"),

@@ -4,7 +4,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // savedView is a saved list view. It is private to its creator unless it is shared.
 func savedView() *crm.Entity {
-	return &crm.Entity{ID: SavedView, Name: "saved_view", Label: "Saved view", Plural: "Saved views", Home: crm.HomeShared, Title: []string{"name"},
+	return &crm.Entity{ID: SavedView, Name: "saved_view", Label: "Saved view", Plural: "Saved views", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"entity", "name"}}},
 		Fields: []*crm.Field{
 			externalID("List view ID"),
@@ -21,7 +21,7 @@ func savedView() *crm.Entity {
 
 // favorite is a user's bookmark of a record.
 func favorite() *crm.Entity {
-	return &crm.Entity{ID: Favorite, Name: "favorite", Label: "Favorite", Plural: "Favorites", Home: crm.HomeShared, Title: []string{"entity"},
+	return &crm.Entity{ID: Favorite, Name: "favorite", Label: "Favorite", Plural: "Favorites", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"entity"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -34,7 +34,7 @@ func favorite() *crm.Entity {
 // massUpdate is one change applied to all records that match a filter. Its parts, one per mutation, list
 // the affected records.
 func massUpdate() *crm.Entity {
-	return &crm.Entity{ID: MassUpdate, Name: "mass_update", Label: "Mass update", Plural: "Mass updates", Home: crm.HomeRoot, Title: []string{"name"},
+	return &crm.Entity{ID: MassUpdate, Name: "mass_update", Label: "Mass update", Plural: "Mass updates", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -48,7 +48,7 @@ func massUpdate() *crm.Entity {
 }
 
 func massUpdatePart() *crm.Entity {
-	return &crm.Entity{ID: MassUpdatePart, Name: "mass_update_part", Label: "Mass update batch", Plural: "Mass update batches", Home: crm.HomeRoot, Parent: "mass_update", Owned: true,
+	return &crm.Entity{ID: MassUpdatePart, Name: "mass_update_part", Label: "Mass update batch", Plural: "Mass update batches", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "mass_update", Owned: true,
 		Title: []string{"mass_update"},
 		Fields: []*crm.Field{
 			externalID(),
@@ -62,7 +62,7 @@ func massUpdatePart() *crm.Entity {
 // duplicateDismissal marks two similar records as not duplicates. It is replicated to every branch, so it
 // holds only IDs and no customer data.
 func duplicateDismissal() *crm.Entity {
-	return &crm.Entity{ID: DuplicateDismissal, Name: "dismissed_duplicate", Label: "Dismissed duplicate", Plural: "Dismissed duplicates", Home: crm.HomeShared, Title: []string{"entity"},
+	return &crm.Entity{ID: DuplicateDismissal, Name: "dismissed_duplicate", Label: "Dismissed duplicate", Plural: "Dismissed duplicates", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"entity"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -75,7 +75,7 @@ func duplicateDismissal() *crm.Entity {
 // share gives a user or a team access to a record and its child records beyond what their roles allow. It
 // is replicated to every branch, so it holds no customer data.
 func share() *crm.Entity {
-	return &crm.Entity{ID: Share, Name: "share", Label: "Share", Plural: "Shares", Home: crm.HomeShared, Title: []string{"entity"},
+	return &crm.Entity{ID: Share, Name: "share", Label: "Share", Plural: "Shares", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"entity"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),

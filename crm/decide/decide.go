@@ -76,6 +76,7 @@ type decider struct {
 	numbers        map[string]int64                          // see Decision.Numbers
 	violation      *crm.Error                                // see Decision.Violation
 	outcome        crm.Outcome
+	settingChanges []SettingChange
 }
 
 func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
@@ -144,6 +145,9 @@ func (d *decider) run() error {
 		return err
 	}
 	if err := d.redirectTouchedLinks(); err != nil {
+		return err
+	}
+	if err := d.checkScopes(); err != nil {
 		return err
 	}
 	if err := d.derive(); err != nil {
@@ -287,6 +291,9 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 	}
 	r, err := d.record(op.Entity, op.Record)
 	if err != nil {
+		return err
+	}
+	if err := d.checkScope(e, r); err != nil {
 		return err
 	}
 	if d.isReencryption() {

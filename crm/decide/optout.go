@@ -47,7 +47,7 @@ func (d *decider) unmergeOptOuts(e *crm.Entity, merge, survivor, restored *crm.R
 // to the survivor. An opt-out must reach the person, so for that it is enough to hold the merged record's
 // former territory.
 func (d *decider) checkRedirectable(e *crm.Entity, op *crm.Op, merge, survivor *crm.Record) error {
-	if op.OnlyOptsOut(e) && d.checkWritable(e, crm.TerritoryID(merge.Value(crm.MergeTerritory).Int())) == nil {
+	if op.OnlyOptsOut(e, survivor) && d.checkWritable(e, crm.TerritoryID(merge.Value(crm.MergeTerritory).Int())) == nil {
 		return nil
 	}
 	return d.checkWritable(e, survivor.Territory)

@@ -194,8 +194,6 @@ func (x *quotaTracker) validateQuota(e entity, was, now *crm.Record) error {
 		return x.Refuse(&crm.Error{Code: code, Item: e.Name, Message: fmt.Sprintf(format, args...)})
 	}
 	switch missing := e.checkRequired(now, "site", "granted"); {
-	case !x.AtMaster():
-		return fail(crm.CodeForbidden, "only head office can change allocations and credit limits: run the command against a master")
 	case now.Deleted:
 		return nil
 	case missing != nil:

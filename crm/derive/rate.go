@@ -40,7 +40,7 @@ func ReadRate(e *crm.Entity, r *crm.Record) ExchangeRate {
 	return ExchangeRate{Base: currencyCode(x.value(r, "base").Str()), Currency: currencyCode(x.value(r, "currency").Str()), From: x.value(r, "valid_from").Int(), Rate: x.value(r, "rate")}
 }
 
-// validateRates checks that changed exchange rates are valid and were changed at head office.
+// validateRates checks that changed exchange rates are valid.
 func validateRates(d *decide.Draft) error {
 	for _, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -52,8 +52,6 @@ func validateRates(d *decide.Draft) error {
 		}
 		x := ReadRate(e.Entity, now)
 		switch missing := e.checkRequired(now, "base", "currency", "valid_from", "rate"); {
-		case !d.AtMaster():
-			return fail(crm.CodeForbidden, "only head office can change exchange rates: run the command against a master")
 		case now.Deleted:
 		case missing != nil:
 			return d.Refuse(missing)

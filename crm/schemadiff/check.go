@@ -56,6 +56,10 @@ func checkEntity(old, e *crm.Entity) error {
 		return invalid("", "label and plural must each be 1 to %d bytes long", maxLabelBytes)
 	case !slices.Contains([]crm.Home{crm.HomeRoot, crm.HomeShared, crm.HomeHeadOffice}, e.Home):
 		return invalid("", "home: %.40q is not %s", e.Home, memberFormats["home"])
+	case old != nil && old.ID < crm.FirstCustomEntity && old.Scope != e.Scope:
+		return invalid("", "scope: the scope of a built-in entity cannot be changed")
+	case e.Scope == crm.ScopeSite && (e.Field(crm.SiteField) == nil || e.Field(crm.SiteField).Kind != crm.Text || e.Field(crm.SiteField).Retired):
+		return invalid("", "scope: site settings need an active text field named %s, which says which site a record belongs to", crm.SiteField)
 	case !slices.Contains([]crm.DeletePolicy{"", crm.DeleteReview, crm.EditWins, crm.DeleteWins}, e.Delete):
 		return invalid("", "delete: %.40q is not %s", e.Delete, memberFormats["delete"])
 	case len(e.Title) == 0:

@@ -9,15 +9,19 @@ import (
 )
 
 // entityDefaults returns the defaults for a new entity. Its title is its first text field, and its parent
-// is its first link to an entity whose home is root.
+// is its first link to an entity whose home is root. Settings replicate to every site and have no parent.
 func (p *planner) entityDefaults(e *crm.Entity) Members {
 	out := Members{}
 	label := crm.LabelOf(e.Name)
 	out.Set("label", label)
 	out.Set("plural", plural(label))
-	out.Set("home", crm.HomeRoot)
 	title := slices.IndexFunc(e.Fields, func(f *crm.Field) bool { return f.Kind == crm.Text })
 	out.Set("title", []string{e.Fields[max(title, 0)].Name})
+	if e.IsSettings() {
+		out.Set("home", crm.HomeShared)
+		return out
+	}
+	out.Set("home", crm.HomeRoot)
 	for _, f := range e.Fields {
 		if t := p.find(f.Target); f.Kind == crm.Link && t != nil && t.Home == crm.HomeRoot && !p.isOrDescendsFrom(t, e) {
 			out.Set("parent", f.Name)

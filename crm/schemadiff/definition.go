@@ -66,7 +66,7 @@ func decode(m Members, into any) error {
 
 // memberFormats describes the expected format of members, for error messages.
 var memberFormats = map[string]string{
-	"label": "a string", "plural": "a string", "home": "root, shared or headoffice", "parent": "the name of a link field", "owned": "true or false",
+	"label": "a string", "plural": "a string", "home": "root, shared or headoffice", "scope": "territory, site or company", "parent": "the name of a link field", "owned": "true or false",
 	"delete": "review, edit-wins or delete-wins", "title": "a list of fields", "retired": "true or false",
 	"translations": `{"fr": {"Site visit": "Visite"}}`,
 	"layout":       `{"list": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,

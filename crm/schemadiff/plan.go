@@ -127,6 +127,9 @@ func applyMembers(e *crm.Entity, current, want Members) error {
 
 func (p *planner) newEntity(want *Entity) *crm.Entity {
 	e := &crm.Entity{ID: crm.FirstCustomEntity, Name: want.Name, Home: crm.HomeRoot}
+	if scope, err := merge[crm.Entity](Members{}, Members{"scope": want.Want["scope"]}); want.Want["scope"] != nil && err == nil && scope.IsSettings() {
+		e.Scope, e.Home = scope.Scope, crm.HomeShared
+	}
 	if home, err := merge[crm.Entity](Members{}, Members{"home": want.Want["home"]}); want.Want["home"] != nil && err == nil {
 		e.Home = home.Home
 	}
@@ -139,6 +142,11 @@ func (p *planner) newEntity(want *Entity) *crm.Entity {
 		name.Want.Set("required", true)
 		name.Want.Set("search", true)
 		want.Fields = []Field{name}
+	}
+	if e.Scope == crm.ScopeSite && !slices.ContainsFunc(want.Fields, func(f Field) bool { return f.Name == crm.SiteField }) {
+		site := Field{Name: crm.SiteField, Want: Members{}}
+		site.Want.Set("indexed", true)
+		want.Fields = append(slices.Clip(want.Fields), site)
 	}
 	return e
 }

@@ -48,6 +48,11 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 	if access.IsCustomer(c.Actor) && rt.allow != staffAndCustomers {
 		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this operation is not available to customers"}
 	}
+	if rt.allow != staffPendingMFA { // a user without a role can still set up their sign-in, and sign out
+		if err := s.cfg.App.RequireRole(r.Context(), c.Actor); err != nil {
+			return c, err
+		}
+	}
 	if rt.allow != admins {
 		return c, nil
 	}

@@ -165,6 +165,7 @@ func (d openAPIBuilder) addEnums() {
 		"FieldSchema.kind":        kinds,
 		"ReportColumn.kind":       kinds,
 		"EntitySchema.home":       {string(crm.HomeRoot), string(crm.HomeShared), string(crm.HomeHeadOffice)},
+		"EntitySchema.scope":      {string(crm.ScopeTerritory), string(crm.ScopeSite), string(crm.ScopeCompany)},
 		"AccessReason.action":     {"read", "create", "edit", "delete", "export", "reveal"},
 		"AccessReason.level":      levels,
 		"AccessReason.basis":      slices.Concat(levels, []string{"shared", "beyond"}),

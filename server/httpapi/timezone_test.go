@@ -43,8 +43,8 @@ func TestTimeZone_DatesDocuments(t *testing.T) {
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	s.mustCreate(t, "rule", api.Fields{"name": "first contact", "entity": "opportunity", "kind": "default", "field": "engage_date", "expression": "date(updated_at)"})
 	s.mustCreate(t, "site", api.Fields{"name": "sydney", "time_zone": "Australia/Sydney"})
-	s.mustCreate(t, "user", api.Fields{"name": "A", "email": "site@example.com", "site": "sydney"})
-	s.mustCreate(t, "user", api.Fields{"name": "B", "email": "own@example.com", "site": "sydney", "time_zone": "America/Lima"})
+	s.mustCreate(t, "user", api.Fields{"name": "A", "email": "site@example.com", "roles": []string{"admin"}, "site": "sydney"})
+	s.mustCreate(t, "user", api.Fields{"name": "B", "email": "own@example.com", "roles": []string{"admin"}, "site": "sydney", "time_zone": "America/Lima"})
 	wantDate := func(actor, zone, want string) {
 		t.Helper()
 		c := s.clientInZone(actor, zone)

@@ -46,7 +46,7 @@ export class Cluster {
   }
 
   // waitForSync waits until Sydney, the farthest branch, has caught up with m1.
-  private async waitForSync(): Promise<void> {
+  async waitForSync(): Promise<void> {
     const revisionAt = async (nodeName: string) => {
       const { address, token } = this.at(nodeName);
       const headers = { Authorization: `Bearer ${(await readFile(token, "utf8")).trim()}` };

@@ -47,7 +47,7 @@ test("saving clears the draft, even if the user leaves the page during the save"
 });
 
 test("drafts are not shown to the next user of the browser", async ({ browser, cluster }) => {
-  await cluster.addUser("nils@example.com", "Nils Next");
+  await cluster.addUser("nils@example.com", "Nils Next", "--role", "admin");
   const page = await signIn(browser, cluster.at("sydney"), "ana@example.com");
   const name = page.locator("input[name=last_name]");
   const draftSeenBy = async (email: string) => {

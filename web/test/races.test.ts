@@ -92,9 +92,11 @@ test("a call is logged once when the shortcut is pressed repeatedly", async ({ p
   expect(requestCount).toBe(1);
 });
 
-test("the help desk keeps the current case open when a more urgent one arrives", async ({ page, create }) => {
+test("the help desk keeps the current case open when a more urgent one arrives", async ({ page, create, cluster }) => {
   const account = await create("account", { name: "Patient Pottery", territory });
-  const queue = await create("queue", { name: "Kilns" });
+  const queue = crypto.randomUUID();
+  await cluster.run("m1", "record", "create", "queue", `id=${queue}`, "name=Kilns");
+  await cluster.waitForSync();
   await create("case", { subject: "A cracked jug", account, queue, status: "pending" });
   await page.goto(`/app/desk?queue=${queue}`);
   await page.getByLabel("Your reply").fill("Glue it");

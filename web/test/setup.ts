@@ -12,7 +12,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   await buildBinary();
   const [cluster, stop] = await startCluster(2, 20);
   try {
-    await cluster.addUser("ana@example.com", "Ana Reis");
+    await cluster.addUser("ana@example.com", "Ana Reis", "--role", "admin");
   } catch (error) {
     await stop();
     throw error;

@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, AppShell, Burger, Kbd, ScrollArea, UnstyledButton } from "@mantine/core";
+import { ActionIcon, Alert, AppShell, Burger, Kbd, ScrollArea, UnstyledButton } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { Link, Outlet, useNavigate, useRouter } from "@tanstack/react-router";
 import { Suspense, useEffect, useState } from "react";
+import { Problem } from "../api/client";
 import { useSession } from "../api/currentUser";
 import { useFavorites } from "../api/favorites";
 import { useSchema } from "../api/hooks";
@@ -44,6 +45,7 @@ export function Shell() {
   const [helpScreen, setHelpScreen] = useState<Screen>();
   const { data: session, isFetched: sessionLoaded } = useSession();
   const schema = useSchema();
+  const hasNoRole = schema.error instanceof Problem && schema.error.code === "no_role";
   const navigate = useNavigate();
   const router = useRouter();
   const currentPath = () => router.state.location.pathname; // read on demand, so navigation does not rerender the shell
@@ -119,7 +121,12 @@ export function Shell() {
           {helpScreen && <Help screen={helpScreen} onClose={() => setHelpScreen(undefined)} />}
           {shortcutsOpen && <ShortcutsDialog onClose={shortcutsDialog.close} />}
         </Suspense>
-        {sessionLoaded && <Outlet />}
+        {hasNoRole && (
+          <Alert color="yellow" title={i18n.t("No access")}>
+            {i18n.t("You do not have a role yet. Ask an administrator to assign one, then reload this page.")}
+          </Alert>
+        )}
+        {sessionLoaded && !hasNoRole && <Outlet />}
       </AppShell.Main>
       <PageTracker />
       <ReauthDialog />

@@ -123,7 +123,9 @@ func roleSet(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "set ROLE ENTITY", Short: "Set a role's permission for an entity", Args: cli.WantArgs("ROLE", "ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
 		Long: `Set a role's permission for an entity. Use "*" as ENTITY to set the default for entities
-without a permission of their own. The role is created if it does not exist.
+without a permission of their own. The role is created if it does not exist. The default
+does not allow changing settings, such as letterheads or retention rules, unless it is the
+role's only permission and sets every action to all.
 
 Omitted flags keep their current value. In a new permission they default to none.`,
 		Example: `  tradepost role set sales account --edit own --hide credit_limit,annual_revenue

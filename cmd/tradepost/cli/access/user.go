@@ -58,6 +58,7 @@ func userAdd(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use: "add EMAIL", Short: "Add a user", Args: cli.WantArgs("EMAIL"),
+		Long:    `Add a user. A user without a role has no access.`,
 		Example: `  tradepost user add ana@example.com --name "Ana Reis" --site lisbon --role sales --team north`,
 	}
 	user.register(c, cmd)
@@ -67,12 +68,16 @@ func userAdd(c *cli.Env) *cobra.Command {
 		if fields["email"] = args[0]; user.name == "" {
 			fields["name"] = args[0]
 		}
-		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+		err := cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			if err := checkRolesExist(ctx, api, user.roles); err != nil {
 				return client.EditResult{}, err
 			}
 			return api.Create(ctx, "user", fields, w)
 		})
+		if err == nil && len(user.roles) == 0 {
+			c.Note("Warning: the user has no role, and so no access. Assign one on a master: tradepost user edit %s --role ROLE", args[0])
+		}
+		return err
 	}
 	return cmd
 }

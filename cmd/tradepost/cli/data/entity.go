@@ -21,12 +21,13 @@ order. Entities can be changed only on a master. Changes replicate to every bran
 
 // EntityOutput is one row of "schema entity list".
 type EntityOutput struct {
-	Name    string `json:"name"`
-	Label   string `json:"label"`
-	Fields  int    `json:"fields"` // number of fields that are not retired
-	Parent  string `json:"parent,omitempty"`
-	Custom  bool   `json:"custom"` // created by an admin, not built in
-	Retired bool   `json:"retired"`
+	Name    string    `json:"name"`
+	Label   string    `json:"label"`
+	Fields  int       `json:"fields"` // number of fields that are not retired
+	Scope   crm.Scope `json:"scope"`
+	Parent  string    `json:"parent,omitempty"`
+	Custom  bool      `json:"custom"` // created by an admin, not built in
+	Retired bool      `json:"retired"`
 }
 
 func entityList(c *cli.Env) *cobra.Command {
@@ -44,14 +45,14 @@ func entityList(c *cli.Env) *cobra.Command {
 			var items []EntityOutput
 			for _, e := range schema.Entities {
 				if !e.System {
-					items = append(items, EntityOutput{e.Name, e.Label, len(e.ActiveFields()), e.Parent, e.ID >= crm.FirstCustomEntity, e.Retired})
+					items = append(items, EntityOutput{e.Name, e.Label, len(e.ActiveFields()), e.Scope, e.Parent, e.ID >= crm.FirstCustomEntity, e.Retired})
 				}
 			}
 			slices.SortFunc(items, func(a, b EntityOutput) int { return strings.Compare(a.Name, b.Name) })
-			g := cli.NewGrid("name", "label", "fields", "parent", "")
+			g := cli.NewGrid("name", "label", "fields", "scope", "parent", "")
 			g.RightAligned = []int{2}
 			for _, e := range items {
-				g.Add(e.Name, e.Label, e.Fields, e.Parent, joinLabels(optionalLabel{"custom", e.Custom}, optionalLabel{"retired", e.Retired}))
+				g.Add(e.Name, e.Label, e.Fields, string(e.Scope), e.Parent, joinLabels(optionalLabel{"custom", e.Custom}, optionalLabel{"retired", e.Retired}))
 			}
 			return c.Print(cli.NewListing(items), g.Render)
 		}}
@@ -115,7 +116,10 @@ without fields gets a name field.
 
 The first link field is the parent, such as an account: records replicate to the same
 sites as their parent. The first text field is the record's title. Use "tradepost schema
-field add" to add more fields and constraints.`,
+field add" to add more fields and constraints.
+
+An entity with --scope site or --scope company holds settings. Its records have no parent
+and replicate to every site. Site settings get a field named site.`,
 		Example: `  tradepost schema entity add machine serial account:link installed:date
   tradepost schema entity add visit subject customer:link:account --label "Site visit" --plural "Site visits"`,
 	}
@@ -147,8 +151,10 @@ func addEntityFlags(cmd *cobra.Command, dryRun *bool) {
 	f.String("parent", "", "link field that points to the parent record; records replicate with their parent")
 	f.Bool("cascade-delete", false, "delete and restore records with their parent")
 	f.String("home", "", "where records are stored: root (with an account), shared (all sites) or headoffice")
+	f.String("scope", "", "where records can be changed: territory (business data; the default), site (at the site that they name) or company (at head office)")
 	f.String("delete", "", "how to resolve a delete that conflicts with an edit: review, edit-wins or delete-wins")
 	cli.CompleteFlagChoices(cmd, "home", "root", "shared", "headoffice")
+	cli.CompleteFlagChoices(cmd, "scope", "territory", "site", "company")
 	cli.CompleteFlagChoices(cmd, "delete", "review", "edit-wins", "delete-wins")
 	addDryRunFlag(cmd, dryRun)
 }

@@ -19,7 +19,7 @@ export function NewApiKeyDialog({ onClose }: { onClose: () => void }) {
   const createAccount = useMutation({
     mutationFn: () => addServiceAccount({ name, roles, site: site ?? "", addresses, days: Number(days) || 90 }),
   });
-  const fullAccess = roles.includes("admin") || roles.includes("unassigned");
+  const fullAccess = roles.includes("admin");
   return (
     <Modal opened onClose={onClose} size="lg" title={i18n.t("New API key")} closeOnClickOutside={false}>
       {createAccount.data ? (

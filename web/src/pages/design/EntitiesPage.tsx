@@ -7,7 +7,7 @@ import type { Entity } from "../../api/types";
 import { firstCustomId } from "../../shell/areas";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { FormButtons } from "./FormButtons";
-import { toApiName } from "./labels";
+import { scopeLabel, toApiName } from "./labels";
 import { useSchemaProposal } from "./Review";
 
 // EntitiesPage lists the built-in and custom entities.
@@ -45,6 +45,7 @@ function EntityTable({ title, entities }: { title: string; entities: Entity[] })
           <Table.Tr>
             <Table.Th>{i18n.t("Name")}</Table.Th>
             <Table.Th visibleFrom="sm">{i18n.t("API name")}</Table.Th>
+            <Table.Th visibleFrom="sm">{i18n.t("Scope")}</Table.Th>
             <Table.Th ta="right">{i18n.t("Fields")}</Table.Th>
           </Table.Tr>
         </Table.Thead>
@@ -62,6 +63,7 @@ function EntityTable({ title, entities }: { title: string; entities: Entity[] })
                 )}
               </Table.Td>
               <Table.Td visibleFrom="sm">{e.name}</Table.Td>
+              <Table.Td visibleFrom="sm">{scopeLabel(e.scope)}</Table.Td>
               <Table.Td ta="right">{e.fields.filter((f) => !f.retired).length}</Table.Td>
             </Table.Tr>
           ))}
@@ -82,17 +84,19 @@ function NewEntityDialog({ onClose }: { onClose: () => void }) {
   const [plural, setPlural] = useState("");
   const [customApiName, setCustomApiName] = useState<string>();
   const [parent, setParent] = useState<string | null>("account");
+  const [scope, setScope] = useState<Entity["scope"]>("territory");
   const name = customApiName ?? toApiName(label);
   const nameTaken = rawSchema.data?.entities.some((e) => e.name === name);
   const errorFor = (property: string) =>
     formError && (formError.property === property || formError.property === "") ? formError.text : undefined;
   const save = () => {
     const nameField = { name: "name", required: true, search: true };
-    const shared = parent === noParent || parent === null;
+    const shared = scope !== "territory" || parent === noParent || parent === null;
     propose(
       {
         name,
         label,
+        scope,
         ...(plural ? { plural } : {}),
         ...(shared ? { home: "shared" } : {}),
         fields: shared ? [nameField] : [nameField, { name: parent, kind: "link", target: parent }],
@@ -136,6 +140,15 @@ function NewEntityDialog({ onClose }: { onClose: () => void }) {
             required
           />
           <Select
+            label={i18n.t("Scope")}
+            description={i18n.t("Determines where records can be changed.")}
+            data={(["territory", "site", "company"] as const).map((value) => ({ value, label: scopeLabel(value) }))}
+            value={scope}
+            onChange={(value) => setScope(value as Entity["scope"])}
+            allowDeselect={false}
+          />
+          <Select
+            disabled={scope !== "territory"}
             label={i18n.t("Parent object")}
             description={i18n.t(
               "Records sync to the same branches as their parent. This cannot be changed once records exist.",
@@ -146,7 +159,7 @@ function NewEntityDialog({ onClose }: { onClose: () => void }) {
                 .map((e) => ({ value: e.name, label: e.label })),
               { value: noParent, label: i18n.t("None (sync to all branches)") },
             ]}
-            value={parent}
+            value={scope === "territory" ? parent : noParent}
             onChange={setParent}
             allowDeselect={false}
             searchable

@@ -48,6 +48,7 @@ export function propertyLabel(property: string): string {
     layout: i18n.t("Layout"),
     translations: i18n.t("Translations"),
     home: i18n.t("Sync scope"),
+    scope: i18n.t("Scope"),
     parent: i18n.t("Parent"),
     title: i18n.t("Display name"),
     immutable: i18n.t("Immutable"),
@@ -56,6 +57,10 @@ export function propertyLabel(property: string): string {
   };
   return labels[property] ?? property;
 }
+
+// scopeLabel names the scope of an entity.
+export const scopeLabel = (scope: "territory" | "site" | "company"): string =>
+  ({ territory: i18n.t("Territory data"), site: i18n.t("Site settings"), company: i18n.t("Company settings") })[scope];
 
 // offlineImpact describes how a schema change affects branches that have not received it yet. It returns
 // "" if there is nothing to point out.

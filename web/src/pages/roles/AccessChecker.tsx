@@ -119,7 +119,8 @@ function AccessResult(props: {
 }
 
 function describeReason(r: AccessReason, userRoles: string[]): string {
-  const role = r.roles.join(", ") || userRoles.join(", ") || "unassigned";
+  const role = r.roles.join(", ") || userRoles.join(", ");
+  if (!role) return i18n.t("A user without a role has no access.");
   switch (r.basis) {
     case "all":
       return i18n.t("The {role} role allows this for all records.", { role });

@@ -3,7 +3,7 @@ import { Alert, Anchor, Badge, Button, Group, Modal, Select, Stack, Table, TextI
 import { useDisclosure } from "@mantine/hooks";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
-import { type Permission, rolesIn, usePermissions } from "../../api/permissions";
+import { rolesIn, usePermissions } from "../../api/permissions";
 import { useUsers } from "../../api/users";
 import { Icon } from "../../shell/Icon";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
@@ -17,10 +17,9 @@ export function RolesPage() {
   const isMaster = useIsMaster();
   const [open, dialog] = useDisclosure();
   const roles = rolesIn(permissions.data ?? []);
-  const activeUsersWithRole = (role: string) =>
-    (users.data ?? []).filter(
-      (u) => u.active && (u.roles.includes(role) || (role === "unassigned" && u.roles.length === 0)),
-    );
+  const activeUsers = (users.data ?? []).filter((u) => u.active);
+  const activeUsersWithRole = (role: string) => activeUsers.filter((u) => u.roles.includes(role));
+  const usersWithoutRole = activeUsers.filter((u) => !u.roles.some((role) => roles.includes(role)));
   return (
     <Stack maw={960}>
       <Group justify="space-between">
@@ -31,12 +30,11 @@ export function RolesPage() {
       </Group>
       <HeadOfficeNotice />
       {permissions.error && <Alert color="red">{permissions.error.message}</Alert>}
-      {unassignedHasFullAccess(permissions.data) && activeUsersWithRole("unassigned").length > 0 && (
+      {permissions.data && usersWithoutRole.length > 0 && (
         <Alert color="yellow">
-          {i18n.t(
-            "{n, plural, one {# user has} other {# users have}} no role, which gives them full access. Assign roles, then restrict the “unassigned” role.",
-            { n: activeUsersWithRole("unassigned").length },
-          )}
+          {i18n.t("These users have no role, and so no access: {names}", {
+            names: truncateList(usersWithoutRole.map((u) => u.name)),
+          })}
         </Alert>
       )}
       {roles.length > 0 && (
@@ -75,16 +73,6 @@ export function RolesPage() {
     </Stack>
   );
 }
-
-// unassignedHasFullAccess reports whether users without a role can read and edit all records.
-const unassignedHasFullAccess = (permissions: Permission[] = []) =>
-  permissions.some(
-    (permission) =>
-      permission.role === "unassigned" &&
-      permission.entity === "*" &&
-      permission.read === "all" &&
-      permission.edit === "all",
-  );
 
 const truncateList = (names: string[]): string =>
   names.length > 3

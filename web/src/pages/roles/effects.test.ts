@@ -15,7 +15,11 @@ const permission = (
   ...overrides,
 });
 const user = (name: string, ...roles: string[]) => ({ id: name, name, roles, active: true }) as User;
-const entities = ["account", "contact", "order"].map((name) => ({ name, fields: [{ name: "phone" }] }));
+const entities = ["account", "contact", "order"].map((name) => ({
+  name,
+  scope: "territory",
+  fields: [{ name: "phone" }],
+}));
 const summarize = (before: Permission[], after: Permission[], ...users: User[]) =>
   computeEffects(before, after, users, entities).map(
     (e) =>
@@ -38,9 +42,12 @@ test("a removed permission falls back to the default, and editing requires read 
   expect(summarize(sales, sales.slice(0, 1), user("sam", "sales"))).toEqual(["sam - edit account team none"]);
   const editWithoutRead = [permission("sales", "*", "none", "all")];
   expect(summarize(editWithoutRead, editWithoutRead, user("sam", "sales"))).toEqual([]);
-  expect(summarize([], [permission("unassigned", "order", "own", "none")], user("new"))).toEqual([
-    "new + read order none own",
-  ]);
+  expect(summarize([], sales, user("new"))).toEqual([]);
+});
+
+test("the default permission lets a role read settings, but not change them", () => {
+  const settings = [{ name: "pipeline", scope: "company", fields: [] }];
+  expect(computeEffects([], [boss], [user("rui", "boss")], settings).map((e) => e.action)).toEqual(["read"]);
 });
 
 test("a hidden field stays visible if another role shows it at the highest read level", () => {

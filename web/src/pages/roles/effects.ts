@@ -19,6 +19,12 @@ export interface Effect {
   users: User[];
 }
 
+interface EntityInfo {
+  name: string;
+  scope: string;
+  fields: { name: string }[];
+}
+
 type PermissionMap = Map<string, Permission>; // keyed by role and entity
 
 const keyOf = (role: string, entity: string) => `${role} ${entity}`;
@@ -27,12 +33,21 @@ const byKey = (permissions: Permission[]): PermissionMap =>
 
 // permissionsFor returns the permissions of a user's roles for an entity. It mirrors the server's logic in
 // crm/access/role.go.
-function permissionsFor(user: User, permissions: PermissionMap, entity: string): Permission[] {
-  const roles = user.roles.length > 0 ? user.roles : ["unassigned"];
-  return roles
-    .map((role) => permissions.get(keyOf(role, entity)) ?? permissions.get(keyOf(role, anyEntity)))
+function permissionsFor(user: User, permissions: PermissionMap, entity: EntityInfo): Permission[] {
+  const fallback = (role: string): Permission | undefined => {
+    const permission = permissions.get(keyOf(role, anyEntity));
+    if (!permission || entity.scope === "territory" || hasFullAccess(permission, permissions)) return permission;
+    return { ...permission, create: "none", edit: "none", delete: "none" };
+  };
+  return user.roles
+    .map((role) => permissions.get(keyOf(role, entity.name)) ?? fallback(role))
     .filter((permission) => permission !== undefined);
 }
+
+// hasFullAccess reports whether a default permission allows everything and is the only one of its role.
+const hasFullAccess = (permission: Permission, permissions: PermissionMap) =>
+  actions.every((action) => permission[action] === "all") &&
+  [...permissions.values()].every((other) => other === permission || other.role !== permission.role);
 
 const highestLevelIndex = (permissions: Permission[], action: Action) =>
   Math.max(0, ...permissions.map((p) => accessLevels.indexOf(p[action])));
@@ -54,7 +69,7 @@ export function computeEffects(
   before: Permission[],
   after: Permission[],
   users: User[],
-  entities: { name: string; fields: { name: string }[] }[],
+  entities: EntityInfo[],
 ): Effect[] {
   const [oldByKey, newByKey] = [byKey(before), byKey(after)];
   const perEntity = new Map<string, Effect>();
@@ -64,11 +79,12 @@ export function computeEffects(
     if (existing) existing.users.push(user);
     else perEntity.set(key, { ...effect, entities: [entity], users: [user] });
   };
-  for (const { name, fields } of entities) {
+  for (const entity of entities) {
+    const { name, fields } = entity;
     for (const user of users.filter((u) => u.active)) {
       const [oldPermissions, newPermissions] = [
-        permissionsFor(user, oldByKey, name),
-        permissionsFor(user, newByKey, name),
+        permissionsFor(user, oldByKey, entity),
+        permissionsFor(user, newByKey, entity),
       ];
       for (const action of actions) {
         const [from, to] = [effectiveLevel(oldPermissions, action), effectiveLevel(newPermissions, action)];

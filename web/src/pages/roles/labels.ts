@@ -54,8 +54,6 @@ export function roleDescription(role: string): string {
       return i18n.t("Handles privacy requests");
     case "customer":
       return i18n.t("Self-service customers");
-    case "unassigned":
-      return i18n.t("Users with no other role");
     default:
       return i18n.t("Custom role");
   }

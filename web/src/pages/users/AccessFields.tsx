@@ -17,7 +17,7 @@ export function AccessFields(props: { value: UserAccess; onChange: (value: UserA
   const sites = useSites();
   const users = useUsers();
   const teams = [...new Set((users.data ?? []).map((u) => u.team).filter(Boolean))].sort();
-  const roles = rolesIn(permissions.data ?? []).filter((role) => role !== "customer" && role !== "unassigned");
+  const roles = rolesIn(permissions.data ?? []).filter((role) => role !== "customer");
   return (
     <SimpleGrid cols={{ base: 1, sm: 3 }}>
       <MultiSelect

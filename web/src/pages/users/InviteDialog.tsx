@@ -57,9 +57,7 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
             />
             <AccessFields value={access} onChange={setAccess} disabled={createdId !== ""} />
             {access.roles.length === 0 && (
-              <Alert color="yellow">
-                {i18n.t("Users without a role get the permissions of the “unassigned” role.")}
-              </Alert>
+              <Alert color="yellow">{i18n.t("A user without a role has no access.")}</Alert>
             )}
             {error && !isEmailError && (
               <Alert color="red" role="alert">

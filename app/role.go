@@ -1,0 +1,27 @@
+package app
+
+import (
+	"context"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// CodeNoRole means that the user has no role, and so no access.
+const CodeNoRole crm.Code = "no_role"
+
+// RequireRole returns an error with [CodeNoRole] if the actor is a user without a role. Such a user can read and
+// change nothing in any case; the error tells them why.
+func (a *App) RequireRole(ctx context.Context, actor string) error {
+	if !access.NeedsAuthorization(actor) || access.IsCustomer(actor) || access.IsServiceAccount(actor) {
+		return nil
+	}
+	_, err := a.Read(ctx, Caller{Actor: actor}, Local, func(rd *store.Reader) error {
+		if !rd.LacksRole() {
+			return nil
+		}
+		return &crm.Error{Code: CodeNoRole, Item: actor, Message: "you have no role, and so no access; ask an administrator to assign one under Settings > Users, or with `tradepost user edit " + actor + " --role ROLE`"}
+	})
+	return err
+}
