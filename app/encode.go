@@ -32,7 +32,7 @@ type Encoder struct {
 	ExpandAll bool
 	Err       error // the first failure to read a title
 
-	titles map[crm.RecordID]string
+	titles map[crm.RecordRef]string
 }
 
 // Record appends a record as a flat object.
@@ -102,15 +102,15 @@ func (v *Encoder) Title(f *crm.Field, id crm.RecordID) string {
 	if e == nil {
 		return ""
 	}
-	if title, known := v.titles[id]; known {
+	if title, known := v.titles[e.Ref(id)]; known {
 		return title
 	}
 	title, err := v.Reader.Title(e.ID, id)
 	v.Err = cmp.Or(v.Err, err)
 	if v.titles == nil {
-		v.titles = map[crm.RecordID]string{}
+		v.titles = map[crm.RecordRef]string{}
 	}
-	v.titles[id] = title
+	v.titles[e.Ref(id)] = title
 	return title
 }
 

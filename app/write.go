@@ -172,23 +172,13 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 	return req, err
 }
 
-// authorize returns an error if the actor lacks permission for the edit. If a customer links to a record
-// that they cannot see, the error is the same as for a record that does not exist.
+// authorize returns an error if the actor lacks permission for the edit, or cannot see a record that it links
+// to.
 func authorize(rd *store.Reader, req crm.Request) error {
-	if access.IsCustomer(req.Actor) {
-		for _, op := range req.Ops {
-			for _, c := range op.Cells {
-				f := rd.Schema().EntityByID(op.Entity).FieldByID(c.Field)
-				if f.Kind != crm.Link || c.Value.IsNull() {
-					continue
-				}
-				if _, _, err := LiveRecord(rd, f.Target, c.Value.Link()); err != nil {
-					return WithParam(f.Name, err)
-				}
-			}
-		}
+	if err := rd.PrecheckOps(req.Ops); err != nil {
+		return err
 	}
-	return rd.PrecheckOps(req.Ops)
+	return rd.CheckLinks(req.Ops)
 }
 
 func (a *App) encrypt(rd *store.Reader, req *crm.Request) (err error) {

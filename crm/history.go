@@ -40,7 +40,7 @@ func (r *Record) WithMutation(m *Mutation) *Record {
 	stamp := Stamp{Rev: Pending, HLC: m.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}
 	out := r.Clone()
 	for _, op := range m.Ops {
-		if op.Record != r.ID {
+		if op.Ref() != r.Ref() {
 			continue
 		}
 		out.Stamp = stamp

@@ -31,12 +31,6 @@ type RequestKey struct {
 	RootKeyNumber uint32   // number of the root key from which the MAC key is derived; 0: no root key was used
 }
 
-// A RecordRef names a record.
-type RecordRef struct {
-	Entity EntityID
-	ID     RecordID
-}
-
 // A Result is what a use case needs to build its response, including for a retried request. It holds ids
 // and flags, never field values.
 type Result struct {

@@ -49,15 +49,12 @@ func (s *Schema) ParseSubject(subjectRef string) (*Entity, RecordID, error) {
 // KeysToDestroy returns the records whose field encryption keys the erasure destroys, which makes their
 // earlier ciphertexts unreadable. Entities without encrypted fields are skipped, because each entry grows
 // the keyring.
-func (s *Schema) KeysToDestroy(erasure *Record) (out []RecordID) {
+func (s *Schema) KeysToDestroy(erasure *Record) (out []RecordRef) {
 	for _, f := range []FieldID{ErasureRecords, ErasureNameRetained, ErasureAnonymized} {
 		for _, subjectRef := range erasure.Value(f).Set() {
-			name, id, _ := strings.Cut(subjectRef, ":")
-			if e := s.Entity(name); e != nil && !slices.ContainsFunc(e.Fields, func(f *Field) bool { return f.Kind == Encrypted }) {
-				continue
-			}
-			if r, err := ParseRecordID(id); err == nil {
-				out = append(out, r)
+			e, id, err := s.ParseSubject(subjectRef)
+			if err == nil && slices.ContainsFunc(e.Fields, func(f *Field) bool { return f.Kind == Encrypted }) {
+				out = append(out, e.Ref(id))
 			}
 		}
 	}

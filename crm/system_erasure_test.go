@@ -13,7 +13,7 @@ func TestKeysToDestroy_SkipsUnencryptedEntities(t *testing.T) {
 	}
 	erasure := &Record{Entity: EntityErasure, Cells: []Cell{{Field: ErasureRecords, Value: ChoicesValue("person:"+rid(1).String(), "order:"+rid(2).String())},
 		{Field: ErasureNameRetained, Value: ChoicesValue("person:" + rid(3).String())}}}
-	if got := s.KeysToDestroy(erasure); !slices.Equal(got, []RecordID{rid(1), rid(3)}) {
+	if got := s.KeysToDestroy(erasure); !slices.Equal(got, []RecordRef{{30, rid(1)}, {30, rid(3)}}) {
 		t.Errorf("got keys to destroy %v, want those of records 1 and 3", got)
 	}
 }

@@ -26,7 +26,7 @@ type View interface {
 	Under(root RecordID) iter.Seq2[*Record, error]
 	// Refused returns the id of the review item for the rejected mutation that would have created the record,
 	// and whether there is one.
-	Refused(RecordID) (RecordID, bool, error)
+	Refused(RecordRef) (RecordID, bool, error)
 	// TerritoryByCode returns the number of the territory with that code.
 	TerritoryByCode(code string) (TerritoryID, bool, error)
 	// NextNumber returns the number that the next territory or node gets.
@@ -144,4 +144,7 @@ func (d *Decision) TrialErr(op string) error {
 
 // A Refusal links a record that was never created to the review item that explains why, so that later
 // edits of the record can be grouped under that item.
-type Refusal struct{ Record, ReviewItem RecordID }
+type Refusal struct {
+	Record     RecordRef
+	ReviewItem RecordID
+}

@@ -134,11 +134,11 @@ type dryRun struct {
 	rev            crm.Rev
 	senderState    store.NodeState
 	sender         *member
-	written        map[crm.RecordID]*crm.Record
+	written        map[crm.RecordRef]*crm.Record
 }
 
 func (run *dryRun) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	if r := run.written[id]; r != nil && r.Entity == e {
+	if r := run.written[crm.RecordRef{Entity: e, ID: id}]; r != nil {
 		return r, nil
 	}
 	return run.Tx.Record(e, id)
@@ -146,7 +146,7 @@ func (run *dryRun) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) 
 
 // prepare loads the inputs, other than records, that the decisions depend on.
 func (r *dryRunner) prepare(tx *store.Tx, run *dryRun) (err error) {
-	run.Tx, run.written = tx, map[crm.RecordID]*crm.Record{}
+	run.Tx, run.written = tx, map[crm.RecordRef]*crm.Record{}
 	if run.rev, err = tx.Rev(); err != nil {
 		return err
 	}
@@ -213,6 +213,6 @@ func (r *dryRunner) evaluate(run *dryRun, m *mutation, env decide.Env, apply fun
 		return
 	}
 	for _, w := range dec.Writes {
-		run.written[w.ID] = w
+		run.written[w.Ref()] = w
 	}
 }

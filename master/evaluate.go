@@ -289,7 +289,7 @@ func rejectionDecision(schema *crm.Schema, m *crm.Mutation, env decide.Env, code
 	dec := crm.Decision{Writes: []*crm.Record{reviewItem}, Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq, Rev: env.Rev, Kind: crm.Rejected, Code: code, Message: message}}
 	for _, op := range m.Ops {
 		if op.Kind.MayCreate() {
-			dec.Refused = append(dec.Refused, crm.Refusal{Record: op.Record, ReviewItem: reviewItem.ID})
+			dec.Refused = append(dec.Refused, crm.Refusal{Record: op.Ref(), ReviewItem: reviewItem.ID})
 		}
 	}
 	return dec

@@ -374,7 +374,7 @@ func TestFSM_KeepsAMutationWhoseDecisionPanics(t *testing.T) {
 	if err != nil || string(stored) != string(raw[1]) || len(reported) != 1 {
 		t.Errorf("stored %x, reported %v, error %v", stored, reported, err)
 	}
-	reviewID, known, err := b.tx.Refused(poison.Record)
+	reviewID, known, err := b.tx.Refused(poison.Ref())
 	if err != nil || !known {
 		t.Fatal("the record's creation does not count as refused", err)
 	}

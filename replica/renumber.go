@@ -47,7 +47,7 @@ func renumber(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at p
 	renumbered = append(lostEdits, renumbered...)
 	next, chain := max(w.LastSeq+1, id.NextSeq), w.LastHash
 	out := &renumbering{oldLastSeq: id.NextSeq - 1, mastersLastSeq: w.LastSeq, alreadySent: alreadySent, newSeqs: map[crm.Seq]crm.Seq{}}
-	s := seqMapper{newSeqs: out.newSeqs, lastSharedSeq: max(firstUnsent, 1) - 1, created: map[crm.RecordID]bool{}}
+	s := seqMapper{newSeqs: out.newSeqs, lastSharedSeq: max(firstUnsent, 1) - 1, created: map[crm.RecordRef]bool{}}
 	for i, m := range renumbered {
 		out.newSeqs[m.Seq] = next + crm.Seq(i)
 		s.trackCreatedRecords(&m.Mutation)
@@ -195,14 +195,14 @@ func takeUnsent(j *store.JournalTx, node crm.NodeID, firstUnsent crm.Seq) (renum
 // authors saw.
 type seqMapper struct {
 	newSeqs       map[crm.Seq]crm.Seq
-	lastSharedSeq crm.Seq               // last Seq that this disk and the masters have in common
-	created       map[crm.RecordID]bool // records created by the renumbered edits
+	lastSharedSeq crm.Seq                // last Seq that this disk and the masters have in common
+	created       map[crm.RecordRef]bool // records created by the renumbered edits
 }
 
 func (s seqMapper) trackCreatedRecords(m *crm.Mutation) {
 	for _, op := range m.Ops {
 		if op.Kind.MayCreate() {
-			s.created[op.Record] = true
+			s.created[op.Ref()] = true
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (s seqMapper) remap(m *crm.Mutation, prev crm.ChainHash) {
 		seen := &m.Ops[i].BaseVersion
 		seq, renumbered := s.newSeqs[seen.Seq]
 		switch {
-		case renumbered && s.created[m.Ops[i].Record]:
+		case renumbered && s.created[m.Ops[i].Ref()]:
 			seen.Seq = seq
 		case renumbered:
 			seen.Seq = s.lastSharedSeq

@@ -135,7 +135,7 @@ func (w *writer) inheritSeen(op crm.Op, c crm.Cell) (crm.Version, error) {
 	}
 	var inherited crm.Version
 	for _, o := range m.Ops {
-		if o.Record == op.Record && slices.ContainsFunc(o.Cells, func(input crm.Input) bool { return input.Field == c.Field }) {
+		if o.Ref() == op.Ref() && slices.ContainsFunc(o.Cells, func(input crm.Input) bool { return input.Field == c.Field }) {
 			inherited = w.lineage.Clamp(o.BaseVersion, m.Timeline)
 		}
 	}

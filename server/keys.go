@@ -217,7 +217,7 @@ func withTLSConn(ctx context.Context, addr string, cfg *tls.Config, env config.E
 // applyErasures destroys the keys of erased records and updates the list of erased persons. The node must
 // be ready.
 func (k *keySync) applyErasures(ctx context.Context) error {
-	var erased []crm.RecordID
+	var erased []crm.RecordRef
 	var persons []string
 	_, err := k.node.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
 		erased, persons = erased[:0], persons[:0]
@@ -270,7 +270,7 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 		return err
 	}
 	defer release()
-	var erased []crm.RecordID
+	var erased []crm.RecordRef
 	if path := filepath.Join(dir, "master.db"); !datadir.Missing(path) {
 		db, err := store.Open(path, store.Options{ReadOnly: true})
 		if err != nil {

@@ -81,7 +81,7 @@ func goldenBase(tx *Tx) error {
 			return err
 		}
 	}
-	return errors.Join(tx.SetRev(7), tx.SetTimeline(1), tx.SetMeta("applied", []byte{1, 2, 3}), tx.SetRefused(recordID(8), recordID(9)),
+	return errors.Join(tx.SetRev(7), tx.SetTimeline(1), tx.SetMeta("applied", []byte{1, 2, 3}), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)),
 		tx.SetNode(NodeState{Node: 3, Incarnation: 1, LastSeq: 9, LastHash: crm.ChainHash{1}, LastHLC: crm.NewHLC(1_700_000_000_000), Cursor: 6, MinPendingSeenRev: 5, LastContactMillis: 1_700_000_000_000, FrozenReason: "forked"}),
 		tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition, Message: "a person decides"}),
 		tx.Stage([]byte{1, 2}, []byte("staged")))

@@ -361,7 +361,7 @@ func TestBaseCheckFinds(t *testing.T) {
 		},
 		"node":    func(tx *Tx) error { return tx.put(bucketNode, nodeKey(1), []byte("damaged")) },
 		"outcome": func(tx *Tx) error { return tx.putChecksummed(bucketOutcome, outcomeKey(1, 1), []byte("damaged")) },
-		"refused": func(tx *Tx) error { return tx.putChecksummed(bucketRefused, k.ID[:], []byte("damaged")) },
+		"refused": func(tx *Tx) error { return tx.putChecksummed(bucketRefused, k.bytes(), []byte("damaged")) },
 		"state":   func(tx *Tx) error { return tx.put(bucketState, []byte("rev"), []byte("damaged")) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -469,7 +469,7 @@ func TestNodesOutcomesStage(t *testing.T) {
 		first := rejected
 		first.Seq = 2
 		return errors.Join(tx.SetNode(n), tx.SetNode(NodeState{Node: 300}), tx.PutOutcome(rejected), tx.PutOutcome(first), tx.PutOutcome(other),
-			tx.Stage([]byte("b"), []byte("2")), tx.Stage([]byte("a"), []byte("1")), tx.SetRefused(recordID(1), recordID(2)),
+			tx.Stage([]byte("b"), []byte("2")), tx.Stage([]byte("a"), []byte("1")), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(1)}, recordID(2)),
 			tx.SetRev(12), tx.SetTimeline(3))
 	})
 	checkBase(t, db)
@@ -494,7 +494,7 @@ func TestNodesOutcomesStage(t *testing.T) {
 		if _, ok, err := tx.Outcome(7, 3); ok || err != nil {
 			t.Errorf("an accepted Mutation has an outcome: %v, %v", ok, err)
 		}
-		if id, ok, err := tx.Refused(recordID(1)); id != recordID(2) || !ok || err != nil {
+		if id, ok, err := tx.Refused(crm.RecordRef{Entity: entityAccount, ID: recordID(1)}); id != recordID(2) || !ok || err != nil {
 			t.Errorf("Refused = %v, %v, %v", id, ok, err)
 		}
 		staged, err := collect(tx.Staged())

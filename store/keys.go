@@ -10,7 +10,7 @@ import (
 
 // formatVersion is the version of the layout below, for both files. Files of any other version are
 // rejected.
-const formatVersion = 3
+const formatVersion = 4
 
 // fileKind is the type of a file: base or journal.
 type fileKind string
@@ -45,7 +45,7 @@ var (
 	bucketWords          = bucket{"words", "word 0x00 entity:2 id:16", "1 if the word is in a title field, else 0: 1 byte; word may begin with a marker: 0x01 reversed phone number, 0x02 phone digits, 0x03 whole name"}
 	bucketDigest         = bucket{"digest", "territory:4 bucket:1", "sum:32 count:8, both little-endian"}
 	bucketCount          = bucket{"count", "entity:2", "live records:8"}
-	bucketRefused        = bucket{"refused", "id:16", "crc:4 review:16"}
+	bucketRefused        = bucket{"refused", "entity:2 id:16", "crc:4 review:16"}
 	bucketNode           = bucket{"node", "node:4", "crc:4 incarnation:4 last_seq:8 last_hash:16 last_hlc:8 cursor:8 low_base:8 seen_ms:8 frozen"}
 	bucketOutcome        = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
 	bucketStage          = bucket{"stage", "any", "crc:4 item"}

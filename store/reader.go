@@ -90,7 +90,7 @@ func liveCount(r *crm.Record) int {
 }
 
 // Refused returns the ID of the review item for the rejected creation of rec.
-func (r *Reader) Refused(rec crm.RecordID) (crm.RecordID, bool, error) { return r.base.Refused(rec) }
+func (r *Reader) Refused(rec crm.RecordRef) (crm.RecordID, bool, error) { return r.base.Refused(rec) }
 
 // NextNumber returns the number that the next territory or node gets.
 func (r *Reader) NextNumber(e crm.EntityID) (int64, error) { return r.base.NextNumber(e) }

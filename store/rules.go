@@ -31,7 +31,7 @@ var bucketRules = map[fileKind][]bucketRule{
 		{bucketWords, 0, false, requireSize(1)},
 		{bucketDigest, 5, false, requireSize(bucketSize)},
 		{bucketCount, 2, false, requireSize(8)},
-		{bucketRefused, idSize, true, requireSize(idSize)},
+		{bucketRefused, recordKeySize, true, requireSize(idSize)},
 		{bucketNode, 4, true, func(_, v []byte) error { _, err := decodeNodeState(0, v); return err }},
 		{bucketOutcome, 12, true, func(_, v []byte) error { _, err := decodeOutcome(v); return err }},
 		{bucketStage, 0, true, acceptAnyBody},

@@ -86,6 +86,15 @@ func (r *Reader) PrecheckOps(ops []crm.Op) error {
 	return r.scope.PrecheckOps(ops)
 }
 
+// CheckLinks returns an error if the edit links to a record that the actor cannot read; see
+// [access.Scope.CheckLinks].
+func (r *Reader) CheckLinks(ops []crm.Op) error {
+	if r.scope == nil {
+		return nil
+	}
+	return r.scope.CheckLinks(ops)
+}
+
 // May reports whether the actor has permission to perform the action on the record.
 func (r *Reader) May(a access.Action, rec *crm.Record) (bool, error) {
 	if r.scope == nil {

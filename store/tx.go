@@ -113,8 +113,8 @@ func (tx *Tx) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, e
 func (tx *Tx) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] { return tx.reader.Under(root) }
 
 // Refused returns the ID of the review item for the rejected creation of rec.
-func (tx *Tx) Refused(rec crm.RecordID) (crm.RecordID, bool, error) {
-	v, err := tx.getChecksummed(bucketRefused, rec[:])
+func (tx *Tx) Refused(rec crm.RecordRef) (crm.RecordID, bool, error) {
+	v, err := tx.getChecksummed(bucketRefused, RecordKey(rec).bytes())
 	if err != nil || v == nil {
 		return crm.RecordID{}, false, err
 	}
@@ -125,8 +125,8 @@ func (tx *Tx) Refused(rec crm.RecordID) (crm.RecordID, bool, error) {
 }
 
 // SetRefused records that the creation of rec was rejected, along with the review item that explains why.
-func (tx *Tx) SetRefused(rec, reviewItem crm.RecordID) error {
-	return tx.putChecksummed(bucketRefused, rec[:], reviewItem[:])
+func (tx *Tx) SetRefused(rec crm.RecordRef, reviewItem crm.RecordID) error {
+	return tx.putChecksummed(bucketRefused, RecordKey(rec).bytes(), reviewItem[:])
 }
 
 // TerritoryByCode returns the number of the territory with that code.

@@ -42,7 +42,7 @@ func (r *Reader) VisibilityChange(e crm.EntityID, id crm.RecordID) (VisibilityCh
 	if ok, err := canSee(current); ok || err != nil {
 		return Visible, err
 	}
-	previous, err := r.unrestrictedReader.previousVersion(current, map[crm.RecordID]bool{})
+	previous, err := r.unrestrictedReader.previousVersion(current, map[crm.RecordRef]bool{})
 	if previous == nil || err != nil {
 		return NotVisible, err
 	}
@@ -54,8 +54,8 @@ func (r *Reader) VisibilityChange(e crm.EntityID, id crm.RecordID) (VisibilityCh
 
 // previousVersion returns the record as it was before its last change, or nil if that is unknown.
 // visited holds the descendants that led to it, because parent links may form a cycle.
-func (r *Reader) previousVersion(current *crm.Record, visited map[crm.RecordID]bool) (*crm.Record, error) {
-	visited[current.ID] = true
+func (r *Reader) previousVersion(current *crm.Record, visited map[crm.RecordRef]bool) (*crm.Record, error) {
+	visited[current.Ref()] = true
 	history, err := r.History(current)
 	if len(history) == 0 || err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (r *Reader) previousVersion(current *crm.Record, visited map[crm.RecordID]b
 		if parent == nil || err != nil {
 			return previous, err
 		}
-		if parent.Stamp.Rev == current.Stamp.Rev && !visited[parent.ID] {
+		if parent.Stamp.Rev == current.Stamp.Rev && !visited[parent.Ref()] {
 			if before, err := r.previousVersion(parent, visited); before != nil || err != nil {
 				parent = before
 			}

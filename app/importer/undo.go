@@ -222,7 +222,7 @@ func incomingLinkReason(rd *store.Reader, rec *crm.Record) (string, error) {
 				if err != nil {
 					return "", err
 				}
-				if child.ID != rec.ID {
+				if child.Ref() != rec.Ref() {
 					return fmt.Sprintf("a newer %s links to it", e.Name), nil
 				}
 			}

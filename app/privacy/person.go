@@ -137,7 +137,7 @@ func addAccesses(log *audit.Log, out *privacy.Export, p *privacy.Person) error {
 	}
 	isPersonal := map[crm.RecordID]bool{}
 	for _, i := range p.Items {
-		isPersonal[i.Record.ID] = i.Relation == privacy.Self || i.Relation == privacy.Related
+		isPersonal[i.Record.ID] = isPersonal[i.Record.ID] || i.Relation == privacy.Self || i.Relation == privacy.Related
 	}
 	for f, err := range log.Read(audit.Query{}) {
 		if err != nil {

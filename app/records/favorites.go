@@ -18,7 +18,7 @@ func Favorites(rd *app.Reader, _ app.None) (out api.Items[api.SearchHit], err er
 	favorites, err := favoritesOf(rd, e, rd.Actor)
 	for _, f := range favorites {
 		id := f.record.ID.String()
-		duplicate := slices.ContainsFunc(out.Items, func(h api.SearchHit) bool { return h.ID == id }) // happens if two favorite records were merged into one
+		duplicate := slices.ContainsFunc(out.Items, func(h api.SearchHit) bool { return h.Entity == f.entity.Name && h.ID == id }) // happens if two favorite records were merged into one
 		if !f.record.Deleted && !duplicate {
 			out.Items = append(out.Items, rd.SearchHit(f.entity, f.record))
 		}
@@ -59,8 +59,8 @@ func favoritesOf(rd *app.Reader, e *crm.Entity, actor string) (out []favorite, e
 
 // favoriteID returns the ID of a user's favorite. It is deterministic, so adding the same favorite on two
 // nodes creates one record.
-func favoriteID(record crm.RecordID, actor string) crm.RecordID {
-	return record.Derive("favorite " + actor)
+func favoriteID(e *crm.Entity, record crm.RecordID, actor string) crm.RecordID {
+	return record.Derive("favorite " + e.Name + " " + actor)
 }
 
 // AddFavorite adds a record to the caller's favorites.
@@ -74,7 +74,7 @@ func AddFavorite(ctx context.Context, c *app.Call, in api.FavoriteRequest) (app.
 		if err != nil {
 			return err
 		}
-		if err := ensureRecord(rd, ed, "favorite", favoriteID(rec.ID, c.Actor), api.Fields{"entity": entity.Name, "record": rec.ID.String(), "user": c.Actor}); err != nil {
+		if err := ensureRecord(rd, ed, "favorite", favoriteID(entity, rec.ID, c.Actor), api.Fields{"entity": entity.Name, "record": rec.ID.String(), "user": c.Actor}); err != nil {
 			return err
 		}
 		ed.Intent = "favorite." + ed.Ops[0].Kind.String()
@@ -94,7 +94,7 @@ func RemoveFavorite(ctx context.Context, c *app.Call, in app.ByID) (app.Written,
 			return err
 		}
 		for _, f := range favorites {
-			if f.record.ID == in.ID || f.entry.ID == favoriteID(in.ID, c.Actor) {
+			if f.record.ID == in.ID || f.entry.ID == favoriteID(f.entity, in.ID, c.Actor) {
 				ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: e.ID, Record: f.entry.ID, BaseVersion: rd.Version(f.entry)})
 			}
 		}

@@ -53,15 +53,15 @@ func (f file) input(name string, v crm.Value) crm.Input {
 }
 
 // filesOf returns the files of a record and of the records merged into it, including partial uploads.
-func filesOf(rd *app.Reader, id crm.RecordID) (out []file, err error) {
+func filesOf(rd *app.Reader, record crm.RecordRef) (out []file, err error) {
 	e, err := app.EntityOf(rd.Schema(), "file")
 	if err != nil {
 		return nil, err
 	}
 	merge := rd.Schema().EntityByID(crm.EntityMerge)
-	ids := []string{id.String()}
-	for i := 0; i < len(ids); i++ {
-		for rec, err := range rd.Having(e, e.Field("record"), crm.TextValue(ids[i])) {
+	refs := []crm.RecordRef{record}
+	for i := 0; i < len(refs); i++ {
+		for rec, err := range crm.Referring(rd.Reader, e, e.Field("entity").ID, e.Field("record").ID, refs[i]) {
 			if err != nil {
 				return nil, err
 			}
@@ -70,12 +70,13 @@ func filesOf(rd *app.Reader, id crm.RecordID) (out []file, err error) {
 		if merge == nil {
 			continue
 		}
-		for m, err := range rd.Having(merge, merge.FieldByID(crm.MergeInto), crm.TextValue(ids[i])) {
+		for m, err := range crm.MergesInto(rd.Reader, refs[i]) {
 			if err != nil {
 				return nil, err
 			}
-			if mergedID := m.Value(crm.MergeRecord).Str(); !slices.Contains(ids, mergedID) {
-				ids = append(ids, mergedID)
+			id, parseErr := crm.ParseRecordID(m.Value(crm.MergeRecord).Str())
+			if merged := (crm.RecordRef{Entity: record.Entity, ID: id}); parseErr == nil && !slices.Contains(refs, merged) {
+				refs = append(refs, merged)
 			}
 		}
 	}
@@ -86,13 +87,13 @@ func filesOf(rd *app.Reader, id crm.RecordID) (out []file, err error) {
 func ListFiles(rd *app.Reader, in app.Ref) (out api.Items[api.Attachment], err error) {
 	_, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
 	if err == nil {
-		out.Items, err = listAttachments(rd, rec.ID)
+		out.Items, err = listAttachments(rd, rec.Ref())
 	}
 	return out, err
 }
 
 // listAttachments returns the fully uploaded files of a record, newest first.
-func listAttachments(rd *app.Reader, record crm.RecordID) ([]api.Attachment, error) {
+func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, error) {
 	files, err := filesOf(rd, record)
 	if err != nil {
 		return nil, err
@@ -165,7 +166,7 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 	if ok, err := app.May(rd.Reader, access.Edit, entity, rec.ID); !ok {
 		return partialID, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: entity.Name, Message: "you need permission to edit the record to attach a file; contact the record's owner"}))
 	}
-	files, err := filesOf(rd, rec.ID)
+	files, err := filesOf(rd, rec.Ref())
 	if err != nil {
 		return partialID, err
 	}
@@ -344,6 +345,9 @@ func readContent(ctx context.Context, c *app.Call, f file) (content []byte, err 
 			}
 			if p == nil || p.Deleted {
 				return &crm.Error{Code: crm.CodeUnavailable, Op: "read file", Item: f.value("name").Str(), Message: "part of the file has not synced to this node yet; try again in a moment"}
+			}
+			if p.Value(catalog.PartFile).Link() != f.ID { // the IDs of parts are predictable
+				return &crm.Error{Code: crm.CodeExists, Op: "read file", Item: f.value("name").Str(), Message: "the ID of one of its parts is in use by another file; attach the file again"}
 			}
 			content = append(content, p.Value(catalog.PartContent).File()...)
 		}

@@ -68,8 +68,7 @@ func historyOf(rd *app.Reader, e *crm.Entity, rec *crm.Record, versions []*crm.R
 // addMerges adds the merges into the record, and any unmerges, to its history. They explain values that
 // were never entered on this record.
 func addMerges(h *api.RecordHistory, rd *app.Reader, entity *crm.Entity, rec *crm.Record) error {
-	e := rd.Schema().EntityByID(crm.EntityMerge)
-	for m, err := range rd.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(rec.ID.String())) {
+	for m, err := range crm.MergesInto(rd.Reader, rec.Ref()) {
 		if err != nil {
 			return err
 		}
@@ -107,8 +106,7 @@ func titleOf(e *crm.Entity, rec, merge *crm.Record) string {
 // addReviews adds the record's review items, such as conflicts and rejected or parked edits, to its
 // history.
 func addReviews(h *api.RecordHistory, rd *app.Reader, rec *crm.Record) error {
-	e := rd.Schema().EntityByID(crm.EntityReview)
-	for reviewRecord, err := range rd.Having(e, e.FieldByID(crm.ReviewRecord), crm.TextValue(rec.ID.String())) {
+	for reviewRecord, err := range crm.ReviewsAbout(rd.Reader, rec.Ref()) {
 		if err != nil {
 			return err
 		}

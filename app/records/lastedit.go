@@ -34,8 +34,7 @@ func stampsOf(r *crm.Record) iter.Seq[crm.Stamp] {
 // copiedByMerge reports whether a merge or unmerge copied the value with stamp s into the record. Such a
 // stamp keeps the original author but has the revision of the merge.
 func copiedByMerge(rd *app.Reader, rec *crm.Record, s crm.Stamp) (bool, error) {
-	e := rd.Schema().EntityByID(crm.EntityMerge)
-	for m, err := range rd.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(rec.ID.String())) {
+	for m, err := range crm.MergesInto(rd.Reader, rec.Ref()) {
 		if err != nil {
 			return false, err
 		}
@@ -93,7 +92,7 @@ func lastEditOf(rd *app.Reader, actor string) (crm.Stamp, error) {
 func recordsChangedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
 	var out []*crm.Record
 	var minRev crm.Rev
-	found := map[crm.RecordID]bool{}
+	found := map[crm.RecordRef]bool{}
 	for rec, err := range recentRecords(rd) {
 		if err != nil {
 			return nil, err
@@ -112,8 +111,8 @@ func recordsChangedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
 			case copied:
 			case s.Seq == edit.Seq:
 				minRev, *edit = s.Rev, s
-				if !found[rec.ID] && rec.Entity >= crm.FirstEntity {
-					found[rec.ID], out = true, append(out, rec)
+				if !found[rec.Ref()] && rec.Entity >= crm.FirstEntity {
+					found[rec.Ref()], out = true, append(out, rec)
 				}
 			default:
 				minRev = s.Rev + 1
@@ -132,7 +131,7 @@ func recordsChangedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
 		if err != nil {
 			return nil, err
 		}
-		if rec != nil && !found[rec.ID] {
+		if rec != nil && !found[rec.Ref()] {
 			out = append(out, rec)
 		}
 	}

@@ -282,10 +282,11 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
-	files, err := listAttachments(rd, rec.ID)
+	files, err := listAttachments(rd, rec.Ref())
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
 	reviews, err := ListReviews(rd, ReviewsInput{Record: rec.ID})
+	reviews.Items = slices.DeleteFunc(reviews.Items, func(item api.ReviewItem) bool { return item.Record == rec.ID.String() && item.Entity != in.Entity })
 	return api.RecordSidebar{Files: files, Reviews: reviews.Items}, err
 }

@@ -22,10 +22,10 @@ type reapplication struct {
 	owners  ownerKeeper
 
 	planned   bool
-	items     []*crm.Record            // the items left to apply
-	current   *crm.Record              // the item of the last edit
-	closing   []crm.Op                 // the ops that close current and assign owners, if they did not fit into its edit
-	startRevs map[crm.RecordID]crm.Rev // for each record of the items so far, its revision before the first edit; 0 if it was missing
+	items     []*crm.Record             // the items left to apply
+	current   *crm.Record               // the item of the last edit
+	closing   []crm.Op                  // the ops that close current and assign owners, if they did not fit into its edit
+	startRevs map[crm.RecordRef]crm.Rev // for each record of the items so far, its revision before the first edit; 0 if it was missing
 }
 
 // next is the [app.Filler] that builds the edits one at a time.
@@ -56,7 +56,7 @@ func (r *reapplication) next(rd *app.Reader, ed *app.Edit) error {
 }
 
 func (r *reapplication) plan(rd *app.Reader, named *crm.Record) (err error) {
-	r.planned, r.startRevs = true, map[crm.RecordID]crm.Rev{}
+	r.planned, r.startRevs = true, map[crm.RecordRef]crm.Rev{}
 	if isOpen(named) || named.Value(crm.ReviewResolution).Str() == "apply" { // an earlier attempt may have stopped halfway
 		r.items, err = dependentsOf(rd, named)
 	}
@@ -129,8 +129,8 @@ func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 		if err != nil {
 			return err
 		}
-		if _, ok := r.startRevs[op.Record]; !ok {
-			r.startRevs[op.Record] = op.BaseVersion.Rev
+		if _, ok := r.startRevs[op.Ref()]; !ok {
+			r.startRevs[op.Ref()] = op.BaseVersion.Rev
 		}
 		seen, parseErr := crm.ParseVersion(original.ETag)
 		if rec == nil || parseErr != nil {
@@ -139,7 +139,7 @@ func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 		if slices.ContainsFunc(rec.Cells, func(c crm.Cell) bool {
 			s := c.Stamp
 			isSet := op.Kind == crm.OpDelete || slices.ContainsFunc(op.Cells, func(in crm.Input) bool { return in.Field == c.Field })
-			return isSet && !s.Derived() && s.Rev > seen.Rev && s.Rev <= r.startRevs[op.Record] && int64(s.Node) != item.Value(crm.ReviewNode).Int()
+			return isSet && !s.Derived() && s.Rev > seen.Rev && s.Rev <= r.startRevs[op.Ref()] && int64(s.Node) != item.Value(crm.ReviewNode).Int()
 		}) {
 			op.BaseVersion = seen
 		}

@@ -23,7 +23,7 @@ func checkDependencies(rd *app.Reader, unscoped *store.Reader, item *crm.Record,
 		if rec != nil {
 			continue
 		}
-		cause, creation, err := refusedCreation(unscoped, item.Value(crm.ReviewNode), ref.ID)
+		cause, creation, err := refusedCreation(unscoped, item.Value(crm.ReviewNode), ref)
 		if err != nil {
 			return err
 		}
@@ -36,13 +36,13 @@ func checkDependencies(rd *app.Reader, unscoped *store.Reader, item *crm.Record,
 
 // neededRecords returns the records that ops change or link to, except for those that they create.
 func neededRecords(schema *crm.Schema, ops []crm.Op) (out []crm.RecordRef) {
-	skip := map[crm.RecordID]bool{}
+	skip := map[crm.RecordRef]bool{}
 	for _, op := range ops {
-		skip[op.Record] = skip[op.Record] || op.Kind.MayCreate()
+		skip[op.Ref()] = skip[op.Ref()] || op.Kind.MayCreate()
 	}
 	add := func(e *crm.Entity, id crm.RecordID) {
-		if e != nil && !id.IsZero() && !skip[id] {
-			out, skip[id] = append(out, crm.RecordRef{Entity: e.ID, ID: id}), true
+		if e != nil && !id.IsZero() && !skip[e.Ref(id)] {
+			out, skip[e.Ref(id)] = append(out, crm.RecordRef{Entity: e.ID, ID: id}), true
 		}
 	}
 	for _, op := range ops {
@@ -63,8 +63,8 @@ func neededRecords(schema *crm.Schema, ops []crm.Op) (out []crm.RecordRef) {
 // refusedCreation returns the node's review item that holds the creation of a record, and the op that creates
 // it. The item is the earliest open one, or else a dismissed one, or else nil. Only the node that created the
 // record can have edits that need it.
-func refusedCreation(unscoped *store.Reader, node crm.Value, id crm.RecordID) (item *crm.Record, creation crm.OpJSON, err error) {
-	reviews, record := unscoped.Schema().EntityByID(crm.EntityReview), id.String()
+func refusedCreation(unscoped *store.Reader, node crm.Value, ref crm.RecordRef) (item *crm.Record, creation crm.OpJSON, err error) {
+	reviews, entity, record := unscoped.Schema().EntityByID(crm.EntityReview), unscoped.Schema().EntityByID(ref.Entity).Name, ref.ID.String()
 	for other, err := range unscoped.Having(reviews, reviews.FieldByID(crm.ReviewNode), node) {
 		if err != nil {
 			return nil, creation, err
@@ -75,7 +75,7 @@ func refusedCreation(unscoped *store.Reader, node crm.Value, id crm.RecordID) (i
 		}
 		ops := parseReviewOps(text)
 		i := slices.IndexFunc(ops, func(op crm.OpJSON) bool {
-			return op.Record == record && (op.Op == crm.OpCreate.String() || op.Op == crm.OpFill.String())
+			return op.Entity == entity && op.Record == record && (op.Op == crm.OpCreate.String() || op.Op == crm.OpFill.String())
 		})
 		if i >= 0 && (item == nil || isDismissed(item) || isOpen(other) && compareAge(other, item) < 0) {
 			item, creation = other, ops[i]

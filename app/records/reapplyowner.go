@@ -32,7 +32,7 @@ func (k *ownerKeeper) keep(rd *app.Reader, rules []*crm.Rule, item *crm.Record, 
 	for i := range ops {
 		op, e := &ops[i], rd.Schema().EntityByID(ops[i].Entity)
 		if setsOwner(e, op) || !op.MergeSurvivorID().IsZero() || op.Kind == crm.OpDelete {
-			k.deferred = slices.DeleteFunc(k.deferred, func(d crm.Op) bool { return d.Record == op.Record })
+			k.deferred = slices.DeleteFunc(k.deferred, func(d crm.Op) bool { return d.Ref() == op.Ref() })
 			continue
 		}
 		isNew := op.Kind.MayCreate() && op.BaseVersion == crm.Version{}

@@ -111,21 +111,21 @@ func toDeletedRecord(rd *app.Reader, rec *crm.Record) (api.DeletedRecord, error)
 		d.MergedInto = survivor.ID.String()
 	}
 	if err == nil {
-		d.DeletedWith, err = countDeletedWith(rd, e, rec, rec.ID)
+		d.DeletedWith, err = countDeletedWith(rd, e, rec, rec.Ref())
 	}
 	return d, err
 }
 
 // countDeletedWith counts the descendants that would be restored together with the record. top is the
 // record at which the count began, to which a cycle of parent links would lead back.
-func countDeletedWith(rd *app.Reader, e *crm.Entity, rec *crm.Record, top crm.RecordID) (int, error) {
+func countDeletedWith(rd *app.Reader, e *crm.Entity, rec *crm.Record, top crm.RecordRef) (int, error) {
 	n := 0
 	for _, c := range rd.Schema().OwnedChildren(e) {
 		for child, err := range rd.Deleted(c, rec.ID) {
 			if err != nil {
 				return n, err
 			}
-			if child.Stamp != rec.Stamp || child.ID == top {
+			if child.Stamp != rec.Stamp || child.Ref() == top {
 				continue
 			}
 			descendants, err := countDeletedWith(rd, c.Entity, child, top)

@@ -72,16 +72,16 @@ func rejectMassUpdate(rd *app.Reader, records []*crm.Record) error {
 // addRecords adds the ops that revert the edit in each of the records. It skips the survivor of a merge,
 // because restoring the merged record reverts the survivor too.
 func (u *undoPlan) addRecords(rd *app.Reader, records []*crm.Record) error {
-	merges, survivors := make([]*crm.Record, len(records)), map[crm.RecordID]bool{}
+	merges, survivors := make([]*crm.Record, len(records)), map[crm.RecordRef]bool{}
 	for i, rec := range records {
 		var err error
 		if merges[i], err = rd.Record(crm.EntityMerge, crm.MergeID(rec.Entity, rec.ID)); err != nil {
 			return err
 		}
-		survivors[crm.MergeTargetOf(merges[i], u.edit.Node, u.edit.Seq)] = true
+		survivors[crm.RecordRef{Entity: rec.Entity, ID: crm.MergeTargetOf(merges[i], u.edit.Node, u.edit.Seq)}] = true
 	}
 	for i, rec := range records {
-		if survivors[rec.ID] {
+		if survivors[rec.Ref()] {
 			continue
 		}
 		if err := u.addRecord(rd, rec, merges[i]); err != nil {

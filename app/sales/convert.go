@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 )
 
@@ -169,6 +170,13 @@ func conversionOf(rd *app.Reader, id crm.RecordID, req api.ConvertLeadRequest) (
 		if req.Contact == "" && len(matches.Contacts) > 0 {
 			return nil, duplicateError(rd, "contact", matches.Contacts[0])
 		}
+	}
+	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
+	if err == nil {
+		err = c.AvoidUsedIDs(unscoped)
+	}
+	if err != nil {
+		return nil, err
 	}
 	c.Territory, err = territoryCode(rd, lead.Territory)
 	return c, err

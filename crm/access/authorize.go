@@ -7,7 +7,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
-	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // MayDisclose reports whether an error shown to the edit's author may identify r, a record that blocks the
@@ -29,9 +28,15 @@ func Authorize(d *decide.Draft) error {
 			return err
 		}
 	}
+	if err := checkBranchReferences(d); err != nil {
+		return err
+	}
 	m := d.Mutation()
 	s, err := At(d.Before(), m.Actor, d.Now().Time())
 	if s == nil || err != nil {
+		return err
+	}
+	if err := s.authorizeLinks(d); err != nil {
 		return err
 	}
 	for i := range m.Ops {
@@ -108,11 +113,6 @@ func (s *Scope) checkOp(op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, c
 			return r, &crm.Error{Code: crm.CodeForbidden, Item: e.FieldByID(c.Field).Name, Message: "your role does not let you set this field; ask an administrator"}, nil
 		}
 	}
-	for _, f := range derive.ParentLinks(e) {
-		if denied, err := s.checkParent(f, op); denied != nil || err != nil {
-			return r, denied, err
-		}
-	}
 	survivorID := op.MergeSurvivorID()
 	if survivorID.IsZero() {
 		return nil, nil, nil
@@ -148,24 +148,6 @@ func (s *Scope) checkMergedFields(d *decide.Draft, op *crm.Op) (*crm.Record, *cr
 	return nil, nil, nil
 }
 
-// checkParent refuses to attach a record to a parent that the actor cannot read. The child would inherit
-// values from the parent, such as an account's credit limit, and so disclose them.
-func (s *Scope) checkParent(f *crm.Field, op *crm.Op) (*crm.Error, error) {
-	i := slices.IndexFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && !c.Value.IsNull() })
-	if i < 0 {
-		return nil, nil
-	}
-	parentEntity := s.view.Schema().Entity(f.Target)
-	parent, err := s.targetRecord(&crm.Op{Entity: parentEntity.ID, Record: op.Cells[i].Value.Link()})
-	if parent == nil || err != nil {
-		return nil, err
-	}
-	if canRead, err := s.May(Read, parent); canRead || err != nil {
-		return nil, err
-	}
-	return s.denialError(parentEntity, parent, Edit), nil
-}
-
 // changesOwnSignIn reports whether op changes only the actor's own credentials or sign-out time, which
 // needs no permission. r is nil for a new record.
 func (s *Scope) changesOwnSignIn(op *crm.Op, r *crm.Record) bool {
@@ -177,7 +159,7 @@ func (s *Scope) changesOwnSignIn(op *crm.Op, r *crm.Record) bool {
 		fallthrough
 	case op.Entity == crm.EntityCredential:
 		return r.Value(crm.CredentialUser).Str() == s.user.String()
-	case r == nil || r.ID != s.user || op.Kind != crm.OpPatch:
+	case r == nil || !s.isActor(r.Ref()) || op.Kind != crm.OpPatch:
 		return false
 	}
 	e := s.view.Schema().EntityByID(op.Entity)

@@ -8,7 +8,8 @@ import (
 )
 
 // Customer is the role of customers who use the portal. For this role, the access level "own" covers
-// records that link to the customer's contact, and "team" covers records of the same account.
+// records that link to the customer's contact, and "team" covers records of the contact's account. Neither
+// covers a record of another account.
 const Customer = "customer"
 
 // CustomerActor returns the actor name of the customer with the given contact.
@@ -48,21 +49,47 @@ func isDraft(e *crm.Entity, r Row) bool {
 	return f != nil && slices.Contains(salesDocuments, e.Name) && r.Value(f.ID).Str() == "draft"
 }
 
-// relationTo returns the record's relation to the customer. known is false if the record links to no contact or
-// account.
-func (c *customerIdentity) relationTo(e *crm.Entity, r Row) (rel relation, known bool) {
-	link := func(name string) crm.RecordID {
+// customerRelation returns the record's relation to the customer. known is false if the record links to no
+// contact or account.
+//
+// A record of another account is unrelated even if it names the customer's contact, because any user can
+// choose that contact, and the contact may have moved.
+func (s *Scope) customerRelation(e *crm.Entity, r Row, depth int) (rel relation, known bool, err error) {
+	// idOf returns the record's ID if it is of the named entity, and otherwise its link to that entity.
+	idOf := func(name string) crm.RecordID {
+		if e.Name == name {
+			return r.ID
+		}
 		if f := e.Field(name); f != nil && f.Target == name {
 			return r.Value(f.ID).Link()
 		}
 		return crm.RecordID{}
 	}
-	contact, account := link("contact"), link("account")
-	switch {
-	case r.ID == c.contact, contact == c.contact:
-		return self, true
-	case !c.account.IsZero() && (r.ID == c.account || account == c.account):
-		return teammate, true
+	contact, account := idOf("contact"), idOf("account")
+	switch parent := e.Field(e.Parent); {
+	case !account.IsZero() && account != s.account:
+		return unrelated, true, nil
+	case isDraft(e, r):
+		rel, err = s.creatorRelation(r.Value(crm.FieldCreatedBy).Str())
+		return rel, true, err
+	case contact != s.contact && !account.IsZero():
+		return teammate, true, nil
+	case contact != s.contact:
+		return unrelated, !contact.IsZero(), nil
+	case account.IsZero() && parent != nil && !r.Value(parent.ID).IsNull(): // it has the account of its parent
+		if depth >= maxAncestors {
+			return unrelated, true, nil
+		}
+		if rel, _, err = s.parentRelation(parent, r.Value(parent.ID).Link(), depth); rel == unrelated || err != nil {
+			return unrelated, true, err
+		}
 	}
-	return unrelated, !contact.IsZero() || !account.IsZero()
+	return self, true, nil
+}
+
+// changedAccount reports whether r, a record of the entity "contact", is the customer's, and its last change
+// set its account.
+func (c *customerIdentity) changedAccount(e *crm.Entity, r *crm.Record) bool {
+	f := e.Field("account")
+	return r.ID == c.contact && f != nil && r.Cell(f.ID) != nil && r.Cell(f.ID).Stamp == r.Stamp
 }

@@ -150,7 +150,7 @@ func (s *Scope) canReadRecord(source referencingRow, entity, id string) (bool, e
 func (s *Scope) proposedRow(source referencingRow, e *crm.Entity, record crm.RecordID) (Row, error) {
 	proposed := &crm.Record{Entity: e.ID, ID: record}
 	for _, op := range source.ops {
-		if op.ETag = ""; op.Record == record.String() {
+		if op.ETag = ""; op.Entity == e.Name && op.Record == record.String() {
 			if ops, err := crm.ParseOps(s.view.Schema(), []crm.OpJSON{op}); err == nil {
 				proposed = ops[0].Draft()
 			}

@@ -10,7 +10,7 @@ import (
 // checkResolution refuses an op that closes or reopens a review item, unless the actor may edit the records
 // that the item is about. ops are all ops of the mutation.
 func (s *Scope) checkResolution(item *crm.Record, op *crm.Op, ops []crm.Op) (*crm.Error, error) {
-	if ok, err := s.mayResolve(item); ok || err != nil || appliesRemedy(item, op, ops) {
+	if ok, err := s.mayResolve(item); ok || err != nil || appliesRemedy(s.view.Schema(), item, op, ops) {
 		return nil, err
 	}
 	return &crm.Error{Code: crm.CodeForbidden, Item: "review", Message: "your role does not let you edit the records of this review item, so you cannot close it; ask a user who can edit them"}, nil
@@ -80,13 +80,14 @@ func (s *Scope) mayEditReferenced(source referencingRow, e *crm.Entity, id crm.R
 // appliesRemedy reports whether closing resolves the item together with an edit of a record that one of its
 // remedies changes. That edit needs its own permission, and the item stays open if a part of the collision
 // remains.
-func appliesRemedy(item *crm.Record, closing *crm.Op, ops []crm.Op) bool {
+func appliesRemedy(schema *crm.Schema, item *crm.Record, closing *crm.Op, ops []crm.Op) bool {
 	var remedies []crm.Remedy
 	result := closing.Draft()
 	if result.Value(crm.ReviewStatus).Str() != "resolved" || json.Unmarshal([]byte(item.Value(crm.ReviewRemedies).Str()), &remedies) != nil {
 		return false
 	}
 	return slices.ContainsFunc(remedies, func(remedy crm.Remedy) bool {
-		return remedy.Action == result.Value(crm.ReviewResolution).Str() && slices.ContainsFunc(ops, func(op crm.Op) bool { return op.Record.String() == remedy.Record })
+		e, id, err := schema.ParseSubject(remedy.Entity + ":" + remedy.Record)
+		return err == nil && remedy.Action == result.Value(crm.ReviewResolution).Str() && slices.ContainsFunc(ops, func(op crm.Op) bool { return op.Ref() == e.Ref(id) })
 	})
 }

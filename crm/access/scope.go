@@ -25,11 +25,11 @@ type Scope struct {
 	// of other territories too.
 	HoldsAllRecords func() bool
 
-	territories      []crm.TerritoryID         // nil: not looked up yet
-	ownerRelations   map[crm.RecordID]relation // cached relation to the actor, by the owner's user id
-	parentRelations  map[crm.RecordID]relation // cached relation of a parent record's owner to the actor, by the parent's id
-	shares           map[crm.RecordID]bool     // records shared with the actor, and whether each is editable; nil: not looked up yet
-	creatorRelations map[string]relation       // cached relation to the actor, by the creator's actor name
+	territories      []crm.TerritoryID          // nil: not looked up yet
+	ownerRelations   map[crm.RecordID]relation  // cached relation to the actor, by the owner's user id
+	parentRelations  map[crm.RecordRef]relation // cached relation of a parent record's owner to the actor
+	shares           map[crm.RecordRef]bool     // records shared with the actor, and whether each is editable; nil: not looked up yet
+	creatorRelations map[string]relation        // cached relation to the actor, by the creator's actor name
 }
 
 // A relation is how a record's owner is related to the actor.
@@ -166,6 +166,13 @@ type Row struct {
 
 func rowOf(r *crm.Record) Row { return Row{r.Entity, r.ID, r.Territory, r.Value} }
 
+func (r Row) ref() crm.RecordRef { return crm.RecordRef{Entity: r.Entity, ID: r.ID} }
+
+// isActor reports whether ref is the actor's user record.
+func (s *Scope) isActor(ref crm.RecordRef) bool {
+	return !s.user.IsZero() && ref.ID == s.user && ref.Entity == s.view.Schema().Entity("user").ID
+}
+
 // CanRead reports whether the actor can read the record and everything that it refers to.
 func (s *Scope) CanRead(r Row) (bool, error) {
 	ok, err := s.may(Read, r)
@@ -185,7 +192,8 @@ func (s *Scope) Filter(r *crm.Record) (*crm.Record, error) {
 }
 
 // DependsOn reports whether a change to r can change the scope. That is true if r is a permission, a user,
-// the actor's site, one of the actor's break-glass grants, or a share with the actor or the actor's team.
+// the actor's site, one of the actor's break-glass grants, a share with the actor or the actor's team, or a
+// customer's contact whose account has changed.
 func (s *Scope) DependsOn(r *crm.Record) bool {
 	e := s.view.Schema().EntityByID(r.Entity)
 	value := func(name string) crm.Value {
@@ -201,6 +209,8 @@ func (s *Scope) DependsOn(r *crm.Record) bool {
 		return value("name").Str() == s.site
 	case e.ID == crm.EntityBreakGlass:
 		return crm.FoldCase(value("user").Str()) == crm.FoldCase(s.actor)
+	case s.customerIdentity != nil && e.Name == "contact":
+		return s.customerIdentity.changedAccount(e, r)
 	case e.Name == "share":
 		return value("user").Link() == s.user || s.team != "" && crm.FoldText(value("team").Str()) == crm.FoldText(s.team)
 	}
@@ -277,7 +287,7 @@ func (s *Scope) levelCovers(l Level, r Row) (bool, error) {
 			return held, err
 		}
 	}
-	if r.ID == s.user {
+	if s.isActor(r.ref()) {
 		return true, nil
 	}
 	rel, err := s.relationOf(r, 0)
@@ -329,11 +339,8 @@ func (s *Scope) relationOf(r Row, depth int) (relation, error) {
 		return unrelated, nil
 	}
 	if s.customerIdentity != nil {
-		if isDraft(e, r) {
-			return s.creatorRelation(r.Value(crm.FieldCreatedBy).Str())
-		}
-		if rel, known := s.customerIdentity.relationTo(e, r); known {
-			return rel, nil
+		if rel, known, err := s.customerRelation(e, r, depth); known || err != nil {
+			return rel, err
 		}
 	} else if f := e.Field("owner"); f != nil && f.Target == "user" {
 		if id := r.Value(f.ID).Link(); !id.IsZero() {
@@ -354,18 +361,19 @@ func (s *Scope) relationOf(r Row, depth int) (relation, error) {
 // parentRelation returns the relation of the parent record's owner to the actor. known is false if the parent is
 // not in the View.
 func (s *Scope) parentRelation(f *crm.Field, id crm.RecordID, depth int) (rel relation, known bool, err error) {
-	if rel, known = s.parentRelations[id]; known {
+	parent := s.view.Schema().Entity(f.Target).Ref(id)
+	if rel, known = s.parentRelations[parent]; known {
 		return rel, true, nil
 	}
-	r, err := s.view.Record(s.view.Schema().Entity(f.Target).ID, id)
+	r, err := s.view.Record(parent.Entity, id)
 	if r == nil || err != nil {
 		return unrelated, false, err
 	}
 	rel, err = s.relationOf(rowOf(r), depth+1)
 	if s.parentRelations == nil {
-		s.parentRelations = map[crm.RecordID]relation{}
+		s.parentRelations = map[crm.RecordRef]relation{}
 	}
-	s.parentRelations[id] = rel
+	s.parentRelations[parent] = rel
 	return rel, true, err
 }
 

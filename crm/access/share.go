@@ -14,7 +14,7 @@ func (s *Scope) isShared(a Action, r Row) (bool, error) {
 		return false, err
 	}
 	for range maxAncestors {
-		if edit, ok := s.shares[r.ID]; ok && (edit || a == Read) {
+		if edit, ok := s.shares[r.ref()]; ok && (edit || a == Read) {
 			return true, nil
 		}
 		e := s.view.Schema().EntityByID(r.Entity)
@@ -34,10 +34,10 @@ func (s *Scope) isShared(a Action, r Row) (bool, error) {
 // loadShares loads the records shared with the actor, once.
 func (s *Scope) loadShares() error {
 	e := s.view.Schema().Entity("share")
-	if s.shares != nil || e == nil || e.Field("user") == nil || e.Field("team") == nil || e.Field("record") == nil || e.Field("edit") == nil {
+	if s.shares != nil || e == nil || e.Field("user") == nil || e.Field("team") == nil || e.Field("entity") == nil || e.Field("record") == nil || e.Field("edit") == nil {
 		return nil
 	}
-	found := map[crm.RecordID]bool{}
+	found := map[crm.RecordRef]bool{}
 	for name, grantee := range map[string]crm.Value{"user": crm.LinkValue(s.user), "team": crm.TextValue(s.team)} {
 		if grantee.IsNull() || name == "user" && s.user.IsZero() {
 			continue
@@ -49,8 +49,8 @@ func (s *Scope) loadShares() error {
 			if crm.FoldCase(r.Value(crm.FieldCreatedBy).Str()) == crm.FoldCase(s.actor) {
 				continue // ignore the actor's own shares, or they would preserve access after the actor's role has lost it
 			}
-			if id, err := crm.ParseRecordID(r.Value(e.Field("record").ID).Str()); err == nil {
-				found[id] = found[id] || r.Value(e.Field("edit").ID).Bool()
+			if target, id, err := s.view.Schema().ParseSubject(r.Value(e.Field("entity").ID).Str() + ":" + r.Value(e.Field("record").ID).Str()); err == nil {
+				found[target.Ref(id)] = found[target.Ref(id)] || r.Value(e.Field("edit").ID).Bool()
 			}
 		}
 	}

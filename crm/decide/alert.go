@@ -12,8 +12,8 @@ const codeBreakGlass crm.Code = "break_glass"
 // alertBreakGlass raises an alert for each break-glass grant that takes effect, so that its use is
 // reviewed.
 func (d *decider) alertBreakGlass() {
-	for i, id := range d.writeOrder {
-		r := d.working[id]
+	for i, ref := range d.writeOrder {
+		r := d.working[ref]
 		if r.Entity != crm.EntityBreakGlass || !crm.BreakGlassGranted(r) || crm.BreakGlassGranted(d.originals[i]) {
 			continue
 		}

@@ -63,8 +63,8 @@ func (dr *Draft) AtMaster() bool { return dr.d.env.AtMaster }
 // state is nil for a new record. The caller must not modify either.
 func (dr *Draft) Changes() iter.Seq2[*crm.Record, *crm.Record] {
 	return func(yield func(was, now *crm.Record) bool) {
-		for i, id := range dr.d.writeOrder[:len(dr.d.writeOrder):len(dr.d.writeOrder)] {
-			if !yield(dr.d.originals[i], dr.d.working[id]) {
+		for i, ref := range dr.d.writeOrder[:len(dr.d.writeOrder):len(dr.d.writeOrder)] {
+			if !yield(dr.d.originals[i], dr.d.working[ref]) {
 				return
 			}
 		}
@@ -87,15 +87,15 @@ func (dr *Draft) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Recor
 func (dr *Draft) withWrites(stored iter.Seq2[*crm.Record, error], matches func(*crm.Record) bool) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		for r, err := range stored {
-			if err == nil && dr.d.working[r.ID] != nil {
+			if err == nil && dr.d.working[r.Ref()] != nil {
 				continue
 			}
 			if !yield(r, err) || err != nil {
 				return
 			}
 		}
-		for _, id := range dr.d.writeOrder {
-			if r := dr.d.working[id]; matches(r) && !yield(r, nil) {
+		for _, ref := range dr.d.writeOrder {
+			if r := dr.d.working[ref]; matches(r) && !yield(r, nil) {
 				return
 			}
 		}
@@ -120,14 +120,14 @@ func (dr *Draft) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
 // SetByOp reports whether an op of the mutation sets or clears the record's field.
 func (dr *Draft) SetByOp(r *crm.Record, f *crm.Field) bool {
 	return slices.ContainsFunc(dr.d.m.Ops, func(op crm.Op) bool {
-		return op.Record == r.ID && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
+		return op.Ref() == r.Ref() && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
 	})
 }
 
 // Set stores v as a derived value of the field; see [crm.Stamp.Derived]. A record that Changes or Children
 // already yielded may not reflect the change until it is yielded again.
 func (dr *Draft) Set(r *crm.Record, f crm.FieldID, v crm.Value) {
-	if w := dr.d.working[r.ID]; w != nil {
+	if w := dr.d.working[r.Ref()]; w != nil {
 		r = w
 	}
 	c := r.Cell(f)
@@ -183,7 +183,7 @@ func (dr *Draft) MoveToRootOf(r, target *crm.Record) (bool, error) {
 	if r.Root == target.Root && r.Territory == target.Territory {
 		return true, nil
 	}
-	return true, dr.d.moveTree(e, dr.d.moveChild(r, target), map[crm.RecordID]bool{})
+	return true, dr.d.moveTree(e, dr.d.moveChild(r, target), map[crm.RecordRef]bool{})
 }
 
 // Refuse returns the error that rejects the Mutation.

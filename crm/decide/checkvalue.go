@@ -31,7 +31,7 @@ func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
 	if err != nil {
 		return err
 	}
-	if ok && id != r.ID && d.working[id] == nil {
+	if ok && id != r.ID && d.working[crm.RecordRef{Entity: r.Entity, ID: id}] == nil {
 		return d.rejectDuplicateKey(r.Entity, f, v, id)
 	}
 	for _, id := range d.recordsByUniqueKey(r.Entity, f)[f.EqualityKey(v)] {
@@ -43,7 +43,7 @@ func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
 }
 
 // rejectDuplicateKey returns the error for a duplicate unique value. It identifies the other record only if the author
-// can read it.
+// can read it and the author's site holds it.
 func (d *decider) rejectDuplicateKey(entityID crm.EntityID, f *crm.Field, v crm.Value, holderID crm.RecordID) error {
 	e := d.Schema().EntityByID(entityID)
 	if f.Series != "" && !d.env.AtMaster && d.env.Rev != crm.Pending { // a branch issued it, as one does after its disk is rolled back
@@ -56,7 +56,7 @@ func (d *decider) rejectDuplicateKey(entityID crm.EntityID, f *crm.Field, v crm.
 		}
 		if visible, err := d.env.Business.MayDisclose(&Draft{d}, r); err != nil {
 			return err
-		} else if !visible {
+		} else if !visible || d.checkWritable(e, r.Territory) != nil {
 			return reject(crm.CodeDuplicateKey, f.Name, "%q is already used by another %s record that you do not have access to; ask an administrator", crm.Clip(v.String()), e.Name)
 		}
 	}
@@ -77,10 +77,10 @@ func (d *decider) recordsByUniqueKey(e crm.EntityID, f *crm.Field) map[string][]
 		return out
 	}
 	out := map[string][]crm.RecordID{}
-	for _, id := range d.writeOrder {
-		if r := d.working[id]; r.Entity == e && !r.Deleted && !r.Value(f.ID).IsNull() {
+	for _, ref := range d.writeOrder {
+		if r := d.working[ref]; r.Entity == e && !r.Deleted && !r.Value(f.ID).IsNull() {
 			key := f.EqualityKey(r.Value(f.ID))
-			out[key] = append(out[key], id)
+			out[key] = append(out[key], r.ID)
 		}
 	}
 	if d.uniqueKeyCache == nil {

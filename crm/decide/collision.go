@@ -79,21 +79,20 @@ func (d *decider) describeCollision(item *crm.Record, c Collision) {
 // openCollision returns a writable copy of the open review item for c's invariant and subject, or nil if
 // there is none.
 func (d *decider) openCollision(c Collision) (*crm.Record, error) {
-	subject := crm.TextValue(c.Subject.ID.String())
+	subject := crm.SubjectRef(d.Schema().EntityByID(c.Subject.Entity), c.Subject.ID)
 	matches := func(item *crm.Record) bool {
-		return item.Value(crm.ReviewInvariant).Str() == c.Invariant && item.Value(crm.ReviewRecord).Equal(subject) && item.Value(crm.ReviewStatus).Str() == "open"
+		return item.Value(crm.ReviewInvariant).Str() == c.Invariant && subjectRefOf(item) == subject && item.Value(crm.ReviewStatus).Str() == "open"
 	}
 	for _, item := range d.reviews {
 		if matches(item) {
 			return item, nil
 		}
 	}
-	e := d.Schema().EntityByID(crm.EntityReview)
-	for item, err := range d.Having(e, e.FieldByID(crm.ReviewRecord), subject) {
+	for item, err := range crm.ReviewsAbout(d.View, c.Subject.Ref()) {
 		if err != nil {
 			return nil, err
 		}
-		if w := d.working[item.ID]; w != nil {
+		if w := d.working[item.Ref()]; w != nil {
 			item = w
 		}
 		if matches(item) {

@@ -56,20 +56,20 @@ func (x *structureCheck) checkCycles(e *crm.Entity, before, r *crm.Record) error
 // path. Only a record that the mutation wrote can link to a new one, and that record is checked too, so the
 // search from a new record stops at the first unchanged one. This keeps the import of a deep hierarchy linear.
 func (x *structureCheck) cycleThrough(r *crm.Record, linkOf func(*crm.Record) *crm.Field, isNew bool) ([]*crm.Record, error) {
-	visited := map[crm.RecordID]bool{}
+	visited := map[crm.RecordRef]bool{}
 	for path := []*crm.Record{r}; ; {
 		last := path[len(path)-1]
-		if isNew && x.working[last.Value(linkOf(last).ID).Link()] == nil {
+		if f := linkOf(last); isNew && x.working[x.Schema().Entity(f.Target).Ref(last.Value(f.ID).Link())] == nil {
 			return nil, nil
 		}
 		next, err := x.target(last, linkOf(last))
 		switch {
-		case next == nil || err != nil || next.Deleted || visited[next.ID]:
+		case next == nil || err != nil || next.Deleted || visited[next.Ref()]:
 			return nil, err
-		case next.ID == r.ID:
+		case next.Ref() == r.Ref():
 			return path, nil
 		}
-		visited[next.ID], path = true, append(path, next)
+		visited[next.Ref()], path = true, append(path, next)
 	}
 }
 

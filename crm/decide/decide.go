@@ -61,10 +61,10 @@ type decider struct {
 	env    Env
 	stamp  crm.Stamp
 
-	working        map[crm.RecordID]*crm.Record
-	writeOrder     []crm.RecordID
+	working        map[crm.RecordRef]*crm.Record
+	writeOrder     []crm.RecordRef
 	originals      []*crm.Record // original state of each record in writeOrder, at the same index; nil for a new record
-	created        []crm.RecordID
+	created        []crm.RecordRef
 	touched        []touchedField
 	nextSchema     *crm.Schema                               // the schema after the mutation; nil: unchanged
 	uniqueKeyCache map[entityField]map[string][]crm.RecordID // see recordsByUniqueKey
@@ -80,7 +80,7 @@ type decider struct {
 
 func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
 	m = withTruncatedNames(m)
-	return &decider{View: v, schema: v.Schema(), m: m, env: env, working: map[crm.RecordID]*crm.Record{},
+	return &decider{View: v, schema: v.Schema(), m: m, env: env, working: map[crm.RecordRef]*crm.Record{},
 		stamp: crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}
 }
 
@@ -89,7 +89,7 @@ func (d *decider) Schema() *crm.Schema { return d.schema }
 
 // A touchedField is a field that an op set. It is checked after all ops are applied.
 type touchedField struct {
-	record     crm.RecordID
+	record     crm.RecordRef
 	field      *crm.Field
 	liveTarget crm.RecordID // the link's target, if already known to be live
 }
@@ -121,7 +121,10 @@ func (d *decider) run() error {
 	if len(d.m.Ops) == 0 {
 		return reject(crm.CodeInvalid, "ops", "the mutation changes nothing")
 	}
-	if repeated, err := repeatsResolution(d.View, d.m); repeated || err != nil {
+	if err := checkOpIDs(d.m.Ops); err != nil {
+		return err
+	}
+	if repeated, err := repeatsResolution(d); repeated || err != nil {
 		return err
 	}
 	for _, g := range d.m.Guards {
@@ -140,6 +143,9 @@ func (d *decider) run() error {
 			return err
 		}
 	}
+	if err := checkLinkTerritories(d); err != nil {
+		return err
+	}
 	if err := d.matchDuplicates(); err != nil {
 		return err
 	}
@@ -147,6 +153,9 @@ func (d *decider) run() error {
 		return err
 	}
 	if err := d.derive(); err != nil {
+		return err
+	}
+	if err := checkChildIDs(d); err != nil {
 		return err
 	}
 	for _, t := range d.touched {
@@ -175,8 +184,8 @@ func (d *decider) run() error {
 
 func (d *decider) decision() crm.Decision {
 	dec := crm.Decision{Outcome: d.outcome, Numbers: d.numbers, Violation: d.violation}
-	for _, id := range d.writeOrder {
-		dec.Writes = append(dec.Writes, d.working[id])
+	for _, ref := range d.writeOrder {
+		dec.Writes = append(dec.Writes, d.working[ref])
 	}
 	d.placeReviews()
 	dec.Writes = append(dec.Writes, d.reviews...)
@@ -234,7 +243,7 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 			return crm.Decision{}, err
 		}
 		if r == nil {
-			dec.Refused = append(dec.Refused, crm.Refusal{Record: op.Record, ReviewItem: item.ID})
+			dec.Refused = append(dec.Refused, crm.Refusal{Record: op.Ref(), ReviewItem: item.ID})
 		}
 	}
 	return dec, nil
@@ -242,17 +251,14 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 
 // firstOpOn returns the first op on r, or the mutation's first op if there is none.
 func (d *decider) firstOpOn(r *crm.Record) *crm.Op {
-	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return r != nil && op.Record == r.ID })
+	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return r != nil && op.Ref() == r.Ref() })
 	return &d.m.Ops[max(i, 0)]
 }
 
 // record returns the working copy of a record if there is one, otherwise the stored record. It returns nil
 // if neither exists.
 func (d *decider) record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	if r := d.working[id]; r != nil {
-		if r.Entity != e {
-			return nil, reject(crm.CodeInvalid, id.String(), "the record belongs to another entity")
-		}
+	if r := d.working[crm.RecordRef{Entity: e, ID: id}]; r != nil {
 		return r, nil
 	}
 	r, err := d.Record(e, id)
@@ -265,13 +271,13 @@ func (d *decider) record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 // edit returns the working copy of r, creating it if needed, and gives it the mutation's stamp. If a
 // working copy exists, it is used even when r is an older state of the record.
 func (d *decider) edit(r *crm.Record) *crm.Record {
-	if w := d.working[r.ID]; w != nil {
+	if w := d.working[r.Ref()]; w != nil {
 		r = w
 	} else {
 		d.originals = append(d.originals, r)
 		r = r.Clone()
-		d.working[r.ID] = r
-		d.writeOrder = append(d.writeOrder, r.ID)
+		d.working[r.Ref()] = r
+		d.writeOrder = append(d.writeOrder, r.Ref())
 	}
 	r.Stamp, r.Schema = d.stamp, d.Schema().Version
 	return r
@@ -377,7 +383,7 @@ func (d *decider) rejectExpiredOrMissing(e *crm.Entity, op *crm.Op) error {
 
 // rejectMissing returns the rejection for a reference to a record that does not exist.
 func (d *decider) rejectMissing(e *crm.Entity, id crm.RecordID) error {
-	rejectionItemID, ok, err := d.Refused(id)
+	rejectionItemID, ok, err := d.Refused(e.Ref(id))
 	if err != nil {
 		return err
 	}
@@ -389,14 +395,14 @@ func (d *decider) rejectMissing(e *crm.Entity, id crm.RecordID) error {
 
 func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 	if old != nil {
-		return reject(crm.CodeExists, e.Name, "record %s already exists", op.Record)
+		return rejectExisting(e, op.Record)
 	}
 	if d.retirementApplies(e.Retired) {
 		return reject(crm.CodeRetired, e.Name, "the entity is retired and accepts no new records")
 	}
 	r := d.edit(&crm.Record{Entity: e.ID, ID: op.Record, Entered: d.env.Rev})
 	d.originals[len(d.originals)-1] = nil
-	d.created = append(d.created, r.ID)
+	d.created = append(d.created, r.Ref())
 	d.reportRetiredEntity(0, e, r, op)
 	d.put(r, crm.FieldCreatedAt, crm.InstantMillis(d.env.HLC.Millis()))
 	d.put(r, crm.FieldCreatedBy, crm.TextValue(d.m.Actor))
@@ -413,7 +419,7 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 		return err
 	}
 	for _, f := range e.Fields {
-		d.touched = append(d.touched, touchedField{record: r.ID, field: f})
+		d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
 	}
 	if err := d.assignTerritory(e, r); err != nil {
 		return err
@@ -454,8 +460,8 @@ func (d *decider) assignNumber(e *crm.Entity, r *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	for _, id := range d.created {
-		if id != r.ID && d.working[id].Entity == e.ID {
+	for _, ref := range d.created {
+		if ref.Entity == e.ID && ref.ID != r.ID {
 			n++
 		}
 	}
@@ -473,6 +479,11 @@ func (d *decider) checkGuard(g crm.Guard) error {
 	}
 	if err != nil {
 		return err
+	}
+	if r != nil { // or the outcome would disclose the values of another site's record
+		if err := d.checkWritable(d.Schema().EntityByID(r.Entity), r.Territory); err != nil {
+			return err
+		}
 	}
 	live := r != nil && !r.Deleted
 	holds := false

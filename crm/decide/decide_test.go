@@ -19,7 +19,7 @@ import (
 type memView struct {
 	schema  *crm.Schema
 	records map[crm.RecordID]*crm.Record
-	refused map[crm.RecordID]crm.RecordID
+	refused map[crm.RecordRef]crm.RecordID
 	rev     crm.Rev
 	lastSeq map[crm.NodeID]crm.Seq
 	actor   string // actor of the next edits; "": the node's default user
@@ -34,7 +34,7 @@ func newMemView(tb testing.TB) *memView {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	view := &memView{schema: s, records: map[crm.RecordID]*crm.Record{}, refused: map[crm.RecordID]crm.RecordID{}, lastSeq: map[crm.NodeID]crm.Seq{}}
+	view := &memView{schema: s, records: map[crm.RecordID]*crm.Record{}, refused: map[crm.RecordRef]crm.RecordID{}, lastSeq: map[crm.NodeID]crm.Seq{}}
 	for i, code := range []string{"north", "south"} {
 		view.records[rid(0xf0+i)] = &crm.Record{Entity: crm.EntityTerritory, ID: rid(0xf0 + i), Territory: crm.Shared, Cells: []crm.Cell{
 			{Field: crm.TerritoryCode, Value: crm.TextValue(code)}, {Field: crm.TerritoryNumber, Value: crm.IntegerValue(int64(crm.FirstTerritory) + int64(i))}}}
@@ -103,7 +103,7 @@ func (view *memView) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return view.sortedRecords(func(r *crm.Record) bool { return r.Root == root && r.ID != root && !r.Deleted })
 }
 
-func (view *memView) Refused(id crm.RecordID) (crm.RecordID, bool, error) {
+func (view *memView) Refused(id crm.RecordRef) (crm.RecordID, bool, error) {
 	a, ok := view.refused[id]
 	return a, ok, nil
 }

@@ -23,9 +23,9 @@ func (x *structureCheck) checkDeletions() error {
 	if !x.mayBeConcurrent() {
 		return nil
 	}
-	search := changeSearch{structureCheck: x, visited: map[crm.RecordID]bool{}}
+	search := changeSearch{structureCheck: x, visited: map[crm.RecordRef]bool{}}
 	for _, op := range x.m.Ops {
-		r := x.working[op.Record]
+		r := x.working[op.Ref()]
 		if op.Kind != crm.OpDelete || r == nil || !isRestorable(r) || x.Schema().EntityByID(r.Entity).System {
 			continue
 		}
@@ -49,17 +49,17 @@ func isRestorable(r *crm.Record) bool { return r.Deleted && !r.Merged() && !r.Er
 type changeSearch struct {
 	*structureCheck
 	deleted *crm.Record
-	visited map[crm.RecordID]bool
+	visited map[crm.RecordRef]bool
 }
 
 // visit searches the descendants of r, a record as it was before the mutation. If the mutation deletes r, it
 // also searches for new links to r and for merges into it.
 func (s changeSearch) visit(r *crm.Record) error {
-	if s.visited[r.ID] {
+	if s.visited[r.Ref()] {
 		return nil
 	}
-	s.visited[r.ID] = true
-	e, isDeleted := s.Schema().EntityByID(r.Entity), s.working[r.ID] != nil && s.working[r.ID].Deleted
+	s.visited[r.Ref()] = true
+	e, isDeleted := s.Schema().EntityByID(r.Entity), s.working[r.Ref()] != nil && s.working[r.Ref()].Deleted
 	for _, c := range s.Schema().Entities {
 		for _, f := range c.Fields {
 			if c.System || f.Kind != crm.Link || f.Target != e.Name || f.Name != c.Parent && !isDeleted {
@@ -82,7 +82,7 @@ func (s changeSearch) visitLinks(c crm.Child, r *crm.Record) error {
 		if err != nil {
 			return err
 		}
-		if w := s.working[child.ID]; w != nil && w.Value(c.Field.ID).Link() != r.ID {
+		if w := s.working[child.Ref()]; w != nil && w.Value(c.Field.ID).Link() != r.ID {
 			continue
 		}
 		// A restore changes no value. Entered shows it, unless the child only followed its parent.
@@ -171,7 +171,9 @@ func (x *structureCheck) addDeletedParent(deleted, r *crm.Record) error {
 		top--
 	}
 	subject := chain[top]
-	i := slices.IndexFunc(x.collisions, func(c Collision) bool { return c.Invariant == invariantDeletedParent && c.Subject.ID == subject.ID })
+	i := slices.IndexFunc(x.collisions, func(c Collision) bool {
+		return c.Invariant == invariantDeletedParent && c.Subject.Ref() == subject.Ref()
+	})
 	if i < 0 {
 		c, err := x.newDeletedParent(chain[:top+1])
 		if err != nil {
@@ -193,8 +195,7 @@ func (x *structureCheck) newDeletedParent(chain []*crm.Record) (Collision, error
 		Refusal:  fmt.Sprintf("the %s that this record belongs to is deleted; restore the %s first", label, label),
 		Message:  fmt.Sprintf("%s %s was deleted, and at the same time related records were added or changed at another site. Restore the %s if they still need it", e.Label, e.TitleOf(subject), label),
 		Remedies: []Remedy{{Action: "restore", Record: subject, Ops: restoreOps(x.decider, chain)}}}
-	reviews := x.Schema().EntityByID(crm.EntityReview)
-	for item, err := range x.Having(reviews, reviews.FieldByID(crm.ReviewRecord), crm.TextValue(subject.ID.String())) {
+	for item, err := range crm.ReviewsAbout(x.View, subject.Ref()) {
 		if err != nil {
 			return c, err
 		}
@@ -221,15 +222,15 @@ func (x *structureCheck) newDeletedParent(chain []*crm.Record) (Collision, error
 // addRelated adds r to a collision about a deleted record. If r is live and links directly to that record,
 // it gets a remedy that clears the link or, if r is owned, deletes r.
 func (x *structureCheck) addRelated(c *Collision, r *crm.Record) {
-	if len(c.Related) == maxRelated || slices.ContainsFunc(c.Related, func(other *crm.Record) bool { return other.ID == r.ID }) {
+	if len(c.Related) == maxRelated || slices.ContainsFunc(c.Related, func(other *crm.Record) bool { return other.Ref() == r.Ref() }) {
 		return
 	}
-	if w := x.working[r.ID]; w != nil {
+	if w := x.working[r.Ref()]; w != nil {
 		r = w
 	}
 	c.Related = append(c.Related, r)
 	e := x.Schema().EntityByID(r.Entity)
-	i := slices.IndexFunc(e.Fields, func(f *crm.Field) bool { return f.Kind == crm.Link && r.Value(f.ID).Link() == c.Subject.ID })
+	i := slices.IndexFunc(e.Fields, func(f *crm.Field) bool { return linksTo(x.Schema(), r, f, c.Subject) })
 	if i < 0 || r.Deleted || len(c.Remedies) > maxRecordRemedies {
 		return
 	}
@@ -250,11 +251,11 @@ func deletedChain(d *decider, r *crm.Record) ([]*crm.Record, error) {
 		if f == nil {
 			return chain, nil
 		}
-		id := chain[0].Value(f.ID).Link()
-		if id.IsZero() || slices.ContainsFunc(chain, func(other *crm.Record) bool { return other.ID == id }) {
+		target, id := d.Schema().Entity(f.Target), chain[0].Value(f.ID).Link()
+		if id.IsZero() || slices.ContainsFunc(chain, func(other *crm.Record) bool { return other.Ref() == target.Ref(id) }) {
 			return chain, nil
 		}
-		parent, err := d.record(d.Schema().Entity(f.Target).ID, id)
+		parent, err := d.record(target.ID, id)
 		if parent == nil || err != nil || !isRestorable(parent) {
 			return chain, err
 		}

@@ -25,9 +25,9 @@ func (d *decider) erase() error {
 	if d.env.Rev == crm.Pending {
 		return nil
 	}
-	for _, id := range slices.Clone(d.created) {
-		if erasure := d.working[id]; erasure.Entity == crm.EntityErasure {
-			if err := (&eraser{decider: d, targets: map[crm.RecordID]bool{}}).eraseAll(erasure); err != nil {
+	for _, ref := range slices.Clone(d.created) {
+		if erasure := d.working[ref]; erasure.Entity == crm.EntityErasure {
+			if err := (&eraser{decider: d, targets: map[crm.RecordRef]bool{}}).eraseAll(erasure); err != nil {
 				return err
 			}
 		}
@@ -38,17 +38,17 @@ func (d *decider) erase() error {
 // An eraser carries out one erasure.
 type eraser struct {
 	*decider
-	targets map[crm.RecordID]bool // records that the erasure removes
-	merged  []string              // records that had been merged into the targets, as "entity:id"
+	targets map[crm.RecordRef]bool // records that the erasure removes
+	merged  []string               // records that had been merged into the targets, as "entity:id"
 }
 
 func (x *eraser) eraseAll(erasure *crm.Record) error {
 	for _, subjectRef := range erasure.Value(crm.ErasureRecords).Set() {
-		_, id, err := x.Schema().ParseSubject(subjectRef)
+		e, id, err := x.Schema().ParseSubject(subjectRef)
 		if err != nil {
 			return reject(crm.CodeOf(err), "records", "%v", err)
 		}
-		x.targets[id] = true
+		x.targets[e.Ref(id)] = true
 	}
 	for _, step := range []struct {
 		field crm.FieldID
@@ -133,7 +133,7 @@ func (x *eraser) isReferenced(e *crm.Entity, r *crm.Record) (bool, error) {
 				continue
 			}
 			for other, err := range (&Draft{x.decider}).Children(crm.Child{Entity: c, Field: f}, r.ID) {
-				if err != nil || !x.targets[other.ID] {
+				if err != nil || !x.targets[other.Ref()] {
 					return err == nil, err
 				}
 			}
@@ -176,7 +176,7 @@ func isNonPersonal(f *crm.Field) bool {
 // records merged into it. If includeMerged is true, those merged records are added to the erasure.
 func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID, includeMerged bool) error {
 	reviews, merge := x.Schema().EntityByID(crm.EntityReview), x.Schema().EntityByID(crm.EntityMerge)
-	for item, err := range x.Having(reviews, reviews.FieldByID(crm.ReviewRecord), crm.TextValue(id.String())) {
+	for item, err := range crm.ReviewsAbout(x.View, e.Ref(id)) {
 		if err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID, includeMerged bool
 			if err != nil {
 				return err
 			}
-			if w := x.working[m.ID]; w != nil && w.ErasureRev() == x.env.Rev || m.Value(crm.MergeEntity).Str() != e.Name {
+			if w := x.working[m.Ref()]; w != nil && w.ErasureRev() == x.env.Rev || m.Value(crm.MergeEntity).Str() != e.Name {
 				continue
 			}
 			m = x.edit(m)
@@ -263,8 +263,8 @@ func (d *decider) reportErasedEdit(i int, r *crm.Record, op *crm.Op) {
 // opportunities, are kept as entered, because goods may already be in transit.
 func (d *decider) anonymizeIfUnawareOfErasure(r, erased *crm.Record) {
 	e := d.Schema().EntityByID(r.Entity)
-	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Record == r.ID })
-	if i < 0 || r.Erased() || !slices.Contains(d.created, r.ID) || d.authorSaw(erased.Cell(crm.FieldErasureStatus).Stamp, &d.m.Ops[i]) ||
+	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Ref() == r.Ref() })
+	if i < 0 || r.Erased() || !slices.Contains(d.created, r.Ref()) || d.authorSaw(erased.Cell(crm.FieldErasureStatus).Stamp, &d.m.Ops[i]) ||
 		slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Money }) {
 		return
 	}

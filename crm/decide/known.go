@@ -49,8 +49,7 @@ func nodeHadValue(d *decider, r *crm.Record, s crm.Stamp) (bool, error) {
 
 // mergesInto returns the merge records of the merges into r that were in effect before the mutation.
 func mergesInto(d *decider, r *crm.Record) (out []*crm.Record, err error) {
-	e := d.Schema().EntityByID(crm.EntityMerge)
-	for m, err := range d.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(r.ID.String())) {
+	for m, err := range crm.MergesInto(d.View, r.Ref()) {
 		if err != nil {
 			return nil, err
 		}

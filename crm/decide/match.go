@@ -50,13 +50,13 @@ func (d *decider) matchDuplicates() error {
 	if err := d.matchImportKeys(); err != nil {
 		return err
 	}
-	for _, id := range slices.Clone(d.created) {
-		i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Record == id })
+	for _, ref := range slices.Clone(d.created) {
+		i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Ref() == ref })
 		if i < 0 {
 			continue // created by a fill, whose author already reviewed the duplicate candidates
 		}
 		knownRev := d.env.Lineage.Clamp(d.m.Ops[i].BaseVersion, d.m.Timeline).Rev
-		if r := d.working[id]; knownRev > 0 && !r.Deleted {
+		if r := d.working[ref]; knownRev > 0 && !r.Deleted {
 			if err := d.matchNewRecord(i, r, knownRev); err != nil {
 				return err
 			}
@@ -71,7 +71,7 @@ func (d *decider) matchDuplicates() error {
 func (d *decider) matchImportKeys() error {
 	for i := range d.m.Ops {
 		op := &d.m.Ops[i]
-		r := d.working[op.Record]
+		r := d.working[op.Ref()]
 		if op.Kind != crm.OpCreate || r == nil || r.Deleted {
 			continue
 		}
@@ -108,7 +108,7 @@ func (d *decider) matchImportKey(i int, e *crm.Entity, r *crm.Record, f *crm.Fie
 func (d *decider) matchNewRecord(i int, r *crm.Record, knownRev crm.Rev) error {
 	found, err := d.env.Matcher.Match(&Draft{d}, r, func(other *crm.Record) bool {
 		created := other.Cell(crm.FieldCreatedAt)
-		return created != nil && created.Stamp.Node != d.m.Node && created.Stamp.Rev > knownRev && d.working[other.ID] == nil
+		return created != nil && created.Stamp.Node != d.m.Node && created.Stamp.Rev > knownRev && d.working[other.Ref()] == nil
 	})
 	if len(found) == 0 || err != nil {
 		return err

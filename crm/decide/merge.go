@@ -49,7 +49,7 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	if err := d.checkInput(e, f, op, in); err != nil {
 		return d.handleInvalidValue(i, r, f, op, in, err)
 	}
-	d.touched = append(d.touched, touchedField{record: r.ID, field: f})
+	d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
 	d.reportRetiredField(i, e, r, f, op, in.Value)
 	cur := r.Cell(f.ID)
 	switch {
@@ -311,7 +311,7 @@ func (d *decider) editDeleted(i int, e *crm.Entity, r *crm.Record, op *crm.Op) e
 		if err := d.restore(e, r); err != nil {
 			return err
 		}
-		return d.assignAll(i, e, d.working[r.ID], op)
+		return d.assignAll(i, e, d.working[r.Ref()], op)
 	case crm.DeleteWins:
 		kind = "conflict"
 		d.raiseOutcome(crm.Merged, "", "")
@@ -361,7 +361,7 @@ func (d *decider) restore(e *crm.Entity, r *crm.Record) error {
 func (d *decider) scheduleUniqueChecks(e *crm.Entity, r *crm.Record) {
 	for _, f := range e.Fields {
 		if f.Unique {
-			d.touched = append(d.touched, touchedField{record: r.ID, field: f})
+			d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
 		}
 	}
 }

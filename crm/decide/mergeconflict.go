@@ -51,5 +51,5 @@ func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *c
 // as seen, and so do the values that they copied.
 func isNewerThanVersion(d *decider, r *crm.Record, s crm.Stamp, op *crm.Op) bool {
 	isLocal := !d.env.AtMaster && (s.Node == d.m.Node || s.Rev == crm.Pending || s.Rev > knownRev(d))
-	return op.Record == r.ID && op.BaseVersion.Rev != 0 && !isLocal && !d.authorSaw(s, op)
+	return op.Ref() == r.Ref() && op.BaseVersion.Rev != 0 && !isLocal && !d.authorSaw(s, op)
 }

@@ -10,7 +10,7 @@ import (
 // of the merged record, and those of the survivor that the mutation replaced. See [crm.SurvivorByKey].
 func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Record) {
 	var keys []string
-	prior := d.originals[slices.Index(d.writeOrder, survivor.ID)]
+	prior := d.originals[slices.Index(d.writeOrder, survivor.Ref())]
 	for _, f := range e.Fields {
 		if !f.Unique {
 			continue
@@ -35,7 +35,7 @@ func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Reco
 // or if the mutation has taken the value from that record.
 func keyHolder(d *decider, e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, error) {
 	id, ok, err := d.Lookup(e, f, v)
-	if err != nil || ok && d.working[id] != nil {
+	if err != nil || ok && d.working[e.Ref(id)] != nil {
 		return nil, err
 	}
 	if !ok {

@@ -63,24 +63,26 @@ func (d *decider) validateMerge(e *crm.Entity, source *crm.Record, survivorID cr
 	case slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.ID >= crm.MergeFieldIDLimit }):
 		return nil, reject(crm.CodeInvalid, e.Name, "its records cannot be merged: it has a field numbered %d or higher", crm.MergeFieldIDLimit)
 	}
-	return survivor, d.checkWritable(e, survivor.Territory)
+	return survivor, nil
 }
 
 // mergeTarget returns the record or tombstone that a merge into id leads to. It rejects the mutation if there
-// is none.
+// is none, or if the author's site does not hold it.
 func mergeTarget(d *decider, e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
 	r, err := d.record(e.ID, id)
-	if err != nil || r != nil && !r.Deleted {
-		return r, err
+	if err == nil && (r == nil || r.Deleted) {
+		var survivor *crm.Record
+		if survivor, err = d.survivor(e.ID, id); survivor != nil {
+			r = survivor
+		}
 	}
-	survivor, err := d.survivor(e.ID, id)
 	switch {
-	case survivor != nil || err != nil:
-		return survivor, err
+	case err != nil:
+		return nil, err
 	case r == nil:
 		return nil, d.rejectMissing(e, id)
 	}
-	return r, nil
+	return r, d.checkWritable(e, r.Territory)
 }
 
 func rejectDeletedSurvivor(e *crm.Entity, survivor *crm.Record) error {
@@ -153,21 +155,30 @@ func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) erro
 			}
 			continue
 		case isMonotonic(e, f) && crm.Compare(sourceCell.Value, survivorValue) > 0:
-		case !survivorValue.IsNull() || sourceCell.Value.Link() == survivor.ID || f.Kind == crm.Link && sourceCell.Value.Link() == source.ID:
+		case !survivorValue.IsNull(), opensOtherPortal(e, f, source, survivor):
+			continue
+		case f.Target == e.Name && (sourceCell.Value.Link() == survivor.ID || sourceCell.Value.Link() == source.ID):
 			continue
 		}
 		c := *sourceCell
 		c.Stamp.Rev = d.env.Rev
 		survivor.SetCell(c)
-		d.touched = append(d.touched, touchedField{record: survivor.ID, field: f})
+		d.touched = append(d.touched, touchedField{record: survivor.Ref(), field: f})
 	}
 	return nil
+}
+
+// opensOtherPortal reports whether copying the field would turn the portal access that a contact has for one
+// account into access for another.
+func opensOtherPortal(e *crm.Entity, f *crm.Field, source, survivor *crm.Record) bool {
+	account := e.Field("account")
+	return e.Name == "contact" && f.Name == "portal" && account != nil && !source.Value(account.ID).Equal(survivor.Value(account.ID))
 }
 
 // setsExplicitly reports whether the same mutation sets the field explicitly.
 func (d *decider) setsExplicitly(r *crm.Record, f *crm.Field) bool {
 	return slices.ContainsFunc(d.m.Ops, func(op crm.Op) bool {
-		return op.Kind == crm.OpPatch && op.Record == r.ID && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
+		return op.Kind == crm.OpPatch && op.Ref() == r.Ref() && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
 	})
 }
 
@@ -192,7 +203,7 @@ func (d *decider) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
 // savePriorCells saves in the merge record the old state of the survivor's cells that the mutation
 // changed. That is the state before the mutation or, for a new survivor, before the merge.
 func (d *decider) savePriorCells(merge, before, survivor *crm.Record) {
-	if found := d.originals[slices.Index(d.writeOrder, survivor.ID)]; found != nil {
+	if found := d.originals[slices.Index(d.writeOrder, survivor.Ref())]; found != nil {
 		before = found
 	}
 	for _, c := range survivor.Cells {
@@ -223,7 +234,7 @@ func (d *decider) moveLinks(e *crm.Entity, merge, source, survivor *crm.Record, 
 				if err != nil {
 					return err
 				}
-				if r.ID == source.ID {
+				if r.Ref() == source.Ref() {
 					continue
 				}
 				r = d.relink(r, f, survivor.ID)
@@ -249,16 +260,16 @@ func (d *decider) checkMergeLimit(e *crm.Entity, sourceTitle string) error {
 // followParent moves r and its descendants to the new parent's root and territory, if f is the parent
 // link.
 func (d *decider) followParent(c *crm.Entity, r *crm.Record, f *crm.Field, parent *crm.Record) error {
-	if f.Name != c.Parent || c.Home != crm.HomeRoot || r.ID == parent.ID {
+	if f.Name != c.Parent || c.Home != crm.HomeRoot || r.Ref() == parent.Ref() {
 		return nil
 	}
-	return d.moveTree(c, d.moveChild(r, parent), map[crm.RecordID]bool{parent.ID: true})
+	return d.moveTree(c, d.moveChild(r, parent), map[crm.RecordRef]bool{parent.Ref(): true})
 }
 
 // moveRemainingUnderRoot moves the remaining records whose root is source, such as its review items, to
 // the survivor and appends them to moved.
 func (d *decider) moveRemainingUnderRoot(e *crm.Entity, moved []byte, source, survivor *crm.Record, sourceTitle string) ([]byte, error) {
-	if source.Root != source.ID {
+	if !isRoot(e) {
 		return moved, nil
 	}
 	for r, err := range d.Under(source.ID) {
@@ -268,7 +279,7 @@ func (d *decider) moveRemainingUnderRoot(e *crm.Entity, moved []byte, source, su
 		if err != nil {
 			return nil, err
 		}
-		if w := d.working[r.ID]; w != nil && w.Root != source.ID {
+		if w := d.working[r.Ref()]; w != nil && w.Root != source.ID {
 			continue
 		}
 		moved = appendMovedLink(moved, d.moveWithAccount(r, survivor), &crm.Field{})
@@ -287,17 +298,17 @@ func (d *decider) moveWithAccount(r, parent *crm.Record) *crm.Record {
 // moveMergeRecords moves the merge records of everything merged into r, directly or indirectly, to r's
 // root and territory.
 func (d *decider) moveMergeRecords(r *crm.Record) error {
-	e := d.Schema().EntityByID(crm.EntityMerge)
-	ids := []string{r.ID.String()}
+	ids := []crm.RecordID{r.ID}
 	for i := 0; i < len(ids); i++ {
-		for m, err := range d.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(ids[i])) {
+		for m, err := range crm.MergesInto(d.View, crm.RecordRef{Entity: r.Entity, ID: ids[i]}) {
 			if err != nil {
 				return err
 			}
-			if w := d.working[m.ID]; w != nil {
+			if w := d.working[m.Ref()]; w != nil {
 				m = w
 			}
-			if source := m.Value(crm.MergeRecord).Str(); m.Value(crm.MergeStatus).Str() == crm.StatusMerged && !slices.Contains(ids, source) {
+			source, parseErr := crm.ParseRecordID(m.Value(crm.MergeRecord).Str())
+			if parseErr == nil && m.Value(crm.MergeStatus).Str() == crm.StatusMerged && !slices.Contains(ids, source) {
 				d.moveChild(m, r)
 				ids = append(ids, source)
 			}

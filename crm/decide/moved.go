@@ -40,9 +40,9 @@ func placeRejection(d *decider, item *crm.Record, rej *rejection) error {
 
 // commonRoot returns the root that the records of all ops have or would have, or zero if there is none.
 func commonRoot(d *decider) (root crm.RecordID, err error) {
-	named := map[crm.RecordID]bool{} // the records of the earlier ops
+	named := map[crm.RecordRef]bool{} // the records of the earlier ops
 	rootOf := func(e *crm.Entity, id crm.RecordID) (crm.RecordID, error) {
-		if named[id] {
+		if e != nil && named[e.Ref(id)] {
 			return root, nil
 		}
 		return storedRoot(d, e, id)
@@ -57,7 +57,7 @@ func commonRoot(d *decider) (root crm.RecordID, err error) {
 		if own.IsZero() || i > 0 && own != root || err != nil {
 			return crm.RecordID{}, err
 		}
-		root, named[op.Record] = own, true
+		root, named[op.Ref()] = own, true
 	}
 	return root, nil
 }
@@ -88,7 +88,7 @@ func storedRoot(d *decider, e *crm.Entity, id crm.RecordID) (crm.RecordID, error
 	r, err := d.Record(e.ID, id)
 	if r == nil && err == nil {
 		var refused bool
-		if id, refused, err = d.Refused(id); refused && err == nil {
+		if id, refused, err = d.Refused(e.Ref(id)); refused && err == nil {
 			r, err = d.Record(crm.EntityReview, id)
 		}
 	}
@@ -101,7 +101,7 @@ func storedRoot(d *decider, e *crm.Entity, id crm.RecordID) (crm.RecordID, error
 // rootRecord returns the stored root with the ID, or nil if there is none.
 func rootRecord(d *decider, id crm.RecordID) (*crm.Record, error) {
 	for _, e := range d.Schema().Entities {
-		if e.Parent != "" || e.Field(territoryField) == nil {
+		if !isRoot(e) {
 			continue
 		}
 		if r, err := d.Record(e.ID, id); r != nil || err != nil {
@@ -166,7 +166,7 @@ func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 		return err
 	}
 	moved, who := "its "+d.Schema().EntityByID(r.Entity).Name, "head office"
-	if op.Record == root {
+	if op.Ref() == r.Ref() {
 		moved = "it"
 	}
 	if !item.Root.IsZero() {
@@ -201,7 +201,7 @@ func unheldRoot(d *decider) (crm.RecordID, error) {
 		return crm.RecordID{}, nil
 	}
 	for _, op := range d.m.Ops {
-		e, r := d.Schema().EntityByID(op.Entity), d.working[op.Record]
+		e, r := d.Schema().EntityByID(op.Entity), d.working[op.Ref()]
 		if e == nil {
 			continue
 		}

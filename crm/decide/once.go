@@ -59,13 +59,13 @@ func logUndo(d *decider, op *crm.Op) error {
 	if op.Undoes == (crm.EditID{}) {
 		return nil
 	}
-	r := d.working[op.Record]
+	r := d.working[op.Ref()]
 	if r == nil && !changesWholeRecord(op) {
 		survivor, err := d.survivor(op.Entity, op.Record)
 		if survivor == nil || err != nil {
 			return err
 		}
-		r = d.working[survivor.ID]
+		r = d.working[survivor.Ref()]
 	}
 	if r == nil || r.Merged() {
 		return nil
@@ -84,7 +84,8 @@ func logUndo(d *decider, op *crm.Op) error {
 
 // repeatsResolution reports whether m closes a review item that another edit has closed in the same way and
 // with the same result. Such a mutation has nothing left to do.
-func repeatsResolution(v crm.View, m *crm.Mutation) (bool, error) {
+func repeatsResolution(d *decider) (bool, error) {
+	m := d.m
 	if !slices.ContainsFunc(m.Guards, func(g crm.Guard) bool { return g.Entity == crm.EntityReview }) {
 		return false, nil
 	}
@@ -92,7 +93,7 @@ func repeatsResolution(v crm.View, m *crm.Mutation) (bool, error) {
 	for i := range m.Ops {
 		op := &m.Ops[i]
 		closes = closes || op.Entity == crm.EntityReview && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == crm.ReviewStatus && c.Value.Str() != "open" })
-		if ok, err := isInEffect(v, op, m.Ops[i+1:]); !ok || err != nil {
+		if ok, err := isInEffect(d, op, m.Ops[i+1:]); !ok || err != nil {
 			return false, err
 		}
 	}
@@ -101,11 +102,13 @@ func repeatsResolution(v crm.View, m *crm.Mutation) (bool, error) {
 
 // isInEffect reports whether op's record is as op would leave it, apart from what the later ops change. An
 // addition to a counter cannot be recognized, and counts as being in effect.
-func isInEffect(v crm.View, op *crm.Op, later []crm.Op) (bool, error) {
-	r, err := v.Record(op.Entity, op.Record)
+func isInEffect(d *decider, op *crm.Op, later []crm.Op) (bool, error) {
+	r, err := d.Record(op.Entity, op.Record)
 	switch {
 	case r == nil || err != nil:
 		return false, err
+	case !(&Draft{d}).Writable(r): // or the outcome would disclose the values of another site's record
+		return false, nil
 	case !op.MergeSurvivorID().IsZero():
 		return r.Merged(), nil
 	case op.Kind == crm.OpDelete:
@@ -116,7 +119,7 @@ func isInEffect(v crm.View, op *crm.Op, later []crm.Op) (bool, error) {
 	for i, in := range op.Cells {
 		setsField := func(c crm.Input) bool { return c.Field == in.Field }
 		setLater := slices.ContainsFunc(op.Cells[i+1:], setsField) ||
-			slices.ContainsFunc(later, func(o crm.Op) bool { return o.Record == op.Record && slices.ContainsFunc(o.Cells, setsField) })
+			slices.ContainsFunc(later, func(o crm.Op) bool { return o.Ref() == op.Ref() && slices.ContainsFunc(o.Cells, setsField) })
 		c := r.Cell(in.Field)
 		if derived := c != nil && c.Stamp.Derived(); !setLater && !derived && !r.Value(in.Field).Equal(in.Value) {
 			return false, nil

@@ -9,7 +9,7 @@ import (
 // mergeOptOuts gives survivor the strictest value of each field with the policy [crm.Strictest], whichever
 // value the author of the merge chose. Call it after fillSurvivor.
 func (d *decider) mergeOptOuts(e *crm.Entity, source, survivor *crm.Record) {
-	original := d.originals[slices.Index(d.writeOrder, survivor.ID)]
+	original := d.originals[slices.Index(d.writeOrder, survivor.Ref())]
 	if original == nil {
 		original = survivor.Clone()
 	}

@@ -24,9 +24,8 @@ func (dr *Draft) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record
 
 // OpenCollision returns the review item for the invariant and subject that was open before the mutation, or
 // nil if there is none.
-func (dr *Draft) OpenCollision(invariant string, subject crm.RecordID) (*crm.Record, error) {
-	e := dr.Schema().EntityByID(crm.EntityReview)
-	for item, err := range dr.d.Having(e, e.FieldByID(crm.ReviewRecord), crm.TextValue(subject.String())) {
+func (dr *Draft) OpenCollision(invariant string, subject crm.RecordRef) (*crm.Record, error) {
+	for item, err := range crm.ReviewsAbout(dr.d.View, subject) {
 		if err != nil {
 			return nil, err
 		}

@@ -13,7 +13,7 @@ func closeRepaired(d *decider) error {
 	if d.env.Rev == crm.Pending {
 		return nil
 	}
-	x := &structureCheck{decider: d, targets: map[crm.RecordID]*crm.Record{}}
+	x := &structureCheck{decider: d, targets: map[crm.RecordRef]*crm.Record{}}
 	for before, r := range (&Draft{d}).Changes() {
 		var err error
 		switch e := d.Schema().EntityByID(r.Entity); {
@@ -43,7 +43,7 @@ func (x *structureCheck) closeItemsAbout(e *crm.Entity, r *crm.Record) error {
 	for _, key := range []crm.Input{{Field: crm.ReviewRecord, Value: crm.TextValue(r.ID.String())}, {Field: crm.ReviewRelated, Value: crm.ChoicesValue(crm.SubjectRef(e, r.ID))}} {
 		for item, err := range x.Having(reviews, reviews.FieldByID(key.Field), key.Value) {
 			repaired := false
-			if err == nil && x.working[item.ID] == nil && item.Value(crm.ReviewStatus).Str() == "open" {
+			if err == nil && x.working[item.Ref()] == nil && item.Value(crm.ReviewStatus).Str() == "open" {
 				repaired, err = x.isRepaired(item)
 			}
 			if err != nil {
@@ -100,7 +100,7 @@ func offersOnlyRestore(item *crm.Record) bool {
 // deleted, which may be nil.
 func (x *structureCheck) hasSoundLinks(e *crm.Entity, r, deleted *crm.Record) (bool, error) {
 	for _, f := range e.Fields {
-		if f.Kind == crm.Link && deleted != nil && r.Value(f.ID).Link() == deleted.ID {
+		if deleted != nil && linksTo(x.Schema(), r, f, deleted) {
 			return false, nil
 		}
 		if f.Name == e.Parent || !isHierarchy(x.Schema(), e, f) {
@@ -110,8 +110,8 @@ func (x *structureCheck) hasSoundLinks(e *crm.Entity, r, deleted *crm.Record) (b
 			return false, err
 		}
 	}
-	for visited := map[crm.RecordID]bool{}; !visited[r.ID]; {
-		visited[r.ID] = true
+	for visited := map[crm.RecordRef]bool{}; !visited[r.Ref()]; {
+		visited[r.Ref()] = true
 		parent, err := x.target(r, x.parentField(r))
 		if parent == nil || err != nil || isRestorable(parent) {
 			return parent == nil && err == nil, err

@@ -33,7 +33,7 @@ func (d *decider) placeReviews() {
 		if r == nil {
 			continue
 		}
-		if w := d.working[r.ID]; w != nil {
+		if w := d.working[r.Ref()]; w != nil {
 			r = w
 		}
 		n.Root, n.Territory = r.Root, r.Territory

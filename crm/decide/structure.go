@@ -19,13 +19,13 @@ const (
 //   - cycle: no record is its own ancestor.
 type structureCheck struct {
 	*decider
-	targets    map[crm.RecordID]*crm.Record // link targets read so far; nil if missing
-	collisions []Collision                  // at most one per invariant and subject
+	targets    map[crm.RecordRef]*crm.Record // link targets read so far; nil if missing
+	collisions []Collision                   // at most one per invariant and subject
 }
 
 // checkStructure runs a structureCheck on the records that the mutation wrote.
 func checkStructure(d *decider) error {
-	x := &structureCheck{decider: d, targets: map[crm.RecordID]*crm.Record{}}
+	x := &structureCheck{decider: d, targets: map[crm.RecordRef]*crm.Record{}}
 	if err := x.checkDeletions(); err != nil {
 		return err
 	}
@@ -58,12 +58,12 @@ func (x *structureCheck) target(r *crm.Record, f *crm.Field) (*crm.Record, error
 	if id.IsZero() || e == nil {
 		return nil, nil
 	}
-	t, ok := x.targets[id]
+	t, ok := x.targets[e.Ref(id)]
 	if ok {
 		return t, nil
 	}
 	t, err := x.record(e.ID, id)
-	x.targets[id] = t
+	x.targets[e.Ref(id)] = t
 	return t, err
 }
 
@@ -101,8 +101,8 @@ func (x *structureCheck) report(c Collision) error {
 // name the subject. Otherwise it is about a different problem, and its repair would close both.
 func (x *structureCheck) itemAbout(refs []string, invariant string) *crm.Record {
 	items := slices.Clone(x.reviews)
-	for _, id := range x.writeOrder {
-		if r := x.working[id]; r.Entity == crm.EntityReview && r.Cell(crm.ReviewMessage) != nil && r.Cell(crm.ReviewMessage).Stamp == x.stamp {
+	for _, ref := range x.writeOrder {
+		if r := x.working[ref]; r.Entity == crm.EntityReview && r.Cell(crm.ReviewMessage) != nil && r.Cell(crm.ReviewMessage).Stamp == x.stamp {
 			items = append(items, r)
 		}
 	}

@@ -74,7 +74,7 @@ func (d *decider) redirectTouchedLinks() error {
 func (d *decider) relink(r *crm.Record, f *crm.Field, to crm.RecordID) *crm.Record {
 	r = d.edit(r)
 	c := *r.Cell(f.ID)
-	if c.Value = crm.LinkValue(to); r.ID == to {
+	if c.Value = crm.LinkValue(to); r.ID == to && f.Target == d.Schema().EntityByID(r.Entity).Name {
 		c.Value = crm.Value{}
 	}
 	r.SetCell(c)

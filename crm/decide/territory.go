@@ -45,6 +45,11 @@ func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) {
 }
 
 func (d *decider) assignRootTerritory(e *crm.Entity, r *crm.Record) error {
+	if r.Root != r.ID {
+		if err := checkNewRoot(d, e, r); err != nil {
+			return err
+		}
+	}
 	code := r.Value(e.Field(territoryField).ID).Str()
 	if code == "" {
 		d.placeWithDefaultTerritory(r, r.ID)
@@ -115,7 +120,7 @@ func (d *decider) relocate(e *crm.Entity, before, r *crm.Record) error {
 	if e.Parent == "" {
 		return d.moveAllUnderRoot(r)
 	}
-	return d.moveTree(e, r, map[crm.RecordID]bool{})
+	return d.moveTree(e, r, map[crm.RecordRef]bool{})
 }
 
 // moveAllUnderRoot moves every record whose root is r to r's territory.
@@ -126,8 +131,8 @@ func (d *decider) moveAllUnderRoot(r *crm.Record) error {
 		}
 		d.moveChild(child, r)
 	}
-	for _, id := range d.writeOrder {
-		if c := d.working[id]; c.Root == r.ID && c.ID != r.ID {
+	for _, ref := range d.writeOrder {
+		if c := d.working[ref]; c.Root == r.ID && ref != r.Ref() {
 			d.moveChild(c, r)
 		}
 	}
@@ -136,7 +141,7 @@ func (d *decider) moveAllUnderRoot(r *crm.Record) error {
 
 // moveChild gives child the root and territory of parent, and returns the updated child.
 func (d *decider) moveChild(child, parent *crm.Record) *crm.Record {
-	if w := d.working[child.ID]; w != nil {
+	if w := d.working[child.Ref()]; w != nil {
 		child = w
 	}
 	if child.Territory != parent.Territory || child.Root != parent.Root {
@@ -148,8 +153,8 @@ func (d *decider) moveChild(child, parent *crm.Record) *crm.Record {
 
 // moveTree moves the descendants of r to r's root and territory. Parent links may form a cycle, so it
 // tracks the visited records.
-func (d *decider) moveTree(e *crm.Entity, r *crm.Record, visited map[crm.RecordID]bool) error {
-	visited[r.ID] = true
+func (d *decider) moveTree(e *crm.Entity, r *crm.Record, visited map[crm.RecordRef]bool) error {
+	visited[r.Ref()] = true
 	if err := d.moveMergeRecords(r); err != nil {
 		return err
 	}
@@ -162,7 +167,7 @@ func (d *decider) moveTree(e *crm.Entity, r *crm.Record, visited map[crm.RecordI
 			if err != nil {
 				return err
 			}
-			if visited[child.ID] {
+			if visited[child.Ref()] {
 				continue
 			}
 			if err := d.moveTree(c, d.moveChild(child, r), visited); err != nil {
@@ -181,7 +186,7 @@ func (d *decider) cascade(e *crm.Entity, r *crm.Record, children func(crm.Child,
 			if err != nil {
 				return err
 			}
-			if w := d.working[child.ID]; w != nil {
+			if w := d.working[child.Ref()]; w != nil {
 				child = w
 			}
 			if !include(child) {

@@ -29,6 +29,9 @@ func (d *decider) unmerge(e *crm.Entity, id crm.RecordID) error {
 			return err
 		}
 		if finalSurvivor != nil {
+			if err := d.checkWritable(e, finalSurvivor.Territory); err != nil {
+				return err
+			}
 			return reject(crm.CodeGuard, e.Name, "the record that it was merged into has been merged into %s since; undo that first", e.TitleOf(finalSurvivor))
 		}
 	}
@@ -155,7 +158,7 @@ func (d *decider) moveLinksBack(merge, restored *crm.Record, survivorID crm.Reco
 		if f == nil || r == nil || r.Deleted {
 			continue
 		}
-		if to := r.Value(f.ID).Link(); to != survivorID && !(to.IsZero() && r.ID == survivorID) {
+		if to := r.Value(f.ID).Link(); to != survivorID && !(to.IsZero() && r.Entity == restored.Entity && r.ID == survivorID) {
 			continue
 		}
 		if err := d.followParent(c, d.relink(r, f, restored.ID), f, restored); err != nil {

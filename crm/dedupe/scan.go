@@ -166,8 +166,14 @@ func (c *pairScanner) firstSharedKey(a, b []uint64) uint64 {
 func (s Source) isDismissed(a, b crm.RecordID) (bool, error) {
 	if s.DismissalEntity != nil {
 		d, err := s.Record(s.DismissalEntity.ID, DismissalID(a, b))
-		if err != nil || d != nil && !d.Deleted {
-			return d != nil, err
+		if err != nil {
+			return false, err
+		}
+		if d != nil && !d.Deleted { // its ID is predictable, so check what it is about
+			text := func(name string) string { return d.Value(s.DismissalEntity.Field(name).ID).Str() }
+			if record := text("record"); text("entity") == s.Entity.Name && (record == a.String() || record == b.String()) {
+				return true, nil
+			}
 		}
 	}
 	for _, ids := range [][2]crm.RecordID{{a, b}, {b, a}} {

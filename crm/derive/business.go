@@ -238,7 +238,7 @@ func (s *recomputeSet) addParent(d *decide.Draft, e entity, was, now *crm.Record
 }
 
 func (s *recomputeSet) add(id crm.RecordID, e entity, newChildren int) {
-	i := slices.IndexFunc(s.list, func(x *recomputeItem) bool { return x.id == id })
+	i := slices.IndexFunc(s.list, func(x *recomputeItem) bool { return x.id == id && x.e == e })
 	if i < 0 {
 		i, s.list = len(s.list), append(s.list, &recomputeItem{id: id, e: e})
 	}
@@ -340,13 +340,13 @@ func TotalOf(s *crm.Schema, ops []crm.Op) (crm.Value, error) {
 // deleted at that time, it returns the lines that were deleted too. For a new document, it returns an
 // empty record and no lines.
 func (e entity) previousState(d *decide.Draft, r *crm.Record, line entity, lines []*crm.Record) (*crm.Record, entity, []*crm.Record) {
-	changed, previousLines := map[crm.RecordID]bool{}, []*crm.Record(nil)
+	changed, previousLines := map[crm.RecordRef]bool{}, []*crm.Record(nil)
 	for was, now := range d.Changes() {
-		changed[now.ID] = true
+		changed[now.Ref()] = true
 		switch {
-		case now.ID == r.ID && was == nil:
+		case now.Ref() == r.Ref() && was == nil:
 			return &crm.Record{}, line, nil
-		case now.ID == r.ID:
+		case now.Ref() == r.Ref():
 			r = was
 		case was != nil && now.Entity == line.ID && line.parent(was) == r.ID:
 			previousLines = append(previousLines, was)
@@ -354,7 +354,7 @@ func (e entity) previousState(d *decide.Draft, r *crm.Record, line entity, lines
 	}
 	previousLines = slices.DeleteFunc(previousLines, func(l *crm.Record) bool { return l.Deleted != r.Deleted })
 	for _, l := range lines {
-		if !changed[l.ID] {
+		if !changed[l.Ref()] {
 			previousLines = append(previousLines, l)
 		}
 	}

@@ -88,7 +88,7 @@ func Inherited(v crm.View, ops []crm.Op, i int) (crm.Input, error) {
 	}
 	return e.inherited(v.Schema(), ops[i].Draft(), func(entityID crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		r, err := v.Record(entityID, id)
-		earlier := slices.DeleteFunc(slices.Clone(ops[:i]), func(op crm.Op) bool { return op.Record != id })
+		earlier := slices.DeleteFunc(slices.Clone(ops[:i]), func(op crm.Op) bool { return op.Entity != entityID || op.Record != id })
 		switch {
 		case err != nil || len(earlier) == 0:
 			return r, err

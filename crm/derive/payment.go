@@ -108,7 +108,7 @@ func (e entity) closeMismatch(d *decide.Draft, payment *crm.Record) error {
 	if d.Optimistic() {
 		return nil
 	}
-	item, err := d.OpenCollision(invariantPaymentAccount, payment.ID)
+	item, err := d.OpenCollision(invariantPaymentAccount, payment.Ref())
 	if item == nil || err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func (p pricing) termsFor(doc entity, id crm.RecordID) (priceTerms, error) {
 // fieldGetter returns a function that reads the fields of a record that the ops create or that already
 // exists.
 func (p pricing) fieldGetter(e entity, id crm.RecordID) (func(name string) crm.Value, error) {
-	i := slices.IndexFunc(p.ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Record == id })
+	i := slices.IndexFunc(p.ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Ref() == e.Ref(id) })
 	if i >= 0 {
 		return func(name string) crm.Value { return inputOf(e, &p.ops[i], name) }, nil
 	}

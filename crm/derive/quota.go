@@ -20,7 +20,7 @@ type quotaTracker struct {
 	*decide.Draft
 	order, line, allocation, creditLimit entity
 
-	previous          map[crm.RecordID]*crm.Record // previous state of changed records; nil if new
+	previous          map[crm.RecordRef]*crm.Record // previous state of changed records; nil if new
 	orders            []*orderChange
 	ordersByID        map[crm.RecordID]*orderChange // orders, indexed by ID
 	transferredQuotas []crm.RecordID                // quotas whose amount was transferred by a merge or unmerge
@@ -82,7 +82,7 @@ func updateQuotas(d *decide.Draft) error {
 	if !affected {
 		return nil
 	}
-	x := &quotaTracker{Draft: d, previous: map[crm.RecordID]*crm.Record{}, ordersByID: map[crm.RecordID]*orderChange{}}
+	x := &quotaTracker{Draft: d, previous: map[crm.RecordRef]*crm.Record{}, ordersByID: map[crm.RecordID]*orderChange{}}
 	x.order, x.line = entity{d.Schema().Entity("order")}, entity{d.Schema().Entity("order_line")}
 	x.allocation, x.creditLimit = entity{d.Schema().Entity("allocation")}, entity{d.Schema().Entity("credit_limit")}
 	if x.allocation.Entity == nil || x.creditLimit.Entity == nil || !x.line.isChildOf("order") {
@@ -119,7 +119,7 @@ func (x *quotaTracker) collectChanges() error {
 		if !e.affectsQuotas() {
 			continue
 		}
-		x.previous[now.ID] = was
+		x.previous[now.Ref()] = was
 		x.discardManagedFieldInput(e, was, now)
 		var err error
 		switch e.name() {
@@ -152,7 +152,7 @@ func (x *quotaTracker) collectChanges() error {
 
 // before returns the record as it was before the mutation, or nil if it is new.
 func (x *quotaTracker) before(r *crm.Record) *crm.Record {
-	if was, changed := x.previous[r.ID]; changed {
+	if was, changed := x.previous[r.Ref()]; changed {
 		return was
 	}
 	return r

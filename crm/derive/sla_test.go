@@ -126,7 +126,7 @@ func TestBusiness_ResponseNeedsWritableCase(t *testing.T) {
 	fx.createTerritories("home", "north")
 	fx.mustAccept(fx.do("create account/far name=Far territory=north", "create case/far subject=Far account=far"))
 	fx.writable = func(at crm.TerritoryID) bool { return at == crm.FirstTerritory }
-	fx.mustAccept(fx.do("create activity/1 kind=call direction=out case=far at=1970-01-01T09:30:00Z"))
+	fx.wantRejected(fx.do("create activity/1 kind=call direction=out case=far at=1970-01-01T09:30:00Z"), crm.CodeTerritory, "does not hold")
 	fx.want("case/far", "responded_at=")
 	fx.writable = nil
 	fx.mustAccept(fx.do("create activity/2 kind=call direction=out case=far at=1970-01-01T09:30:00Z"))

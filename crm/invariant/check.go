@@ -28,7 +28,7 @@ type checker struct {
 	*decide.Draft
 	before, after *state
 	subjects      []*subject // in order of discovery
-	subjectsByID  map[crm.RecordID]*subject
+	subjectsByRef map[crm.RecordRef]*subject
 }
 
 // A subject is an account, order, invoice or credit note that the mutation affects.
@@ -113,13 +113,13 @@ func (c *checker) addSubject(r record, cause string) bool {
 	if r.e.Name != "account" && r.e.Name != "order" && !slices.Contains(billingDocuments, r.e.Name) {
 		return false
 	}
-	s := c.subjectsByID[r.ID]
+	s := c.subjectsByRef[r.Ref()]
 	if s == nil {
-		if c.subjectsByID == nil {
-			c.subjectsByID = map[crm.RecordID]*subject{}
+		if c.subjectsByRef == nil {
+			c.subjectsByRef = map[crm.RecordRef]*subject{}
 		}
 		s = &subject{record: r}
-		c.subjects, c.subjectsByID[r.ID] = append(c.subjects, s), s
+		c.subjects, c.subjectsByRef[r.Ref()] = append(c.subjects, s), s
 	}
 	if !slices.Contains(s.causes, cause) {
 		s.causes = append(s.causes, cause)
@@ -157,15 +157,15 @@ func (c *checker) checkSubject(s *subject) error {
 // compare splits the later breaches into those that are new or have grown, and the rest.
 func compare(earlier, later []breach) (worse, rest []breach) {
 	type key struct {
-		id     crm.RecordID
+		ref    crm.RecordRef
 		detail string
 	}
 	known := make(map[key]*big.Rat, len(earlier))
 	for _, b := range earlier {
-		known[key{b.record.ID, b.detail}] = b.excess
+		known[key{b.record.Ref(), b.detail}] = b.excess
 	}
 	for _, b := range later {
-		if old, ok := known[key{b.record.ID, b.detail}]; !ok || old != nil && b.excess.Cmp(old) > 0 {
+		if old, ok := known[key{b.record.Ref(), b.detail}]; !ok || old != nil && b.excess.Cmp(old) > 0 {
 			worse = append(worse, b)
 		} else {
 			rest = append(rest, b)
@@ -192,12 +192,12 @@ func (c *checker) createdNow(r record) bool { return !c.before.get(r.e, r.ID).ex
 // report reports the breaches that the mutation made worse, and updates or closes the open review item, if
 // there is one. Of the other breaches, the item keeps those that it already names.
 func (c *checker) report(inv *invariant, subject record, worse, others []breach) error {
-	item, err := c.OpenCollision(inv.name, subject.ID)
+	item, err := c.OpenCollision(inv.name, subject.Ref())
 	if err != nil {
 		return err
 	}
 	remaining := slices.DeleteFunc(others, func(b breach) bool {
-		return item == nil || b.record.ID != subject.ID && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.e, b.record.ID))
+		return item == nil || b.record.Ref() != subject.Ref() && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.e, b.record.ID))
 	})
 	switch {
 	case len(worse) > 0:
@@ -216,12 +216,12 @@ func (inv *invariant) collision(subject record, breaches []breach) decide.Collis
 	out.Refusal = fmt.Sprintf(cmp.Or(inv.refusal, inv.message), subject.name())
 	for _, b := range breaches {
 		for _, r := range slices.Concat([]record{b.record}, b.others) {
-			if len(out.Related) < maxListed && r.ID != subject.ID && !slices.ContainsFunc(out.Related, func(o *crm.Record) bool { return o.ID == r.ID }) {
+			if len(out.Related) < maxListed && r.Ref() != subject.Ref() && !slices.ContainsFunc(out.Related, func(o *crm.Record) bool { return o.Ref() == r.Ref() }) {
 				out.Related = append(out.Related, r.Record)
 			}
 		}
 		for _, remedy := range b.remedies {
-			isSame := func(o decide.Remedy) bool { return o.Action == remedy.Action && o.Record.ID == remedy.Record.ID }
+			isSame := func(o decide.Remedy) bool { return o.Action == remedy.Action && o.Record.Ref() == remedy.Record.Ref() }
 			if len(out.Remedies) < maxListed && !slices.ContainsFunc(out.Remedies, isSame) {
 				out.Remedies = append(out.Remedies, remedy)
 			}

@@ -112,7 +112,7 @@ func (c *checker) checkIssued(was, now record) error {
 // alters reports whether the change from was to now, of the locked document doc or one of its lines, is
 // forbidden.
 func (c *checker) alters(doc, was, now record) bool {
-	isLine := now.ID != doc.ID
+	isLine := now.Entity != doc.Entity
 	switch {
 	case was.live() && !now.live():
 		return !isImported(doc) || c.Mutation().Intent != crm.IntentImportUndo
@@ -167,7 +167,7 @@ func (c *checker) edits(was, now record, name string) bool {
 // discarded that value, but its author must still learn that it was not stored.
 func (c *checker) overrides(was record, names []string) bool {
 	return slices.ContainsFunc(c.Mutation().Ops, func(op crm.Op) bool {
-		return op.Record == was.ID && op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(in crm.Input) bool {
+		return op.Ref() == was.Ref() && op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(in crm.Input) bool {
 			f := was.e.FieldByID(in.Field)
 			return f != nil && slices.Contains(names, f.Name) && !in.Value.Equal(was.Value(f.ID))
 		})

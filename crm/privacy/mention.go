@@ -8,9 +8,9 @@ import (
 
 // findMentions searches all records and their history for the person's identifiers.
 func (p *Person) findMentions() error {
-	indexByID := map[crm.RecordID]int{}
+	indexByRef := map[crm.RecordRef]int{}
 	for i, item := range p.Items {
-		indexByID[item.Record.ID] = i
+		indexByRef[item.Record.Ref()] = i
 	}
 	for rec, err := range p.view.All {
 		if err != nil {
@@ -21,14 +21,14 @@ func (p *Person) findMentions() error {
 			if err := p.addCopySource(rec); err != nil {
 				return err
 			}
-			for i := len(indexByID); i < len(p.Items); i++ {
-				indexByID[p.Items[i].Record.ID] = i
+			for i := len(indexByRef); i < len(p.Items); i++ {
+				indexByRef[p.Items[i].Record.Ref()] = i
 			}
 		}
 		if e == nil || e.System || rec.Erased() {
 			continue
 		}
-		index, isKnown := indexByID[rec.ID]
+		index, isKnown := indexByRef[rec.Ref()]
 		if isKnown && p.Items[index].Relation != Document && p.Items[index].Relation != Mention {
 			continue
 		}
@@ -45,7 +45,7 @@ func (p *Person) findMentions() error {
 		case isKnown:
 			p.Items[index].Mentions = fields
 		case mentioned:
-			indexByID[rec.ID] = len(p.Items)
+			indexByRef[rec.Ref()] = len(p.Items)
 			p.Items = append(p.Items, Item{Entity: e, Record: rec, Relation: Mention, Mentions: fields})
 		}
 	}
@@ -67,7 +67,7 @@ func (p *Person) addCopySource(r *crm.Record) error {
 		return nil
 	}
 	e, id, err := p.Schema.ParseSubject(r.Value(sourceFields[0]).Str() + ":" + r.Value(sourceFields[1]).Str())
-	if err != nil || e.System || p.has(id) {
+	if err != nil || e.System || p.has(e.Ref(id)) {
 		return nil
 	}
 	rec, err := p.view.Record(e.ID, id)

@@ -57,12 +57,14 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 	if text == "" {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "find a person", Message: "specify an email address, a phone number, a name or an ID"}
 	}
-	id, _ := crm.ParseRecordID(text[strings.LastIndexAny(text, ":/")+1:])
+	idStart := strings.LastIndexAny(text, ":/") + 1
+	id, _ := crm.ParseRecordID(text[idStart:])
+	namedEntity := slices.IndexFunc(personEntities, func(name string) bool { return strings.HasSuffix(text[:max(idStart-1, 0)], name) })
 	email, phone, name := dedupe.NormalizeEmail(text), crm.SplitPhone(text), dedupe.NormalizePersonName(text)
 	isPhone := dedupe.PhoneSuffix(text) != "" && phone.Label == "" && (phone.Rest == "" || phone.Extension() != "")
 	var out []*crm.Record
 	err := r.forEachPerson(func(e *crm.Entity, rec *crm.Record) {
-		found := rec.ID == id || name != "" && dedupe.NameOf(e, rec) == name
+		found := rec.ID == id && (namedEntity < 0 || e.Name == personEntities[namedEntity]) || name != "" && dedupe.NameOf(e, rec) == name
 		for _, f := range e.Fields {
 			v := rec.Value(f.ID)
 			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email || f.Kind == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
@@ -123,14 +125,14 @@ func CollectPersonData(r Records, subjects ...*crm.Record) (*Person, error) {
 	return p, nil
 }
 
-func (p *Person) has(id crm.RecordID) bool {
-	return slices.ContainsFunc(p.Items, func(i Item) bool { return i.Record.ID == id })
+func (p *Person) has(ref crm.RecordRef) bool {
+	return slices.ContainsFunc(p.Items, func(i Item) bool { return i.Record.Ref() == ref })
 }
 
 // add adds a record unless it is already present.
 func (p *Person) add(rec *crm.Record, relation Relation) {
 	e := p.Schema.EntityByID(rec.Entity)
-	if e != nil && !p.has(rec.ID) {
+	if e != nil && !p.has(rec.Ref()) {
 		p.Items = append(p.Items, Item{Entity: e, Record: rec, Relation: relation})
 	}
 }
@@ -141,19 +143,19 @@ func (p *Person) addSamePerson() error {
 		newItems := p.Items[known:]
 		known = len(p.Items)
 		err := p.view.forEachPerson(func(e *crm.Entity, rec *crm.Record) {
-			if p.has(rec.ID) {
+			if p.has(rec.Ref()) {
 				return
 			}
 			isSimilar := false
 			for _, i := range newItems {
 				similarity := dedupe.Compare(e, i.Record, rec)
-				if convertedTo(i.Entity, i.Record, rec) || convertedTo(e, rec, i.Record) || i.Entity == e && similarity.Certain {
+				if e.Name == "contact" && convertedTo(i.Entity, i.Record, rec) || i.Entity.Name == "contact" && convertedTo(e, rec, i.Record) || i.Entity == e && similarity.Certain {
 					p.add(rec, Self)
 					return
 				}
 				isSimilar = isSimilar || similarity.Score >= dedupe.MinLikelyScore || dedupe.NameOf(i.Entity, i.Record) == dedupe.NameOf(e, rec)
 			}
-			if isSimilar && !slices.ContainsFunc(p.PossibleDuplicates, func(i Item) bool { return i.Record.ID == rec.ID }) {
+			if isSimilar && !slices.ContainsFunc(p.PossibleDuplicates, func(i Item) bool { return i.Record.Ref() == rec.Ref() }) {
 				p.PossibleDuplicates = append(p.PossibleDuplicates, Item{Entity: e, Record: rec, Relation: Self})
 			}
 		})
@@ -161,7 +163,7 @@ func (p *Person) addSamePerson() error {
 			return err
 		}
 	}
-	p.PossibleDuplicates = slices.DeleteFunc(p.PossibleDuplicates, func(i Item) bool { return p.has(i.Record.ID) })
+	p.PossibleDuplicates = slices.DeleteFunc(p.PossibleDuplicates, func(i Item) bool { return p.has(i.Record.Ref()) })
 	return nil
 }
 
@@ -194,7 +196,7 @@ func (p *Person) addPersonalAccounts() error {
 			if err != nil {
 				return err
 			}
-			isOnlyContact = isOnlyContact && p.has(other.ID)
+			isOnlyContact = isOnlyContact && p.has(other.Ref())
 		}
 		if isOnlyContact {
 			p.add(a, Self)
@@ -214,10 +216,10 @@ func (p *Person) addReferencing(i Item) error {
 		}
 		for _, name := range recordIDFields[e.Name] {
 			f := e.Field(name)
-			if f == nil {
+			if f == nil || e.Field("entity") == nil {
 				continue
 			}
-			for rec, err := range p.view.Having(e, f, crm.TextValue(i.Record.ID.String())) {
+			for rec, err := range crm.Referring(p.view, e, e.Field("entity").ID, f.ID, i.Record.Ref()) {
 				if err != nil {
 					return err
 				}

@@ -63,7 +63,7 @@ func blockReason(i Item) string {
 // rules that retain business documents; see [KeepRules].
 func PlanErasure(p *Person, keepRules []Rule, now time.Time) (*Plan, error) {
 	plan := &Plan{Person: p}
-	retained := map[crm.RecordID]bool{} // retained documents, whose child records are retained too
+	retained := map[crm.RecordRef]bool{} // retained documents, whose child records are retained too
 	for _, i := range p.Items {
 		s := Step{Item: i, Outcome: Erased}
 		if !i.Record.Deleted && (i.Relation == Document || i.Relation == Mention) { // nothing in the recycle bin needs to be retained
@@ -82,13 +82,13 @@ func PlanErasure(p *Person, keepRules []Rule, now time.Time) (*Plan, error) {
 			}
 			if until := rule.PeriodEnd(i.Record); ok && until.After(now) && until.After(s.Until) {
 				s.Outcome, s.Reason, s.Until = Kept, cmp.Or(rule.Reason, rule.Name), until
-				retained[i.Record.ID] = true
+				retained[i.Record.Ref()] = true
 				if until.After(plan.RetainedUntil) {
 					plan.RetainedUntil = until
 				}
 			}
 		}
-		if f := i.Entity.Field(i.Entity.Parent); i.Entity.Owned && f != nil && retained[i.Record.Value(f.ID).Link()] {
+		if f := i.Entity.Field(i.Entity.Parent); i.Entity.Owned && f != nil && retained[p.Schema.Entity(f.Target).Ref(i.Record.Value(f.ID).Link())] {
 			s.Outcome, s.Reason = Kept, "part of a retained document"
 		}
 		if s.Outcome == Cleaned && s.Relation == Document && p.isCustomerOf(i) {
@@ -118,7 +118,9 @@ func (p *Person) isCustomerOf(i Item) bool {
 		if parentField == nil || i.Record.Value(parentField.ID).IsNull() {
 			return true
 		}
-		index := slices.IndexFunc(p.Items, func(x Item) bool { return x.Record.ID == i.Record.Value(parentField.ID).Link() })
+		index := slices.IndexFunc(p.Items, func(x Item) bool {
+			return x.Entity.Name == parentField.Target && x.Record.ID == i.Record.Value(parentField.ID).Link()
+		})
 		if index < 0 || hasAccount {
 			return index >= 0 && p.Items[index].Relation == Self
 		}

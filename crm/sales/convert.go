@@ -17,6 +17,8 @@ type Conversion struct {
 	Territory         string      // the lead's territory code, used for a new account
 	CreateOpportunity bool        // in addition to the account and the contact
 	OpportunityInputs []crm.Input // field values for the opportunity
+
+	idSource crm.RecordID // what the IDs of new records are derived from; zero: the lead's ID
 }
 
 // A RecordRef identifies a record that a conversion creates or fills.
@@ -77,7 +79,27 @@ func (c *Conversion) id(e *crm.Entity, existing *crm.Record) crm.RecordID {
 	if existing != nil {
 		return existing.ID
 	}
-	return c.Lead.ID.Derive(e.Name)
+	return cmp.Or(c.idSource, c.Lead.ID).Derive(e.Name)
+}
+
+// AvoidUsedIDs makes Ops give the new records IDs that no live record in v has. The IDs are predictable, and
+// the lead's values must not go into a record that someone created with one of them.
+func (c *Conversion) AvoidUsedIDs(v crm.View) error {
+	for _, name := range []string{"account", "contact", "opportunity"} {
+		e := v.Schema().Entity(name)
+		if e == nil {
+			continue
+		}
+		r, err := v.Record(e.ID, c.id(e, nil))
+		if err != nil {
+			return err
+		}
+		if r != nil && !r.Deleted {
+			c.idSource = r.ID
+			return c.AvoidUsedIDs(v)
+		}
+	}
+	return nil
 }
 
 // opportunityValues returns the opportunity's values from the request, with defaults from the lead.

@@ -93,7 +93,7 @@ func (f *DocumentConversion) Edit(v crm.View) (Edit, error) {
 		return Edit{}, &crm.Error{Code: crm.CodeUnavailable, Op: c.verb, Message: "the cluster does not support this conversion yet; upgrade all masters"}
 	}
 	c.id = f.From.ID.Derive(f.Target)
-	for _, check := range []func() error{c.checkSourceStatus, c.checkEarlierDocs, c.selectLines, c.checkRepeated, c.checkRemaining} {
+	for _, check := range []func() error{c.checkSourceStatus, c.avoidUsedID, c.checkEarlierDocs, c.selectLines, c.checkRepeated, c.checkRemaining} {
 		if err := check(); err != nil {
 			return Edit{}, err
 		}
@@ -115,7 +115,38 @@ func (f *DocumentConversion) Edit(v crm.View) (Edit, error) {
 		status.set(c.source, "status", crm.ChoiceValue("closed_accepted"))
 		ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: c.source.ID, Record: f.From.ID, Cells: status.sorted()})
 	}
+	if err := c.checkLineIDs(ops); err != nil {
+		return Edit{}, err
+	}
 	return c.split(Edit{Created: created, Ops: ops})
+}
+
+// avoidUsedID changes the new document's ID while a document that was not made from the source has it. The
+// ID is predictable, and the source's lines must not go into a document that someone created with it.
+func (c *converter) avoidUsedID() error {
+	for ; ; c.id = c.id.Derive("again") {
+		r, err := c.view.Record(c.target.ID, c.id)
+		if r == nil || err != nil || len(r.Cells) == 0 || fieldValue(c.target, r, c.sourceName).Link() == c.From.ID {
+			return err
+		}
+	}
+}
+
+// checkLineIDs refuses to fill a line of another document, which would leave the new one without it.
+func (c *converter) checkLineIDs(ops []crm.Op) error {
+	for i := range ops {
+		if ops[i].Entity != c.targetLine.ID {
+			continue
+		}
+		r, err := c.view.Record(c.targetLine.ID, ops[i].Record)
+		if err != nil {
+			return err
+		}
+		if r != nil && !r.Deleted && !fieldValue(c.targetLine, r, c.Target).Equal(fieldValue(c.targetLine, ops[i].Draft(), c.Target)) {
+			return c.reject(crm.CodeExists, "a line of another %s has the ID %s that a new line needs; create the %s manually", c.Target, r.ID, c.Target)
+		}
+	}
+	return nil
 }
 
 func (c *converter) reject(code crm.Code, format string, args ...any) error {

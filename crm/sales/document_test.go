@@ -233,6 +233,18 @@ func TestDocumentConversion_QuoteConvertsOnce(t *testing.T) {
 
 // An order that is too large for one edit stays a draft until it is complete, and an interrupted
 // conversion can be resumed.
+func TestDocumentConversion_AvoidsOrderWithItsID(t *testing.T) {
+	fx := newFixture(t)
+	fx.create("quote/q", "account=acme", "quote_date=2026-02-01")
+	fx.create("quote_line/1", "quote=q", "line_number=1", "product=net", "quantity=3", "unit_price=10 EUR")
+	fx.ids["order/decoy"] = fx.id("quote/q").Derive("order")
+	fx.create("order/decoy", "account=acme", "order_date=2026-02-01")
+	fx.must(fx.convert("quote/q", "order/o", sales.DocumentConversion{}))
+	if decoy, order := fx.lines("order/decoy"), fx.lines("order/o"); decoy != "" || order != "1=3" {
+		t.Errorf("the other order has lines %q and the new one %q, want none and 1=3", decoy, order)
+	}
+}
+
 func TestDocumentConversion_SplitsLargeOrder(t *testing.T) {
 	fx := newFixture(t)
 	fx.create("quote/q", "account=acme", "quote_date=2026-02-01")

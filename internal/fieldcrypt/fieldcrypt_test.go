@@ -34,6 +34,8 @@ func recordID(n uint64) (id crm.RecordID) {
 	return id
 }
 
+func refOf(n uint64) crm.RecordRef { return crm.RecordRef{Entity: 17, ID: recordID(n)} }
+
 func locationOf(n uint64, t crm.TerritoryID) Location {
 	return Location{Entity: 17, Field: 41, Record: recordID(n), Territory: t}
 }
@@ -120,7 +122,7 @@ func (t tree) hasKey(l leaf, want [keySize]byte) bool {
 
 func TestPuncture_KeyIsNotDerivable(t *testing.T) {
 	fullTree := tree{{key: [keySize]byte{1, 2, 3}}}
-	l := leafOf(recordID(7))
+	l := leafOf(refOf(7))
 	key, _ := fullTree.key(l)
 	if !derivable(fullTree.encode(), l, key) {
 		t.Fatal("the key is not derivable before the puncture")
@@ -157,10 +159,18 @@ func TestPuncture_OthersKeepTheirKeys(t *testing.T) {
 	})
 }
 
+func TestPuncture_SameIDInOtherEntityKeepsItsKey(t *testing.T) {
+	r := withNewRoot(t, nil, noon.Add(-time.Hour))
+	v := mustEncrypt(t, r, locationOf(1, iberia), "x")
+	if text, code := tryDecrypt(r.Puncture(crm.RecordRef{Entity: 18, ID: recordID(1)}), v); text != "x" {
+		t.Errorf("decrypted %q, %s", text, code)
+	}
+}
+
 func TestJoin_NeverRestoresDestroyedKeys(t *testing.T) {
 	old := withNewRoot(t, nil, noon.Add(-time.Hour))
 	v := mustEncrypt(t, old, locationOf(1, iberia), "x")
-	punctured := old.Puncture(recordID(1))
+	punctured := old.Puncture(refOf(1))
 	rotated := withNewRoot(t, punctured, noon)
 	for name, r := range map[string]*Ring{"own copy": punctured.Join(old), "other's copy": old.Join(punctured), "escrow": old.ReinstateDropped(rotated).Join(rotated), "branch": rotated.Restrict(7, []crm.TerritoryID{iberia}), "unrelated ring": withNewRoot(t, nil, noon).Join(punctured).Join(old)} {
 		if text, code := tryDecrypt(r, v); code != CodeKeyDestroyed {
@@ -170,7 +180,7 @@ func TestJoin_NeverRestoresDestroyedKeys(t *testing.T) {
 			t.Errorf("%s: encrypted a value of an erased record: %v", name, err)
 		}
 	}
-	if punctured.Puncture(recordID(1)) != punctured {
+	if punctured.Puncture(refOf(1)) != punctured {
 		t.Error("a second Puncture returned a different ring")
 	}
 }
@@ -233,14 +243,14 @@ func TestVector(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "01070707070000001000000000000000000000000000000001e5f200000000000000000000000030cb1d640b1181c26fef3bc5962467947917246a259359f408586a8cbf27ce5aa255aa894efd03c1f4e5658cd279824b"
+	const want = "01070707070000001000000000000000000000000000000001e5f2000000000000000000000000b07b446d45dfec2eb4a5f859d21c729921fafdc619daca3a2f8c2ace22161380d19a8af0257003a908bec37b5050306f"
 	if got := hex.EncodeToString(v.Encrypted()); got != want {
 		t.Errorf("encrypted to %s; want %s", got, want)
 	}
 }
 
 func FuzzDecode(f *testing.F) {
-	r := withNewRoot(f, nil, noon).Puncture(recordID(1))
+	r := withNewRoot(f, nil, noon).Puncture(refOf(1))
 	f.Add(r.Encode(), mustEncrypt(f, r, locationOf(2, iberia), "x").Encrypted())
 	f.Add(r.Restrict(7, []crm.TerritoryID{iberia}).Encode(), []byte{})
 	f.Fuzz(func(t *testing.T, ring, value []byte) {

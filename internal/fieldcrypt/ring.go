@@ -238,10 +238,10 @@ func (r *Ring) destroyedLeaves() map[leaf]bool {
 
 // Puncture returns a ring that cannot derive the records' keys under any current or future root. It
 // returns r if they are already destroyed.
-func (r *Ring) Puncture(records ...crm.RecordID) *Ring {
+func (r *Ring) Puncture(records ...crm.RecordRef) *Ring {
 	var punctured []leaf
-	for _, id := range records {
-		if l := leafOf(id); !r.destroyedLeaves()[l] {
+	for _, ref := range records {
+		if l := leafOf(ref); !r.destroyedLeaves()[l] {
 			punctured = append(punctured, l)
 		}
 	}

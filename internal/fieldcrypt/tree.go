@@ -19,8 +19,8 @@ const (
 // collision is 1 in 370,000.
 type leaf uint64
 
-func leafOf(id crm.RecordID) leaf {
-	h := sha256.Sum256(append([]byte("tradepost seal leaf"), id[:]...))
+func leafOf(ref crm.RecordRef) leaf {
+	h := sha256.Sum256(append(binary.BigEndian.AppendUint16([]byte("tradepost seal leaf"), uint16(ref.Entity)), ref.ID[:]...))
 	return leaf(binary.BigEndian.Uint64(h[:]))
 }
 

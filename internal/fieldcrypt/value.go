@@ -87,7 +87,7 @@ func (r *Ring) Encrypt(rand io.Reader, now time.Time, loc Location, indexed bool
 	if !ok {
 		return crm.Value{}, noKeysError("encrypt", loc.Territory)
 	}
-	aead, err := root.aead(territoryKey, loc.Record)
+	aead, err := root.aead(territoryKey, crm.RecordRef{Entity: loc.Entity, ID: loc.Record})
 	if err != nil {
 		return crm.Value{}, err
 	}
@@ -124,7 +124,7 @@ func (r *Ring) Decrypt(e crm.EntityID, f crm.FieldID, v crm.Value) (string, erro
 	if !ok {
 		return "", noKeysError("decrypt", s.Territory)
 	}
-	aead, err := root.aead(territoryKey, s.Record)
+	aead, err := root.aead(territoryKey, crm.RecordRef{Entity: e, ID: s.Record})
 	if err != nil {
 		return "", err
 	}
@@ -149,10 +149,10 @@ func noKeysError(op string, t crm.TerritoryID) error {
 }
 
 // aead returns the cipher for a record's values.
-func (root *Root) aead(territoryKey [keySize]byte, id crm.RecordID) (cipher.AEAD, error) {
-	recordKey, ok := root.tree.key(leafOf(id))
+func (root *Root) aead(territoryKey [keySize]byte, ref crm.RecordRef) (cipher.AEAD, error) {
+	recordKey, ok := root.tree.key(leafOf(ref))
 	if !ok {
-		return nil, &crm.Error{Code: CodeKeyDestroyed, Op: "derive key", Item: id.String(), Message: "the record was erased and its keys were destroyed: its encrypted fields can no longer be read or written"}
+		return nil, &crm.Error{Code: CodeKeyDestroyed, Op: "derive key", Item: ref.ID.String(), Message: "the record was erased and its keys were destroyed: its encrypted fields can no longer be read or written"}
 	}
 	h := hmac.New(sha256.New, territoryKey[:])
 	h.Write(recordKey[:])

@@ -19,14 +19,14 @@ type memView struct {
 	records        map[store.RecordKey]*crm.Record // live and deleted
 	ids            map[crm.EntityID][]crm.RecordID // record IDs in ascending order
 	idsByUniqueKey map[string]crm.RecordID         // live records by entity, unique field and equality key
-	refused        map[crm.RecordID]crm.RecordID   // review item IDs by the record whose creation was rejected
+	refused        map[crm.RecordRef]crm.RecordID  // review item IDs by the record whose creation was rejected
 	highestNumber  map[crm.EntityID]int64          // highest territory number and node number ever assigned
 	schema         *crm.Schema                     // cached; nil after the metadata has changed
 }
 
 func newMemView() *memView {
 	return &memView{records: map[store.RecordKey]*crm.Record{}, ids: map[crm.EntityID][]crm.RecordID{}, idsByUniqueKey: map[string]crm.RecordID{},
-		refused: map[crm.RecordID]crm.RecordID{}, highestNumber: map[crm.EntityID]int64{}}
+		refused: map[crm.RecordRef]crm.RecordID{}, highestNumber: map[crm.EntityID]int64{}}
 }
 
 // memViewOf returns a view of the records.
@@ -209,7 +209,7 @@ func (view *memView) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
 }
 
 // Refused returns the review item for the rejected creation of rec.
-func (view *memView) Refused(rec crm.RecordID) (crm.RecordID, bool, error) {
+func (view *memView) Refused(rec crm.RecordRef) (crm.RecordID, bool, error) {
 	id, ok := view.refused[rec]
 	return id, ok, nil
 }

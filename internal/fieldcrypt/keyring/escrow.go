@@ -41,7 +41,7 @@ func (k *Keeper) ExportEscrow(recipient string) (string, error) {
 
 // ImportEscrow adds the keys from an escrow export to the keyring, except those of erased records.
 // identity is the content of an age-keygen identity file.
-func (k *Keeper) ImportEscrow(escrow, identity io.Reader, erased []crm.RecordID) error {
+func (k *Keeper) ImportEscrow(escrow, identity io.Reader, erased []crm.RecordRef) error {
 	const op = "import keys"
 	identities, err := age.ParseIdentities(identity)
 	if err != nil {

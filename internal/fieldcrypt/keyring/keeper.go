@@ -152,6 +152,6 @@ func (k *Keeper) Encryptor(v crm.View, site string) fieldcrypt.Encryptor {
 
 // DestroyRecordKeys destroys the keys of the given records, so that their encrypted fields can no longer
 // be decrypted.
-func (k *Keeper) DestroyRecordKeys(records []crm.RecordID) error {
+func (k *Keeper) DestroyRecordKeys(records []crm.RecordRef) error {
 	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Puncture(records...), nil })
 }

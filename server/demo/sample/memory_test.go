@@ -134,7 +134,7 @@ func (m *memoryView) Deleted(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, err
 	return m.yieldAll(nil)
 }
 
-func (m *memoryView) Refused(crm.RecordID) (crm.RecordID, bool, error) {
+func (m *memoryView) Refused(crm.RecordRef) (crm.RecordID, bool, error) {
 	return crm.RecordID{}, false, nil
 }
 

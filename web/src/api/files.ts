@@ -23,7 +23,7 @@ export async function attachFile(
     upload = await retryWhileUnreachable(uploadChunk);
     onProgress(upload.offset / file.size);
   }
-  await queryClient.invalidateQueries({ queryKey: sidebarKey(id) });
+  await queryClient.invalidateQueries({ queryKey: sidebarKey(entity, id) });
 }
 
 async function retryWhileUnreachable<T>(call: () => Promise<T>): Promise<T> {

@@ -10,12 +10,12 @@ type SidebarData = Api["RecordSidebar"];
 
 const emptySidebar: SidebarData = { files: [], reviews: [] };
 
-export const sidebarKey = (record: string) => ["list", "review", "of", record];
+export const sidebarKey = (entity: string, id: string) => ["list", "review", "of", entity, id];
 
 // useSidebar returns empty lists while loading, so the page can render without waiting for it.
 export function useSidebar(entity: string, id: string): SidebarData & { error: Error | null } {
   const { data = emptySidebar, error } = useQuery({
-    queryKey: sidebarKey(id),
+    queryKey: sidebarKey(entity, id),
     queryFn: ({ signal }) => get(`${entity}/${id}/sidebar`, {}, signal),
     meta: { shows: ["file"] },
   });

@@ -186,7 +186,7 @@ function useRecordSearch(query: string): { choices: Choice[]; busy: boolean; err
     choices: results.map((r) => {
       const entity = schema.data?.entities.find((e) => e.name === r.entity);
       return {
-        id: r.id,
+        id: `${r.entity}/${r.id}`,
         label: r.title,
         icon: iconOf(r.entity),
         detail: entity && labelOf(entity),

@@ -18,7 +18,7 @@ export function recentVisits(actor: string): Visit[] {
 }
 
 export function recordVisit(actor: string, v: Visit) {
-  const others = recentVisits(actor).filter((o) => o.id !== v.id);
+  const others = recentVisits(actor).filter((o) => o.entity !== v.entity || o.id !== v.id);
   localStorage.setItem(storageKey(actor), JSON.stringify([v, ...others].slice(0, maxVisits)));
 }
 

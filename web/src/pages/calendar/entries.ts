@@ -122,7 +122,7 @@ function toEntry(source: Source, item: Item): Entry {
   const end = item.ends_at && source.key === "activity.at" ? new Date(String(item.ends_at)) : undefined;
   const minutes = end && startsAt ? (end.getTime() - startsAt.getTime()) / 60_000 : Number(item.duration_minutes ?? 30);
   return {
-    id: `${item.id} ${source.field.name}`,
+    id: `${item.id} ${source.key}`,
     source,
     item,
     title: titleOf(source.entity, item) || source.entity.label,

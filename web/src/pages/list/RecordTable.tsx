@@ -136,7 +136,7 @@ function useFavoriteIDs(entity: string) {
     (id: string, isFavorite: boolean) => mutate({ entity, id, favorite: isFavorite }),
     [entity, mutate],
   );
-  const starred = new Set(data?.map((f) => f.id));
+  const starred = new Set(data?.filter((f) => f.entity === entity).map((f) => f.id));
   if (isPending && variables.favorite) starred.add(variables.id);
   if (isPending && !variables.favorite) starred.delete(variables.id);
   return [starred, setFavorite] as const;

@@ -33,13 +33,13 @@ export function Files({ entity, id }: { entity: string; id: string }) {
   const [preview, setPreview] = useState<Attachment>();
   const deleteFile = useMutation({
     mutationFn: (file: Attachment) => removeRecord("file", file.id, file.etag),
-    onSettled: () => queryClient.invalidateQueries({ queryKey: sidebarKey(id) }),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: sidebarKey(entity, id) }),
   });
   const restoreFile = useMutation({
     mutationFn: (file: Attachment) => restoreDeletedRecord("file", file.id),
     onSuccess: () => {
       deleteFile.reset();
-      return queryClient.invalidateQueries({ queryKey: sidebarKey(id) });
+      return queryClient.invalidateQueries({ queryKey: sidebarKey(entity, id) });
     },
   });
 

@@ -36,7 +36,7 @@ export function RecordHeader({
   const setFavorite = useSetFavorite();
   const starred = setFavorite.isPending
     ? setFavorite.variables.favorite
-    : (favorites.data?.some((f) => f.id === item.id) ?? false);
+    : (favorites.data?.some((f) => f.entity === entity.name && f.id === item.id) ?? false);
   const fulfilled = entity.name === "order" && Boolean(item.shipment_status || item.invoice_status);
   const close = () => setDialog(undefined);
   return (

@@ -1,0 +1,123 @@
+package access
+
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// CheckLinks returns an error with crm.CodeNotFound if ops set a new link to a record that the actor cannot
+// read or that is not in the View. The error is the same in both cases. ops must be a whole edit, because they
+// may link to records that they create.
+//
+// A record inherits values from the records that it links to and changes their totals, so a link would
+// disclose and change a hidden record.
+func (s *Scope) CheckLinks(ops []crm.Op) error {
+	_, denied, err := s.checkLinks(ops)
+	if denied != nil {
+		return denied
+	}
+	return err
+}
+
+// checkLinks is CheckLinks. It also returns the op that has the denied link.
+func (s *Scope) checkLinks(ops []crm.Op) (*crm.Op, *crm.Error, error) {
+	allowed := map[crm.RecordRef]bool{}
+	for i := range ops {
+		if ops[i].Kind.MayCreate() { // if the record exists, the op needs permission to edit it
+			allowed[ops[i].Ref()] = true
+		}
+	}
+	for i := range ops {
+		for l := range decide.LinksOf(s.view.Schema(), &ops[i]) {
+			if allowed[l.Ref()] {
+				continue
+			}
+			ok, err := s.mayLinkTo(l)
+			if allowed[l.Ref()] = ok; !ok && err == nil {
+				ok, err = l.Exists(s.view, ops, func(r *crm.Record) (bool, error) { return s.CanRead(rowOf(r)) })
+			}
+			if err != nil {
+				return nil, nil, err
+			}
+			if !ok {
+				return l.Op, &crm.Error{Code: crm.CodeNotFound, Item: l.Target.Name, Message: "no record " + l.ID.String()}, nil
+			}
+		}
+	}
+	return nil, nil, nil
+}
+
+// mayLinkTo reports whether the actor may set a new link to l's target.
+func (s *Scope) mayLinkTo(l decide.Link) (bool, error) {
+	if s.isActor(l.Ref()) {
+		return true, nil
+	}
+	target, err := s.targetRecord(&crm.Op{Entity: l.Target.ID, Record: l.ID})
+	if err != nil {
+		return false, err
+	}
+	if target == nil { // if its creation was rejected, the decision says so and groups the two edits
+		_, refused, err := s.view.Refused(l.Ref())
+		return refused, err
+	}
+	return s.CanRead(rowOf(target))
+}
+
+// authorizeLinks is CheckLinks for the masters, which check a branch's edit again. A replica has already
+// checked it, and would only add the targets to the records that the edit must be rebased for.
+func (s *Scope) authorizeLinks(d *decide.Draft) error {
+	if d.Optimistic() {
+		return nil
+	}
+	op, denied, err := s.checkLinks(d.Mutation().Ops)
+	if denied == nil || err != nil {
+		return err
+	}
+	r, err := d.Record(op.Entity, op.Record)
+	if err != nil {
+		return err
+	}
+	if r == nil {
+		r = op.Draft()
+	}
+	return s.refuse(d, r, denied)
+}
+
+// textReferences lists the entities whose records affect the record that their fields "entity" and "record"
+// name.
+var textReferences = map[string]bool{"share": true, "file": true, "dismissed_duplicate": true}
+
+// checkBranchReferences refuses a branch's change to a share, file or dismissed duplicate of a record that its
+// site does not hold. With a share, the branch could let its users read that record at a master.
+func checkBranchReferences(d *decide.Draft) error {
+	if d.AtMaster() || d.Optimistic() {
+		return nil
+	}
+	ops := d.Mutation().Ops
+	for i := range ops {
+		e := d.Schema().EntityByID(ops[i].Entity)
+		if e == nil || !textReferences[e.Name] || e.Field("entity") == nil || e.Field("record") == nil {
+			continue
+		}
+		r, err := d.Record(e.ID, ops[i].Record)
+		if err != nil {
+			return err
+		}
+		if r == nil {
+			continue
+		}
+		targetEntity, id, parseErr := d.Schema().ParseSubject(r.Value(e.Field("entity").ID).Str() + ":" + r.Value(e.Field("record").ID).Str())
+		if parseErr != nil {
+			continue
+		}
+		target, err := d.Record(targetEntity.ID, id)
+		if err != nil {
+			return err
+		}
+		// A share of a missing record would take effect when another site creates it, as an import does.
+		if target != nil && !d.Writable(target) || target == nil && e.Name == "share" && !r.Deleted {
+			return d.Refuse(&crm.Error{Code: crm.CodeTerritory, Item: e.Name, Message: "its record is not in the territories of the site where the edit was made; head office can apply the edit"})
+		}
+	}
+	return nil
+}
