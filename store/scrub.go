@@ -178,7 +178,7 @@ func (s *scrubStep) checkEntry(r *bucketRule, k, v []byte) error {
 	if err == nil {
 		return s.ctx.Err()
 	}
-	if len(k) == recordKeySize && r.keySize == recordKeySize {
+	if len(k) == recordKeySize && r.keySize == recordKeySize && r.bucket != bucketRefused { // a refused record does not exist
 		return s.reportRecordf(0, r.bucket, recordKeyAt(k), "%v", err)
 	}
 	return s.reportf(r.bucket, fmt.Sprintf("%x", k), "%v", err)
