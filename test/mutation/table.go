@@ -27,6 +27,18 @@ var Mutants = []Mutant{
 		Old: "quotaErr = c.enforceQuota(&e, false)", New: "_ = c.enforceQuota(&e, false)",
 	},
 	{
+		Name: "branch may write every territory", File: "crm/decide/permit.go", Package: "test/hostile", Test: "TestHostileBranch", Args: "-test.short",
+		Old: `return reject(crm.CodeTerritory, e.Name, "the site does not hold the record's territory (%d)", t)`, New: "return nil",
+	},
+	{
+		Name: "branch treated as a master", File: "master/directory.go", Package: "test/hostile", Test: "TestHostileBranch", Args: "-test.short",
+		Old: "AtMaster: m.master", New: "AtMaster: true",
+	},
+	{
+		Name: "territory access covers every territory", File: "crm/access/scope.go", Package: "test/hostile", Test: "TestHostileRoles", Args: "-test.short",
+		Old: "return slices.Contains(held, t), err", New: "return len(held) > 0, err",
+	},
+	{
 		Name: "edit shipped before it is durable", File: "replica/push.go", Package: "replica", Test: "TestSyncFailure_JournalHoldsEditsUntilRecovery",
 		Old: "if err := p.r.journal.RecoverSync(); err != nil {", New: "if err := error(nil); err != nil {",
 	},

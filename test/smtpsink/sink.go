@@ -47,7 +47,7 @@ func New(tb testing.TB, tlsConfig *tls.Config, implicitTLS bool, checkLogin func
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s := &Sink{Addr: ln.Addr().String(), checkLogin: checkLogin, received: make(chan Email, 100)}
+	s := &Sink{Addr: ln.Addr().String(), checkLogin: checkLogin, received: make(chan Email, 1000)}
 	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) { return &session{sink: s, conn: c}, nil }))
 	server.Domain, server.TLSConfig, server.ErrorLog = "localhost", tlsConfig, log.New(io.Discard, "", 0)
 	if implicitTLS {
