@@ -143,7 +143,9 @@ func (ef *encryptedFile) Seek(offset int64, whence int) (int64, error) {
 
 func (ef *encryptedFile) Truncate(size int64) error { return ef.File.Truncate(ef.headerSize + size) }
 
-// ReadFrom and WriteTo override the methods of os.File, which would bypass the cipher.
+// WriteString, ReadFrom and WriteTo override the methods of os.File, which would bypass the cipher.
+
+func (ef *encryptedFile) WriteString(s string) (int, error) { return ef.Write([]byte(s)) }
 
 func (ef *encryptedFile) ReadFrom(r io.Reader) (int64, error) {
 	return io.Copy(struct{ io.Writer }{ef}, r)
