@@ -19,6 +19,7 @@ const (
 	PermissionReadOnly      FieldID = 25 // names of fields that are read-only for the role
 	PermissionVisibleFields FieldID = 26 // names of the only fields visible to the role; empty: all that are not hidden
 	PermissionRequireMFA    FieldID = 27 // whether the role requires MFA; setting it on one entity applies to all
+	PermissionImport        FieldID = 28 // access level, like PermissionRead
 )
 
 // EveryEntity is the entity name of a role's default permission, which covers all entities without a
@@ -35,7 +36,7 @@ func permissionEntity() *Entity {
 			level(PermissionRead, "read", "Read"), level(PermissionCreate, "create", "Create"), level(PermissionEdit, "edit", "Edit"), level(PermissionDelete, "delete", "Delete"),
 			level(PermissionExport, "export", "Export"), level(PermissionReveal, "reveal", "Reveal"),
 			field(PermissionHidden, "hidden", "Hidden fields", Choices), field(PermissionReadOnly, "fixed", "Read-only fields", Choices), field(PermissionVisibleFields, "only", "Visible fields", Choices),
-			field(PermissionRequireMFA, "require_mfa", "Require 2FA", Bool)}}
+			field(PermissionRequireMFA, "require_mfa", "Require 2FA", Bool), level(PermissionImport, "import", "Import")}}
 }
 
 // Filter returns a schema with the entities and fields for which keep returns true. keep is called with a

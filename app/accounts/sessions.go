@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -42,7 +43,11 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 		return api.Session{}, err
 	}
 	out := ToAPISession(x, c.Session)
-	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) { out.Privileges, err = privilegesOf(rd); return err })
+	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
+		out.CanImport = importer.CheckPermission(rd.Reader, "") == nil
+		out.Privileges, err = privilegesOf(rd)
+		return err
+	})
 	return out, err
 }
 

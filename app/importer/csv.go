@@ -17,11 +17,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Limits on a CSV file.
+// Limits on a CSV file and on a sheet.
 const (
-	maxColumns  = 1000
-	maxRowBytes = 1 << 20  // bytes
-	sniffBytes  = 64 << 10 // bytes examined to detect the format
+	maxCellBytes       = 128 << 10 // more than the 32,767 characters that a spreadsheet allows
+	maxColumnNameBytes = 1 << 10   // the name is repeated in the error of each row
+	maxColumns         = 1000
+	maxRowBytes        = 1 << 20  // bytes
+	sniffBytes         = 64 << 10 // bytes examined to detect the format
 )
 
 // csvOptions describes the format of a CSV file. Empty fields are detected from the file.
@@ -184,7 +186,9 @@ func parseHeader(name string, row fileRow) (header []string, err error) {
 		return nil, csvError(name, row.line, 1, "%d columns; at most %d are read", len(row.cells), maxColumns)
 	}
 	for i, c := range row.cells {
-		c = strings.TrimSpace(c)
+		if c = strings.Clone(strings.TrimSpace(c)); len(c) > maxColumnNameBytes {
+			return nil, csvError(name, row.line, i+1, "the column name is longer than %d bytes; shorten it", maxColumnNameBytes)
+		}
 		if c == "" {
 			c = fmt.Sprintf("column %d", i+1)
 		}

@@ -3,14 +3,23 @@ package importer
 import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // authorize fails the rows that the user has no permission to store. The commit checks permissions again
-// once the links are resolved. Checking early lets a dry run report these rows.
+// once the links are resolved. Checking early lets a dry run report these rows. It returns an error if
+// the user has lost the import permission.
 func (r *runner) authorize(rd *store.Reader, items []*item) error {
 	if !rd.Restricted() {
 		return nil
+	}
+	if err := r.CheckPermission(rd); err != nil {
+		return err
+	}
+	importable, err := rd.ForAction(access.Import)
+	if err != nil {
+		return err
 	}
 	for _, it := range items {
 		if !it.viable() {
@@ -24,7 +33,11 @@ func (r *runner) authorize(rd *store.Reader, items []*item) error {
 		if it.existing != nil {
 			op.Kind, op.Record = crm.OpPatch, it.existing.ID
 		}
-		switch err := rd.PrecheckOps([]crm.Op{op}); {
+		err = rd.PrecheckOps([]crm.Op{op})
+		if err == nil && it.existing != nil {
+			err = checkImportable(importable, op)
+		}
+		switch {
 		case crm.CodeOf(err) == crm.CodeForbidden:
 			it.err = r.mapping.rowError(it.draft.row, -1, err)
 		case err != nil && !isRowError(crm.CodeOf(err)):
@@ -32,6 +45,14 @@ func (r *runner) authorize(rd *store.Reader, items []*item) error {
 		}
 	}
 	return nil
+}
+
+// checkImportable returns a crm.CodeForbidden error if the record of op is outside the access level for imports.
+func checkImportable(importable *store.Reader, op crm.Op) error {
+	if rec, err := importable.Record(op.Entity, op.Record); rec != nil || err != nil {
+		return err
+	}
+	return &crm.Error{Code: crm.CodeForbidden, Message: "your role does not let you change this record with an import; ask an administrator"}
 }
 
 // viable reports whether the row has neither failed nor been skipped.

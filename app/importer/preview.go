@@ -18,7 +18,11 @@ const (
 	Skipped   = "skipped"
 )
 
-// Preview returns the expected outcome of the first n rows. It changes nothing.
+// MaxResponseBytes limits the cells of the rows that one request returns. The last row may exceed it.
+const MaxResponseBytes = 2 << 20
+
+// Preview returns the expected outcome of the first n rows, or fewer if they exceed [MaxResponseBytes]. It
+// changes nothing.
 func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]api.PreviewRow, error) {
 	t, close, err := p.open()
 	if err != nil {
@@ -33,7 +37,7 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 	p.hierarchy.reorder(t)
 	out := []api.PreviewRow{}
 	r := p.newRunner(Run{Node: node, Actor: actor, DryRun: true, OnBatchDone: func(int64, Results) error { return nil }})
-	r.onResult = func(it *item, p *Problem) { out = append(out, r.preview(it, p)) }
+	r.onResult = func(it *item, p *Problem) { out = firstRows(append(out, r.preview(it, p)), n) }
 	for {
 		row, err := t.next()
 		if errors.Is(err, io.EOF) {
@@ -43,7 +47,7 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 			return nil, err
 		}
 		it := p.newItem(row)
-		if r.conflictsWithBatch(it) || r.dependsOnBatch(it) {
+		if r.conflictsWithBatch(it) || r.dependsOnBatch(it) || r.cellBytes >= batchBytes {
 			if err := r.flush(ctx); err != nil {
 				return nil, err
 			}
@@ -53,8 +57,17 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 	if err := r.flush(ctx); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(out, func(a, b api.PreviewRow) int { return a.Line - b.Line })
-	return out[:min(n, len(out))], nil
+	return out, nil
+}
+
+// firstRows sorts rows by line, and keeps up to n that fit in MaxResponseBytes.
+func firstRows(rows []api.PreviewRow, n int) []api.PreviewRow {
+	slices.SortFunc(rows, func(a, b api.PreviewRow) int { return a.Line - b.Line })
+	kept := 0
+	for size := 0; kept < min(n, len(rows)) && size < MaxResponseBytes; kept++ {
+		size += fileRow{cells: rows[kept].Cells}.memoryBytes()
+	}
+	return slices.Delete(rows, kept, len(rows))
 }
 
 func (r *runner) preview(it *item, p *Problem) api.PreviewRow {

@@ -51,7 +51,7 @@ const sampleBytes = 60
 func (p *profiler) observeRow(row fileRow) {
 	for i, s := range p.samples {
 		if s == "" && i < len(row.cells) {
-			p.samples[i] = strings.ToValidUTF8(row.cells[i][:min(len(row.cells[i]), sampleBytes)], "")
+			p.samples[i] = strings.Clone(strings.ToValidUTF8(row.cells[i][:min(len(row.cells[i]), sampleBytes)], "")) // a substring would keep its row in memory
 		}
 	}
 	if p.recorded == nil {

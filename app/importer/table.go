@@ -29,9 +29,12 @@ type fileTable struct {
 	workbook     *workbook               // nil unless this is a workbook
 }
 
-// fit gives a row one cell per column, and marks it as malformed if it had more or fewer. Surplus cells are
-// appended to the last one, so that the file of failed rows has them.
+// fit gives a row one cell per column, and marks it as malformed if it had more or fewer, or one that is too
+// large. Surplus cells are appended to the last one, so that the file of failed rows has them.
 func (t *fileTable) fit(row fileRow) fileRow {
+	if i := slices.IndexFunc(row.cells, func(c string) bool { return len(c) > maxCellBytes }); i >= 0 && row.malformed == "" {
+		row.malformed = fmt.Sprintf("the cell in column %d is larger than %d KiB; shorten it", i+1, maxCellBytes>>10)
+	}
 	n := len(t.header)
 	if len(row.cells) == n {
 		return row
@@ -107,10 +110,15 @@ func nextNonEmpty(next func() (fileRow, error)) (fileRow, error) {
 	}
 }
 
-// memoryBytes estimates the memory used by the cells.
+// memoryBytes estimates the memory used by the cells and the errors.
 func (r fileRow) memoryBytes() (n int) {
 	for _, c := range r.cells {
 		n += len(c) + 16
+	}
+	for _, e := range []*rowError{r.err, r.dropped} {
+		if e != nil {
+			n += len(e.text)
+		}
 	}
 	return n
 }

@@ -21,18 +21,37 @@ import (
 
 // Size limits of a workbook, in bytes. They protect the node from decompression bombs.
 const (
-	maxCompressed    = 128 << 20
-	maxSheetXML      = 2 << 30
-	maxSharedStrings = 256 << 20
-	maxOtherXML      = 32 << 20 // for each other part
-	maxSheetText     = 4 << 30  // for the cells of all rows; many cells can refer to one shared string
+	maxCompressed       = 128 << 20
+	maxSheetXML         = 2 << 30
+	maxSharedStringsXML = 256 << 20
+	maxOtherXML         = 32 << 20 // for each other part
+	maxSheetText        = 4 << 30  // for the cells of all rows; many cells can refer to one shared string
+
+	maxSharedStrings     = 64 << 20 // in memory
+	sharedStringOverhead = 32       // memory of a shared string, without its text
 )
+
+// Limits relative to the size of the file, so that a small upload cannot cause much work. Spreadsheet
+// programs reach a compression ratio of about 20.
+const (
+	maxCompressionRatio = 100
+	minUnpackedLimit    = 16 << 20 // bytes that a workbook of any size may unpack to
+	maxTextRatio        = 10       // of the text in all rows to the limit on unpacked bytes
+)
+
+// maxParts limits the files in the archive.
+const maxParts = 1 << 16
 
 // maxRowNumber is the highest row number that is used as a line number. With the rows that can follow it in
 // maxSheetXML, line numbers stay within an int32.
 const maxRowNumber = 1 << 30
 
-var errLargeWorkbook = errors.New("the workbook is too large; save its first sheet as CSV and import that")
+// A limitError says which limit a workbook exceeds.
+type limitError string
+
+func (e limitError) Error() string { return string(e) }
+
+func sizeError(format string, limit int64) error { return limitError(fmt.Sprintf(format, limit>>20)) }
 
 // A workbook streams the rows of one sheet of an .xlsx file (ECMA-376 part 1, §18). It reads the XML itself,
 // because the streaming reader of excelize reports neither the type nor the format of a cell.
@@ -42,9 +61,10 @@ type workbook struct {
 	date1904     bool
 	uncalculated bool            // the program that wrote the file did not calculate its formulas
 	formats      []*numberFormat // by cell style
-	shared       string          // the shared strings, concatenated
-	sharedEnds   []uint32
+	shared       []string
 	warning      string
+
+	unpackedBytes, maxUnpackedBytes int64 // of the parts that have been opened
 
 	sheet     io.ReadCloser
 	decoder   *xml.Decoder
@@ -85,8 +105,8 @@ func openWorkbook(name string, r io.Reader) (*fileTable, error) {
 }
 
 func (w *workbook) unreadable(err error) error {
-	if errors.Is(err, errLargeWorkbook) {
-		return &crm.Error{Code: crm.CodeTooLarge, Op: "read workbook", Item: w.name, Message: err.Error()}
+	if limit, ok := errors.AsType[limitError](err); ok {
+		return &crm.Error{Code: crm.CodeTooLarge, Op: "read workbook", Item: w.name, Message: "the workbook is too large: " + string(limit) + "; save its first sheet as CSV and import that"}
 	}
 	return &crm.Error{Code: crm.CodeInvalid, Op: "read workbook", Item: w.name, Message: "the workbook cannot be read; save it as .xlsx again, or as CSV: " + err.Error()}
 }
@@ -94,8 +114,12 @@ func (w *workbook) unreadable(err error) error {
 // open reads the parts that the sheet depends on, and opens the sheet.
 func (w *workbook) open(compressed []byte) error {
 	if len(compressed) > maxCompressed {
-		return errLargeWorkbook
+		return sizeError("the file is larger than %d MiB", maxCompressed)
 	}
+	if bytes.Count(compressed, []byte("PK\x01\x02")) > maxParts { // package zip loads every directory entry, whatever number the archive declares
+		return limitError(fmt.Sprintf("it has more than %d parts", maxParts))
+	}
+	w.maxUnpackedBytes = max(minUnpackedLimit, maxCompressionRatio*int64(len(compressed)))
 	z, err := zip.NewReader(bytes.NewReader(compressed), int64(len(compressed)))
 	if err != nil {
 		return err
@@ -125,13 +149,16 @@ func (w *workbook) open(compressed []byte) error {
 }
 
 // openPart opens a part of the archive. Package zip fails if a part exceeds its declared size.
-func (w *workbook) openPart(name string, limit uint64) (io.ReadCloser, error) {
+func (w *workbook) openPart(name string, limit int64) (io.ReadCloser, error) {
 	part := w.parts[strings.ToLower(name)]
 	switch {
 	case part == nil:
 		return nil, fmt.Errorf("the part %q is missing", name)
-	case part.UncompressedSize64 > limit:
-		return nil, errLargeWorkbook
+	case part.UncompressedSize64 > uint64(limit):
+		return nil, sizeError("a part unpacks to more than %d MiB", limit)
+	}
+	if w.unpackedBytes += int64(part.UncompressedSize64); w.unpackedBytes > w.maxUnpackedBytes {
+		return nil, sizeError("it unpacks to more than %d MiB, the limit for a file of its size", w.maxUnpackedBytes)
 	}
 	return part.Open()
 }
@@ -147,17 +174,20 @@ func (w *workbook) decodePart(name string, v any) error {
 // relationships lists the parts that a part refers to.
 type relationships struct {
 	dir   string
-	Items []struct {
+	Items shortList[struct {
 		ID     string `xml:"Id,attr"`
 		Type   string `xml:"Type,attr"`
 		Target string `xml:"Target,attr"`
-	} `xml:"Relationship"`
+	}] `xml:"Relationship"`
 }
 
 func (w *workbook) relationships(part string) (r relationships, err error) {
 	dir, file := path.Split(part)
 	r.dir = dir
 	err = w.decodePart(dir+"_rels/"+file+".rels", &r)
+	for i := range r.Items {
+		r.Items[i].Type = path.Base(r.Items[i].Type)
+	}
 	return r, err
 }
 
@@ -165,7 +195,7 @@ func (w *workbook) relationships(part string) (r relationships, err error) {
 func (r relationships) find(partType, id string) string {
 	for _, item := range r.Items {
 		switch {
-		case path.Base(item.Type) != partType || id != "" && item.ID != id:
+		case item.Type != partType || id != "" && item.ID != id:
 		case path.IsAbs(item.Target):
 			return item.Target
 		default:
@@ -184,11 +214,11 @@ func (w *workbook) readWorkbook(part string, related relationships) (string, err
 		Calculation struct {
 			OnLoad bool `xml:"fullCalcOnLoad,attr"`
 		} `xml:"calcPr"`
-		Sheets []struct {
+		Sheets shortList[struct {
 			Name  string `xml:"name,attr"`
 			State string `xml:"state,attr"`
 			ID    string `xml:"id,attr"`
-		} `xml:"sheets>sheet"`
+		}] `xml:"sheets>sheet"`
 	}
 	if err := w.decodePart(part, &book); err != nil {
 		return "", err
@@ -217,8 +247,8 @@ func (w *workbook) readStyles(part string) error {
 		Code string `xml:"formatCode,attr"`
 	}
 	var styles struct {
-		Custom []format `xml:"numFmts>numFmt"`
-		Cells  []format `xml:"cellXfs>xf"`
+		Custom shortList[format] `xml:"numFmts>numFmt"`
+		Cells  styleList[format] `xml:"cellXfs>xf"`
 	}
 	if err := w.decodePart(part, &styles); err != nil {
 		return err
@@ -240,15 +270,13 @@ func (w *workbook) readSharedStrings(part string) error {
 	if w.parts[strings.ToLower(part)] == nil { // a cell that refers to a missing string is an error
 		return nil
 	}
-	r, err := w.openPart(part, maxSharedStrings)
+	r, err := w.openPart(part, maxSharedStringsXML)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	var all strings.Builder
-	for d := newXMLDecoder(r); ; {
+	for d, size := newXMLDecoder(r), 0; ; {
 		if _, err := nextElement(d, "si"); errors.Is(err, io.EOF) {
-			w.shared = all.String()
 			return nil
 		} else if err != nil {
 			return err
@@ -257,8 +285,11 @@ func (w *workbook) readSharedStrings(part string) error {
 		if err != nil {
 			return err
 		}
-		all.WriteString(decodeText(c.text))
-		w.sharedEnds = append(w.sharedEnds, uint32(all.Len()))
+		text := decodeText(c.text)
+		if size += len(text) + sharedStringOverhead; size > maxSharedStrings {
+			return sizeError("it has more than %d MiB of distinct text", maxSharedStrings)
+		}
+		w.shared = append(w.shared, text)
 	}
 }
 
@@ -316,8 +347,8 @@ func readCellContent(d *xml.Decoder) (c cellContent, err error) {
 			case "t":
 				text = append(text, t...)
 			}
-			if len(value)+len(formula)+len(text) > maxTokenBytes {
-				return c, errLargeWorkbook
+			if len(value)+len(formula)+len(text) > maxCellBytes {
+				return c, limitError(fmt.Sprintf("a cell is larger than %d KiB", maxCellBytes>>10))
 			}
 		}
 	}
@@ -342,9 +373,10 @@ func decodeText(s string) string {
 // next returns the next row up to its last non-empty cell, or io.EOF.
 func (w *workbook) next() (fileRow, error) {
 	row, err := w.readRow()
-	switch w.textBytes += int64(row.memoryBytes()); {
-	case w.textBytes > maxSheetText:
-		return row, w.unreadable(errLargeWorkbook)
+	w.textBytes += int64(row.memoryBytes())
+	switch limit := min(maxSheetText, maxTextRatio*w.maxUnpackedBytes); {
+	case w.textBytes > limit:
+		return row, w.unreadable(sizeError("its rows have more than %d MiB of text", limit))
 	case err != nil && !errors.Is(err, io.EOF):
 		return row, w.unreadable(err)
 	}
@@ -434,11 +466,8 @@ func (w *workbook) cellText(cell xml.StartElement, c cellContent) (text string, 
 
 func (w *workbook) sharedString(index string) (text string, typed bool) {
 	i, err := strconv.Atoi(index)
-	switch {
-	case err != nil || i < 0 || i >= len(w.sharedEnds):
+	if err != nil || i < 0 || i >= len(w.shared) {
 		return "#REF!", true
-	case i == 0:
-		return w.shared[:w.sharedEnds[0]], false
 	}
-	return w.shared[w.sharedEnds[i-1]:w.sharedEnds[i]], false
+	return w.shared[i], false
 }

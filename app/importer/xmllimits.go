@@ -2,17 +2,48 @@ package importer
 
 import (
 	"encoding/xml"
+	"fmt"
 	"io"
 )
 
 // Limits on the XML in a workbook. They are far above what spreadsheet programs write.
 const (
-	maxTokenBytes = 2 << 20 // for one tag or text
+	maxTokenBytes = 1 << 20 // for one tag or text
 	maxXMLDepth   = 100
 	maxAttributes = 200
+
+	maxListElements = 5000    // sheets, relationships of a part, or number formats
+	maxStyles       = 1 << 16 // cell formats
 )
 
-// newXMLDecoder returns a decoder that fails with errLargeWorkbook if the XML exceeds a limit. Package xml has
+const errComplexXML limitError = "its XML has a tag or text that is too long, or is nested too deeply"
+
+// A shortList is a list of XML elements that fails to decode beyond maxListElements, because an element
+// takes far more memory than the few bytes of its tag.
+type shortList[T any] []T
+
+// UnmarshalXML implements [xml.Unmarshaler].
+func (l *shortList[T]) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
+	return appendElement((*[]T)(l), maxListElements, d, start)
+}
+
+// A styleList is like a shortList, with the limit maxStyles.
+type styleList[T any] []T
+
+// UnmarshalXML implements [xml.Unmarshaler].
+func (l *styleList[T]) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
+	return appendElement((*[]T)(l), maxStyles, d, start)
+}
+
+func appendElement[T any](list *[]T, limit int, d *xml.Decoder, start xml.StartElement) error {
+	if len(*list) == limit {
+		return limitError(fmt.Sprintf("it has more than %d %s elements", limit, start.Name.Local))
+	}
+	*list = append(*list, *new(T))
+	return d.DecodeElement(&(*list)[len(*list)-1], &start)
+}
+
+// newXMLDecoder returns a decoder that fails with a limitError if the XML exceeds a limit. Package xml has
 // no such limits, and needs gigabytes for nested tags that compress to a few hundred kilobytes.
 func newXMLDecoder(r io.Reader) *xml.Decoder {
 	t := &limitedTokens{input: io.LimitedReader{R: r}}
@@ -38,7 +69,7 @@ func (t *limitedTokens) Token() (xml.Token, error) {
 		t.depth--
 	}
 	if t.input.N == 0 || t.depth > maxXMLDepth || attributes > maxAttributes {
-		return nil, errLargeWorkbook
+		return nil, errComplexXML
 	}
 	return token, err
 }

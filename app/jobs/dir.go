@@ -136,8 +136,8 @@ func (j *Jobs) loadJob(id int) (*jobEntry, error) {
 	return &jobEntry{Job: s.Job, checkpoint: s.Progress, idempotencyKeys: s.Keys}, nil
 }
 
-// Upload stores a file as a new job. It rejects a file that has an unsupported type, is too large, or
-// would fill the node's data disk.
+// Upload stores a file as a new job. It rejects a file that has an unsupported type, is too large,
+// exceeds the caller's quota, or would fill the node's data disk.
 func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reader) (api.Job, error) {
 	name = name[strings.LastIndexAny(name, `/\`)+1:]
 	if name == "" || len(name) > 255 {
@@ -148,16 +148,30 @@ func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reade
 	if err := importer.CheckFileType(name, head); err != nil {
 		return api.Job{}, err
 	}
-	return j.create("upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(job *api.Job) error { return j.storeUpload(ctx, job, body) })
+	return j.create("upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(job *api.Job, reserved *reservation) error {
+		return j.storeUpload(ctx, job, quotaReader{body, j, reserved})
+	})
 }
 
 // create allocates a job's id and directory, calls writeFiles to write its files, and adds it to the list.
-// op names the operation in errors.
-func (j *Jobs) create(op string, c app.Caller, job api.Job, writeFiles func(*api.Job) error) (api.Job, error) {
+// op names the operation in errors. The error has CodeQuota if the caller has too many open jobs.
+func (j *Jobs) create(op string, c app.Caller, job api.Job, writeFiles func(*api.Job, *reservation) error) (api.Job, error) {
 	j.mu.Lock()
-	id := j.nextID
+	if _, replayed, _ := j.replayLocked(c); !replayed { // a retry adds no job
+		if err := j.checkOpenJobs(c.Actor); err != nil {
+			j.mu.Unlock()
+			return api.Job{}, err
+		}
+	}
+	id, reserved := j.nextID, &reservation{actor: c.Actor}
 	j.nextID++
+	j.reservations[reserved] = true
 	j.mu.Unlock()
+	defer func() {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		delete(j.reservations, reserved)
+	}()
 	now := j.cfg.Now().UTC()
 	job.ID, job.CreatedAt, job.UpdatedAt = id, now, now
 	entry := &jobEntry{Job: job}
@@ -168,7 +182,7 @@ func (j *Jobs) create(op string, c app.Caller, job api.Job, writeFiles func(*api
 		}
 	}
 	if err == nil {
-		err = writeFiles(&entry.Job)
+		err = writeFiles(&entry.Job, reserved)
 	}
 	var added api.Job
 	if err == nil {

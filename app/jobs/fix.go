@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -36,7 +37,8 @@ func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) 
 	return plan.FileProfile, rows, err
 }
 
-// InvalidRows returns the header and up to n failed rows, after skipping the first skip rows.
+// InvalidRows returns the header and up to n failed rows, after skipping the first skip rows. It returns
+// fewer if they exceed importer.MaxResponseBytes.
 func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
 	j.mu.Lock()
 	entry, err := j.find(id)
@@ -71,7 +73,7 @@ func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.Invalid
 		return []string{}, []api.InvalidRow{}, nil
 	}
 	rows = []api.InvalidRow{}
-	for len(rows) < n {
+	for size := 0; len(rows) < n && size < importer.MaxResponseBytes; {
 		cells, err := reader.Read()
 		if errors.Is(err, io.EOF) || errors.Is(err, csv.ErrQuote) || err == nil && len(cells) < len(header) { // the job is still writing this row
 			break
@@ -81,6 +83,9 @@ func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.Invalid
 		}
 		if skip--; skip >= 0 {
 			continue
+		}
+		for _, c := range cells {
+			size += len(c)
 		}
 		row := api.InvalidRow{Code: crm.Code(cells[errorColumn+1]), Message: cells[errorColumn+2], Columns: []string{}, Cells: cells[:errorColumn]}
 		row.Line, _ = strconv.Atoi(cells[errorColumn])
@@ -92,7 +97,11 @@ func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.Invalid
 	return header[:errorColumn], rows, nil
 }
 
-const maxFixes = 20_000 // limit on corrected cells per job
+// Limits on the corrected cells of a job.
+const (
+	maxFixes    = 20_000
+	maxFixBytes = 8 << 20
+)
 
 // Fix replaces cells of a job's file. The job must not have changed any records yet.
 func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
@@ -121,6 +130,15 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 			fixes[c.Line] = map[string]string{}
 		}
 		fixes[c.Line][c.Column] = c.Cell
+	}
+	size := 0
+	for _, row := range fixes {
+		for column, cell := range row {
+			size += len(column) + len(cell)
+		}
+	}
+	if size > maxFixBytes {
+		return api.Job{}, &crm.Error{Code: crm.CodeTooLarge, Item: "cells", Message: fmt.Sprintf("the corrections exceed %d MiB; correct the file, and upload it again", maxFixBytes>>20)}
 	}
 	entry.plan = nil
 	return cloneJob(&entry.Job), diskError("correct cells", j.saveFixes(id, fixes))

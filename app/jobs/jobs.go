@@ -37,6 +37,7 @@ type Config struct {
 	Logger          *slog.Logger     // nil: slog.Default
 	Retention       time.Duration    // how long a finished job is kept; default 14 days
 	MaxFileBytes    int64            // maximum upload size in bytes; default 4 GiB
+	MaxActorBytes   int64            // maximum bytes of one actor's uploads and failed rows; default 8 GiB
 	MinFreeBytes    int64            // bytes that an upload must leave free on the disk; default 1 GiB
 }
 
@@ -53,7 +54,8 @@ type Jobs struct {
 	entries      []*jobEntry // sorted by ID
 	nextID       int         // ID of the next job to be created
 	stateChanged chan struct{}
-	activePurges int // purges in progress; no job runs while there are any
+	reservations map[*reservation]bool // jobs that are being created
+	activePurges int                   // purges in progress; no job runs while there are any
 }
 
 // A jobEntry is a job with its internal state.
@@ -102,11 +104,12 @@ func (ws seqWindows) contains(s crm.Stamp) bool {
 // Open loads the jobs in c.Dir. Run resumes those that were running when the node stopped.
 func Open(c Config) (*Jobs, error) {
 	c.Retention, c.MaxFileBytes, c.MinFreeBytes = cmp.Or(c.Retention, 14*24*time.Hour), cmp.Or(c.MaxFileBytes, 4<<30), cmp.Or(c.MinFreeBytes, 1<<30)
+	c.MaxActorBytes = cmp.Or(c.MaxActorBytes, 8<<30)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), wake: make(chan struct{}, 1), nextID: 1, stateChanged: make(chan struct{})}
+	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), wake: make(chan struct{}, 1), nextID: 1, reservations: map[*reservation]bool{}, stateChanged: make(chan struct{})}
 	return j, j.loadAll()
 }
 
@@ -200,11 +203,14 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 	var schema *crm.Schema
 	if _, err := node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		schema = rd.Schema()
-		return nil
+		return importer.CheckPermission(rd, spec.Entity)
 	}); err != nil {
 		return nil, node, err
 	}
 	plan, err := importer.Analyze(ctx, file, spec, schema, j.cfg.Site)
+	if err == nil {
+		_, err = node.Read(ctx, app.Local, plan.CheckPermission)
+	}
 	return plan, node, err
 }
 
@@ -226,6 +232,9 @@ func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportS
 		}
 		entry.checkpoint, entry.Counts, entry.Reasons, entry.Failures, entry.HasFailedRows, entry.Error = checkpoint{}, api.JobCounts{}, nil, nil, false, nil
 		entry.Actor, entry.Spec, entry.DryRun, entry.plan, entry.Profile = c.Actor, spec, dryRun, plan, &plan.FileProfile
+		if slices.ContainsFunc(j.entries, func(other *jobEntry) bool { return other.State.Active() }) {
+			entry.plan = nil // a plan can be large, so a job in the queue analyzes its file again when it runs
+		}
 		entry.State = api.JobWaiting
 		return nil
 	})

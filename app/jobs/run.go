@@ -135,7 +135,7 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	case errors.Is(err, importer.ErrOffline) && context.Cause(jobCtx) != errCanceled:
 		entry.State = api.JobPending
 	default:
-		entry.State = api.JobStopped
+		entry.State, entry.plan = api.JobStopped, nil
 		if context.Cause(jobCtx) != errCanceled {
 			entry.Error = toJobError(err)
 		}
@@ -232,12 +232,18 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 		}
 		j.mu.Lock()
 		defer j.mu.Unlock()
+		hasNewFailures := failedBytes > entry.FailedRowsBytes
 		*progress, entry.FailedRowsBytes, entry.TentativeResultsBytes = offset, failedBytes, pendingBytes
 		if edits != nil {
 			entry.EditLogBytes = edits.size
 		}
 		countRows(&entry.Job, results)
 		entry.HasFailedRows = entry.Counts.Failed+entry.Counts.Partial > 0
+		if hasNewFailures {
+			if err := j.checkStoredBytes(entry.Actor); err != nil {
+				return err
+			}
+		}
 		if time.Since(lastSave) < checkpointInterval {
 			return nil
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/app/mass"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -56,6 +57,12 @@ func (s Service) authorizeEdits(ctx context.Context, c *app.Call, id ID) error {
 	return s.authorize(ctx, c, id)
 }
 
+// checkImport returns a crm.CodeForbidden error unless the caller may import the entity, or any entity if it
+// is "".
+func checkImport(ctx context.Context, c *app.Call, entity string) error {
+	return c.ReadAt(ctx, app.Local, func(rd *app.Reader) error { return importer.CheckPermission(rd.Reader, entity) })
+}
+
 // List returns the jobs, newest first.
 func (s Service) List(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Job], err error) {
 	restricted, err := c.App.IsRestricted(ctx, c.Actor)
@@ -74,8 +81,12 @@ type UploadInput struct {
 	Body io.Reader `contentType:"application/octet-stream"`
 }
 
-// Upload stores a file and returns its job, which is not started.
+// Upload stores a file and returns its job, which is not started. It checks the caller's import permission
+// before it reads the file.
 func (s Service) Upload(ctx context.Context, c *app.Call, in UploadInput) (api.Job, error) {
+	if err := checkImport(ctx, c, ""); err != nil {
+		return api.Job{}, err
+	}
 	return s.Jobs.Upload(ctx, in.Name, c.Caller, in.Body)
 }
 
@@ -117,6 +128,9 @@ func (s Service) Remove(ctx context.Context, c *app.Call, in ID) (app.None, erro
 
 // Analyze reads the file of an import and maps its columns to fields.
 func (s Service) Analyze(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (api.FileProfile, error) {
+	if err := checkImport(ctx, c, in.Body.Entity); err != nil {
+		return api.FileProfile{}, err
+	}
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return api.FileProfile{}, err
 	}
@@ -138,6 +152,9 @@ const (
 
 // Preview returns the expected outcome of the first rows of an import.
 func (s Service) Preview(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (out api.ImportPreview, err error) {
+	if err := checkImport(ctx, c, in.Body.Entity); err != nil {
+		return out, err
+	}
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
@@ -154,6 +171,9 @@ type InvalidRowsInput struct {
 
 // InvalidRows returns the rows that failed, or would fail, with the cells that are wrong.
 func (s Service) InvalidRows(ctx context.Context, c *app.Call, in InvalidRowsInput) (out api.InvalidRows, err error) {
+	if err := checkImport(ctx, c, ""); err != nil {
+		return out, err
+	}
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
@@ -163,6 +183,9 @@ func (s Service) InvalidRows(ctx context.Context, c *app.Call, in InvalidRowsInp
 
 // Correct replaces cells of a file that is not imported yet.
 func (s Service) Correct(ctx context.Context, c *app.Call, in Input[api.Corrections]) (api.Job, error) {
+	if err := checkImport(ctx, c, ""); err != nil {
+		return api.Job{}, err
+	}
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return api.Job{}, err
 	}
@@ -171,6 +194,9 @@ func (s Service) Correct(ctx context.Context, c *app.Call, in Input[api.Correcti
 
 // Start queues an import.
 func (s Service) Start(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (api.Job, error) {
+	if err := checkImport(ctx, c, in.Body.Entity); err != nil {
+		return api.Job{}, err
+	}
 	if err := s.authorizeEdits(ctx, c, in.ID); err != nil {
 		return api.Job{}, err
 	}
@@ -230,6 +256,13 @@ func (s Service) Cancel(ctx context.Context, c *app.Call, in ID) (api.Job, error
 // Resume continues a stopped job.
 func (s Service) Resume(ctx context.Context, c *app.Call, in ID) (api.Job, error) {
 	if err := s.authorizeEdits(ctx, c, in); err != nil {
+		return api.Job{}, err
+	}
+	job, err := s.Jobs.Get(ctx, in.Job, 0)
+	if err == nil && job.Mass == nil && job.Undo == nil {
+		err = checkImport(ctx, c, job.Spec.Entity)
+	}
+	if err != nil {
 		return api.Job{}, err
 	}
 	return s.Jobs.Resume(in.Job, c.Caller)

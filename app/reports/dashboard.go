@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -63,6 +64,11 @@ func (s *Service) Dashboard(ctx context.Context, c *app.Call, in app.ByID) (api.
 			for _, source := range card.sources {
 				rd.Disclose(source.ID)
 			}
+			if i >= maxCards { // the card is still listed, so that the user can remove it
+				card.Problem = new(app.Problem(errTooManyCards))
+				out.Cards[i] = card.DashboardCard
+				continue
+			}
 			result, err := s.run(ctx, rd, card.Report.Query())
 			if ctx.Err() != nil {
 				return out, ctx.Err()
@@ -77,6 +83,11 @@ func (s *Service) Dashboard(ctx context.Context, c *app.Call, in app.ByID) (api.
 		return out, enc.Err
 	})
 }
+
+// maxCards limits the reports that one request for a dashboard runs.
+const maxCards = 50
+
+var errTooManyCards = &crm.Error{Code: crm.CodeTooLarge, Item: "dashboard", Message: fmt.Sprintf("a dashboard can show at most %d cards; remove some, or move them to another dashboard", maxCards)}
 
 // cardsOf returns a dashboard's cards in order of position. It omits cards whose report is deleted or not
 // visible to the user.

@@ -101,6 +101,9 @@ func dashboardDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (docum
 	d := toDashboardSummary(e, rec)
 	out := document{title: displayName(d.Name, d.Owner, texts), pagePath: "/app/dashboards/" + d.ID}
 	cards, err := cardsOf(rd, rec.ID)
+	if len(cards) > maxCards {
+		return out, errTooManyCards
+	}
 	for _, c := range cards {
 		out.parts = append(out.parts, documentPart{displayName(c.Report.Name, c.Report.Owner, texts), c.Report.Query()})
 		out.sources = append(out.sources, c.sources...)

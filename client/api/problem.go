@@ -61,4 +61,6 @@ const (
 	CodeMethod      crm.Code = "method_not_allowed"     // the path exists, but not with this method
 	CodeMediaType   crm.Code = "unsupported_media_type" // the body is not application/json
 	CodeRateLimited crm.Code = "rate_limited"           // the caller has exceeded the rate limit
+
+	CodeConcurrencyLimit crm.Code = "concurrency_limit" // the caller has too many requests of one kind in progress
 )

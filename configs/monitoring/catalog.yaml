@@ -413,7 +413,7 @@
   type: counter
   labels: [client]
   roles: [master, replica]
-  help: Requests rejected by the rate limiter.
+  help: Requests rejected by a rate limit or a concurrency limit.
 - name: tradepost_read_bounded_rejected_total
   type: counter
   labels: []

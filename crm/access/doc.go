@@ -1,5 +1,5 @@
 // Package access implements authorization: which records of an entity a role may read, create, edit,
-// delete, export and reveal, and which fields are hidden or read-only.
+// delete, export, reveal and import, and which fields are hidden or read-only.
 //
 // A role is a set of permission records. A user has the roles listed in the roles field of the user
 // record, and gets the union of their permissions. [Of] returns an actor's [Scope]: the schema without

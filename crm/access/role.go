@@ -31,13 +31,14 @@ const (
 	Delete // includes restore
 	Export // export to a file
 	Reveal // decrypt encrypted fields
+	Import // create and edit from a file; also needs Create or Edit
 	numActions
 )
 
 var (
 	levelNames   = []string{"none", "own", "team", "territory", "all"}
-	actionNames  = []string{"read", "create", "edit", "delete", "export", "reveal"}
-	actionFields = [numActions]crm.FieldID{crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal}
+	actionNames  = []string{"read", "create", "edit", "delete", "export", "reveal", "import"}
+	actionFields = [numActions]crm.FieldID{crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal, crm.PermissionImport}
 )
 
 // String returns the level's name as stored in a permission.

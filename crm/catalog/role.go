@@ -82,6 +82,9 @@ var builtinRoles = []struct{ name, permissions string }{
 		* all all all all all all`},
 }
 
+// importingRoles may import the records that their lines in builtinRoles let them create.
+var importingRoles = []string{"admin", "manager", "sales", "service", "billing", "unassigned"}
+
 // Fields of a document and of a line item that customers can see.
 const (
 	customerTotalFields = "currency,subtotal,discount,discount_amount,tax_amount,tax_included,freight,total"
@@ -134,10 +137,20 @@ func permissionOp(role, entity string, words []string) crm.Op {
 	for i, f := range []crm.FieldID{crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal} {
 		op.Cells = append(op.Cells, crm.Input{Field: f, Value: crm.ChoiceValue(words[i])})
 	}
+	op.Cells = append(op.Cells, crm.Input{Field: crm.PermissionImport, Value: crm.ChoiceValue(importLevel(role, entity, words[1]))})
 	for _, fields := range words[6:] {
 		f := map[byte]crm.FieldID{'-': crm.PermissionHidden, '+': crm.PermissionVisibleFields, '=': crm.PermissionReadOnly}[fields[0]]
 		op.Cells = append(op.Cells, crm.Input{Field: f, Value: crm.ChoicesValue(strings.Split(fields[1:], ",")...)})
 	}
 	slices.SortFunc(op.Cells, func(a, b crm.Input) int { return int(a.Field) - int(b.Field) })
 	return op
+}
+
+// importLevel returns a built-in role's access level for importing an entity, given its level for creating it.
+func importLevel(role, entity, create string) string {
+	isPersonal := slices.Contains(strings.Fields(strings.ReplaceAll(personalPermissions, ",", " ")), entity)
+	if isPersonal || !slices.Contains(importingRoles, role) {
+		return "none"
+	}
+	return create
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
+const mediaEventStream = "text/event-stream"
+
 // eventWriteTimeout is the write timeout for one server-sent event.
 const eventWriteTimeout = 30 * time.Second
 
@@ -35,7 +37,7 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 		return err
 	}
 	sessionToken := string(api.AppendSessionToken(nil, sub.SessionToken))
-	x.Header().Set("Content-Type", "text/event-stream")
+	x.Header().Set("Content-Type", mediaEventStream)
 	x.Header().Set(api.HeaderSessionToken, sessionToken)
 	x.WriteHeader(http.StatusOK)
 	out := eventStream{x}

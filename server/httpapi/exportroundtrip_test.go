@@ -68,6 +68,11 @@ func TestExport_ImportChangesNothing(t *testing.T) {
 		m.create(t, "system", "user", `{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"site":"lisbon"}`, role)
 	}
 	m.create(t, "service@example.com", "case", `{"subject":"Late","account":%q}`, m.create(t, "system", "account", `{"name":"Acme","territory":"lis"}`))
+	for _, permissions := range m.permissions {
+		for _, op := range permissions { // some roles may export more than they may import
+			m.do(t, "system", "PATCH", "/api/v1/permission/"+op.Record.String(), `{"import":"all"}`, 200)
+		}
+	}
 	for _, actor := range actors {
 		n, rows := actorNode{m.testServer, actor}, 0
 		for _, e := range catalog.Entities() {
@@ -98,7 +103,7 @@ func TestExport_ImportChangesNothing(t *testing.T) {
 func TestExport_ImportKeepsDifficultValues(t *testing.T) {
 	const rui = "rui@example.com"
 	m := newRBACServer(t)
-	m.create(t, "system", "permission", `{"role":"clerk","entity":"contact","read":"all","edit":"all","export":"all"}`)
+	m.create(t, "system", "permission", `{"role":"clerk","entity":"contact","read":"all","edit":"all","export":"all","import":"all"}`)
 	m.create(t, "system", "permission", `{"role":"clerk","entity":"account","read":"own"}`)
 	user := m.create(t, "system", "user", `{"name":"Rui","email":"rui@example.com","roles":["clerk"],"site":"lisbon"}`)
 	accounts := map[string]string{"Hidden": m.create(t, "system", "account", `{"name":"Secret Ltd","territory":"lis"}`)}

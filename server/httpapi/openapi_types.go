@@ -165,7 +165,7 @@ func (d openAPIBuilder) addEnums() {
 		"FieldSchema.kind":        kinds,
 		"ReportColumn.kind":       kinds,
 		"EntitySchema.home":       {string(crm.HomeRoot), string(crm.HomeShared), string(crm.HomeHeadOffice)},
-		"AccessReason.action":     {"read", "create", "edit", "delete", "export", "reveal"},
+		"AccessReason.action":     {"read", "create", "edit", "delete", "export", "reveal", "import"},
 		"AccessReason.level":      levels,
 		"AccessReason.basis":      slices.Concat(levels, []string{"shared", "beyond"}),
 		"PrivacyNodeStatus.state": {"erased", "pending", "removed"},

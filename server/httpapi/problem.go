@@ -20,6 +20,7 @@ var retryAfter = map[crm.Code]string{
 	crm.CodeNoLeader:             "2",
 	crm.CodeStale:                "1",
 	crm.CodeKeyInUse:             "1",
+	api.CodeConcurrencyLimit:     "2",
 	api.CodeRestarting:           "1",
 	crm.CodeLocked:               "5",
 	crm.CodeLeaseExpired:         "60",

@@ -19,6 +19,7 @@ type route struct {
 	allow            routeAudience
 	audit            app.AuditPolicy
 	options          routeOption
+	limits           []*concurrencyLimit // set by New
 	handler
 }
 
@@ -52,6 +53,8 @@ const (
 	whileDrained                               // served while drained, because no other node could serve it
 	editsCustomerData                          // an admin route that is nevertheless rejected while drained, because a drained node's outbox must stay empty
 	excludedFromDemand                         // not counted in the request rates that the placement planner uses
+	parsesUpload                               // reads an import file; see concurrencyLimits
+	scansEntity                                // may examine every record of an entity, so it is limited like a report
 )
 
 func (r *route) has(o routeOption) bool { return r.options&o != 0 }

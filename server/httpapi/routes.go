@@ -52,7 +52,7 @@ func (s *Server) recordRoutes() []route {
 		newRoute("POST /api/v1/undo", "undo", staff, app.AuditEdit, handleCall(records.Undo), "Undo an edit, except for values that have changed since"),
 		newRoute("GET /api/v1/lookup", "lookup", staff, app.AuditRead, handleRead("point", records.Lookup), "Find one record by its external ID, another key or its name"),
 		newRoute("GET /api/v1/search", "search", staffAndCustomers, app.AuditRead, handleRead("search", records.Search), "Search records by keyword or phone number"),
-		newRoute("GET /api/v1/changes", "changes", staffAndCustomers, app.AuditRead, handleStream(s.streamChanges, "text/event-stream"), "Stream changes as server-sent events: ready, change, reload and ended", noDeadline),
+		newRoute("GET /api/v1/changes", "changes", staffAndCustomers, app.AuditRead, handleStream(s.streamChanges, mediaEventStream), "Stream changes as server-sent events: ready, change, reload and ended", noDeadline),
 		newRoute("GET /api/v1/export", "export", staff, app.AuditExport, handleStream(exportRecords, mediaTypes(records.MediaTypes)...), "Export records to a file"),
 		newRoute("GET /api/v1/duplicates", "list_duplicates", staff, app.AuditRead, handleCall(records.ListDuplicates).withQueryMetrics("duplicates"), "List likely duplicates, most likely first", noDeadline),
 		newRoute("GET /api/v1/recycle-bin", "list_deleted", staff, app.AuditRead, handleRead("bin", records.RecycleBin), "List deleted records that can be restored"),

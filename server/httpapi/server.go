@@ -42,6 +42,7 @@ type Server struct {
 	originCheck *http.CrossOriginProtection
 	metrics     *metrics
 	limiter     *rateLimiter
+	concurrency concurrencyLimits
 	serving     *Serving
 
 	requestIDPrefix string
@@ -65,7 +66,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	env := cfg.App.Env()
 	s := &Server{cfg: cfg, log: env.Logger, now: cfg.App.Now, mux: http.NewServeMux(), originCheck: http.NewCrossOriginProtection(),
-		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{})}
+		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits()}
 	var errs [3]error
 	s.metrics, errs[0] = newMetrics(cfg.Registry)
 	s.serving, errs[1] = newServing(cfg.Registry)
@@ -78,6 +79,7 @@ func New(cfg Config) (*Server, error) {
 		if r.allow == 0 || r.audit == 0 {
 			return nil, fmt.Errorf("httpapi: %s %s lacks a permission or an audit policy", r.method, r.path)
 		}
+		r.limits = s.concurrency.forRoute(&r)
 		s.mux.Handle(r.method+" "+r.prefix+r.path, s.withMiddleware(&r))
 	}
 	s.mux.Handle("/", s.withMiddleware(new(webPage("other other", app.AuditDenials, s.unmatchedRoute))))
@@ -207,7 +209,7 @@ func (s *Server) serve(x *exchange) error {
 	if rt.has(noDeadline) {
 		x.clearDeadlines()
 	}
-	return s.serveClient(x)
+	return s.serveWithin(rt.limits, x)
 }
 
 // handlePanic sends an internal error for a handler that panicked, or aborts the connection if the

@@ -16,6 +16,7 @@ type property struct {
 	name      string   // in upper case
 	params    []string // KEY=value with the key in upper case; a bare vCard 2.1 value gets the key TYPE
 	value     string   // raw; converted to UTF-8 when a component stores it
+	size      int      // estimated bytes of memory; value keeps the whole line in memory
 	truncated bool     // the line was longer than maxLine, so the value is incomplete
 }
 
@@ -50,6 +51,7 @@ func parseProperty(l line) (property, *Error) {
 	if p.name == "" || strings.ContainsFunc(p.name, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"\<>=,`, r) }) {
 		return property{}, errorAt(l.number, "%q is not a property: a continuation line must start with a space", abbreviate(l.text))
 	}
+	p.size = 64 + len(l.text) + 32*len(p.params)
 	return p, nil
 }
 

@@ -34,6 +34,7 @@ type Reader struct {
 	unreadLine   *line // read ahead, but not consumed yet
 	calendarZone *time.Location
 	zones        Zones
+	zoneBytes    int // total size of the time zones that have been read
 }
 
 // NewReader reads r as rows of a table.
@@ -58,7 +59,7 @@ type component struct {
 	line     int
 	props    []property // only the properties that are used
 	children []*component
-	size     int      // total size of props
+	size     int      // total size of props and children
 	dropped  []*Error // errors for dropped properties
 	err      *Error   // why it cannot be read at all
 }
@@ -144,7 +145,9 @@ func (r *Reader) Next() (Item, error) {
 			return Item{}, err
 		}
 		if name == "VTIMEZONE" {
-			r.zones.add(c)
+			if r.zoneBytes += c.size; c.size <= maxItem && r.zoneBytes <= maxZoneBytes {
+				r.zones.add(c)
+			}
 			continue
 		}
 		if itemTypes[name] == "" { // a standalone alarm or extension
@@ -240,7 +243,11 @@ func (r *Reader) readComponent(name string, l line, depth int) (*component, int6
 // addChild stores a subcomponent of a VTIMEZONE, which is one of the zone's rules. The subcomponents of
 // other components are not needed and are discarded.
 func (c *component) addChild(part *component) {
-	if c.name == "VTIMEZONE" && len(c.children) < 1000 {
+	if c.name != "VTIMEZONE" || len(c.children) >= 1000 {
+		return
+	}
+	if c.size += part.size; c.size <= maxItem {
+		part.dropped, part.err = nil, nil // never reported
 		c.children = append(c.children, part)
 	}
 }
@@ -250,7 +257,7 @@ func (c *component) addProperty(p property) {
 	if !usedProperties[p.name] && !strings.HasPrefix(p.name, extensionPrefix) {
 		return
 	}
-	if c.size += len(p.value) + 64; c.size > maxItem {
+	if c.size += p.size; c.size > maxItem {
 		c.fail(errorAt(p.line, "the entry is longer than %d bytes", maxItem))
 		return
 	}

@@ -81,7 +81,7 @@ func TestReader_Cards(t *testing.T) {
 		"a note that cannot be read":     {card("N:Berg", "NOTE:\xfc", "TEL:123"), []string{"last_name=Berg phone=123 ~ line 3: NOTE is not UTF-8 and has no CHARSET; pass the file's encoding, such as --encoding windows-1252"}},
 		"phone number only":              {card("N:;;;;", "TEL:123"), []string{"last_name=123 phone=123"}},
 		"a long picture, a long name":    {card("N:Berg", "PHOTO:"+strings.Repeat("x", 2*maxLine)) + card("N:"+strings.Repeat("x", 2*maxLine)), []string{"last_name=Berg", "! line 6: N is longer than 262144 bytes"}},
-		"a long card":                    {card(strings.Repeat("NOTE:"+strings.Repeat("x", 1000)+"\n", 2000)) + card("N:Berg"), []string{"! line 987: the entry is longer than 1048576 bytes", "last_name=Berg"}},
+		"a long card":                    {card(strings.Repeat("NOTE:"+strings.Repeat("x", 1000)+"\n", 2000)) + card("N:Berg"), []string{"! line 982: the entry is longer than 1048576 bytes", "last_name=Berg"}},
 		"an event":                       {"BEGIN:VEVENT\nEND:VEVENT\n", []string{"- events"}},
 		"garbage and unknown component":  {"hello\n\x00\xff\nEND:VCARD\nBEGIN:X\nEND:X\n", nil},
 	} {

@@ -10,8 +10,12 @@ import (
 // Zones are the time zones of a file by their TZID.
 type Zones map[string]*zone
 
-// maxZones limits the number of time zones that a file may define.
-const maxZones = 1000
+// Limits on the time zones that a file may define. Others are ignored, so entries that use them fail.
+const (
+	maxZones       = 1000
+	maxZoneBytes   = 16 << 20 // in total
+	maxZoneIDBytes = 255
+)
 
 // A zone is an IANA time zone, or one defined by rules in the file.
 type zone struct {
@@ -37,14 +41,14 @@ type observance struct {
 // vendor prefix, as in /mozilla.org/20070129_1/America/New_York.
 func (z Zones) find(id string) *zone {
 	id = strings.Trim(strings.TrimSpace(id), `"`)
-	if existing := z[id]; existing != nil && existing.loc != nil {
+	if existing := z[id]; existing != nil && existing.loc != nil || len(id) > maxZoneIDBytes {
 		return existing
 	}
 	for name := strings.TrimPrefix(id, "/"); name != "" && name != "Local"; {
 		if loc, err := time.LoadLocation(name); err == nil {
 			found := &zone{loc: loc}
 			if len(z) < maxZones {
-				z[id] = found
+				z[strings.Clone(id)] = found
 			}
 			return found
 		}

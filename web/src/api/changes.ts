@@ -3,8 +3,9 @@
 export type StreamEvent = { entity: string; id: string } | { since: string } | "missed";
 
 // listenForChanges passes the events of the stream at url to onEvent until signal aborts, and reconnects
-// after errors. Set isTakeover when replacing another tab's listener. The first event is then "missed",
-// because changes may have happened while no tab was listening.
+// after errors, including a refusal because the user has too many streams. Set isTakeover when replacing
+// another tab's listener. The first event is then "missed", because changes may have happened while no tab was
+// listening.
 export async function listenForChanges(
   url: string,
   signal: AbortSignal,

@@ -24,3 +24,5 @@ export const currentActor = (): string => queryClient.getQueryData<Session>(["se
 
 export const useHasPrivilege = (privilege: Privilege): boolean =>
   useSession().data?.privileges?.includes(privilege) ?? false;
+
+export const useCanImport = (): boolean => useSession().data?.can_import ?? false;

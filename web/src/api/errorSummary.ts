@@ -22,6 +22,7 @@ export function errorSummary(code: string): string {
     case "required":
       return i18n.t("A value is invalid or missing.");
     case "too_large":
+    case "job_quota_exceeded":
       return i18n.t("The size limit was exceeded.");
     case "lease_expired":
     case "lease_locked":
@@ -29,6 +30,7 @@ export function errorSummary(code: string): string {
     case "no_leader":
     case "stale":
     case "rate_limited":
+    case "concurrency_limit":
     case "unavailable":
     case "unreachable":
       return i18n.t("The service is temporarily unavailable. Try again in a moment.");

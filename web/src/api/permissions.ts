@@ -6,7 +6,7 @@ import { fetchAll } from "./users";
 export const accessLevels = ["none", "own", "team", "territory", "all"] as const;
 export type AccessLevel = (typeof accessLevels)[number];
 
-export const actions = ["read", "create", "edit", "delete", "export", "reveal"] as const;
+export const actions = ["read", "create", "edit", "delete", "export", "reveal", "import"] as const;
 export type Action = (typeof actions)[number];
 
 // A Permission gives a role an access level for each action on an entity. The entity "*" is the default

@@ -169,6 +169,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Holidays", message: "Holidays" });
   i18n.t({ id: "label/Home phone", message: "Home phone" });
   i18n.t({ id: "label/Hour", message: "Hour" });
+  i18n.t({ id: "label/Import", message: "Import" });
   i18n.t({ id: "label/Imported", message: "Imported" });
   i18n.t({ id: "label/Imported total", message: "Imported total" });
   i18n.t({ id: "label/In stock", message: "In stock" });

@@ -17,7 +17,7 @@ import (
 // A permission assigns one of accessLevels to each of permissionActions.
 var (
 	accessLevels      = []string{"none", "own", "team", "territory", "all"}
-	permissionActions = []string{"read", "create", "edit", "delete", "export", "reveal"}
+	permissionActions = []string{"read", "create", "edit", "delete", "export", "reveal", "import"}
 )
 
 func roleCommand(c *cli.Env) *cobra.Command {

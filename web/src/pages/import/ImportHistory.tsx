@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Table, Text, Title } from "@mantine/core";
+import { Alert, Anchor, Badge, CloseButton, Table, Text, Title } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { useSchema } from "../../api/hooks";
-import { type Job, totalRows, useJobs } from "../../api/imports";
+import { deleteJob, isActive, type Job, totalRows, useJobs } from "../../api/imports";
 import { useUserName } from "../../api/records";
 import { pluralOf } from "../../ui/labels";
 import { formatRelativeTime } from "../../ui/relativeTime";
@@ -12,6 +13,7 @@ export function ImportHistory() {
   const jobs = useJobs();
   const schema = useSchema();
   const userName = useUserName();
+  const remove = useMutation({ mutationFn: deleteJob });
   if (jobs.error) return <Alert color="red">{jobs.error.message}</Alert>;
   if (!jobs.data?.length) return null;
   const entityLabel = (name: string) => {
@@ -23,6 +25,7 @@ export function ImportHistory() {
       <Title order={2} mb="xs">
         {i18n.t("Import history")}
       </Title>
+      {remove.error && <Alert color="red">{remove.error.message}</Alert>}
       <Table.ScrollContainer minWidth={640} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
         <Table aria-label={i18n.t("Import history")}>
           <Table.Thead>
@@ -32,6 +35,7 @@ export function ImportHistory() {
               <Table.Th>{i18n.t("Status")}</Table.Th>
               <Table.Th ta="end">{i18n.t("Rows")}</Table.Th>
               <Table.Th>{i18n.t("Created by")}</Table.Th>
+              <Table.Td />
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
@@ -51,6 +55,15 @@ export function ImportHistory() {
                 </Table.Td>
                 <Table.Td>
                   {userName(job.actor)}, {formatRelativeTime(job.created_at)}
+                </Table.Td>
+                <Table.Td>
+                  {(job.dry_run || job.state === "uploaded") && !isActive(job) && (
+                    <CloseButton
+                      size="sm"
+                      aria-label={i18n.t("Delete {name}", { name: job.file?.name })}
+                      onClick={() => remove.mutate(job.id)}
+                    />
+                  )}
                 </Table.Td>
               </Table.Tr>
             ))}

@@ -42,7 +42,7 @@ export function RolePage() {
 
 const emptyPermission = (role: string, entity: string): Permission => ({
   ...{ id: "", etag: "", role, entity, hidden: [], fixed: [], only: [], requireMfa: false },
-  ...{ read: "none", create: "none", edit: "none", delete: "none", export: "none", reveal: "none" },
+  ...{ read: "none", create: "none", edit: "none", delete: "none", export: "none", reveal: "none", import: "none" },
 });
 
 const initialPermissions = (role: string, copied: Permission[]): Permission[] =>
@@ -95,7 +95,7 @@ function RoleForm(props: { role: string; permissions: Permission[]; saved: Permi
           setDraft(draft.map((p) => ({ ...p, requireMfa: required && p.entity === target?.entity })));
         }}
       />
-      <Table.ScrollContainer minWidth={860} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
+      <Table.ScrollContainer minWidth={960} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
         <Table aria-label={i18n.t("Permissions for {role}", { role })} verticalSpacing={4}>
           <Table.Thead>
             <Table.Tr>

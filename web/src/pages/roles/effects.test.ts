@@ -11,6 +11,7 @@ const permission = (
   overrides: Partial<Permission> = {},
 ): Permission => ({
   ...{ id: "", etag: "", role, entity, read, edit, create: "none", delete: "none", export: "none", reveal: "none" },
+  import: "none",
   ...{ hidden: [], fixed: [], only: [], requireMfa: false },
   ...overrides,
 });

@@ -30,6 +30,8 @@ export function actionLabel(action: Action): string {
       return i18n.t("Export");
     case "reveal":
       return i18n.t("Reveal");
+    case "import":
+      return i18n.t("Import");
   }
 }
 

@@ -1,0 +1,80 @@
+// Package concurrency limits how many operations each caller has in progress.
+package concurrency
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// ErrLimit means that an operation did not get a turn: the queue was full, or the wait timed out.
+var ErrLimit = errors.New("concurrency limit exceeded")
+
+// A Limiter limits concurrent operations per key. It is safe for concurrent use, and uses no memory for a key
+// without operations. Set the fields before first use.
+type Limiter struct {
+	Running int           // operations that may run at once; at least 1
+	Waiting int           // further operations that may wait for a turn, in order of arrival
+	Timeout time.Duration // how long an operation may wait
+
+	mu     sync.Mutex
+	queues map[string]*queue
+}
+
+type queue struct {
+	running    chan struct{} // one element per running operation
+	operations int           // running and waiting; protected by Limiter.mu
+}
+
+// Do calls fn when the key has a turn, and returns its error. If fn is not called, the error is [ErrLimit] or
+// that of ctx.
+func (l *Limiter) Do(ctx context.Context, key string, fn func() error) error {
+	q := l.join(key)
+	if q == nil {
+		return ErrLimit
+	}
+	defer l.leave(key, q)
+	select {
+	case q.running <- struct{}{}:
+	default:
+		timeout := time.NewTimer(l.Timeout)
+		defer timeout.Stop()
+		select {
+		case q.running <- struct{}{}:
+		case <-timeout.C:
+			return ErrLimit
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	defer func() { <-q.running }()
+	return fn()
+}
+
+// join adds an operation to the key's queue. It returns nil if the queue is full.
+func (l *Limiter) join(key string) *queue {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	q := l.queues[key]
+	if q == nil {
+		if l.queues == nil {
+			l.queues = map[string]*queue{}
+		}
+		q = &queue{running: make(chan struct{}, l.Running)}
+		l.queues[key] = q
+	}
+	if q.operations == l.Running+l.Waiting {
+		return nil
+	}
+	q.operations++
+	return q
+}
+
+func (l *Limiter) leave(key string, q *queue) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if q.operations--; q.operations == 0 {
+		delete(l.queues, key)
+	}
+}

@@ -1,0 +1,85 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
+)
+
+// queueTimeout is how long a request waits for its turn. It must leave time to serve the request within
+// readTimeout.
+const queueTimeout = 20 * time.Second
+
+// A concurrencyLimit limits the requests of one kind that are in progress. The rate limiter cannot do that,
+// because it learns the cost of a request only afterward.
+type concurrencyLimit struct {
+	concurrency.Limiter
+	requests string // names the kind in the error
+	perNode  bool   // all callers share the limit
+}
+
+// concurrencyLimits holds the limits of a server. They are listed in docs/reference/limits.md.
+type concurrencyLimits struct {
+	streams, parses, nodeParses, exports, reports, transfers, queries *concurrencyLimit
+}
+
+func newConcurrencyLimits() concurrencyLimits {
+	limit := func(requests string, running, waiting int) *concurrencyLimit {
+		return &concurrencyLimit{requests: requests, Limiter: concurrency.Limiter{Running: running, Waiting: waiting, Timeout: queueTimeout}}
+	}
+	l := concurrencyLimits{
+		streams:    limit("event streams", 16, 0), // a stream does not end on its own, so waiting is pointless
+		parses:     limit("requests that read an import file", 2, 16),
+		nodeParses: limit("requests that read an import file", 4, 64),
+		exports:    limit("exports", 4, 16),
+		reports:    limit("reports", 4, 64),
+		transfers:  limit("file transfers and other long requests", 8, 64),
+		queries:    limit("lists and searches", 32, 512),
+	}
+	l.nodeParses.perNode = true
+	return l
+}
+
+// forRoute returns the limits that a request to the route must pass, in order. Edits and reads of a single
+// record have none.
+func (l concurrencyLimits) forRoute(r *route) []*concurrencyLimit {
+	switch {
+	case slices.Contains(r.mediaTypes, mediaEventStream):
+		return []*concurrencyLimit{l.streams}
+	case r.has(parsesUpload):
+		return []*concurrencyLimit{l.parses, l.nodeParses}
+	case r.audit == app.AuditExport:
+		return []*concurrencyLimit{l.exports}
+	case r.queryKind == "report" || r.queryKind == "duplicates" || r.has(scansEntity):
+		return []*concurrencyLimit{l.reports}
+	case r.has(noDeadline) || len(r.mediaTypes) > 0:
+		return []*concurrencyLimit{l.transfers}
+	case r.queryKind != "" && r.queryKind != "point":
+		return []*concurrencyLimit{l.queries}
+	}
+	return nil
+}
+
+// serveWithin serves an authenticated request once it has a turn under each of the limits.
+func (s *Server) serveWithin(limits []*concurrencyLimit, x *exchange) error {
+	if len(limits) == 0 {
+		return s.serveClient(x)
+	}
+	l, key, holder := limits[0], crm.FoldCase(x.call.Actor), "you have"
+	if l.perNode {
+		key, holder = "", "this node has"
+	}
+	err := l.Do(x.ctx(), key, func() error { return s.serveWithin(limits[1:], x) })
+	if !errors.Is(err, concurrency.ErrLimit) {
+		return err
+	}
+	s.limiter.rejections.WithLabelValues("actor").Inc()
+	x.call.SkipAudit() // a flood must not fill the audit log
+	return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("%s %d %s in progress, which is the limit; try again when one has ended", holder, l.Running, l.requests)}
+}
