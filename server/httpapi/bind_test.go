@@ -17,6 +17,7 @@ func TestBind_Refuses(t *testing.T) {
 		{name: "member name in uppercase", path: mutations, body: `{"OPS":[]}`, code: "unknown_field"},
 		{name: "number too large", path: "/api/v1/undo", body: `{"node":4294967296,"seq":1}`, code: "invalid"},
 		{name: "missing parameter", method: "GET", path: "/api/v1/tags", code: "invalid", want: []string{`"item":"entity"`}},
+		{name: "repeated parameter", method: "GET", path: "/api/v1/account?limit=1&limit=2", code: "invalid", want: []string{"must not be repeated"}},
 		{name: "not a bool", method: "GET", path: "/api/v1/reports/saved?mine=yes", code: "invalid"},
 		{name: "not in the enum", method: "GET", path: "/api/v1/status/profile?kind=disk", code: "invalid"},
 		{name: "node too large", method: "GET", path: "/api/v1/nodes/4294967296/holdings", code: "invalid"},
