@@ -131,7 +131,7 @@ func (a *App) read(ctx context.Context, c Caller, consistency crm.Consistency, f
 		defer cancel()
 	}
 	return a.cfg.Node.Read(ctx, consistency, func(unscoped *store.Reader) error {
-		scoped, err := unscoped.As(c.Actor, access.Read, a.cfg.Now())
+		scoped, err := a.scopedReader(unscoped, c)
 		if err != nil {
 			return err
 		}

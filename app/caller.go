@@ -33,6 +33,13 @@ type Caller struct {
 	RequestZone     *time.Location  // time zone that the request names; nil if none. Use [App.Zone] to get the caller's zone
 	Languages       string          // locales that the request prefers, in the format of Accept-Language; may be ""
 	ErasurePlanned  bool            // the erasures that the request creates were planned under the retention rules
+
+	// AuthoredAt is the node at which deferred work was defined; 0 for a request. Reads and writes are then
+	// limited to that node's territories, and break-glass access does not apply. See [DeferredCaller].
+	AuthoredAt crm.NodeID
+	// MembershipOperation is set by the use cases that manage nodes, sites, territories and join tokens. No
+	// other request may edit those records.
+	MembershipOperation bool
 }
 
 // RecentLoginWindow is how long an authentication counts as recent.

@@ -128,6 +128,7 @@ func (a *App) checkLease(c Caller) error {
 // prepare builds an edit and runs steps 2 to 5 of Write on it.
 func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Request, error) {
 	req := crm.Request{Actor: c.Actor}
+	var limit access.TerritoryLimit
 	f, err := a.read(ctx, c, consistency, func(rd, unscoped *store.Reader) error {
 		if err := build(rd, &req); err != nil {
 			return err
@@ -145,9 +146,10 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if err := authorize(rd, req); err != nil {
 			return err
 		}
-		if err := requireErasurePlan(c, req.Ops); err != nil {
+		if err := cmp.Or(requireErasurePlan(c, req.Ops), requireMembershipOperation(c, req.Ops)); err != nil {
 			return err
 		}
+		limit = rd.TerritoryLimit()
 		if err := addInheritedValues(rd, unscoped, req.Ops); err != nil {
 			return err
 		}
@@ -168,6 +170,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 	})
 	if err == nil && f.Connected {
 		err = requireApprover(req.Ops)
+	}
+	if err == nil && limit != nil {
+		err = a.checkTerritoryLimit(ctx, limit, req)
 	}
 	return req, err
 }

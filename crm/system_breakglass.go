@@ -11,10 +11,14 @@ const (
 	BreakGlassApprovedBy FieldID = 20 // the approver; empty: awaiting approval, unless granted offline
 	BreakGlassUntil      FieldID = 21 // when it expires
 	BreakGlassOffline    FieldID = 22 // granted without approval because the branch was offline
+	BreakGlassSite       FieldID = 23 // set by the decision if a branch made the grant, which is then valid only there
 )
 
 // MaxBreakGlass is the maximum duration of break-glass access.
 const MaxBreakGlass = time.Hour
+
+// CodeBreakGlass is the code of the alert that asks for a review of break-glass access.
+const CodeBreakGlass Code = "break_glass"
 
 // The kinds of review item that are not about an edit.
 const (
@@ -31,7 +35,8 @@ func breakGlassEntity() *Entity {
 			field(BreakGlassTicket, "ticket", "Ticket", Text).with(maxBytes(120)).with(immutable),
 			field(BreakGlassApprovedBy, "approved_by", "Approved by", Text).with(maxBytes(255)),
 			field(BreakGlassUntil, "until", "Expires", Instant).with(required),
-			field(BreakGlassOffline, "unapproved", "Granted without approval", Bool).with(immutable)}}
+			field(BreakGlassOffline, "unapproved", "Granted without approval", Bool).with(immutable),
+			field(BreakGlassSite, "site", "Site", Text).with(func(f *Field) { f.ReadOnly = true })}}
 }
 
 func immutable(f *Field) { f.Immutable = true }

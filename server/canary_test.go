@@ -96,7 +96,7 @@ func TestCanaries(t *testing.T) {
 	_, invitationToken, _ := strings.Cut(invitation.Path, "=")
 	userToken, err := branch.api.CreateUserToken(ctx, "user", user.Item.ID)
 	must(t, err)
-	_, err = master.api.Create(ctx, "site", api.Fields{"name": "porto", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
+	_, err = master.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")}}, 0)
 	must(t, err)
 	joinToken, err := master.api.CreateJoinToken(ctx, "porto", "replica", time.Hour)
 	must(t, err)

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -222,7 +223,9 @@ func TestDiskEncryption(t *testing.T) {
 		t.Errorf("the recovery key is still accepted after rotation: %v", err)
 	}
 
-	_, err = master.api.Patch(ctx, "node", nodes.Items[0].ID, "", api.Fields{"status": "removed"}, client.Wait(api.MaxWait))
+	number, err := strconv.Atoi(nodes.Items[0].Text("number"))
+	must(t, err)
+	_, err = master.api.RemoveReplica(ctx, crm.NodeID(number), client.Wait(api.MaxWait))
 	must(t, err)
 	if err := UnlockDisk(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("unlock a removed node: got %v, want unavailable", err)

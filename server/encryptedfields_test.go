@@ -118,7 +118,7 @@ func testEncryptedFields(t *testing.T) {
 		_, _, err := master.api.Get(ctx, "account", customer.Item.ID, client.ReadOptions{})
 		return err
 	})
-	_, err = master.api.Create(ctx, "territory", api.Fields{"code": "nordic", "name": "Nordic"}, client.Wait(10*time.Second))
+	_, err = master.api.AddTerritory(ctx, "nordic", "Nordic", client.Wait(10*time.Second))
 	must(t, err)
 	_, err = master.api.Patch(ctx, "account", customer.Item.ID, "", api.Fields{"territory": "nordic"}, client.Wait(10*time.Second))
 	must(t, err)

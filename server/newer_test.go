@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -33,7 +32,7 @@ func testCheckNoNewerData(t *testing.T) {
 
 	m := startNode(t, s)
 	eventually(t, func() error {
-		_, err := m.api.Create(t.Context(), "territory", api.Fields{"code": "north", "name": "North"}, 0)
+		_, err := m.api.AddTerritory(t.Context(), "north", "North", 0)
 		return err
 	})
 	laterBackup, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.writeBackup(t.Context(), w) })

@@ -103,10 +103,10 @@ func newPair(t *testing.T) (master, replica *testNode) {
 	must(t, err)
 	master = startNode(t, masterSettings)
 	eventually(t, func() error {
-		_, err := master.api.Create(ctx, "territory", api.Fields{"code": "iberia", "name": "Iberia"}, 0)
+		_, err := master.api.AddTerritory(ctx, "iberia", "Iberia", 0)
 		return err
 	})
-	_, err = master.api.Create(ctx, "site", api.Fields{"name": "lisbon", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
+	_, err = master.api.AddSite(ctx, api.NewSite{Name: "lisbon", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")}}, 0)
 	must(t, err)
 	token, err := master.api.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)
 	must(t, err)

@@ -86,10 +86,16 @@ func allocateNumbers(t *testing.T, m *testNode, name string) map[string]string {
 		return *created.Item
 	}
 	number := func(rec api.Record) string { return string(rec.Fields["number"]) }
-	numbers["territory"] = number(create("territory", api.Fields{"code": name, "name": name}))
+	var territory client.EditResult
+	eventually(t, func() (err error) {
+		territory, err = m.api.AddTerritory(ctx, name, name, client.Wait(10*time.Second))
+		return err
+	})
+	numbers["territory"] = number(*territory.Item)
 	account := create("account", api.Fields{"name": name, "territory": name}).ID
 	numbers["order"] = number(create("order", api.Fields{"account": account, "order_date": "2026-01-01"}))
-	create("site", api.Fields{"name": name, "territories": []string{name}, "home_territory": name})
+	_, err := m.api.AddSite(ctx, api.NewSite{Name: name, Territories: []string{name}}, 0)
+	must(t, err)
 	token, err := m.api.CreateJoinToken(ctx, name, "replica", time.Hour)
 	must(t, err)
 	id, err := Join(ctx, newTestSettings(t, filepath.Join(t.TempDir(), name)), auth.RoleReplica, token.Token, testEnv)

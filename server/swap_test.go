@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -128,7 +127,7 @@ func testSwapInterruptedBeforeCommit(t *testing.T) {
 	must(t, err)
 	m := startNode(t, s)
 	eventually(t, func() error {
-		_, err := m.api.Create(t.Context(), "territory", api.Fields{"code": "north", "name": "North"}, 0)
+		_, err := m.api.AddTerritory(t.Context(), "north", "North", 0)
 		return err
 	})
 	m.stop()

@@ -28,6 +28,8 @@ type Reader struct {
 	scope              *access.Scope // the actor's access scope; nil if unrestricted
 	actor              string        // the user that the Reader is for, or ""
 
+	limit access.TerritoryLimit // of deferred work that was authored at a branch; otherwise nil
+
 	breakGlass *crm.Record // the actor's active break-glass grant, or nil
 	raw        crm.Raw     // scratch space for isBodyVisible
 

@@ -11,35 +11,57 @@ import (
 // As returns a Reader restricted to the records that the actor can see. If action is not a read, the actor
 // must also have permission to perform it on them. Hidden data appears not to exist: its entities and
 // fields are not in the schema, and its records are not found, counted or aggregated. Secret entities are
-// hidden from everyone. A break-glass role applies if it is active at now.
+// hidden from everyone. A break-glass role applies if it is active at now and valid at every node.
 func (r *Reader) As(actor string, action access.Action, now time.Time) (*Reader, error) {
+	return r.AsAt(actor, 0, action, now)
+}
+
+// AsAt is like As for an actor who works at the given node, so a break-glass role that is valid only at that
+// node applies too.
+func (r *Reader) AsAt(actor string, node crm.NodeID, action access.Action, now time.Time) (*Reader, error) {
 	r = r.unrestricted()
-	breakGlass, err := access.BreakGlassOf(r, actor, now)
+	breakGlass, err := access.BreakGlassOf(r, actor, node, now)
 	if err != nil {
 		return r, err
 	}
-	return r.as(actor, action, breakGlass)
+	return r.as(actor, action, breakGlass, nil)
+}
+
+// AsAuthor returns a Reader for deferred work. It shows what the author's roles allow, without break-glass
+// access, within the territories of the author's node. It returns the errors of [access.LimitOf].
+func (r *Reader) AsAuthor(a access.Author) (*Reader, error) {
+	r = r.unrestricted()
+	limit, err := access.LimitOf(r, a.Node)
+	if err != nil {
+		return nil, err
+	}
+	return r.as(a.Actor, access.Read, nil, limit)
 }
 
 // ForAction returns a Reader for the same actor, restricted to the records on which the actor can perform
 // a.
 func (r *Reader) ForAction(a access.Action) (*Reader, error) {
-	return r.unrestricted().as(r.actor, a, r.breakGlass)
+	return r.unrestricted().as(r.actor, a, r.breakGlass, r.limit)
 }
 
-func (r *Reader) as(actor string, action access.Action, breakGlass *crm.Record) (*Reader, error) {
+func (r *Reader) as(actor string, action access.Action, breakGlass *crm.Record, limit access.TerritoryLimit) (*Reader, error) {
 	scope, err := access.ForAction(r, actor, action, breakGlass)
 	if err != nil {
 		return r, err
 	}
+	scope = limit.Narrow(r, scope)
 	scoped := *r
 	scoped.unrestrictedReader, scoped.scope, scoped.actor, scoped.breakGlass, scoped.linkTargets, scoped.publicSchema = r, scope, actor, breakGlass, nil, r.base.Schema().Public()
+	scoped.limit = limit
 	if scope == nil {
 		return &scoped, nil
 	}
 	scope.HoldsAllRecords = sync.OnceValue(func() bool { return r.siteHoldsAllRecords(scope) })
 	return &scoped, nil
 }
+
+// TerritoryLimit returns the limit of a Reader from [Reader.AsAuthor], or nil if there is none.
+func (r *Reader) TerritoryLimit() access.TerritoryLimit { return r.limit }
 
 // BreakGlass returns the break-glass grant that gives the actor an extra role, or nil if there is none.
 func (r *Reader) BreakGlass() *crm.Record { return r.breakGlass }

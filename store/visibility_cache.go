@@ -36,6 +36,9 @@ func (s *visibilityCache) visibleRecords(ctx context.Context, rd *Reader, tables
 	if rd.scope == nil {
 		return nil, nil
 	}
+	if rd.limit != nil {
+		s = new(visibilityCache) // entries are per actor, and the same actor sees more without the limit
+	}
 	old := s.lookup(rd.actor)
 	changes, reusable := old.state.changesBetween(state)
 	reusable = reusable && old.tables == tables && old.breakGlassID == rd.breakGlassID()

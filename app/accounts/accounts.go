@@ -176,5 +176,5 @@ func Explain(rd *app.Reader, in ExplainInput) (out access.Explanation, err error
 		return out, err
 	}
 	rd.Disclose(rec.ID)
-	return access.Explain(rd.Reader, actor, rd.App.Now(), rec)
+	return access.Explain(rd.Reader, actor, rd.App.Env().Self, rd.App.Now(), rec)
 }

@@ -39,6 +39,7 @@ func Restart(ctx context.Context, c *app.Call, in Input[api.NodeCommandRequest])
 
 // Resume ends a drain and cancels a pending restart. A drained branch can resume itself, even offline.
 func Resume(ctx context.Context, c *app.Call, in Input[api.NodeCommandRequest]) (out api.NodeServices, err error) {
+	c.MembershipOperation = true
 	env := c.App.Env()
 	if env.Master {
 		return applyNodeChange(ctx, c, in.Node, "resume", discovery.Change{Drain: new(false), Restart: new(time.Time), Forced: in.Body.Force})
@@ -80,6 +81,7 @@ func applyNodeChange(ctx context.Context, c *app.Call, node Node, verb string, u
 	if err := fleet.CheckChange(n, update); err != nil {
 		return out, err
 	}
+	c.MembershipOperation = true
 	receipt, err := c.Commit(ctx, crm.Request{Intent: "node." + verb, Ops: []crm.Op{op}})
 	if err != nil {
 		return out, err

@@ -89,6 +89,7 @@ func RevokeJoinToken(ctx context.Context, c *app.Call, in JoinTokenRef) (none ap
 		return nil
 	})
 	if err == nil && len(req.Ops) > 0 {
+		c.MembershipOperation = true
 		_, err = c.Commit(ctx, req)
 	}
 	return none, err

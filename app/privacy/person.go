@@ -326,6 +326,9 @@ func PreviewRetention(rd *app.Reader, _ app.None) (out api.RetentionPreview, err
 			return out, err
 		}
 		item := api.RetentionRulePreview{Rule: rule.Name, Entity: rule.Entity.Name, Action: string(rule.Action), Active: rule.Active, Count: expired.Count, Retained: expired.Retained, Examples: []api.Person{}}
+		if item.Stopped, err = whyStopped(rd, rule); err != nil {
+			return out, err
+		}
 		for _, rec := range expired.Records {
 			item.Examples = append(item.Examples, personSummary(rd, rule.Entity, rec))
 		}

@@ -61,7 +61,7 @@ func (ret *Retention) Run(ctx context.Context) error {
 		}
 		if now := ret.Now(); err == nil && ret.IsLeader() && now.Sub(lastRetention) >= retentionInterval {
 			lastRetention = now
-			err = ret.applyRules(ctx, now)
+			err = ret.ApplyRules(ctx, now)
 		}
 		if err != nil && ctx.Err() == nil {
 			ret.Logger.Warn("failed to process erasures or retention rules; will retry", "error", err)
@@ -115,8 +115,9 @@ func allRecords(rd *store.Reader) privacy.Records {
 	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan}
 }
 
-// applyRules processes one batch for each retention rule and for each hold that has ended.
-func (ret *Retention) applyRules(ctx context.Context, now time.Time) error {
+// ApplyRules processes one batch for each retention rule and for each hold that has ended. A rule erases
+// only what its author may.
+func (ret *Retention) ApplyRules(ctx context.Context, now time.Time) error {
 	var edits []crm.Request
 	_, err := ret.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		edits = nil
@@ -133,7 +134,14 @@ func (ret *Retention) applyRules(ctx context.Context, now time.Time) error {
 			if !r.Active || r.Action != privacy.Delete && r.Action != privacy.Anonymize {
 				continue
 			}
-			due, err := privacy.FindExpired(records, r, privacy.KeepRules(rules), now, retentionBatchSize)
+			erasable, err := erasableBy(rd, r)
+			if crm.CodeOf(err) == crm.CodeForbidden {
+				ret.Logger.Warn("skipping retention rule", "rule", r.Name, "error", err)
+				continue
+			} else if err != nil {
+				return err
+			}
+			due, err := privacy.FindExpired(erasable, r, privacy.KeepRules(rules), now, retentionBatchSize)
 			if err != nil {
 				return err
 			}

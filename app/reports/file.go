@@ -99,7 +99,7 @@ func dashboardDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (docum
 		return document{}, err
 	}
 	d := toDashboardSummary(e, rec)
-	out := document{title: displayName(d.Name, d.Owner, texts), pagePath: "/app/dashboards/" + d.ID}
+	out := document{title: displayName(d.Name, d.Owner, texts), pagePath: "/app/dashboards/" + d.ID, sources: []*crm.Record{rec}}
 	cards, err := cardsOf(rd, rec.ID)
 	for _, c := range cards {
 		out.parts = append(out.parts, documentPart{displayName(c.Report.Name, c.Report.Owner, texts), c.Report.Query()})

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -31,7 +32,8 @@ type schedule struct {
 	id         crm.RecordID
 	report     crm.RecordID
 	dashboard  crm.RecordID // set if report is zero
-	author     string
+	record     *crm.Record
+	author     access.Author
 	frequency  string // day, week or month
 	hour       int
 	zone       *time.Location
@@ -46,12 +48,12 @@ type schedule struct {
 // scheduleOf reads a schedule. If it has no time zone, its author's applies.
 func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record) (schedule, error) {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
-	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), author: r.Value(crm.FieldCreatedBy).Str(), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
+	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), record: r, author: access.AuthorOf(creationStamp(r)), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
 		recipients: splitRecipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), lastRun: value("last_run"),
 		createdAt: r.Value(crm.FieldCreatedAt).Time()}
 	var err error
 	if out.zone, err = app.TimeZone(value("time_zone").Str()); err != nil || value("time_zone").IsNull() {
-		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author})
+		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author.Actor})
 	}
 	return out, err
 }
@@ -91,7 +93,7 @@ func (sched schedule) runTime(day time.Time) time.Time {
 func (sched schedule) senderNode(rd *app.Reader) (crm.NodeID, error) {
 	site := ""
 	if e := rd.Schema().Entity("user"); e != nil {
-		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(sched.author))
+		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(sched.author.Actor))
 		if err != nil {
 			return 0, err
 		}
@@ -143,7 +145,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// mailerActor is the actor that reads the schedules. Each report is run with the permissions of its
+// mailerActor is the actor that reads the schedules. Each report is run with the authority of its
 // schedule's author.
 const mailerActor = "report mailer"
 
@@ -204,27 +206,23 @@ func (s *Service) mailReport(ctx context.Context, sched schedule, lastFailure ma
 	return s.recordRun(context.WithoutCancel(ctx), sched, date, lastError)
 }
 
-// loadDocument loads the document to send. It fails if another user has changed the report or dashboard
-// since the schedule was created, because the changed definition would run with the permissions of the
-// schedule's author.
+// loadDocument loads the document to send, and checks that only its author has defined it.
 func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (document, error) {
 	load, id := reportDocument, sched.report
 	if id.IsZero() {
 		load, id = dashboardDocument, sched.dashboard
 	}
 	doc, err := load(rd, id, texts)
-	for _, rec := range doc.sources {
-		if updatedBy := rec.Value(crm.FieldUpdatedBy).Str(); crm.FoldCase(updatedBy) != crm.FoldCase(sched.author) && rec.Value(crm.FieldUpdatedAt).Time().After(sched.createdAt) {
-			return doc, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "another user changed this report or dashboard after you scheduled it: review the changes and create the schedule again"}
-		}
+	if err != nil {
+		return doc, err
 	}
-	return doc, err
+	return doc, sched.checkEditors(rd, doc.sources)
 }
 
 // sendEmails sends the report to each recipient and returns the number of emails sent.
 func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
 	format, env := cmp.Or(sched.format, formatPDF), s.app.Env()
-	call := s.callAs(sched.author)
+	call := &app.Call{App: s.app, Caller: app.DeferredCaller(sched.author), Consistency: app.Local}
 	call.RequestZone, call.Languages = sched.zone, sched.language
 	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, web.AppTexts(sched.language))
 	if err != nil {
@@ -232,7 +230,7 @@ func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
 	}
 	if env.Audit != nil {
 		for _, part := range doc.parts {
-			if err := env.Audit.Write(audit.Entry{Time: s.app.Now(), Actor: sched.author, Kind: app.KindExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String(), Entity: part.query.Entity, Reason: app.Truncate(strings.Join(sched.recipients, " "))}); err != nil {
+			if err := env.Audit.Write(audit.Entry{Time: s.app.Now(), Actor: sched.author.Actor, Kind: app.KindExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String(), Entity: part.query.Entity, Reason: app.Truncate(strings.Join(sched.recipients, " "))}); err != nil {
 				return 0, err
 			}
 		}
@@ -240,7 +238,7 @@ func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
 	sent := 0
 	var sendErr error
 	for _, to := range sched.recipients {
-		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Company: env.Mail.Company, Name: sched.author, Report: doc.title, Link: env.Mail.BaseURL + doc.pagePath}, sched.language)
+		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Company: env.Mail.Company, Name: sched.author.Actor, Report: doc.title, Link: env.Mail.BaseURL + doc.pagePath}, sched.language)
 		if err != nil {
 			return sent, err
 		}
@@ -272,7 +270,7 @@ func (s *Service) recordRun(ctx context.Context, sched schedule, date crm.Value,
 	if err != nil {
 		return err
 	}
-	_, err = s.callAs(sched.author).Commit(ctx, crm.Request{Intent: "report.mail", Ops: []crm.Op{op}})
+	_, err = s.callAs(sched.author.Actor).Commit(ctx, crm.Request{Intent: "report.mail", Ops: []crm.Op{op}})
 	return err
 }
 

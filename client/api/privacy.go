@@ -65,6 +65,7 @@ type RetentionRulePreview struct {
 	Count    int      `json:"count"`
 	Retained int      `json:"held"` // records retained by another rule
 	Examples []Person `json:"examples"`
+	Stopped  string   `json:"stopped,omitempty"` // why the rule does not run although it is active
 }
 
 // A RetentionPreview says what the retention rules would do now, whether they are active or not.

@@ -44,6 +44,9 @@ func testBadInput(t *testing.T) {
 	b := newInputFixture(t)
 	sampled, sent := map[string]bool{}, map[string]int{}
 	for _, e := range b.schema.Entities {
+		if slices.Contains([]string{"node", "site", "territory", "join_token"}, e.Name) { // not editable as records
+			continue
+		}
 		b.recordID(e.Name)
 		for _, bad := range b.badValues(e) {
 			kind := bad.fault

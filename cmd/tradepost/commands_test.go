@@ -113,7 +113,11 @@ func TestGrants(t *testing.T) {
 	if out := mustRun(t, d, "site", "list"); strings.Contains(out, "iberia;") {
 		t.Errorf("revoked territory is still listed:\n%s", out)
 	}
-	wantContains(t, mustRun(t, d, "territory", "list"), "Spain and Portugal")
+	mustRun(t, d, "territory", "rename", "nordic", "Scandinavia")
+	wantContains(t, mustRun(t, d, "territory", "list"), "Spain and Portugal", "Scandinavia")
+	if r := tradepost(t, d, "", "import", "territory", tempCSV(t, "code,name\nalps,Alps\n")); r.code == cli.ExitOK || strings.Contains(mustRun(t, d, "territory", "list"), "Alps") {
+		t.Errorf("import a territory: exit %d\n%s", r.code, r.stdout)
+	}
 	if r := tradepost(t, d, "", "territory", "grant", "porto", "iberia"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "porto: no such site") {
 		t.Errorf("grant to an unknown site: exit %d\n%s", r.code, r.stderr)
 	}

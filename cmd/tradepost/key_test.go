@@ -41,12 +41,10 @@ func TestKeys(t *testing.T) {
 func TestNodeDecommission(t *testing.T) {
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=A")
-	mustRun(t, d, "record", "create", "territory", "code=iberia", "name=Iberia")
-	mustRun(t, d, "record", "create", "territory", "code=nordic", "name=Nordic")
-	mustRun(t, d, "record", "create", "site", "name=lisbon", "territories=iberia,nordic")
-	var sites struct{ Items []struct{ ID string } }
-	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "list", "site", "-o", "json")), &sites))
-	mustRun(t, d, "record", "update", "site", sites.Items[0].ID, "territories=iberia") // the node has not received this change
+	mustRun(t, d, "territory", "add", "iberia")
+	mustRun(t, d, "territory", "add", "nordic")
+	mustRun(t, d, "site", "add", "lisbon", "--territories", "iberia,nordic")
+	mustRun(t, d, "territory", "revoke", "lisbon", "nordic", "--yes") // the node has not received this change
 	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "tradepost node drain 1") {
 		t.Errorf("decommission an undrained node: got %+v, want a drain hint", r)
 	}

@@ -13,7 +13,7 @@ import (
 // MayDisclose reports whether an error shown to the edit's author may identify r, a record that blocks the
 // edit. That is allowed only if the author can read r.
 func MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
-	s, err := At(d.Before(), d.Mutation().Actor, d.Now().Time())
+	s, err := At(d.Before(), d.Mutation().Actor, d.Mutation().Node, d.Now().Time())
 	if s == nil || err != nil {
 		return err == nil, err
 	}
@@ -30,7 +30,7 @@ func Authorize(d *decide.Draft) error {
 		}
 	}
 	m := d.Mutation()
-	s, err := At(d.Before(), m.Actor, d.Now().Time())
+	s, err := At(d.Before(), m.Actor, m.Node, d.Now().Time())
 	if s == nil || err != nil {
 		return err
 	}

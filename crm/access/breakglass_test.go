@@ -42,7 +42,7 @@ func TestAt_BreakGlass(t *testing.T) {
 	assertActive := func(at time.Time, want bool) {
 		t.Helper()
 		err := fx.db.View(func(tx *store.Tx) error {
-			s, err := access.At(tx, "service@example.com", at)
+			s, err := access.At(tx, "service@example.com", 1, at)
 			if err == nil && (s.Schema().Entity("opportunity") != nil) != want {
 				t.Errorf("at %v the break-glass role is active: %v, want %v", at, !want, want)
 			}
@@ -73,4 +73,48 @@ func TestAt_BreakGlass(t *testing.T) {
 	if got := request("billing", "unapproved", fields{"unapproved": true}); got != "accepted" {
 		t.Error(got)
 	}
+}
+
+// A grant takes effect once. No later edit extends it, revives it or makes it valid at more nodes.
+func TestAuthorize_BreakGlassCannotGrow(t *testing.T) {
+	fx := newFixture(t)
+	in := func(d time.Duration) string {
+		return time.UnixMilli(int64(fx.seq) * 1000).Add(d).UTC().Format(time.RFC3339)
+	}
+	request := func(user, name, role string) {
+		fx.assertAccepted(fx.editAs(user, "create", "break_glass", name, fields{"user": "service@example.com", "role": role, "reason": "Outage", "until": in(30 * time.Minute)}))
+	}
+	approval := func(user string) fields { return fields{"approved_by": user + "@example.com"} }
+	for _, name := range []string{"pending", "active", "ended", "withdrawn"} {
+		request("service", name, "manager")
+	}
+	fx.assertAccepted(fx.editAs("manager", "patch", "break_glass", "active", approval("manager")))
+	fx.assertAccepted(fx.editAs("manager", "patch", "break_glass", "ended", approval("manager")))
+	for _, name := range []string{"ended", "ended", "withdrawn"} {
+		fx.assertAccepted(fx.editAs("service", "patch", "break_glass", name, fields{"until": in(0)}))
+	}
+	fx.assertAccepted(fx.editAs("sales", "create", "break_glass", "friend", fields{"user": "sales@example.com", "role": "manager", "reason": "Outage", "until": in(time.Hour)}))
+	request("cluster", "operator", "manager")
+	for _, fx.env.AtMaster = range []bool{true, false} {
+		fx.env.Site = "lisbon"
+		for _, c := range []struct {
+			user, verb, name string
+			in               fields
+			want             string
+		}{
+			{"admin", "patch", "active", fields{"until": in(40 * time.Minute)}, "cannot be extended"},
+			{"cluster", "patch", "ended", fields{"until": in(10 * time.Minute)}, "cannot be extended"},
+			{"cluster", "patch", "pending", fields{"until": in(40 * time.Minute)}, "cannot be extended"},
+			{"cluster", "patch", "active", fields{"approved_by": nil}, "already granted"},
+			{"admin", "patch", "active", approval("admin"), "already granted"},
+			{"admin", "patch", "withdrawn", approval("admin"), "has ended"},
+			{"cluster", "delete", "active", nil, "cannot be deleted"},
+			{"cluster", "fill", "pending", fields{"unapproved": true}, "cannot be changed"},
+			{"cluster", "patch", "operator", fields{"approved_by": "cluster"}, "another user must approve"},
+		} {
+			fx.assertRefused(fx.editAs(c.user, c.verb, "break_glass", c.name, c.in), "rejected forbidden", c.want)
+		}
+	}
+	fx.env.AtMaster = true // "service" is a manager only through break-glass access
+	fx.assertRefused(fx.editAs("service", "patch", "break_glass", "friend", approval("service")), "rejected not_found", "")
 }

@@ -25,9 +25,9 @@ type Explanation struct {
 	ReadOnly     []string `json:"read_only"`              // names of read-only fields
 }
 
-// Explain reports what the actor may do with a record, and which permissions allow it.
-func Explain(v crm.View, actor string, now time.Time, r *crm.Record) (Explanation, error) {
-	breakGlass, err := BreakGlassOf(v, actor, now)
+// Explain reports what the actor may do with a record at a node, and which permissions allow it.
+func Explain(v crm.View, actor string, node crm.NodeID, now time.Time, r *crm.Record) (Explanation, error) {
+	breakGlass, err := BreakGlassOf(v, actor, node, now)
 	if err != nil {
 		return Explanation{}, err
 	}

@@ -25,6 +25,8 @@ type Scope struct {
 	// of other territories too.
 	HoldsAllRecords func() bool
 
+	limit TerritoryLimit // applies in addition to the roles
+
 	territories      []crm.TerritoryID         // nil: not looked up yet
 	ownerRelations   map[crm.RecordID]relation // cached relation to the actor, by the owner's user id
 	parentRelations  map[crm.RecordID]relation // cached relation of a parent record's owner to the actor, by the parent's id
@@ -53,9 +55,9 @@ func NeedsAuthorization(actor string) bool {
 // Of has no time parameter, so it ignores break-glass access.
 func Of(v crm.View, actor string) (*Scope, error) { return ForAction(v, actor, Read, nil) }
 
-// At is like Of, but includes break-glass access that is active at the given time.
-func At(v crm.View, actor string, now time.Time) (*Scope, error) {
-	breakGlass, err := BreakGlassOf(v, actor, now)
+// At is like Of, but includes break-glass access that is active at the given node and time.
+func At(v crm.View, actor string, node crm.NodeID, now time.Time) (*Scope, error) {
+	breakGlass, err := BreakGlassOf(v, actor, node, now)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +150,7 @@ func (s *Scope) Schema() *crm.Schema { return s.schema }
 func (s *Scope) CanReadAll(e crm.EntityID) bool {
 	g := s.grants[e]
 	switch {
-	case g == nil || g.referenceSpec != nil || g.inherited:
+	case g == nil || g.referenceSpec != nil || g.inherited || s.limit != nil:
 		return false
 	case g.levels[Read] == Territory:
 		return s.HoldsAllRecords != nil && s.HoldsAllRecords()
@@ -246,7 +248,7 @@ func (s *Scope) May(a Action, r *crm.Record) (bool, error) { return s.may(a, row
 
 func (s *Scope) may(a Action, r Row) (bool, error) {
 	g := s.grants[r.Entity]
-	if g == nil {
+	if g == nil || !s.limit.Allows(r.Territory) {
 		return false, nil
 	}
 	l := s.level(a, r.Entity)

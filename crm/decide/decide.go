@@ -154,7 +154,7 @@ func (d *decider) run() error {
 			return err
 		}
 	}
-	d.alertBreakGlass()
+	grantBreakGlass(d)
 	if err := d.checkSchema(); err != nil {
 		return err
 	}

@@ -64,6 +64,8 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 			d.put(r, f.ID, in.Value)
 		}
 		return nil
+	case e.ID == crm.EntityBreakGlass && f.ID == crm.BreakGlassUntil && cur != nil:
+		return shortenBreakGlass(d, r, in.Value)
 	case op.Kind == crm.OpFill && cur != nil && !cur.Value.IsNull() && !f.Stricter(in.Value, cur.Value):
 		d.keepExisting(i, e, r, f, *cur, in.Value, op)
 		return nil

@@ -16,7 +16,7 @@ func TestBreakGlass(t *testing.T) {
 	m := newRBACServer(t)
 	dir := t.TempDir()
 	m.now = time.Now()
-	m.restart(func(c *setup) { c.Core.Audit, c.Core.Now = openAudit(t, dir), time.Now })
+	m.restart(func(c *setup) { c.Core.Self, c.Core.Audit, c.Core.Now = testNodeID, openAudit(t, dir), time.Now })
 	for _, role := range []string{"service", "manager", "auditor"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}

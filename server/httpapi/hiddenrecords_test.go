@@ -16,7 +16,7 @@ func TestMutations_ErrorsDoNotRevealHiddenRecords(t *testing.T) {
 		must(t, json.Unmarshal([]byte(m.do(t, "system", "POST", "/api/v1/"+entity, fields, 201)), &w))
 		return w.Record.ID
 	}
-	create("territory", `{"code":"osl","name":"Oslo"}`)
+	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	sales := create("user", `{"name":"sales","email":"sales@example.com","roles":["sales"],"site":"lisbon"}`)
 	hiddenAccount, visibleAccount := create("account", `{"name":"Far","territory":"osl","external_id":"F-1","rating":"hot"}`), create("account", fmt.Sprintf(`{"name":"Near","territory":"lis","owner":%q}`, sales))
 	deal := create("opportunity", fmt.Sprintf(`{"name":"Secret","account":%q,"stage":"Qualification"}`, hiddenAccount))

@@ -73,7 +73,7 @@ func newRBACServer(t *testing.T, extraRoles ...crm.Request) *permissionMatrix {
 			m.permissions[role][entity] = op
 		}
 	}
-	m.do(t, "system", "POST", "/api/v1/site", `{"name":"lisbon","territories":["lis"]}`, 201)
+	m.do(t, "system", "POST", "/api/v1/sites", `{"name":"lisbon","territories":["lis"]}`, 201)
 	return m
 }
 
@@ -499,7 +499,7 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 		must(t, json.Unmarshal(w.Record, &r))
 		return r.ID
 	}
-	create("territory", `{"code":"osl","name":"Oslo"}`)
+	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	userByLevel := map[string]string{}
 	for _, level := range levels {
 		userByLevel[level] = create("user", fmt.Sprintf(`{"name":"me","email":"%s@example.com","roles":["sees %s"],"team":"%s","site":"lisbon"}`, level, level, level))
@@ -621,7 +621,7 @@ func TestPermissions_Customer(t *testing.T) {
 // The change stream reports only records that the user can see.
 func TestPermissions_FilterChangeStream(t *testing.T) {
 	m := newRBACServer(t)
-	m.do(t, "system", "POST", "/api/v1/territory", `{"code":"osl","name":"Oslo"}`, 201)
+	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	m.do(t, "system", "POST", "/api/v1/user", `{"name":"Ana","email":"ana@example.com","roles":["shipping"],"site":"lisbon"}`, 201)
 	m.token = "ana@example.com"
 	ana := m.listen(t, "/api/v1/changes", "")
@@ -643,7 +643,7 @@ func TestPermissions_ChangeStreamReportsLostAccess(t *testing.T) {
 		must(t, json.Unmarshal([]byte(m.do(t, "system", "POST", "/api/v1/"+entity, fields, 201)), &w))
 		ids[name] = w.Record.ID
 	}
-	create("oslo", "territory", `{"code":"osl","name":"Oslo"}`)
+	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	create("ana", "user", `{"name":"Ana","email":"ana@example.com","roles":["sales"],"site":"lisbon"}`)
 	create("rui", "user", `{"name":"Rui","email":"rui@example.com","roles":["sales"]}`)
 	create("moves", "account", `{"name":"Moves","territory":"lis"}`)

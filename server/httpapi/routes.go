@@ -21,7 +21,7 @@ import (
 // routes returns all routes of the API.
 func (s *Server) routes() []route {
 	return slices.Concat(s.recordRoutes(), s.salesRoutes(), s.reportRoutes(), s.jobRoutes(), s.accountRoutes(), s.privacyRoutes(),
-		s.nodeRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes())
+		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes())
 }
 
 // recordRoutes returns the routes that apply to every entity. In a summary, {entity} stands for the

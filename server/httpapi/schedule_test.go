@@ -23,6 +23,7 @@ func TestSchedule(t *testing.T) {
 	s := newTestServer(t, func(c *setup) {
 		c.Core.Self, c.Core.Mail = 7, app.Mailer{Sender: sender, BaseURL: "https://lisbon.example.com"}
 	})
+	s.addMasters()
 	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
 	for _, invalidFields := range []api.Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
 		fields := api.Fields{"report": report, "every": "day", "to": "ana@example.com"}
@@ -71,6 +72,7 @@ func TestSchedule(t *testing.T) {
 func newMailServer(t *testing.T) (m *permissionMatrix, users []string, sendNextDay func() (subjects []string, err error)) {
 	sink := smtpsink.New(t, nil, false, nil)
 	m = newRBACServer(t)
+	m.addMasters()
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Sender = 7, sender })
 	for _, name := range []string{"ana", "rui"} {

@@ -42,7 +42,7 @@ func TestTimeZone_DatesDocuments(t *testing.T) {
 	s := newYearServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	s.mustCreate(t, "rule", api.Fields{"name": "first contact", "entity": "opportunity", "kind": "default", "field": "engage_date", "expression": "date(updated_at)"})
-	s.mustCreate(t, "site", api.Fields{"name": "sydney", "time_zone": "Australia/Sydney"})
+	must(t, s.addSite("sydney", "Australia/Sydney"))
 	s.mustCreate(t, "user", api.Fields{"name": "A", "email": "site@example.com", "site": "sydney"})
 	s.mustCreate(t, "user", api.Fields{"name": "B", "email": "own@example.com", "site": "sydney", "time_zone": "America/Lima"})
 	wantDate := func(actor, zone, want string) {
@@ -62,14 +62,14 @@ func TestTimeZone_DatesDocuments(t *testing.T) {
 	wantDate("admin", "Australia/Sydney", "2027-01-01")
 	wantDate("site@example.com", "", "2027-01-01")
 	wantDate("site@example.com", "UTC", "2026-12-31")
-	s.mustCreate(t, "site", api.Fields{"name": "hq", "time_zone": "Asia/Kolkata"})
+	must(t, s.addSite("hq", "Asia/Kolkata"))
 	wantDate("admin", "", "2027-01-01")
 	wantDate("own@example.com", "", "2026-12-31")
 
 	if _, _, err := s.clientInZone("admin", "Mars/Olympus").Page(t.Context(), "account", client.Query{}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("unknown zone in a request: got %v, want invalid", err)
 	}
-	if _, err := s.client.Create(t.Context(), "site", api.Fields{"name": "mars", "time_zone": "Mars/Olympus"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	if err := s.addSite("mars", "Mars/Olympus"); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("unknown zone of a site: got %v, want invalid", err)
 	}
 }
@@ -136,4 +136,9 @@ func TestTimeZone_WorkbookExport(t *testing.T) {
 	if got, want := slices.Concat(rows...), []string{"at", "2026-04-05 02:30:00 UTC+10:00", "2027-01-01 07:00:00 UTC+11:00"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+func (s *testServer) addSite(name, zone string) error {
+	_, err := s.client.AddSite(s.tb.Context(), api.NewSite{Name: name, SiteSettings: api.SiteSettings{TimeZone: &zone}}, 0)
+	return err
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -42,7 +41,7 @@ type siteRecord struct {
 }
 
 // Read returns the state. It returns store errors unchanged, and an error with code corrupt if the rollout
-// fields were edited by hand.
+// fields cannot be decoded.
 func Read(r *store.Reader) (*State, error) {
 	fleet, err := discovery.Read(r)
 	if err != nil {
@@ -79,7 +78,7 @@ func (s *State) decode(rec *crm.Record) error {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "read rollout", Item: rec.ID.String(), Err: err,
-		Message: fmt.Sprintf("the record was edited by hand; run `tradepost record update node %s rollout=` to clear all rollouts without changing the fleet", rec.ID)}
+		Message: "the stored rollout cannot be decoded; run `tradepost node check`, and make sure that this node runs the same version as the other masters"}
 }
 
 // maxDecompressedBytes limits the size of a stored plan's JSON after decompression.

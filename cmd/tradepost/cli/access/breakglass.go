@@ -14,7 +14,9 @@ func breakGlassCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use: "break-glass", Short: "Manage temporary break-glass access",
 		Long: `Manage break-glass access: an extra role for up to one hour. A second person must approve
-it, unless the branch is offline, in which case it takes effect immediately.
+it, unless the branch is offline, in which case it takes effect immediately. Access
+that is granted at a branch is valid only at that branch. It can be ended at any node, and
+never extended.
 
 Everything done with break-glass access is flagged in the audit log, and the access is
 submitted for review.`,
@@ -64,6 +66,6 @@ func breakGlassList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.NewListing(page.Items), cli.RecordGrid(page.Items, []string{"id", "user", "role", "until", "approved_by", "unapproved", "reason", "ticket"}).Render)
+			return c.Print(cli.NewListing(page.Items), cli.RecordGrid(page.Items, []string{"id", "user", "role", "site", "until", "approved_by", "unapproved", "reason", "ticket"}).Render)
 		}}
 }

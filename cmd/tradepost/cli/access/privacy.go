@@ -279,6 +279,11 @@ To activate a rule, run "tradepost record update retention_rule ID active=true".
 					g.Add(rule.Rule, rule.Entity, rule.Action, rule.Active, rule.Count, rule.Retained, strings.Join(examples, ", "))
 				}
 				g.Render(w)
+				for _, rule := range preview.Items {
+					if rule.Stopped != "" {
+						fmt.Fprintf(w, "\nThe rule %q does not run: %s.\n", rule.Rule, cli.Sanitize(rule.Stopped))
+					}
+				}
 			})
 		}}
 }

@@ -51,7 +51,7 @@ Run this command against a master.`,
 			return err
 		}
 		number := n.Node
-		record, err := ReplicaRecord(ctx, cl, number)
+		_, err = ReplicaRecord(ctx, cl, number)
 		alreadyRemoved := stolen && crm.CodeOf(err) == crm.CodeGuard // the node was already removed, either before the theft was discovered or by an interrupted run of this command
 		if err != nil && !alreadyRemoved {
 			return err
@@ -64,7 +64,7 @@ Run this command against a master.`,
 			return err
 		}
 		if !alreadyRemoved {
-			if _, err := cl.Patch(ctx, "node", record.ID, record.ETag, api.Fields{"status": "removed"}, client.Wait(api.MaxWait)); err != nil {
+			if _, err := cl.RemoveReplica(ctx, number, client.Wait(api.MaxWait)); err != nil {
 				return err
 			}
 		}

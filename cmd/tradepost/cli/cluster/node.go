@@ -171,11 +171,10 @@ remove-peer".`,
 			return err
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			record, err := ReplicaRecord(ctx, cl, number)
-			if err != nil {
+			if _, err := ReplicaRecord(ctx, cl, number); err != nil {
 				return client.EditResult{}, err
 			}
-			return cl.Patch(ctx, "node", record.ID, record.ETag, api.Fields{"status": "removed"}, w)
+			return cl.RemoveReplica(ctx, number, w)
 		})
 	}
 	return cmd

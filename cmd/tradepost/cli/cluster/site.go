@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func siteCommand(c *cli.Env) *cobra.Command {
@@ -25,7 +23,6 @@ commands that change sites against a master.`,
 }
 
 func siteAdd(c *cli.Env) *cobra.Command {
-	var defaultTerritory string
 	var territories []string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
@@ -33,74 +30,59 @@ func siteAdd(c *cli.Env) *cobra.Command {
 		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --language pt --territories iberia --default-territory iberia`, Args: cli.WantArgs("NAME"),
 	}
 	f := cmd.Flags()
-	location := locationFlags(cmd)
-	f.StringVar(&defaultTerritory, "default-territory", "", "code of the territory for new records that do not belong to an account")
+	settings := settingsFlags(c, cmd)
 	f.StringSliceVar(&territories, "territories", nil, "codes of the territories to replicate to the site")
 	wait.Register(cmd)
-	c.CompleteFlagFromNode(cmd, "default-territory", cli.CompleteFieldValues("territory", "code"))
 	c.CompleteFlagFromNode(cmd, "territories", cli.CompleteFieldValues("territory", "code"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := location()
-		fields["name"] = args[0]
-		if defaultTerritory != "" {
-			fields["home_territory"] = defaultTerritory
-		}
-		if len(territories) > 0 {
-			fields["territories"] = territories
-		}
+		site := api.NewSite{Name: args[0], Territories: territories, SiteSettings: settings()}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.Create(ctx, "site", fields, w)
+			return cl.AddSite(ctx, site, w)
 		})
 	}
 	return cmd
 }
 
-// locationFlags registers the flags that describe where a site is. The returned function returns the fields
-// for the flags that were passed; an empty value clears its field.
-func locationFlags(cmd *cobra.Command) func() api.Fields {
+// settingsFlags registers the flags for a site's settings. The returned function returns the settings whose
+// flags were passed.
+func settingsFlags(c *cli.Env, cmd *cobra.Command) func() api.SiteSettings {
 	f := cmd.Flags()
-	values := map[string]*string{
-		"city":      f.String("city", "", "city of the site"),
-		"country":   f.String("country", "", "country name or code, used for phone numbers that have no country code"),
-		"language":  f.String("language", "", "code of the language by which the site sorts lists, such as sv"),
-		"time_zone": f.String("time-zone", "", "time zone for users who have none, such as Europe/Lisbon"),
-	}
-	return func() api.Fields {
-		fields := api.Fields{}
-		for name, value := range values {
-			if *value != "" {
-				fields[name] = *value
-			} else if f.Changed(strings.ReplaceAll(name, "_", "-")) {
-				fields[name] = nil
-			}
+	f.String("city", "", "city of the site")
+	f.String("country", "", "country name or code, used for phone numbers that have no country code")
+	f.String("language", "", "code of the language by which the site sorts lists, such as sv")
+	f.String("time-zone", "", "time zone for users who have none, such as Europe/Lisbon")
+	f.String("default-territory", "", "code of the territory for new records that do not belong to an account")
+	c.CompleteFlagFromNode(cmd, "default-territory", cli.CompleteFieldValues("territory", "code"))
+	passed := func(name string) *string {
+		if !f.Changed(name) {
+			return nil
 		}
-		return fields
+		return new(f.Lookup(name).Value.String())
+	}
+	return func() api.SiteSettings {
+		return api.SiteSettings{City: passed("city"), Country: passed("country"), Language: passed("language"), TimeZone: passed("time-zone"), HomeTerritory: passed("default-territory")}
 	}
 }
 
 func siteUpdate(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "update NAME", Short: "Change the city, country, language or time zone of a site", Args: cli.WantArgs("NAME"),
-		Long: `Change the city, country, language or time zone of a site. An empty value clears the
-setting. When the language changes, the site's nodes rebuild the indexes by which they sort
-lists, and apply no other edits until they are done.`,
+		Use: "update NAME", Short: "Change the settings of a site", Args: cli.WantArgs("NAME"),
+		Long: `Change the city, country, language, time zone or default territory of a site. An empty
+value clears the setting. When the language changes, the site's nodes rebuild the indexes
+by which they sort lists, and apply no other edits until they are done.`,
 		Example:           `  tradepost site update stockholm --country SE --language sv`,
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
-	location := locationFlags(cmd)
+	settings := settingsFlags(c, cmd)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := location()
-		if len(fields) == 0 {
-			return cli.UsageError("site update", "pass --city, --country, --language or --time-zone")
+		change := api.SiteChange{SiteSettings: settings()}
+		if change.SiteSettings == (api.SiteSettings{}) {
+			return cli.UsageError("site update", "pass --city, --country, --language, --time-zone or --default-territory")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			site, err := findSite(ctx, cl, args[0])
-			if err != nil {
-				return client.EditResult{}, err
-			}
-			return cl.Patch(ctx, "site", site.ID, site.ETag, fields, w)
+			return cl.ChangeSite(ctx, args[0], change, w)
 		})
 	}
 	return cmd
@@ -115,14 +97,10 @@ Territories and their records are kept, and orders keep the site's name. Run thi
 command against a master.`,
 		Example: `  tradepost site remove lisbon`,
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-			site, err := findSite(ctx, cl, args[0])
-			if err != nil {
-				return err
-			}
 			if err := c.Confirm("remove site " + args[0]); err != nil {
 				return err
 			}
-			deleted, err := cl.Delete(ctx, "site", site.ID, site.ETag, 0)
+			deleted, err := cl.RemoveSite(ctx, args[0], 0)
 			if err != nil {
 				return err
 			}
@@ -154,24 +132,8 @@ docs/administration/permissions.md for the rationale.`,
 			return cli.UsageError("site lease", "HOURS must be a whole number, such as 72")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			site, err := findSite(ctx, cl, args[0])
-			if err != nil {
-				return client.EditResult{}, err
-			}
-			return cl.Patch(ctx, "site", site.ID, site.ETag, api.Fields{"lease_hours": hours}, w)
+			return cl.ChangeSite(ctx, args[0], api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, w)
 		})
 	}
 	return cmd
-}
-
-// findSite returns the record of the site with the given name.
-func findSite(ctx context.Context, cl *client.Client, name string) (api.Record, error) {
-	page, _, err := cl.Page(ctx, "site", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
-	if err != nil {
-		return api.Record{}, err
-	}
-	if len(page.Items) == 0 {
-		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such site; run tradepost site list to see all sites"}
-	}
-	return page.Items[0], nil
 }

@@ -9,8 +9,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func territoryCommand(c *cli.Env) *cobra.Command {
@@ -19,7 +17,7 @@ func territoryCommand(c *cli.Env) *cobra.Command {
 		Short: "Manage territories",
 		Long: `Manage territories. A territory is a set of records that are replicated together. Run
 commands that change territories against a master.`,
-	}, territoryAdd(c),
+	}, territoryAdd(c), territoryRename(c),
 		cli.ListCommand(c, "territory", "List territories", "code", "name", "number"), territoryGrant(c), territoryRevoke(c))
 }
 
@@ -34,9 +32,27 @@ func territoryAdd(c *cli.Env) *cobra.Command {
 			name = args[0]
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.Create(ctx, "territory", api.Fields{"code": args[0], "name": name}, w)
+			return cl.AddTerritory(ctx, args[0], name, w)
 		})
 	}
+	return cmd
+}
+
+func territoryRename(c *cli.Env) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use:               "rename CODE NAME",
+		Short:             "Change the display name of a territory",
+		Example:           `  tradepost territory rename iberia "Spain and Portugal"`,
+		Args:              cli.WantArgs("CODE", "NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("territory", "code")),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+				return cl.RenameTerritory(ctx, args[0], args[1], w)
+			})
+		},
+	}
+	wait.Register(cmd)
 	return cmd
 }
 
@@ -49,7 +65,7 @@ func territoryGrant(c *cli.Env) *cobra.Command {
 		Args:              cli.WantArgs("SITE", "CODE..."),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteSiteThenTerritories),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return changeGrants(c, cmd, &wait, "add", args[0], args[1:])
+			return changeGrants(c, cmd, &wait, args[0], api.SiteChange{Grant: args[1:]})
 		},
 	}
 	wait.Register(cmd)
@@ -70,27 +86,13 @@ func territoryRevoke(c *cli.Env) *cobra.Command {
 		if err := c.Confirm("purge " + strings.Join(args[1:], ", ") + " from the replicas of " + args[0]); err != nil {
 			return err
 		}
-		return changeGrants(c, cmd, &wait, "remove", args[0], args[1:])
+		return changeGrants(c, cmd, &wait, args[0], api.SiteChange{Revoke: args[1:]})
 	}
 	return cmd
 }
 
-// changeGrants adds territories to a site or removes them. verb is "add" or "remove".
-func changeGrants(c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag, verb, site string, codes []string) error {
+func changeGrants(c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag, site string, change api.SiteChange) error {
 	return cli.RunEdit(c, cmd, wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-		for _, code := range codes {
-			page, _, err := cl.Page(ctx, "territory", client.Query{Filter: "code == " + query.Literal(crm.TextValue(code))})
-			if err != nil {
-				return client.EditResult{}, err
-			}
-			if len(page.Items) == 0 && code != "shared" {
-				return client.EditResult{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; run tradepost territory list to see all territories"}
-			}
-		}
-		siteRecord, err := findSite(ctx, cl, site)
-		if err != nil {
-			return client.EditResult{}, err
-		}
-		return cl.Patch(ctx, "site", siteRecord.ID, siteRecord.ETag, api.Fields{"territories": map[string][]string{verb: codes}}, w)
+		return cl.ChangeSite(ctx, site, change, w)
 	})
 }

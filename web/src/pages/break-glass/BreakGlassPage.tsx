@@ -82,6 +82,9 @@ function RequestCard({ item }: { item: Item }) {
         {item.approved_by !== undefined && (
           <Text size="sm">{i18n.t("Approved by {name}", { name: userNameOf(String(item.approved_by)) })}</Text>
         )}
+        {item.site !== undefined && (
+          <Text size="sm">{i18n.t("Valid only at {site}", { site: String(item.site) })}</Text>
+        )}
         {item.unapproved === true && (
           <Text size="sm">{i18n.t("Granted without approval because the branch was offline.")}</Text>
         )}

@@ -14,8 +14,8 @@ import {
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
+import { callApi } from "../../api/client";
 import { queryClient } from "../../api/hooks";
-import { updateRecord } from "../../api/records";
 import type { Site, Territory } from "../../api/sites";
 import type { User } from "../../api/users";
 import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
@@ -31,6 +31,11 @@ function languageOptions(current: string) {
   const options = sortLanguages.split(" ").map((value) => ({ value, label: names.of(value) ?? value }));
   if (current && !options.some((o) => o.value === current)) options.push({ value: current, label: current });
   return options.sort((a, b) => a.label.localeCompare(b.label, i18n.locale));
+}
+
+// ifChanged omits a setting that the user did not change, so that saving keeps a concurrent change to it.
+function ifChanged<T>(value: T, saved: T): T | undefined {
+  return value === saved ? undefined : value;
 }
 
 interface Props {
@@ -62,13 +67,16 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
     Number(leaseHours) === (site.lease ?? defaultLeaseHours);
   const save = useMutation({
     mutationFn: () =>
-      updateRecord("site", site.id, site.etag, {
-        territories: assigned,
-        home_territory: homeTerritory || null,
-        country: country.trim() || null,
-        language: language || null,
-        time_zone: timeZone || null,
-        lease_hours: Number(leaseHours) === defaultLeaseHours && !site.lease ? null : Number(leaseHours),
+      callApi("PATCH", `sites/${encodeURIComponent(site.name)}`, {
+        body: {
+          grant: added,
+          revoke: removed,
+          home_territory: ifChanged(homeTerritory, site.home),
+          country: ifChanged(country.trim(), site.country),
+          language: ifChanged(language, site.language),
+          time_zone: ifChanged(timeZone, site.timeZone),
+          lease_hours: ifChanged(Number(leaseHours), site.lease ?? defaultLeaseHours),
+        },
       }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "site"] }),
   });

@@ -2,9 +2,9 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Card, Group, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
+import { callApi } from "../../api/client";
 import { queryClient, useStatus } from "../../api/hooks";
 import { useReport } from "../../api/lists";
-import { createRecord } from "../../api/records";
 import { useSites, useTerritories } from "../../api/sites";
 import { useUsers } from "../../api/users";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
@@ -109,7 +109,7 @@ function NewTerritoryForm() {
     .replace(/[^a-z0-9]+/g, "-")
     .replace(/^-|-$/g, "");
   const add = useMutation({
-    mutationFn: () => createRecord("territory", { code, name: name.trim() }),
+    mutationFn: () => callApi("POST", "territories", { body: { code, name: name.trim() } }),
     onSuccess: () => setName(""),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "territory"] }),
   });

@@ -1,0 +1,28 @@
+package app
+
+import "github.com/tradepost-crm/tradepost/crm"
+
+// membershipCommands holds, for each entity that defines the cluster's membership, the commands that change it.
+var membershipCommands = map[crm.EntityID]string{
+	crm.EntityNode: "`tradepost node remove` for a replica, `tradepost operator raft remove-peer` for a master, " +
+		"`tradepost node set` for addresses and roles, or `tradepost plan` for rollouts",
+	crm.EntitySite: "`tradepost site add`, `tradepost site update`, `tradepost site lease`, `tradepost site remove`, " +
+		"`tradepost territory grant` or `tradepost territory revoke`",
+	crm.EntityTerritory: "`tradepost territory add` or `tradepost territory rename`",
+	crm.EntityJoinToken: "`tradepost token create` or `tradepost token revoke`",
+}
+
+// requireMembershipOperation refuses a change of the cluster's membership that was written as an ordinary
+// edit, because it would skip the checks of the operation, such as the one that protects the quorum. The
+// node's own edits are exempt.
+func requireMembershipOperation(c Caller, ops []crm.Op) error {
+	if c.MembershipOperation || c.Channel == System && c.AuthoredAt == 0 {
+		return nil
+	}
+	for i := range ops {
+		if commands, ok := membershipCommands[ops[i].Entity]; ok {
+			return &crm.Error{Code: crm.CodeForbidden, Item: "membership", Message: "cluster membership cannot be changed by editing records; against a master, run " + commands}
+		}
+	}
+	return nil
+}

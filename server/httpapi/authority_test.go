@@ -1,0 +1,205 @@
+package httpapi
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+// lisbonBranch is the replica that every testNode has a record of.
+const lisbonBranch = crm.NodeID(1)
+
+// addMasters creates the node records up to testNodeID, as masters.
+func (n *testNode) addMasters() {
+	for number := lisbonBranch + 1; number <= testNodeID; number++ {
+		n.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.RecordID{2, byte(number)},
+			Cells: []crm.Input{{Field: crm.NodeSite, Value: crm.TextValue("hq")}, {Field: crm.NodeRole, Value: crm.ChoiceValue("master")}, {Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}}}}})
+	}
+}
+
+// A twoTerritories is a master with the admin Ana, and one account each in Lisbon and Oslo.
+type twoTerritories struct {
+	*permissionMatrix
+	t    *testing.T
+	sink *smtpsink.Sink
+	ana  string // the ID of the user
+}
+
+const anaEmail = "ana@example.com"
+
+func newTwoTerritories(t *testing.T) *twoTerritories {
+	m := &twoTerritories{permissionMatrix: newRBACServer(t), t: t, sink: smtpsink.New(t, nil, false, nil)}
+	m.addMasters()
+	m.restart(func(c *setup) {
+		c.Core.Self = testNodeID
+		c.Core.Mail.Sender = &mail.Sender{Settings: mail.Settings{Server: m.sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	})
+	m.editAt(testNodeID, "system", "create", "territory", "", api.Fields{"code": "osl", "name": "Oslo"})
+	m.ana = m.create(t, "system", "user", `{"name":"Ana","email":%q,"roles":["admin"],"site":"lisbon"}`, anaEmail)
+	m.create(t, "system", "account", `{"name":"Near","territory":"lis"}`)
+	m.create(t, "system", "account", `{"name":"Far","territory":"osl"}`)
+	return m
+}
+
+// ops returns an edit that is based on the current version of its record.
+func (m *twoTerritories) ops(verb, entity, id string, fields api.Fields) []crm.Op {
+	op := crm.OpJSON{Op: verb, Entity: entity, Record: id, Fields: map[string]json.RawMessage{}}
+	for name, raw := range fields.JSON() {
+		op.Fields[name] = raw
+	}
+	var ops []crm.Op
+	must(m.t, m.base.View(func(tx *store.Tx) (err error) { ops, err = crm.ParseOps(tx.Schema(), []crm.OpJSON{op}); return err }))
+	ops[0].BaseVersion = crm.Version{Timeline: uint32(testLineage.Timeline), Rev: 1 << 30}
+	return ops
+}
+
+// editAt applies an edit that the node sent in the name of the actor, and returns the record's ID. It skips
+// the limits on what a branch may write, because the limits on what it causes to run must hold without them.
+func (m *twoTerritories) editAt(node crm.NodeID, actor, verb, entity, id string, fields api.Fields) string {
+	m.t.Helper()
+	if id == "" {
+		id = m.server.cfg.App.NewID().String()
+	}
+	ops := m.ops(verb, entity, id, fields)
+	m.seq++
+	out, err := m.decide(&crm.Mutation{Node: node, Seq: m.seq, Timeline: testLineage.Timeline, Actor: actor, HLC: crm.NewHLC(m.now.UnixMilli()), Ops: ops})
+	if must(m.t, err); out.Kind != crm.Accepted {
+		m.t.Fatalf("%s %s: %+v", verb, entity, out)
+	}
+	return id
+}
+
+// schedule creates a report of all account names and its schedule, and returns their IDs.
+func (m *twoTerritories) schedule(node crm.NodeID, actor string) (report, schedule string) {
+	report = m.editAt(node, actor, "create", "saved_report", "", api.Fields{"name": "Accounts", "entity": "account", "group": "name", "measure": "count", "shared": true})
+	return report, m.editAt(node, actor, "create", "report_schedule", "", api.Fields{"report": report, "every": "day", "to": "x@example.com", "format": "csv", "node": testNodeID})
+}
+
+// wantMailed checks which accounts the next day's emails name.
+func (m *twoTerritories) wantMailed(want ...string) {
+	m.t.Helper()
+	m.advance(24 * time.Hour)
+	must(m.t, m.server.cfg.Reports.SendDue(m.t.Context(), map[crm.RecordID]time.Time{}))
+	var got []string
+	for m.sink.UnreadCount() > 0 {
+		for _, encoded := range m.sink.Next(m.t).Files {
+			file, err := base64.StdEncoding.DecodeString(encoded)
+			must(m.t, err)
+			got = append(got, slices.DeleteFunc([]string{"Far", "Near"}, func(name string) bool { return !strings.Contains(string(file), name) })...)
+		}
+	}
+	if !slices.Equal(got, want) {
+		m.t.Errorf("the emails name the accounts %q, want %q", got, want)
+	}
+}
+
+// A report that was scheduled at a branch has only that branch's territories, whoever the branch claims to be.
+func TestSchedule_LimitedToAuthoringBranch(t *testing.T) {
+	for _, actor := range []string{anaEmail, "admin", app.ClusterActor} {
+		t.Run(actor, func(t *testing.T) {
+			m := newTwoTerritories(t)
+			m.schedule(lisbonBranch, actor)
+			m.wantMailed("Near")
+			m.wantMailed("Near") // the master has now edited the schedule to record the run
+			m.editAt(testNodeID, "system", "patch", "node", crm.RecordID{2}.String(), api.Fields{"status": "removed"})
+			m.wantMailed()
+		})
+	}
+}
+
+// A branch cannot redirect a schedule of head office, even in the name of its author.
+func TestSchedule_ChangedAtBranch(t *testing.T) {
+	for name, change := range map[string]func(m *twoTerritories, report, schedule string){
+		"recipients": func(m *twoTerritories, _, schedule string) {
+			m.editAt(lisbonBranch, anaEmail, "patch", "report_schedule", schedule, api.Fields{"to": "thief@example.com"})
+		},
+		"recipients by another user": func(m *twoTerritories, _, schedule string) {
+			m.editAt(testNodeID, "rui", "patch", "report_schedule", schedule, api.Fields{"to": "rui@example.com"})
+		},
+		"restore": func(m *twoTerritories, _, schedule string) {
+			m.editAt(testNodeID, anaEmail, "delete", "report_schedule", schedule, nil)
+			m.editAt(lisbonBranch, anaEmail, "restore", "report_schedule", schedule, nil)
+		},
+		"report": func(m *twoTerritories, report, _ string) {
+			m.editAt(lisbonBranch, anaEmail, "patch", "saved_report", report, api.Fields{"group": "name, phone"})
+			m.editAt(testNodeID, anaEmail, "patch", "saved_report", report, api.Fields{"name": "Renamed"})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newTwoTerritories(t)
+			report, schedule := m.schedule(testNodeID, anaEmail)
+			m.wantMailed("Far", "Near")
+			change(m, report, schedule)
+			m.wantMailed()
+			if got := m.do(t, "system", "GET", "/api/v1/report_schedule/"+schedule, "", 200); !strings.Contains(got, "create it again") {
+				t.Errorf("the schedule does not say why it stopped: %s", got)
+			}
+		})
+	}
+}
+
+// A retention rule erases only in the territories of the node where it was written, and only while its author
+// may erase.
+func TestRetention_RunsWithAuthorsAuthority(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		node crm.NodeID
+		role string // of the author when the rule runs
+		want []string
+	}{
+		{"master", testNodeID, "admin", nil},
+		{"branch", lisbonBranch, "admin", []string{"Far"}},
+		{"demoted author", testNodeID, "manager", []string{"Far", "Near"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := newTwoTerritories(t)
+			m.editAt(c.node, anaEmail, "create", "retention_rule", "", api.Fields{"name": "All", "entity": "account", "months": 1, "action": "delete", "active": true})
+			m.do(t, "system", "PATCH", "/api/v1/user/"+m.ana, `{"roles":["`+c.role+`"]}`, 200)
+			retention := privacy.Retention{Node: m.server.cfg.App.TrustedNode(app.System), Rand: rand.Reader, Logger: slog.New(slog.DiscardHandler)}
+			must(t, retention.ApplyRules(t.Context(), noon.AddDate(1, 0, 0)))
+			list := m.do(t, "system", "GET", "/api/v1/account", "", 200)
+			if got := slices.DeleteFunc([]string{"Far", "Near"}, func(name string) bool { return !strings.Contains(list, name) }); !slices.Equal(got, c.want) {
+				t.Errorf("the accounts %q remain, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+// Deferred work that was defined at a branch writes only that branch's territories, also at a master.
+func TestDeferredCaller_Write(t *testing.T) {
+	m := newTwoTerritories(t)
+	near, far := m.create(t, "system", "account", `{"name":"A","territory":"lis"}`), m.create(t, "system", "account", `{"name":"B","territory":"osl"}`)
+	newID := m.server.cfg.App.NewID().String()
+	for _, c := range []struct {
+		verb, entity, id string
+		fields           api.Fields
+		want             crm.Code
+	}{
+		{"patch", "account", near, api.Fields{"name": "C"}, ""},
+		{"patch", "account", far, api.Fields{"name": "C"}, crm.CodeNotFound},
+		{"patch", "account", near, api.Fields{"territory": "osl"}, crm.CodeTerritory},
+		{"create", "account", newID, api.Fields{"name": "D", "territory": "osl"}, crm.CodeTerritory},
+		{"patch", "user", m.ana, api.Fields{"roles": []string{"sales"}}, crm.CodeTerritory},
+	} {
+		caller := app.DeferredCaller(access.Author{Actor: anaEmail, Node: lisbonBranch})
+		_, err := m.server.cfg.App.Commit(t.Context(), caller, crm.Request{Intent: "test", Ops: m.ops(c.verb, c.entity, c.id, c.fields)})
+		if (err == nil) != (c.want == "") || err != nil && crm.CodeOf(err) != c.want {
+			t.Errorf("%s %s %v: got %v, want %q", c.verb, c.entity, c.fields, err, c.want)
+		}
+	}
+}

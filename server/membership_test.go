@@ -1,0 +1,53 @@
+package server
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// Cluster membership changes only through its own operations.
+func TestMembership_NoRecordEdits(t *testing.T) { inVirtualTime(t, testMembershipNoRecordEdits) }
+
+func testMembershipNoRecordEdits(t *testing.T) {
+	master, branch := newPair(t)
+	ctx := t.Context()
+	first := func(entity, filter string) string {
+		page, _, err := master.api.Page(ctx, entity, client.Query{Filter: filter})
+		must(t, err)
+		return page.Items[0].ID
+	}
+	site, replica := first("site", `name == "lisbon"`), first("node", `role == "replica"`)
+	for _, n := range []*testNode{branch, master} {
+		wantRefused := func(remedy string) func(any, error) {
+			return func(_ any, err error) {
+				t.Helper()
+				if crm.CodeOf(err) != crm.CodeForbidden || !strings.Contains(err.Error(), remedy) {
+					t.Errorf("at the %s: got %v, want forbidden with the remedy %q", n.id.Role, err, remedy)
+				}
+			}
+		}
+		wantRefused("tradepost territory add")(n.api.Create(ctx, "territory", api.Fields{"code": "north", "name": "North"}, 0))
+		wantRefused("tradepost territory grant")(n.api.Patch(ctx, "site", site, "", api.Fields{"territories": []string{"headoffice"}}, 0))
+		wantRefused("tradepost site remove")(n.api.Delete(ctx, "site", site, "", 0))
+		wantRefused("tradepost token create")(n.api.Create(ctx, "join_token", api.Fields{"token": "t"}, 0))
+		wantRefused("tradepost node")(n.api.Mutate(ctx, api.MutationRequest{Intent: "node.announce",
+			Ops: []crm.OpJSON{{Op: "patch", Entity: "node", Record: replica, Fields: map[string]json.RawMessage{"http_address": json.RawMessage(`"thief:80"`)}}}}, 0))
+		wantRefused("tradepost node remove")(n.api.Patch(ctx, "node", replica, "", api.Fields{"status": "removed"}, 0))
+	}
+
+	_, err := branch.api.ChangeSite(ctx, "lisbon", api.SiteChange{Revoke: []string{"iberia"}}, 0)
+	wantCode(t, err, crm.CodeForbidden)
+	_, err = branch.api.RemoveReplica(ctx, branch.id.Node, 0)
+	wantCode(t, err, crm.CodeForbidden)
+	_, err = master.api.ChangeSite(ctx, "lisbon", api.SiteChange{Grant: []string{"headoffice"}}, 0)
+	wantCode(t, err, crm.CodeNotFound)
+	_, err = master.api.RemoveReplica(ctx, master.id.Node, 0)
+	wantCode(t, err, crm.CodeGuard)
+	_, err = master.api.RemoveReplica(ctx, branch.id.Node, 0)
+	must(t, err)
+}
