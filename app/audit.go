@@ -64,6 +64,8 @@ type auditState struct {
 	entry          audit.Entry
 	durable        bool // the entry is already durable
 	durableRecords int  // number of the entry's records that are already durable
+	requested      int  // number of the entry's records that the request itself named
+	exempt         int  // number of the entry's records that the quota does not count
 	routine        bool
 	edited         bool // the call has committed an edit
 }
@@ -76,6 +78,7 @@ func (c *Call) BeginAudit(op Operation, at time.Time) {
 	c.auditState = auditState{policy: op.Policy, entry: audit.Entry{Time: at, Kind: auditKinds[op.Policy], Action: op.Action, Route: op.Route, Request: op.Request, Entity: Truncate(op.Entity), Reason: Truncate(c.Reason)}}
 	if !op.Record.IsZero() {
 		c.Disclose(op.Record)
+		c.auditState.requested = 1
 	}
 }
 
@@ -104,22 +107,31 @@ func (c *Call) AuditReveal(field, reason string) error {
 	}
 	e := &c.auditState.entry
 	e.Kind, e.Action, e.Reason = KindReveal, "reveal."+field, reason
-	return c.writeAuditDurably()
+	err := c.writeAuditDurably()
+	c.auditState.exempt = 0
+	return err
 }
 
-// AuditExport durably logs that the records are about to be exported. It fails if the caller has exceeded
-// the export quota.
+// AuditExport durably logs that the records are about to be exported, together with those disclosed since
+// its last call. It fails if the caller has exceeded the export quota.
 func (c *Call) AuditExport(records []*crm.Record) error {
 	state := &c.auditState
 	if state.policy == 0 {
 		return nil
 	}
-	state.entry.Records = make([]crm.RecordID, len(records))
+	ids := make([]crm.RecordID, len(records), len(records)+len(state.entry.Records))
+	listed := make(map[crm.RecordID]bool, len(records))
 	for i, rec := range records {
-		state.entry.Records[i] = rec.ID
+		ids[i], listed[rec.ID] = rec.ID, true
 	}
-	state.durable, state.durableRecords = true, len(records)
+	for _, id := range state.entry.Records {
+		if !listed[id] {
+			ids, listed[id] = append(ids, id), true
+		}
+	}
 	e := c.auditEntry()
+	e.Records = ids
+	state.entry.Records, state.durable, state.durableRecords, state.exempt = nil, true, 0, 0
 	quotaErr := c.enforceQuota(&e, true)
 	return cmp.Or(c.App.cfg.Audit.Write(e), quotaErr)
 }
@@ -129,7 +141,7 @@ func (c *Call) writeAuditDurably() error {
 	if state.policy == 0 {
 		return nil
 	}
-	state.durable, state.durableRecords = true, len(state.entry.Records)
+	state.durable, state.durableRecords, state.exempt = true, len(state.entry.Records), len(state.entry.Records)
 	return c.App.cfg.Audit.Write(c.auditEntry())
 }
 
@@ -149,6 +161,13 @@ const dedupeWindow = 16
 func (c *Call) Disclose(id crm.RecordID) string {
 	c.disclose(id)
 	return id.String()
+}
+
+// DiscloseAll is like Disclose, for any number of records.
+func (c *Call) DiscloseAll(ids ...crm.RecordID) {
+	for _, id := range ids {
+		c.disclose(id)
+	}
 }
 
 // DiscloseIDString is like Disclose, for a record ID in string form. It ignores an invalid ID.
@@ -172,7 +191,7 @@ func (c *Call) disclose(id crm.RecordID) {
 func (c *Call) FinishAudit(outcome crm.Code) error {
 	state := &c.auditState
 	denied := outcome == crm.CodeUnauthorized || outcome == crm.CodeForbidden
-	if state.policy == 0 || state.policy == AuditDenials && !denied || state.durable && outcome == "" && state.durableRecords == len(state.entry.Records) {
+	if state.policy == 0 || state.policy == AuditDenials && !denied {
 		return nil
 	}
 	e := c.auditEntry()
@@ -180,10 +199,17 @@ func (c *Call) FinishAudit(outcome crm.Code) error {
 	if anonymous := c.Actor == "" || outcome == crm.CodeUnauthorized; anonymous && !c.App.anonymousRequests.shouldLog(&e, c.Address) {
 		return nil
 	}
-	if outcome != "" {
-		return c.App.cfg.Audit.Add(e)
+	if state.countsAgainstQuota(outcome) {
+		if err := c.enforceQuota(&e, state.policy == AuditExport); err != nil {
+			return cmp.Or(c.App.cfg.Audit.Add(e), err)
+		}
 	}
 	switch {
+	case outcome != "":
+	case state.durable && state.durableRecords == len(e.Records):
+		return nil
+	case state.policy == AuditExport:
+		return c.App.cfg.Audit.Write(e)
 	case state.routine || state.edited: // the edit has an entry of its own
 		e.Kind = ""
 	case len(e.Records) > 0 && (state.policy == AuditEdit || state.policy == AuditAction): // a dry run or a replayed request changed nothing, so log it as a read
@@ -191,11 +217,17 @@ func (c *Call) FinishAudit(outcome crm.Code) error {
 	case state.policy == AuditEdit || state.policy == AuditRead && len(e.Records) == 0 && e.Entity == "":
 		e.Kind = ""
 	}
-	var quotaErr error
-	if !state.durable {
-		quotaErr = c.enforceQuota(&e, false)
+	return c.App.cfg.Audit.Add(e)
+}
+
+// countsAgainstQuota reports whether the call has disclosed records that the quota must count. A blocked user
+// can still sign in, and gets the result of an action that has already taken effect.
+func (s *auditState) countsAgainstQuota(outcome crm.Code) bool {
+	exempt := s.exempt
+	if outcome != "" { // an error message may name other records, but does not show the requested one
+		exempt = max(exempt, s.requested)
 	}
-	return cmp.Or(c.App.cfg.Audit.Add(e), quotaErr)
+	return len(s.entry.Records) > exempt && s.entry.Kind != KindSession && (s.policy != AuditAction || !s.edited)
 }
 
 func (c *Call) auditEntry() audit.Entry {

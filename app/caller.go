@@ -32,6 +32,7 @@ type Caller struct {
 	IdempotencyKey  *IdempotencyKey // key of the current request; nil if it has none
 	RequestZone     *time.Location  // time zone that the request names; nil if none. Use [App.Zone] to get the caller's zone
 	Languages       string          // locales that the request prefers, in the format of Accept-Language; may be ""
+	EditLabel       string          // the caller's own name for the request's edits, which the audit log keeps as their reason
 	ErasurePlanned  bool            // the erasures that the request creates were planned under the retention rules
 }
 

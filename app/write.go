@@ -224,7 +224,7 @@ func requireApprover(ops []crm.Op) error {
 }
 
 func (a *App) auditEntry(c Caller, req crm.Request) audit.Entry {
-	e := audit.Entry{Time: a.cfg.Now(), Actor: c.Actor, Kind: KindEdit, Action: req.Intent, Route: string(c.Channel)}
+	e := audit.Entry{Time: a.cfg.Now(), Actor: c.Actor, Kind: KindEdit, Action: req.Intent, Route: string(c.Channel), Reason: Truncate(c.EditLabel)}
 	for i, op := range req.Ops {
 		if i == 0 || op.Record != req.Ops[i-1].Record {
 			e.Records = append(e.Records, op.Record)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
@@ -25,8 +26,8 @@ func (n *Node) loadAccessHistory(ctx context.Context) error {
 			n.log().Warn("failed to load access history from the audit log", "error", err)
 			break
 		}
-		if entry.Outcome == "" && strings.Contains(entry.Route, " /") { // count only successful HTTP requests; edits have separate entries
-			history.Observe(anomaly.Access{Actor: entry.Actor, At: entry.Time, Export: strings.HasSuffix(entry.Route, "/export"), Records: entry.Records})
+		if export := entry.Kind == app.KindExport; entry.Outcome == "" && (export || strings.Contains(entry.Route, " /")) { // count only successful exports and HTTP requests; edits have separate entries
+			history.Observe(anomaly.Access{Actor: entry.Actor, At: entry.Time, Export: export, Records: entry.Records})
 		}
 	}
 	n.anomalyDetector.Merge(history)

@@ -114,6 +114,11 @@ func FilterOutbox(ctx context.Context, c *app.Call, entries []api.OutboxEntry) (
 	entries = slices.DeleteFunc(entries, func(e api.OutboxEntry) bool { return restricted && e.Actor != c.Actor })
 	for _, e := range entries {
 		app.RedactOps(e.Ops)
+		for _, op := range e.Ops {
+			if e.Actor != c.Actor && len(op.Fields) > 0 { // the caller's own values disclose nothing
+				c.DiscloseIDString(op.Record)
+			}
+		}
 	}
 	return entries, nil
 }

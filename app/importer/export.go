@@ -37,6 +37,8 @@ type ExportOptions struct {
 	Raw               bool     // CSV only: do not escape text that a spreadsheet would treat as a formula
 
 	Zone *time.Location // for all-day events in a calendar, and for times in a workbook; nil is UTC
+
+	OnLinkTitle func(crm.RecordID) // called with each linked record whose title is written; may be nil
 }
 
 // A Writer writes records to a file.
@@ -49,6 +51,9 @@ type Writer interface {
 // NewWriter returns a Writer that exports to w. reader provides the titles of linked records.
 func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store.Reader) (Writer, error) {
 	o.Zone = cmp.Or(o.Zone, time.UTC)
+	if o.OnLinkTitle == nil {
+		o.OnLinkTitle = func(crm.RecordID) {}
+	}
 	switch o.Format {
 	case CSV, XLSX:
 	case VCard4, VCard3, Calendar:
@@ -61,7 +66,7 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 		return nil, err
 	}
 	if o.IncludeLinkTitles {
-		c.reader = reader
+		c.reader, c.onTitle = reader, o.OnLinkTitle
 	}
 	if o.Format == XLSX {
 		return newWorkbookWriter(c, o.Zone)
@@ -72,8 +77,9 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 
 // columns holds the fields of an exported table, in order.
 type columns struct {
-	fields []*crm.Field
-	reader func() *store.Reader // provides link titles; nil omits them
+	fields  []*crm.Field
+	reader  func() *store.Reader // provides link titles; nil omits them
+	onTitle func(crm.RecordID)
 }
 
 // titleSuffix ends the header of a column that shows a link target's title. Imports ignore such columns
@@ -87,6 +93,7 @@ func (c columns) title(f *crm.Field, v crm.Value) (string, error) {
 	if v.IsNull() || target == nil {
 		return "", nil
 	}
+	c.onTitle(v.Link())
 	return c.reader().Title(target.ID, v.Link())
 }
 
@@ -229,6 +236,7 @@ type vobjectWriter struct {
 	w       *vobject.Writer
 	columns []vobjectColumn
 	reader  func() *store.Reader
+	onTitle func(crm.RecordID)
 }
 
 // A vobjectColumn maps a vCard or calendar column to a field.
@@ -250,7 +258,7 @@ func newVObjectWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func()
 	if o.Format == VCard3 {
 		version = "3.0"
 	}
-	out := &vobjectWriter{w: vobject.NewWriter(w, t, version, o.Zone), reader: reader}
+	out := &vobjectWriter{w: vobject.NewWriter(w, t, version, o.Zone), reader: reader, onTitle: o.OnLinkTitle}
 	for _, column := range t.Columns() {
 		name, part, _ := strings.Cut(strings.TrimSuffix(column, "?"), ".")
 		c := vobjectColumn{field: e.Field(name), part: catalog.AddressPart(part)}
@@ -300,6 +308,7 @@ func (w *vobjectWriter) liveTitle(e crm.EntityID, id crm.RecordID) (string, erro
 	if target == nil || target.Deleted || err != nil {
 		return "", err
 	}
+	w.onTitle(id)
 	return rd.Schema().EntityByID(e).TitleOf(target), nil
 }
 

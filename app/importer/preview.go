@@ -62,6 +62,9 @@ func (r *runner) preview(it *item, p *Problem) api.PreviewRow {
 	if p != nil {
 		row.Columns, row.Message = p.Columns, p.Message
 	}
+	if it.existing != nil {
+		row.Existing = it.existing.ID
+	}
 	if it.draft == nil {
 		return row
 	}

@@ -142,6 +142,11 @@ func (s Service) Preview(ctx context.Context, c *app.Call, in Input[api.ImportRe
 		return out, err
 	}
 	out.Profile, out.Items, err = s.Jobs.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
+	for _, row := range out.Items {
+		if !row.Existing.IsZero() {
+			c.Disclose(row.Existing)
+		}
+	}
 	return out, err
 }
 

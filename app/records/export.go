@@ -98,6 +98,7 @@ func (x *Export) prepare(rd *app.Reader, in ExportInput) error {
 		return err
 	}
 	opts := importer.ExportOptions{Format: in.Format, Decrypted: in.Reveal, IncludeLinkTitles: in.Titles, Raw: in.Raw, Zone: zone}
+	opts.OnLinkTitle = func(id crm.RecordID) { x.call.DiscloseAll(id) }
 	for _, f := range fields {
 		opts.Fields = append(opts.Fields, f.Name)
 	}

@@ -81,6 +81,7 @@ func addMerges(h *api.RecordHistory, rd *app.Reader, entity *crm.Entity, rec *cr
 		if err != nil {
 			return err
 		}
+		rd.Disclose(id)
 		title, err := json.Marshal(titleOf(entity, source, m))
 		if err != nil {
 			return err

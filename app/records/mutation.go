@@ -1,7 +1,6 @@
 package records
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,6 +17,7 @@ var guardKinds = map[string]crm.GuardKind{"equals": crm.GuardEquals, "exists": c
 
 // Mutate applies several ops atomically.
 func Mutate(ctx context.Context, c *app.Call, m api.MutationRequest) (app.Written, error) {
+	c.EditLabel = m.Intent
 	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error { return buildMutationEdit(rd, m, ed) })
 }
 
@@ -56,7 +56,6 @@ func buildMutationEdit(rd *app.Reader, m api.MutationRequest, ed *app.Edit) erro
 	if len(m.Intent) > 100 || len(m.Ops) == 0 || len(m.Ops) > crm.MaxOps || len(m.Guards) > crm.MaxOps {
 		return app.Invalid("body", "a mutation must have an intent of at most 100 bytes and 1 to %d ops", crm.MaxOps)
 	}
-	ed.Intent = cmp.Or(m.Intent, "mutation")
 	for i, in := range m.Ops {
 		e, op, err := parseOp(rd, in)
 		if err != nil {
@@ -68,6 +67,7 @@ func buildMutationEdit(rd *app.Reader, m api.MutationRequest, ed *app.Edit) erro
 			ed.AddToResult(e, op.Record)
 		}
 	}
+	ed.Intent = intentOf(rd.Schema(), ed.Ops)
 	for i, in := range m.Guards {
 		g, err := parseGuard(rd.Schema(), in)
 		if err != nil {
@@ -79,6 +79,18 @@ func buildMutationEdit(rd *app.Reader, m api.MutationRequest, ed *app.Edit) erro
 		ed.Guards = append(ed.Guards, g)
 	}
 	return nil
+}
+
+// intentOf names a mutation after its ops. The caller must not choose the name, because it is the action in
+// the audit log, and some names change how the edit is decided.
+func intentOf(schema *crm.Schema, ops []crm.Op) string {
+	first := ops[0]
+	if slices.ContainsFunc(ops, func(op crm.Op) bool {
+		return op.Entity != first.Entity || op.Kind != first.Kind || !op.MergeSurvivorID().IsZero()
+	}) {
+		return "mutation"
+	}
+	return schema.EntityByID(first.Entity).Name + "." + first.Kind.String()
 }
 
 func parseOp(rd *app.Reader, in crm.OpJSON) (*crm.Entity, crm.Op, error) {

@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/web"
 )
@@ -226,16 +225,14 @@ func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
 	format, env := cmp.Or(sched.format, formatPDF), s.app.Env()
 	call := s.callAs(sched.author)
 	call.RequestZone, call.Languages = sched.zone, sched.language
+	call.Reason = strings.Join(sched.recipients, " ")
+	call.BeginAudit(app.Operation{Policy: app.AuditExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String()}, s.app.Now())
 	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, web.AppTexts(sched.language))
 	if err != nil {
 		return 0, err
 	}
-	if env.Audit != nil {
-		for _, part := range doc.parts {
-			if err := env.Audit.Write(audit.Entry{Time: s.app.Now(), Actor: sched.author, Kind: app.KindExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String(), Entity: part.query.Entity, Reason: app.Truncate(strings.Join(sched.recipients, " "))}); err != nil {
-				return 0, err
-			}
-		}
+	if err := call.AuditExport(nil); err != nil {
+		return 0, err
 	}
 	sent := 0
 	var sendErr error

@@ -32,7 +32,7 @@ func (in Input) reportQuery() api.ReportQuery {
 
 // Report groups, counts and sums the records that the caller may see.
 func (s *Service) Report(ctx context.Context, c *app.Call, in Input) (app.JSON[api.ReportResult], error) {
-	if in.Entity == "review" { // the web app polls the number of open review items
+	if in.Entity == "review" && in.Group == "" { // the web app polls the number of open review items
 		c.MarkRoutine()
 	}
 	return queryWhileAuthorized(ctx, c, func(ctx context.Context, rd *app.Reader) (app.JSON[api.ReportResult], error) {
@@ -113,7 +113,7 @@ func appendRow(dst []byte, row []crm.Value, groups []report.Group, enc *app.Enco
 			dst = append(dst, ',')
 		}
 		if i < len(groups) {
-			if f := groups[i].Path.Field; f.Kind == crm.Link || f.ID == crm.FieldIDField {
+			if f := groups[i].Path.Field; f.Kind == crm.Link {
 				enc.Reader.DiscloseIDString(value.String())
 			}
 			dst = enc.Value(dst, groups[i].Path.Field, value)

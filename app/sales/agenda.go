@@ -183,5 +183,6 @@ func (a *agenda) accountTitle(e *crm.Entity, rec *crm.Record) (string, error) {
 	if account == nil || err != nil {
 		return "", err
 	}
+	a.rd.Disclose(account.ID)
 	return a.rd.Schema().EntityByID(account.Entity).TitleOf(account), nil
 }

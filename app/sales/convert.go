@@ -187,6 +187,7 @@ func checkConvertible(rd *app.Reader, e *crm.Entity, lead *crm.Record) error {
 		return nil
 	}
 	id := lead.Value(f.ID).Link()
+	rd.Disclose(id)
 	title, err := rd.Title(rd.Schema().Entity(f.Target).ID, id)
 	if err != nil {
 		return err

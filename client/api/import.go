@@ -208,6 +208,8 @@ type PreviewRow struct {
 	Changed []string `json:"changed,omitempty"` // fields that an update changes
 	Columns []string `json:"columns,omitempty"` // headers of the invalid cells
 	Message string   `json:"message,omitempty"` // the error message
+
+	Existing crm.RecordID `json:"-"` // the record that the row was compared with, for the audit log; zero if none
 }
 
 // An InvalidRow is a row that failed, or would fail.

@@ -8,7 +8,7 @@ import (
 
 // A MutationRequest is an atomic edit of any number of records.
 type MutationRequest struct {
-	Intent string       `json:"intent,omitempty"` // a label for the audit log, such as "order.create"
+	Intent string       `json:"intent,omitempty"` // a label, such as "order.create", that the audit log keeps as the reason; the server names the action
 	Ops    []crm.OpJSON `json:"ops"`              // an op without an ETag applies to the node's current version; a create without Record gets a new id
 	Guards []Guard      `json:"guards,omitempty"`
 }

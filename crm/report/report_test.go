@@ -346,6 +346,9 @@ func TestUpdatesEqualRebuild(t *testing.T) {
 			if (gotErr == nil) != (wantErr == nil) {
 				t.Fatalf("updated: %v, rebuilt: %v", gotErr, wantErr)
 			}
+			if gotErr == nil {
+				got.Identified, want.Identified = nil, nil // they depend on the order in which records were added
+			}
 			if gotErr == nil && fmt.Sprint(*got) != fmt.Sprint(*want) {
 				t.Fatalf("groups %v, measures %v, where %s\nupdated %s\nrebuilt %s", def.Groups, def.Measures, def.Where, got.text(), want.text())
 			}

@@ -25,6 +25,10 @@ type Result struct {
 	Scanned         int         // live records scanned, before filtering
 	MixedCurrencies int         // matching records excluded because they have amounts in several currencies
 	Unrated         []Unrated   // matching records excluded because no exchange rate was found, by currency
+
+	// Identified lists the records that Rows identify by a group value, such as a name or an email address. It
+	// may contain duplicates, and omits the records that a link value points to.
+	Identified []crm.RecordID
 }
 
 func (r *Report) columns() []Column {
@@ -69,13 +73,20 @@ func (r *run) result() (*Result, error) {
 	if limit := r.def.Limit; limit > 0 && limit < len(all) && len(r.def.Sort) == 0 {
 		selected = all[:limit]
 	}
-	var err error
-	if out.Rows, err = r.rows(selected); err != nil {
+	rows, err := r.rows(selected)
+	if err != nil {
 		return nil, err
 	}
-	sortRows(out.Rows, r.def.Sort)
-	if limit := r.def.Limit; limit > 0 && limit < len(out.Rows) {
-		out.Rows = slices.Clone(out.Rows[:limit])
+	order := rowOrder(rows, r.def.Sort)
+	if limit := r.def.Limit; limit > 0 && limit < len(order) {
+		order = order[:limit]
+	}
+	out.Rows = make([][]crm.Value, len(order))
+	for i, from := range order {
+		out.Rows[i] = rows[from]
+		for _, s := range r.samples {
+			out.Identified = s.appendIdentified(out.Identified, selected[from])
+		}
 	}
 	out.Omitted = len(all) - len(out.Rows)
 	out.Totals, err = r.totals(all)
@@ -267,14 +278,15 @@ func (r *run) commonCurrency(a *accumulator, rows []slotRow) (string, bool) {
 	return r.currencyOf(found), true
 }
 
-// sortRows sorts rows by keys. The sort is stable, so ties stay in group order.
-func sortRows(rows [][]crm.Value, keys []SortKey) {
-	if len(keys) == 0 {
-		return
+// rowOrder returns the indexes of rows, sorted by keys. Ties stay in group order.
+func rowOrder(rows [][]crm.Value, keys []SortKey) []int {
+	order := make([]int, len(rows))
+	for i := range order {
+		order[i] = i
 	}
-	slices.SortStableFunc(rows, func(a, b []crm.Value) int {
+	slices.SortFunc(order, func(a, b int) int {
 		for _, k := range keys {
-			c := crm.Compare(withoutCurrency(a[k.Column]), withoutCurrency(b[k.Column]))
+			c := crm.Compare(withoutCurrency(rows[a][k.Column]), withoutCurrency(rows[b][k.Column]))
 			if k.Desc {
 				c = -c
 			}
@@ -282,8 +294,9 @@ func sortRows(rows [][]crm.Value, keys []SortKey) {
 				return c
 			}
 		}
-		return 0
+		return cmp.Compare(a, b)
 	})
+	return order
 }
 
 // withoutCurrency strips the currency from an amount, so that it sorts numerically.

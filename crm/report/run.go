@@ -22,6 +22,7 @@ type run struct {
 	moneyTerms   []*term     // the money fields that the measures read
 	conv         *conversion // nil: amounts stay in their currencies
 	accumulators []*accumulator
+	samples      []*sample
 
 	counts             []int64 // records by slot
 	mixedCurrencyCount int
@@ -101,6 +102,7 @@ func (r *run) plan() {
 		}
 		r.accumulators = append(r.accumulators, a)
 	}
+	r.samples = newSamples(r.sides)
 	for _, s := range r.sides[1:] {
 		s.computeSlotOffsets(r.space)
 	}
@@ -312,6 +314,9 @@ func (r *run) accumulateBlock(buf *scratch, from, size int) {
 	for _, a := range r.accumulators {
 		a.add(from, size, at, includedSlots)
 	}
+	for _, s := range r.samples {
+		s.add(from, at, includedSlots)
+	}
 	for _, s := range r.sides {
 		for _, d := range s.dims {
 			if d.spellings != nil {
@@ -344,5 +349,8 @@ func (r *run) grow(slots int) {
 	r.counts = extend(r.counts, slots)
 	for _, a := range r.accumulators {
 		a.grow(slots)
+	}
+	for _, s := range r.samples {
+		s.bySlot = extend(s.bySlot, slots)
 	}
 }

@@ -73,16 +73,6 @@ func TestCollision_RolesAndRemedies(t *testing.T) {
 	}
 }
 
-func TestMutations_ImportIntentsAreReserved(t *testing.T) {
-	m := newRBACServer(t)
-	for _, intent := range []string{"invoice_line.import", "import.undo"} {
-		response := m.do(t, "system", "POST", "/api/v1/mutations", `{"intent":"`+intent+`","ops":[{"op":"create","entity":"account","fields":{"name":"Acme"}}]}`, 400)
-		if !strings.Contains(response, "reserved for imports") {
-			t.Errorf("%s: %s", intent, response)
-		}
-	}
-}
-
 // A cancellation is final, unless its author had not seen that the order was invoiced or shipped.
 func TestCollision_UndoOfCancellation(t *testing.T) {
 	m := newRBACServer(t)

@@ -71,12 +71,12 @@ func (w *writer) pause(ctx context.Context) {
 	}
 }
 
-// noteIntent is the intent of a writer's mutations.
-const noteIntent = "test.note"
+// noteIntent is the intent that the server gives a writer's mutations.
+const noteIntent = "mutation"
 
 func (w *writer) edit(key string) api.MutationRequest {
 	raw := func(v any) json.RawMessage { b, _ := json.Marshal(v); return b }
-	return api.MutationRequest{Intent: noteIntent, Ops: []crm.OpJSON{
+	return api.MutationRequest{Ops: []crm.OpJSON{
 		{Op: "create", Entity: "activity", Fields: map[string]json.RawMessage{
 			"external_id": raw(key), "kind": raw("note"), "subject": raw("written by " + w.name), "at": raw("2026-11-21T09:00:00Z"), "account": raw(w.account)}},
 		{Op: "counter-add", Entity: "contact", Record: w.contact, Fields: map[string]json.RawMessage{"points": raw(1)}},

@@ -24,7 +24,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "read quota not enforced", File: "app/audit.go", Package: "server/httpapi", Test: "TestReadQuota",
-		Old: "quotaErr = c.enforceQuota(&e, false)", New: "_ = c.enforceQuota(&e, false)",
+		Old: "if state.countsAgainstQuota(outcome) {", New: "if false && state.countsAgainstQuota(outcome) {",
 	},
 	{
 		Name: "edit shipped before it is durable", File: "replica/push.go", Package: "replica", Test: "TestSyncFailure_JournalHoldsEditsUntilRecovery",
