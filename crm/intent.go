@@ -13,3 +13,9 @@ const (
 func IsImportIntent(intent string) bool {
 	return intent == IntentImportUndo || strings.HasSuffix(intent, IntentImportSuffix)
 }
+
+// The intents of the edits that change credentials or sign a user out.
+const (
+	IntentCredentialPrefix = "credential."
+	IntentCredentialReset  = IntentCredentialPrefix + "reset" // voids all earlier credentials
+)

@@ -11,6 +11,9 @@ const (
 	CredentialKey    FieldID = 19 // lookup key: a passkey's id, or an identity's issuer and subject
 	CredentialSecret FieldID = 20 // data to verify a sign-in against; package auth reads it
 	CredentialUntil  FieldID = 21 // when it expires; empty: never
+
+	CredentialGeneration FieldID = 22 // the user's [Generation.Credentials]; set by the decision
+	CredentialSeen       FieldID = 23 // the user's [Generation.Sessions], as the author saw it
 )
 
 func credentialEntity() *Entity {
@@ -22,7 +25,9 @@ func credentialEntity() *Entity {
 			field(CredentialName, "name", "Name", Text).with(setImmutable).with(maxBytes(100)),
 			field(CredentialKey, "key", "Key", Text).with(setImmutable).with(indexed).with(maxBytes(2048)),
 			field(CredentialSecret, "secret", "Secret", Text).with(setImmutable).with(maxBytes(8 << 10)),
-			field(CredentialUntil, "until", "Valid until", Instant).with(setImmutable)}}
+			field(CredentialUntil, "until", "Valid until", Instant).with(setImmutable),
+			field(CredentialGeneration, "generation", "Credential generation", Text).with(func(f *Field) { f.ReadOnly = true }),
+			field(CredentialSeen, "seen", "Session generation", Text).with(setImmutable).with(maxBytes(100))}}
 }
 
 type publicSchemaCacheKey struct{}

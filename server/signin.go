@@ -36,14 +36,14 @@ func (n *Node) openSignIn() error {
 	return nil
 }
 
-// checkNotRevoked returns an error if a user's token was created before the user was last signed out
-// everywhere.
+// checkNotRevoked returns an error if a user's token was created without knowledge of the user's last
+// revocation. The token of a deactivated or deleted user passes, because that user has no permissions.
 func (n *Node) checkNotRevoked(t auth.TokenEntry) error {
 	if n.authenticator == nil || !access.NeedsAuthorization(t.Actor) || access.IsCustomer(t.Actor) {
 		return nil
 	}
-	signedOutAt, err := n.authenticator.SignedOutAt(context.Background(), t.Actor)
-	if err == nil && t.Created.Before(signedOutAt) {
+	generation, err := n.authenticator.TokenGeneration(context.Background(), t.Actor)
+	if err == nil && generation != "" && t.Generation != generation {
 		err = &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token was revoked when its user was signed out everywhere, or belongs to a previous user with the same email address: ask an administrator for a new one"}
 	}
 	return err

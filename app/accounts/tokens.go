@@ -49,17 +49,13 @@ func (s *Service) CreateToken(entity string) func(context.Context, *app.Call, ap
 		if out.Actor, _, err = s.removeToken(ctx, c, entity, in.ID); err != nil {
 			return out, err
 		}
-		issuedAt := c.App.Now()
+		generation := ""
 		if s.Authenticator != nil {
-			signedOutAt, err := s.Authenticator.SignedOutAt(ctx, out.Actor)
-			if err != nil {
+			if generation, err = s.Authenticator.TokenGeneration(ctx, out.Actor); err != nil {
 				return out, err
 			}
-			if signedOutAt.After(issuedAt) { // the sign-out was recorded by a node whose clock is ahead, and would revoke the new token
-				issuedAt = signedOutAt
-			}
 		}
-		return out, s.Tokens.Add(out.Actor, out.Actor, out.Token, issuedAt)
+		return out, s.Tokens.AddInGeneration(out.Actor, out.Actor, out.Token, generation, c.App.Now())
 	}
 }
 

@@ -97,10 +97,9 @@ type Login struct {
 type User struct {
 	ID          crm.RecordID
 	Email, Name string
-	SignedOutAt time.Time // time of the last sign-out on all nodes; earlier sessions are invalid
 	Credentials []Credential
 
-	createdAt        time.Time // creation time of the user record
+	generation       crm.Generation
 	mfaRequiredSince time.Time // when the user's role began to require MFA; zero if it does not
 }
 
@@ -137,7 +136,7 @@ func (a *Authenticator) SignIn(ctx context.Context, client Client, login Login) 
 func (a *Authenticator) startSession(client Client, usr User, method string, authenticatedAt time.Time) (result SignInResult, err error) {
 	result.User = usr
 	result.Secret, result.Session, err = a.cfg.Sessions.Begin(auth.Session{User: usr.ID.String(), Actor: usr.Email, Method: method, Address: client.Address, UserAgent: strings.ToValidUTF8(client.UserAgent, ""),
-		AuthenticatedAt: authenticatedAt.UTC(), SignedOut: usr.SignedOutAt}, a.cfg.Now())
+		AuthenticatedAt: authenticatedAt.UTC(), Generation: usr.generation.Sessions()}, a.cfg.Now())
 	return result, err
 }
 
@@ -223,7 +222,7 @@ func (a *Authenticator) verifyPassword(ctx context.Context, client Client, login
 		a.accountThrottle.Reset(key)
 	}
 	if needsRehash { // rehash the password; if the write fails, the next sign-in retries it
-		_ = a.storePassword(ctx, found.Email, &found, login.Password, false)
+		_ = a.rehashPassword(ctx, found, login.Password)
 	}
 	return found, method, nil
 }
@@ -292,7 +291,7 @@ func (a *Authenticator) sessionUser(ctx context.Context, s auth.Session) (usr Us
 		return usr, err
 	}
 	err = a.read(ctx, func(rd *store.Reader) (err error) { usr, err = activeUser(rd, user); return err })
-	if !usr.SignedOutAt.Equal(s.SignedOut) {
+	if usr.generation.Sessions() != s.Generation {
 		return User{}, err
 	}
 	return usr, err
@@ -337,14 +336,14 @@ func (a *Authenticator) LastAuthenticated(ctx context.Context, email string, sin
 	return last, nil
 }
 
-// SignedOutAt returns when the user with that email address was last signed out on all nodes, or when the
-// user record was created if that is later. Anything issued before then is revoked or belonged to a
-// previous user with the same address.
-func (a *Authenticator) SignedOutAt(ctx context.Context, email string) (time.Time, error) {
+// TokenGeneration returns the value that a token of the user with that email address must carry to be valid.
+// It changes with every revocation, and when the address passes to another user. It is "" if no active user
+// has the address.
+func (a *Authenticator) TokenGeneration(ctx context.Context, email string) (string, error) {
 	var usr User
 	err := a.read(ctx, func(rd *store.Reader) (err error) { usr, err = userByEmail(rd, email); return err })
-	if usr.createdAt.After(usr.SignedOutAt) {
-		return usr.createdAt, err
+	if usr.ID.IsZero() {
+		return "", err
 	}
-	return usr.SignedOutAt, err
+	return usr.ID.String() + " " + usr.generation.Sessions(), err
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,14 +21,18 @@ const (
 	maxPasskeys       = 20
 )
 
-// SetPassword replaces a user's password and signs them out on all nodes. The error has
+// SetPassword resets a user: it replaces all their credentials with a password, because a thief may have
+// added any of them, and signs them out on all nodes. The error has
 // [auth.CodePasswordWeak] if the password is easy to guess.
 func (a *Authenticator) SetPassword(ctx context.Context, actor string, user crm.RecordID, password string) error {
 	usr, err := a.requireUser(ctx, user)
 	if err != nil {
 		return err
 	}
-	return a.storePassword(ctx, actor, &usr, password, true)
+	c := a.newCredentialChange(actor, "password", usr)
+	c.reset(usr)
+	_, err = a.storePassword(ctx, c, usr, password)
+	return err
 }
 
 // requireUser returns the active user with that ID, or a crm.CodeNotFound error.
@@ -39,44 +44,77 @@ func (a *Authenticator) requireUser(ctx context.Context, id crm.RecordID) (User,
 	return usr, err
 }
 
-// storePassword replaces the password credential. If isNewPassword is set, it also revokes all existing
-// sessions and invitations; otherwise it only rehashes the password.
-func (a *Authenticator) storePassword(ctx context.Context, actor string, usr *User, password string, isNewPassword bool) error {
-	c := a.newCredentialChange(actor, "password", usr.ID)
-	if isNewPassword {
-		if err := auth.ValidateNewPassword(password, usr.Name, usr.Email); err != nil {
-			return err
-		}
-		c.drop(usr.credentialsOfKind("invitation")...)
-		if err := a.addSignOutOp(ctx, c); err != nil {
-			return err
-		}
-		usr.SignedOutAt = time.UnixMilli(c.now.UnixMilli()).UTC()
+// reset makes the change void all of the user's credentials, including those that this node does not have.
+// The change must also sign the user out.
+func (c *credentialChange) reset(usr User) {
+	c.Intent = crm.IntentCredentialReset
+	c.drop(usr.Credentials...)
+}
+
+// storePassword adds a new password and a sign-out to c, commits it, and returns the password's hash.
+func (a *Authenticator) storePassword(ctx context.Context, c *credentialChange, usr User, password string) (hash string, err error) {
+	if err := auth.ValidateNewPassword(password, usr.Name, usr.Email); err != nil {
+		return "", err
 	}
+	if hash, err = a.passwords.Hash(ctx, password); err != nil {
+		return "", err
+	}
+	if err := a.addSignOutOp(ctx, c); err != nil {
+		return "", err
+	}
+	c.add(Credential{Kind: "password", secret: hash})
+	if err := a.commit(ctx, c); err != nil {
+		return "", err
+	}
+	_, err = a.cfg.Sessions.End(func(s auth.Session) bool { return s.User == usr.ID.String() }, a.cfg.Now())
+	return hash, err
+}
+
+// rehashPassword stores the user's current password with the current hash parameters.
+func (a *Authenticator) rehashPassword(ctx context.Context, usr User, password string) error {
 	hash, err := a.passwords.Hash(ctx, password)
 	if err != nil {
 		return err
 	}
+	c := a.newCredentialChange(usr.Email, "password", usr)
 	c.drop(usr.credentialsOfKind("password")...)
 	c.add(Credential{Kind: "password", secret: hash})
-	if err := a.commit(ctx, c); err != nil || !isNewPassword {
-		return err
-	}
-	_, err = a.cfg.Sessions.End(func(s auth.Session) bool { return s.User == usr.ID.String() }, a.cfg.Now())
-	return err
+	return a.commit(ctx, c)
 }
 
-// ChangePassword is like SetPassword, for a user who changes their own password. It returns a new session
-// with the same sign-in method, so that the user stays signed in on this node.
+var errSignedOut = &auth.Error{Code: auth.CodeSessionUnknown, Msg: "you were signed out on all devices: sign in again"}
+
+// ChangePassword replaces the password of a session's user and signs them out on all nodes. It returns a new
+// session with the same sign-in method, so that the user stays signed in on this node.
 func (a *Authenticator) ChangePassword(ctx context.Context, client Client, s auth.Session, user crm.RecordID, password string) (SignInResult, error) {
 	usr, err := a.requireUser(ctx, user)
 	if err != nil {
 		return SignInResult{}, err
 	}
-	if err := a.storePassword(ctx, usr.Email, &usr, password, true); err != nil {
+	if usr.generation.Sessions() != s.Generation {
+		return SignInResult{User: usr}, errSignedOut
+	}
+	return a.replaceOwnPassword(ctx, client, usr, password, s.Method)
+}
+
+// replaceOwnPassword replaces the password and invitations of an authenticated user, and starts a session.
+func (a *Authenticator) replaceOwnPassword(ctx context.Context, client Client, usr User, password, method string) (SignInResult, error) {
+	c := a.newCredentialChange(usr.Email, "password", usr)
+	c.drop(usr.credentialsOfKind("invitation")...)
+	c.drop(usr.credentialsOfKind("password")...)
+	hash, err := a.storePassword(ctx, c, usr, password)
+	if err != nil {
 		return SignInResult{User: usr}, err
 	}
-	return a.startSession(client, usr, s.Method, a.cfg.Now())
+	// The session needs the new generation, but must not get that of a reset that has arrived since.
+	current, err := a.requireUser(ctx, usr.ID)
+	if err == nil && !slices.ContainsFunc(current.Credentials, func(cred Credential) bool { return cred.secret == hash }) {
+		err = errSignedOut
+	}
+	if err != nil {
+		return SignInResult{User: usr}, err
+	}
+	return a.startSession(client, current, method, a.cfg.Now())
 }
 
 // Invite returns a single-use secret with which a user can set a password on any node within
@@ -88,10 +126,10 @@ func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.Recor
 		return "", expiresAt, err
 	}
 	secret = rand.Text()
-	c := a.newCredentialChange(actor, "invitation", user)
+	c := a.newCredentialChange(actor, "invitation", usr)
 	expiresAt = c.now.Add(InvitationTTL).UTC().Truncate(time.Second)
 	if resetCredentials {
-		c.drop(usr.Credentials...)
+		c.reset(usr)
 		if err := a.addSignOutOp(ctx, c); err != nil {
 			return "", expiresAt, err
 		}
@@ -127,10 +165,7 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 			return result, err
 		}
 	}
-	if err := a.storePassword(ctx, usr.Email, &usr, password, true); err != nil {
-		return result, err
-	}
-	return a.startSession(client, usr, method, a.cfg.Now())
+	return a.replaceOwnPassword(ctx, client, usr, password, method)
 }
 
 // findByCredential returns the user whose credential has that kind and key, including all their
@@ -153,8 +188,12 @@ func (a *Authenticator) findByCredential(ctx context.Context, kind, key string) 
 			if usr, err = activeUser(rd, user); err != nil || usr.ID.IsZero() {
 				return err
 			}
+			if c.generation != usr.generation.Credentials {
+				usr = User{}
+				continue
+			}
 			found = c
-			usr.Credentials, err = credentialsOf(rd, crm.CredentialUser, user.String(), a.cfg.Now())
+			usr.Credentials, err = credentialsOf(rd, usr, a.cfg.Now())
 			return err
 		}
 		return nil
@@ -181,7 +220,7 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 	}
 	for _, c := range usr.credentialsOfKind("recovery") {
 		if c.key == hashSecret(code) && a.advanceCounter(c.ID, 1) {
-			consume := a.newCredentialChange(usr.Email, "recovery", usr.ID)
+			consume := a.newCredentialChange(usr.Email, "recovery", usr)
 			consume.drop(c)
 			return a.commit(ctx, consume)
 		}
@@ -212,7 +251,7 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 	if err != nil {
 		return nil, err
 	}
-	c := a.newCredentialChange(usr.Email, "totp", user)
+	c := a.newCredentialChange(usr.Email, "totp", usr)
 	c.drop(usr.credentialsOfKind("totp")...)
 	c.drop(usr.credentialsOfKind("recovery")...)
 	id := c.add(Credential{Kind: "totp", Name: name, secret: string(totp)})
@@ -246,7 +285,7 @@ func (a *Authenticator) DeleteCredential(ctx context.Context, actor string, user
 		if cred.ID != id {
 			continue
 		}
-		c := a.newCredentialChange(actor, cred.Kind+".delete", user)
+		c := a.newCredentialChange(actor, cred.Kind+".delete", usr)
 		if c.drop(cred); cred.Kind == "totp" {
 			c.drop(usr.credentialsOfKind("recovery")...)
 		}

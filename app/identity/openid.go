@@ -182,7 +182,7 @@ func (a *Authenticator) linkIdentity(ctx context.Context, p *Provider, c claims,
 	case alreadyLinked: // the user is linked to a different subject, so the provider has reassigned the email address to someone else
 		return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: "your account is linked to a different identity at " + p.Label + ": sign in with another method and unlink it first"}
 	}
-	change := a.newCredentialChange(usr.Email, "identity", usr.ID)
+	change := a.newCredentialChange(usr.Email, "identity", usr)
 	change.add(Credential{Kind: "identity", Name: p.Label, key: key})
 	return usr, a.commit(ctx, change)
 }

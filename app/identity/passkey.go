@@ -165,7 +165,7 @@ func (a *Authenticator) AddPasskey(ctx context.Context, client Client, user crm.
 	if err != nil {
 		return err
 	}
-	c := a.newCredentialChange(usr.Email, "passkey", user)
+	c := a.newCredentialChange(usr.Email, "passkey", usr)
 	c.add(Credential{Kind: "passkey", Name: name, key: passkeyID(key.ID), secret: string(text)})
 	return a.commit(ctx, c)
 }

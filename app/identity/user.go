@@ -3,6 +3,7 @@ package identity
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -20,6 +21,7 @@ type Credential struct {
 	ExpiresAt time.Time // zero: never expires
 
 	key, secret string
+	generation  string
 	version     crm.Version
 }
 
@@ -42,7 +44,7 @@ func (a *Authenticator) findUser(ctx context.Context, email string, id crm.Recor
 		if usr, err = activeUser(rd, id); err != nil || usr.ID.IsZero() {
 			return err
 		}
-		usr.Credentials, err = credentialsOf(rd, crm.CredentialUser, id.String(), a.cfg.Now())
+		usr.Credentials, err = credentialsOf(rd, usr, a.cfg.Now())
 		return err
 	})
 	return usr, err
@@ -80,22 +82,19 @@ func activeUser(rd *store.Reader, id crm.RecordID) (User, error) {
 	if active := value("active"); !active.IsNull() && !active.Bool() {
 		return User{}, nil
 	}
-	usr := User{ID: id, Email: value("email").Str(), Name: value("name").Str(), createdAt: r.Value(crm.FieldCreatedAt).Time().UTC(), mfaRequiredSince: access.MFARequiredSince(rd.Schema(), value("roles").Set())}
-	if signedOutAt := value("signed_out"); !signedOutAt.IsNull() {
-		usr.SignedOutAt = signedOutAt.Time().UTC()
-	}
+	usr := User{ID: id, Email: value("email").Str(), Name: value("name").Str(), generation: crm.GenerationOf(r), mfaRequiredSince: access.MFARequiredSince(rd.Schema(), value("roles").Set())}
 	return usr, nil
 }
 
-// credentialsOf returns the unexpired credentials whose field f has the value, oldest first.
-func credentialsOf(rd *store.Reader, f crm.FieldID, value string, now time.Time) (out []Credential, err error) {
+// credentialsOf returns the user's valid credentials, oldest first.
+func credentialsOf(rd *store.Reader, usr User, now time.Time) (out []Credential, err error) {
 	e := rd.Schema().EntityByID(crm.EntityCredential)
-	for r, err := range rd.Having(e, e.FieldByID(f), crm.TextValue(value)) {
+	for r, err := range rd.Having(e, e.FieldByID(crm.CredentialUser), crm.TextValue(usr.ID.String())) {
 		if err != nil {
 			return nil, err
 		}
 		c := credentialOf(rd, r)
-		if r.Value(f).Str() == value && (c.ExpiresAt.IsZero() || now.Before(c.ExpiresAt)) {
+		if r.Value(crm.CredentialUser).Str() == usr.ID.String() && c.generation == usr.generation.Credentials && (c.ExpiresAt.IsZero() || now.Before(c.ExpiresAt)) {
 			out = append(out, c)
 		}
 	}
@@ -104,7 +103,7 @@ func credentialsOf(rd *store.Reader, f crm.FieldID, value string, now time.Time)
 
 func credentialOf(rd *store.Reader, r *crm.Record) Credential {
 	c := Credential{ID: r.ID, Kind: r.Value(crm.CredentialKind).Str(), Name: r.Value(crm.CredentialName).Str(), CreatedAt: r.Value(crm.FieldCreatedAt).Time().UTC(),
-		key: r.Value(crm.CredentialKey).Str(), secret: r.Value(crm.CredentialSecret).Str(), version: rd.Version(r)}
+		key: r.Value(crm.CredentialKey).Str(), secret: r.Value(crm.CredentialSecret).Str(), generation: r.Value(crm.CredentialGeneration).Str(), version: rd.Version(r)}
 	if expiresAt := r.Value(crm.CredentialUntil); !expiresAt.IsNull() {
 		c.ExpiresAt = expiresAt.Time().UTC()
 	}
@@ -115,11 +114,12 @@ func credentialOf(rd *store.Reader, r *crm.Record) Credential {
 type credentialChange struct {
 	crm.Request
 	user crm.RecordID
+	seen string // the user's session generation when the change was authorized
 	now  time.Time
 }
 
-func (a *Authenticator) newCredentialChange(actor, intent string, user crm.RecordID) *credentialChange {
-	return &credentialChange{Request: crm.Request{Actor: actor, Intent: "credential." + intent}, user: user, now: a.cfg.Now()}
+func (a *Authenticator) newCredentialChange(actor, intent string, usr User) *credentialChange {
+	return &credentialChange{Request: crm.Request{Actor: actor, Intent: crm.IntentCredentialPrefix + intent}, user: usr.ID, seen: usr.generation.Sessions(), now: a.cfg.Now()}
 }
 
 // add appends an op that creates the credential, and returns the credential's ID.
@@ -134,6 +134,9 @@ func (c *credentialChange) add(cred Credential) crm.RecordID {
 	}
 	if !cred.ExpiresAt.IsZero() {
 		op.Cells = append(op.Cells, crm.Input{Field: crm.CredentialUntil, Value: crm.InstantMillis(cred.ExpiresAt.UnixMilli())})
+	}
+	if c.seen != "" {
+		op.Cells = append(op.Cells, crm.Input{Field: crm.CredentialSeen, Value: crm.TextValue(c.seen)})
 	}
 	c.Ops = append(c.Ops, op)
 	return id
@@ -164,17 +167,18 @@ func (a *Authenticator) addSignOutOp(ctx context.Context, c *credentialChange) e
 		if r == nil || err != nil {
 			return err
 		}
-		if last := r.Value(f.ID); !last.IsNull() && c.now.Before(last.Time()) {
-			c.now = last.Time().Add(time.Millisecond) // this node's clock is behind, and the value must not move backwards
+		at := crm.InstantMillis(c.now.UnixMilli())
+		if last := r.Value(f.ID); crm.Compare(last, at) > 0 {
+			at = last // this node's clock is behind, and the value must not move backwards
 		}
-		c.Ops = append(c.Ops, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: c.user, BaseVersion: rd.Version(r), Cells: []crm.Input{{Field: f.ID, Value: crm.InstantMillis(c.now.UnixMilli())}}})
+		c.Ops = slices.Insert(c.Ops, 0, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: c.user, BaseVersion: rd.Version(r), Cells: []crm.Input{{Field: f.ID, Value: at}}})
 		return nil
 	})
 }
 
 // SignOut signs a user out on all nodes, revoking their existing sessions and tokens.
 func (a *Authenticator) SignOut(ctx context.Context, actor string, user crm.RecordID) error {
-	c := a.newCredentialChange(actor, "sign-out", user)
+	c := a.newCredentialChange(actor, "sign-out", User{ID: user})
 	if err := a.addSignOutOp(ctx, c); err != nil {
 		return err
 	}

@@ -81,6 +81,8 @@ var Catalog = []Group{
 			"Enter the code from your authenticator app, or a recovery code."},
 		{"mfa_setup_required", 403, ExitDenied, "The user's role requires two-factor authentication.",
 			"At `/signin/account`, add a passkey or an authenticator app, or confirm with an existing passkey."},
+		{"credential_revoked", 409, ExitFailed, "A sign-in method was added without knowledge of a sign-out, reset or password change, and was discarded.",
+			"Sign in and add it again. If the user did not add it, run `tradepost user invite EMAIL --reset`."},
 		{"step_up_required", 403, ExitDenied, "The operation requires recent authentication.",
 			"Confirm your password or passkey, then retry. With an API token, sign in at `/signin` and retry within 15 minutes."},
 		{"too_many_attempts", 429, ExitDeadline, "There were too many failed sign-in attempts.",

@@ -34,10 +34,10 @@ func TestAuthorize_BranchCannotEscalatePrivileges(t *testing.T) {
 		{"a new user without a role", "create", "user", "u2", fields{"name": "U", "email": "u2@example.com"}, true},
 		{"approving full break-glass access", "patch", "break_glass", "e1", fields{"approved_by": "admin@example.com"}, false},
 		{"approving limited break-glass access", "patch", "break_glass", "e2", fields{"approved_by": "admin@example.com"}, true},
-		{"signing a user out", "patch", "user", "clerk", fields{"signed_out": "2026-01-02T00:00:00Z"}, true},
-		{"undoing a sign-out", "patch", "user", "clerk", fields{"signed_out": "2026-01-01T00:00:00Z"}, false},
-		{"deactivating a user", "patch", "user", "clerk", fields{"active": false}, true},
-		{"reactivating a user", "patch", "user", "clerk", fields{"active": true}, false},
+		{"signing a user out", "patch", "user", "mate", fields{"signed_out": "2026-01-02T00:00:00Z"}, true},
+		{"undoing a sign-out", "patch", "user", "mate", fields{"signed_out": "2026-01-01T00:00:00Z"}, false},
+		{"deactivating a user", "patch", "user", "mate", fields{"active": false}, true},
+		{"reactivating a user", "patch", "user", "mate", fields{"active": true}, false},
 		{"changing a phone number", "patch", "user", "sales", fields{"phone": "+351 21 123 45 67"}, true},
 	} {
 		out := fx.editAs("admin", c.verb, c.entity, c.name, c.in) // as with the branch's admin.token, which has all of the branch's privileges

@@ -4,6 +4,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // user is a staff member. Users are replicated to every site.
 func user() *crm.Entity {
+	setByDecision := func(f *crm.Field) { f.ReadOnly = true }
 	return &crm.Entity{ID: User, Name: "user", Label: "User", Plural: "Users", Home: crm.HomeShared, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"site", "name"}}},
 		Fields: []*crm.Field{
@@ -22,5 +23,7 @@ func user() *crm.Entity {
 			choices(28, "roles", "Roles", alias("Role", "Profile", "Profile.Name", "Permission sets")),
 			text(29, "team", "Team", indexed, maxBytes(120), alias("Sales team", "Group")),
 			instant(30, "signed_out", "Sessions revoked at"),
+			text(crm.UserSessionGeneration, "session_generation", "Session generation", setByDecision),
+			text(crm.UserCredentialGeneration, "credential_generation", "Credential generation", setByDecision),
 		}}
 }

@@ -26,6 +26,8 @@ type Business interface {
 	// MayDisclose reports whether an error shown to the edit's author may identify the given record, which
 	// blocks the edit.
 	MayDisclose(*Draft, *crm.Record) (bool, error)
+	// ReachesBeyondSite reports whether a role gives access to more than the site of its holder.
+	ReachesBeyondSite(s *crm.Schema, role string) bool
 }
 
 // A Draft is the working state of the records while a mutation is being decided.

@@ -146,6 +146,9 @@ func (d *decider) run() error {
 	if err := d.redirectTouchedLinks(); err != nil {
 		return err
 	}
+	if err := applyRevocations(d); err != nil {
+		return err
+	}
 	if err := d.derive(); err != nil {
 		return err
 	}
@@ -220,6 +223,7 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 		}
 	}
 	d.setRuleFields(item, rej)
+	alertRevokedCredential(d, item, rej)
 	if rej.held {
 		d.describeCollision(item, Collision{Related: []*crm.Record{rej.record}, Message: rej.reason.Message, Remedies: rej.remedies})
 	}

@@ -17,6 +17,7 @@ func (noopBusiness) Validate(*Draft) error { return nil }
 
 func (noopBusiness) AllowsTransition(*Draft, *crm.Record, *crm.Field, crm.Value) bool { return false }
 
+func (noopBusiness) ReachesBeyondSite(*crm.Schema, string) bool    { return false }
 func (noopBusiness) MayDisclose(*Draft, *crm.Record) (bool, error) { return true, nil }
 
 func (noopBusiness) Derives(*Draft, *crm.Record, *crm.Field) (bool, error) { return false, nil }

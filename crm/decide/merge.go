@@ -83,8 +83,8 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 }
 
 // isMonotonic reports whether the field's value may never decrease, with Null as the lowest value. That
-// applies only to user.signed_out, where an earlier time would make revoked sessions and tokens valid
-// again. The rule is hard-coded because a Policy could be changed by any user with permission to edit the
+// applies only to user.signed_out, where an earlier time would suggest that a revocation can be undone.
+// The rule is hard-coded because a Policy could be changed by any user with permission to edit the
 // schema.
 func isMonotonic(e *crm.Entity, f *crm.Field) bool { return f.Name == "signed_out" && e.Name == "user" }
 

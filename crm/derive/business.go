@@ -108,6 +108,9 @@ func (Business) AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, t
 	return invariant.AllowsTransition(d, r, f, to)
 }
 
+// ReachesBeyondSite always reports true, because this package does not check permissions.
+func (Business) ReachesBeyondSite(*crm.Schema, string) bool { return true }
+
 // MayDisclose always reports true, because this package does not check permissions.
 func (Business) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return true, nil }
 

@@ -179,6 +179,11 @@ func (b Business) Validate(d *decide.Draft) error {
 	return nil
 }
 
+// ReachesBeyondSite is [access.ReachesBeyondSite].
+func (Business) ReachesBeyondSite(s *crm.Schema, role string) bool {
+	return access.ReachesBeyondSite(s, role)
+}
+
 // MayDisclose reports whether the author can read the record.
 func (b Business) MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
 	return access.MayDisclose(d, r)

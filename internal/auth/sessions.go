@@ -28,7 +28,7 @@ type Session struct {
 	CreatedAt       time.Time `json:"created_at"`
 	LastSeenAt      time.Time `json:"last_seen_at"`     // time of the last request
 	AuthenticatedAt time.Time `json:"authenticated_at"` // when the user last authenticated; zero if another party asserted their identity
-	SignedOut       time.Time `json:"signed_out"`       // the user's signed_out value at sign-in; the session is invalid once it changes
+	Generation      string    `json:"generation"`       // the user's session generation at sign-in; the session is invalid once it changes
 }
 
 // Sessions stores a node's sessions in sessions.json, so that they survive a restart:
@@ -86,7 +86,7 @@ func hashSession(secret string) string {
 }
 
 // Begin stores a new session and returns its secret, which has 26 letters and digits. The caller sets
-// User, Actor, Method, Address, UserAgent, AuthenticatedAt and SignedOut.
+// User, Actor, Method, Address, UserAgent, AuthenticatedAt and Generation.
 func (s *Sessions) Begin(session Session, now time.Time) (secret string, created Session, err error) {
 	now = now.UTC()
 	session.CreatedAt, session.LastSeenAt = now, now

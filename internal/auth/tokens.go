@@ -24,13 +24,16 @@ type TokenEntry struct {
 	Name    string    // display name, such as "nightly export"; unique, 1 to 100 bytes
 	Actor   string    // the actor that requests run as; 1 to 100 bytes
 	Created time.Time // UTC, to the millisecond
+	// Generation identifies the user and their revocations when the token was issued. It is "" unless the
+	// actor is a user.
+	Generation string
 
 	hash [sha256.Size]byte
 }
 
 // Tokens stores the bearer tokens that a node's HTTP API accepts, in tokens.json:
 //
-//	{"version": 1, "tokens": [{"name": …, "actor": …, "hash": 64 hex digits, "created": RFC 3339}]}
+//	{"version": 1, "tokens": [{"name": …, "actor": …, "hash": 64 hex digits, "created": RFC 3339, "generation": …}]}
 //
 // It is safe for concurrent use within one process. Changes by another process are visible only after the
 // next LoadTokens, and Add overwrites them.
@@ -53,6 +56,8 @@ type tokenJSON struct {
 	Actor   string    `json:"actor"`
 	Hash    string    `json:"hash"`
 	Created time.Time `json:"created"`
+
+	Generation string `json:"generation,omitempty"`
 }
 
 // LoadTokens reads tokens.json in dir. No file means no tokens. It returns an
@@ -91,7 +96,7 @@ func parseTokens(data []byte) ([]TokenEntry, error) {
 	}
 	var entries []TokenEntry
 	for _, row := range file.Tokens {
-		entry := TokenEntry{Name: row.Name, Actor: row.Actor, Created: row.Created}
+		entry := TokenEntry{Name: row.Name, Actor: row.Actor, Created: row.Created, Generation: row.Generation}
 		hash, err := hex.DecodeString(row.Hash)
 		if err != nil || len(hash) != len(entry.hash) {
 			return nil, fmt.Errorf("hash of token %q is not 64 hexadecimal digits", row.Name)
@@ -109,10 +114,15 @@ func parseTokens(data []byte) ([]TokenEntry, error) {
 // [*Error] with [CodeTokenInvalid] if name is taken, the token is a duplicate or not in [NewBearer]'s
 // format, or name or actor is invalid.
 func (t *Tokens) Add(name, actor, token string, now time.Time) error {
+	return t.AddInGeneration(name, actor, token, "", now)
+}
+
+// AddInGeneration is like Add, and also stores the token's [TokenEntry.Generation].
+func (t *Tokens) AddInGeneration(name, actor, token, generation string, now time.Time) error {
 	if !validBearer(token) {
 		return newError(CodeTokenInvalid, "the token for %.200q has an invalid format: generate one with tradepost", name)
 	}
-	entry := TokenEntry{Name: name, Actor: actor, Created: now.UTC().Truncate(time.Millisecond), hash: HashBearer(token)}
+	entry := TokenEntry{Name: name, Actor: actor, Created: now.UTC().Truncate(time.Millisecond), Generation: generation, hash: HashBearer(token)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err := checkEntry(t.entries, entry); err != nil {
@@ -172,7 +182,7 @@ func (t *Tokens) Find(header string) (TokenEntry, error) {
 func (t *Tokens) save(entries []TokenEntry) error {
 	file := tokensJSON{Version: tokensVersion, Tokens: []tokenJSON{}}
 	for _, e := range entries {
-		file.Tokens = append(file.Tokens, tokenJSON{Name: e.Name, Actor: e.Actor, Hash: hex.EncodeToString(e.hash[:]), Created: e.Created})
+		file.Tokens = append(file.Tokens, tokenJSON{Name: e.Name, Actor: e.Actor, Hash: hex.EncodeToString(e.hash[:]), Created: e.Created, Generation: e.Generation})
 	}
 	data, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {

@@ -99,6 +99,9 @@ func (s *Server) reauthenticate(x *exchange, in api.Authentication) (api.Session
 func (s *Server) authorizeCredentialChange(x *exchange) (auth.Session, crm.RecordID, error) {
 	session, user, err := s.cfg.Accounts.CallerSession(&x.call)
 	if err == nil {
+		err = x.call.CheckAccess() // the client may have delayed the request's body until after a revocation
+	}
+	if err == nil {
 		err = x.call.RequireRecentSession(s.now())
 	}
 	if err == nil && x.pendingMFA == identity.MFANeedsConfirmation { // the user already has a second factor, so a password alone must not be enough to change credentials

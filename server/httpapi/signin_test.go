@@ -74,6 +74,16 @@ func (s *signInServer) restartWithAuthenticator(t *testing.T) {
 	s.restart(nil)
 }
 
+// seenGeneration returns the cell that a new credential of the user needs.
+func (s *signInServer) seenGeneration(t *testing.T, user string) crm.Input {
+	t.Helper()
+	var rec struct {
+		Generation string `json:"session_generation"`
+	}
+	must(t, json.Unmarshal([]byte(s.do(t, "system", "GET", "/api/v1/user/"+user, "", 200)), &rec))
+	return crm.Input{Field: crm.CredentialSeen, Value: crm.TextValue(rec.Generation)}
+}
+
 // A webClient simulates a browser on another machine.
 type webClient struct {
 	*signInServer
@@ -368,7 +378,7 @@ func TestCredentials_Hidden(t *testing.T) {
 	}
 	for user, allowed := range map[string]bool{s.ana: true, s.rui: false} { // as if pushed by a branch
 		receipt, err := s.Commit(t.Context(), crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(noon, rand.Reader),
-			Cells: []crm.Input{{Field: crm.CredentialUser, Value: crm.TextValue(user)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("recovery")}}}}})
+			Cells: []crm.Input{{Field: crm.CredentialUser, Value: crm.TextValue(user)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("recovery")}, s.seenGeneration(t, user)}}}})
 		must(t, err)
 		if receipt.Outcome.Applied() != allowed {
 			t.Errorf("ana creates a credential for %s: %v", user, receipt.Outcome)
@@ -591,7 +601,7 @@ func TestSignIn_ReadOnly(t *testing.T) {
 	text := base64.RawStdEncoding.EncodeToString
 	hash := "$argon2id$v=19$m=64,t=1,p=1$" + text(salt) + "$" + text(argon2.IDKey([]byte("ladder quartz violin"), salt, 1, 64, 1, 32))
 	s.mustCommit(crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(s.clock().Add(time.Hour), rand.Reader), Cells: []crm.Input{
-		{Field: crm.CredentialUser, Value: crm.TextValue(s.ana)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("password")}, {Field: crm.CredentialSecret, Value: crm.TextValue(hash)}}}}})
+		{Field: crm.CredentialUser, Value: crm.TextValue(s.ana)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("password")}, {Field: crm.CredentialSecret, Value: crm.TextValue(hash)}, s.seenGeneration(t, s.ana)}}}})
 	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
 	s.server.cfg.Accounts.Authenticator = identity.New(identity.Config{Node: readOnlyNode{s.testNode}, Sessions: sessions, Now: s.clock})

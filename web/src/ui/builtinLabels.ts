@@ -81,6 +81,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Cost", message: "Cost" });
   i18n.t({ id: "label/Country", message: "Country" });
   i18n.t({ id: "label/Create", message: "Create" });
+  i18n.t({ id: "label/Credential generation", message: "Credential generation" });
   i18n.t({ id: "label/Credit limit", message: "Credit limit" });
   i18n.t({ id: "label/Credit limits", message: "Credit limits" });
   i18n.t({ id: "label/Credit note", message: "Credit note" });
@@ -376,6 +377,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Service accounts", message: "Service accounts" });
   i18n.t({ id: "label/Service level", message: "Service level" });
   i18n.t({ id: "label/Service levels", message: "Service levels" });
+  i18n.t({ id: "label/Session generation", message: "Session generation" });
   i18n.t({ id: "label/Sessions revoked at", message: "Sessions revoked at" });
   i18n.t({ id: "label/Share", message: "Share" });
   i18n.t({ id: "label/Share of API traffic shifted", message: "Share of API traffic shifted" });

@@ -55,7 +55,8 @@ func withUser(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Command, cl *c
 func userPassword(c *cli.Env) *cobra.Command {
 	return withUser(c, &cobra.Command{
 		Use: "password EMAIL", Short: "Set a user's password and revoke their sessions",
-		Long: `Set a user's password and sign the user out on all nodes. The command prompts for the
+		Long: `Set a user's password, remove their other sign-in methods, such as passkeys and the
+authenticator app, and sign the user out on all nodes. The command prompts for the
 password, or reads it from standard input if that is a file or a pipe.`,
 		Example: "  tradepost user password ana@example.com\n  cat password.txt | tradepost user password ana@example.com",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Record) error {
@@ -66,7 +67,7 @@ password, or reads it from standard input if that is a file or a pipe.`,
 		if err != nil {
 			return err
 		}
-		c.Note("The user's sessions and tokens were revoked. To issue a new token, run `tradepost user token %s`.", user.Text("email"))
+		c.Note("The user's other sign-in methods, sessions and tokens were revoked. To issue a new token, run `tradepost user token %s`.", user.Text("email"))
 		return cli.PrintDone(c, "changed the password for", user.Text("email"))
 	})
 }

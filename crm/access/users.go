@@ -1,0 +1,152 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// checkUserChanges limits a branch to the users that it manages. It ignores the actor, which a branch can
+// claim freely.
+func checkUserChanges(d *decide.Draft) error {
+	e := d.Schema().Entity("user")
+	if e == nil {
+		return nil
+	}
+	u := userEntity{e}
+	if d.AtMaster() {
+		return u.checkApprover(d)
+	}
+	for before, after := range d.Changes() {
+		allowed, err := true, error(nil)
+		switch after.Entity {
+		case e.ID:
+			allowed, err = u.branchMayChange(d, before, after)
+		case crm.EntityCredential:
+			allowed, err = u.branchMaySetCredential(d, after)
+		}
+		if err != nil {
+			return err
+		}
+		if !allowed {
+			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: d.Schema().EntityByID(after.Entity).Name,
+				Message: "this change cannot be made at a branch, which can only manage the users of its own site whose roles are limited to that site, and cannot grant access; ask head office, or run the command against a master"})
+		}
+	}
+	return nil
+}
+
+// A userEntity is the entity "user".
+type userEntity struct{ *crm.Entity }
+
+// value returns the value of the named field, or Null if the entity lacks it.
+func (u userEntity) value(user *crm.Record, name string) crm.Value {
+	if f := u.Field(name); f != nil {
+		return user.Value(f.ID)
+	}
+	return crm.Value{}
+}
+
+// branchMayChange reports whether the author's branch may make the change to a user. before is nil for a new
+// user.
+func (u userEntity) branchMayChange(d *decide.Draft, before, after *crm.Record) (bool, error) {
+	if after.Merged() || u.grantsAccess(before, after) {
+		return false, nil
+	}
+	if managed, err := u.isManagedByBranch(d, after); managed || err != nil {
+		return managed, err
+	}
+	// An import may add staff who have no role and whose office is not a site. They cannot sign in, and the node
+	// that added them may correct them.
+	created := after.Cell(crm.FieldCreatedAt)
+	if created == nil || created.Stamp.Node != d.Mutation().Node || !u.value(after, "roles").IsNull() {
+		return false, nil
+	}
+	site, sites := u.value(after, "site"), d.Schema().EntityByID(crm.EntitySite)
+	if site.IsNull() {
+		return true, nil
+	}
+	other, err := d.Lookup(sites, sites.FieldByID(crm.SiteName), site)
+	return other == nil, err
+}
+
+// grantsAccess reports whether a change to a user can give them access, now or when they get a role.
+func (u userEntity) grantsAccess(before, after *crm.Record) bool {
+	if before != nil && before.Deleted && !after.Deleted {
+		return true
+	}
+	return slices.ContainsFunc(identityFields, func(name string) bool {
+		v := u.value(after, name)
+		switch {
+		case name == "signed_out": // decide.Decide allows this time only to increase, so a sign-out cannot be undone
+			return false
+		case before == nil:
+			return !v.IsNull() && name != "email" && name != "site" && name != "active"
+		case name == "active" && !v.IsNull() && !v.Bool(): // a branch may lock a user out, but not let one back in
+			return false
+		}
+		return !v.Equal(u.value(before, name))
+	})
+}
+
+func (u userEntity) branchMaySetCredential(d *decide.Draft, credential *crm.Record) (bool, error) {
+	id, _ := crm.ParseRecordID(credential.Value(crm.CredentialUser).Str()) // no user has the zero ID
+	user, err := d.Record(u.ID, id)
+	if user == nil || err != nil {
+		return false, err
+	}
+	return u.isManagedByBranch(d, user)
+}
+
+// isManagedByBranch reports whether the user belongs to the author's site, and has no role that reaches beyond
+// it, including through break-glass access.
+func (u userEntity) isManagedByBranch(d *decide.Draft, user *crm.Record) (bool, error) {
+	reachesBeyondSite := func(role string) bool { return ReachesBeyondSite(d.Schema(), role) }
+	if crm.FoldCase(u.value(user, "site").Str()) != crm.FoldCase(d.Site()) || slices.ContainsFunc(u.value(user, "roles").Set(), reachesBeyondSite) {
+		return false, nil
+	}
+	breakGlass, err := BreakGlassOf(d.Before(), u.value(user, "email").Str(), d.Now().Time())
+	return breakGlass == nil || !reachesBeyondSite(breakGlass.Value(crm.BreakGlassRole).Str()), err
+}
+
+// checkApprover refuses the approval of break-glass access beyond a site by a user whose credentials a branch
+// has set. Otherwise the branch could sign in at a master as both the requester and the approver.
+func (u userEntity) checkApprover(d *decide.Draft) error {
+	for before, after := range d.Changes() {
+		if after.Entity != crm.EntityBreakGlass || !hasUniqueEmail(u.Entity) {
+			continue
+		}
+		approver := after.Value(crm.BreakGlassApprovedBy)
+		if approver.IsNull() || before != nil && before.Value(crm.BreakGlassApprovedBy).Equal(approver) || !ReachesBeyondSite(d.Schema(), after.Value(crm.BreakGlassRole).Str()) {
+			continue
+		}
+		user, err := d.Lookup(u.Entity, u.Field("email"), crm.EmailValue(d.Mutation().Actor))
+		if err != nil {
+			return err
+		}
+		if user != nil && crm.GenerationOf(user).SetAtBranch {
+			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: "approved_by",
+				Message: "you cannot approve a role that reaches beyond one site, because one of your sign-in methods was set at a branch; ask an administrator to approve it"})
+		}
+	}
+	return nil
+}
+
+// ReachesBeyondSite reports whether a role gives access to more than its holder's site: to the records of
+// all territories, to system records other than break-glass grants, or to edit other users.
+func ReachesBeyondSite(s *crm.Schema, role string) bool {
+	r := rolesOf(s, []string{role}, Read)
+	return r.fullAccess || slices.ContainsFunc(s.Entities, func(e *crm.Entity) bool {
+		switch g := r.grants[e.ID]; {
+		case g.inherited || g.referenceSpec != nil || e.ID == crm.EntityBreakGlass:
+			return false
+		case e.Name == "user":
+			return max(g.levels[Edit], g.levels[Delete]) >= Territory
+		case e.System:
+			return max(g.levels[Create], g.levels[Edit], g.levels[Delete]) != None || g.levels[Read] != None && !slices.Contains(publicSystemEntities, e.ID)
+		default:
+			return e.Home != crm.HomeShared && g.levels[Read] == All
+		}
+	})
+}

@@ -1,0 +1,237 @@
+package decide
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A revocation is the extent to which an edit revokes a user's access. Each includes the ones before it.
+type revocation int
+
+const (
+	notRevoked     revocation = iota
+	revokedByUser             // the user changed their password or signed out everywhere
+	revokedByAdmin            // someone else signed the user out, or the user was deactivated, reactivated or restored
+	reset                     // all credentials are void too
+)
+
+// A signInChange is what a mutation does to one user and their credentials.
+type signInChange struct {
+	e             *crm.Entity
+	before, after *crm.Record   // the user; before is after for a new user
+	created       []*crm.Record // the new credentials
+}
+
+// applyRevocations advances the [crm.Generation] of the users whose access the mutation revokes, and rejects
+// new credentials whose author had not seen a revocation.
+func applyRevocations(d *decider) error {
+	e := d.Schema().Entity("user")
+	if e == nil || e.FieldByID(crm.UserCredentialGeneration) == nil {
+		return nil
+	}
+	changes, err := signInChanges(d, e)
+	if err != nil {
+		return err
+	}
+	for _, c := range changes {
+		if err := c.apply(d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// signInChanges returns the mutation's changes by user, in the order of their first write.
+func signInChanges(d *decider, e *crm.Entity) (changes []*signInChange, err error) {
+	byUser := map[crm.RecordID]*signInChange{}
+	changeOf := func(user *crm.Record) *signInChange {
+		if byUser[user.ID] == nil {
+			byUser[user.ID] = &signInChange{e: e, before: user, after: user}
+			changes = append(changes, byUser[user.ID])
+		}
+		return byUser[user.ID]
+	}
+	for before, after := range (&Draft{d}).Changes() {
+		switch {
+		case after.Entity == e.ID && before != nil && !after.Deleted:
+			changeOf(after).before = before
+		case after.Entity != crm.EntityCredential || after.Deleted:
+		case before == nil:
+			id, _ := crm.ParseRecordID(after.Value(crm.CredentialUser).Str()) // no user has the zero ID
+			user, err := d.record(e.ID, id)
+			if err != nil {
+				return nil, err
+			}
+			if user == nil {
+				return nil, reject(crm.CodeNotFound, e.Name, "the credential's user does not exist")
+			}
+			c := changeOf(user)
+			c.created = append(c.created, after)
+		case before.Deleted:
+			return nil, reject(crm.CodeForbidden, "credential", "a removed sign-in method cannot be restored; add a new one")
+		}
+	}
+	return changes, nil
+}
+
+func (c *signInChange) apply(d *decider) error {
+	g := crm.GenerationOf(c.before) // not of after, to which a merge or its undo may have copied other values
+	if c.before.Merged() {
+		g = crm.GenerationOf(c.after)
+	}
+	level := c.revocation(d)
+	if err := c.checkSeen(d, g, level); err != nil {
+		return err
+	}
+	reason := "they were added concurrently with a sign-out or reset"
+	if g.SetAtBranch && c.outgrowsBranch(d) {
+		level, reason = reset, "a branch had set a credential, and the user has new roles or a new site"
+	}
+	if level != notRevoked {
+		g = nextGeneration(d, g, level)
+		if err := c.voidCredentials(d, level, reason); err != nil {
+			return err
+		}
+	}
+	g.SetAtBranch = g.SetAtBranch || len(c.created) > 0 && !d.env.AtMaster
+	for _, cell := range g.Cells() {
+		if c.after.Value(cell.Field).Str() != cell.Value.Str() {
+			d.put(d.edit(c.after), cell.Field, cell.Value)
+		}
+	}
+	if g.Credentials != "" {
+		for _, credential := range c.created {
+			d.put(credential, crm.CredentialGeneration, crm.TextValue(g.Credentials))
+		}
+	}
+	return nil
+}
+
+// value returns the value of the named field of a state of the user.
+func (c *signInChange) value(user *crm.Record, name string) crm.Value {
+	if f := c.e.Field(name); f != nil {
+		return user.Value(f.ID)
+	}
+	return crm.Value{}
+}
+
+// revocation returns the extent to which the mutation revokes the user's access. A request to sign out or
+// deactivate counts even if its value loses to a concurrent one, so that no clock decides.
+func (c *signInChange) revocation(d *decider) revocation {
+	if c.before == c.after {
+		return notRevoked
+	}
+	changes := func(name string, evenIfEqual bool) bool {
+		f, old := c.e.Field(name), c.value(c.before, name)
+		return f != nil && (!old.Equal(c.after.Value(f.ID)) || slices.ContainsFunc(d.m.Ops, func(op crm.Op) bool {
+			return op.Kind == crm.OpPatch && op.Entity == c.e.ID && op.Record == c.after.ID &&
+				slices.ContainsFunc(op.Cells, func(in crm.Input) bool { return in.Field == f.ID && (evenIfEqual || !in.Value.Equal(old)) })
+		}))
+	}
+	signsOut := changes("signed_out", strings.HasPrefix(d.m.Intent, crm.IntentCredentialPrefix))
+	switch {
+	case signsOut && d.m.Intent == crm.IntentCredentialReset:
+		return reset
+	case c.before.Deleted, changes("active", false), signsOut && crm.FoldCase(d.m.Actor) != crm.FoldCase(c.value(c.before, "email").Str()):
+		return revokedByAdmin
+	case signsOut:
+		return revokedByUser
+	}
+	return notRevoked
+}
+
+// checkSeen rejects the mutation if it creates a credential whose author had not seen the generation g. A
+// reset overrides what the user did meanwhile, because that may have been the thief, and a reset at a master
+// overrides everything.
+func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation) error {
+	for _, credential := range c.created {
+		seen := crm.ParseSessionGeneration(credential.Value(crm.CredentialSeen).Str())
+		if seen.Sessions() == g.Sessions() || level == reset && (d.env.AtMaster || seen.Admin == g.Admin) {
+			continue
+		}
+		return &rejection{record: c.after, reason: crm.Error{Code: crm.CodeCredentialRevoked, Item: c.value(c.after, "email").Str(),
+			Message: fmt.Sprintf("a new sign-in method (%s) was discarded, because it was added without knowledge of a sign-out, reset or password change; if the user did not add it, someone else had access to the account",
+				credential.Value(crm.CredentialKind).Str())}}
+	}
+	return nil
+}
+
+// outgrowsBranch reports whether the user gains access that their branch could not have given to the holder
+// of their credentials: a first role, a role that reaches beyond the site, or another site.
+func (c *signInChange) outgrowsBranch(d *decider) bool {
+	if crm.FoldCase(c.value(c.before, "site").Str()) != crm.FoldCase(c.value(c.after, "site").Str()) {
+		return true
+	}
+	had := c.value(c.before, "roles").Set()
+	return slices.ContainsFunc(c.value(c.after, "roles").Set(), func(role string) bool {
+		return !slices.Contains(had, role) && (len(had) == 0 || d.env.Business != nil && d.env.Business.ReachesBeyondSite(d.Schema(), role))
+	})
+}
+
+// nextGeneration returns the generation after a revocation. A replica and the masters compute the same one
+// only if the replica had seen the revocations that this one does not override. Otherwise, whatever the
+// replica issued after its own revocation is void as well.
+func nextGeneration(d *decider, g crm.Generation, level revocation) crm.Generation {
+	previous := g.Sessions()
+	if level == reset {
+		previous = g.Admin
+	}
+	g.Latest = fmt.Sprintf("%.10x", sha256.Sum256(fmt.Appendf(nil, "%s %d %d", previous, d.m.Node, d.m.HLC)))
+	if level >= revokedByAdmin {
+		g.Admin = g.Latest
+	}
+	if level == reset {
+		g.Credentials, g.SetAtBranch = g.Latest, g.SetAtBranch && !d.env.AtMaster
+	}
+	return g
+}
+
+// voidCredentials deletes the credentials that the revocation voids and its ops did not delete, and raises
+// an alert if there are any. Those are all for a reset, and otherwise the ones that the author's node lacked.
+func (c *signInChange) voidCredentials(d *decider, level revocation, reason string) error {
+	missed := func(f *crm.Field) bool {
+		return f != nil && c.before.Cell(f.ID) != nil && !nodeHad(d, c.before.Cell(f.ID).Stamp)
+	}
+	// A thief who signs out at an offline branch must not void the credentials that replaced the stolen ones.
+	if level < reset && missed(c.e.FieldByID(crm.UserCredentialGeneration)) || level == revokedByUser && missed(c.e.Field("signed_out")) {
+		return nil
+	}
+	e := d.Schema().EntityByID(crm.EntityCredential)
+	var kinds []string
+	for stored, err := range d.Having(e, e.FieldByID(crm.CredentialUser), crm.TextValue(c.after.ID.String())) {
+		if err != nil {
+			return err
+		}
+		r, err := d.record(e.ID, stored.ID)
+		if err != nil {
+			return err
+		}
+		if !r.Deleted && (level == reset || !nodeHad(d, r.Cell(crm.FieldCreatedAt).Stamp)) {
+			d.edit(r).Deleted = true
+			kinds = append(kinds, r.Value(crm.CredentialKind).Str())
+		}
+	}
+	if len(kinds) > 0 {
+		slices.Sort(kinds)
+		item := d.newReview(crm.KindAlert, 0, c.after)
+		d.setSubject(item, &crm.Op{Entity: c.e.ID, Record: c.after.ID})
+		d.completeReview(item, crm.CodeCredentialRevoked, fmt.Sprintf("Sign-in methods of %s were removed (%s): %s. If the user cannot sign in, run: tradepost user invite %[1]s",
+			c.value(c.after, "email").Str(), strings.Join(slices.Compact(kinds), ", "), reason), crm.Value{}, crm.Value{})
+	}
+	return nil
+}
+
+// alertRevokedCredential turns the review item of a rejection by checkSeen into an alert about the user. Unlike
+// a rejected edit, an alert cannot be applied again, and its author cannot dismiss it.
+func alertRevokedCredential(d *decider, item *crm.Record, rej *rejection) {
+	if rej.reason.Code != crm.CodeCredentialRevoked {
+		return
+	}
+	item.Cells = slices.DeleteFunc(item.Cells, func(c crm.Cell) bool { return c.Field == crm.ReviewOps })
+	d.setField(item, crm.ReviewKind, crm.ChoiceValue(crm.KindAlert))
+	d.setSubject(item, &crm.Op{Entity: rej.record.Entity, Record: rej.record.ID})
+}
