@@ -24,6 +24,31 @@ func (a *App) Fleet(ctx context.Context, consistency crm.Consistency) (fleet dis
 	return fleet, f, err
 }
 
+// SignInSites returns the caller's own site and added sites, or nil if the caller is not a user. A caller
+// who has not signed in yet is assumed to be a user of clientSite.
+func (c *Call) SignInSites(ctx context.Context, clientSite string) (sites []string, err error) {
+	if c.Actor == "" {
+		return []string{clientSite}, nil
+	}
+	_, err = c.App.Read(ctx, Caller{Actor: fleetActor}, Local, func(rd *store.Reader) error {
+		e := rd.Schema().Entity("user")
+		if e == nil || e.Field("email") == nil || !e.Field("email").Unique {
+			return nil
+		}
+		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(c.Actor))
+		if !ok || err != nil {
+			return err
+		}
+		user, err := rd.Record(e.ID, id)
+		if err == nil {
+			own, added := crm.SignInSites(rd.Schema(), user)
+			sites = append([]string{own}, added...)
+		}
+		return err
+	})
+	return sites, err
+}
+
 // A roamingClient is a client that belongs to a different site than this node. The zero value is a local
 // client.
 type roamingClient struct {

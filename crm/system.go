@@ -177,12 +177,12 @@ func systemEntities() []*Entity {
 		{ID: EntityTerritory, Name: "territory", Label: "Territory", Plural: "Territories", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
 			field(TerritoryCode, "code", "Code", Text).with(unique).with(ignoreCase).with(searchable), field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
 			field(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
-		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
+		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites", Home: HomeShared, System: true, Title: []string{"name"}, Fields: append([]*Field{
 			field(SiteName, "name", "Name", Text).with(unique).with(ignoreCase).with(searchable), field(SiteCity, "city", "City", Text).with(searchable),
 			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
 			field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
 			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
-			field(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}},
+			field(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}, siteSignInFields()...)},
 		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, System: true, Title: []string{"number"}, Fields: append([]*Field{
 			field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
 			field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),

@@ -1,6 +1,9 @@
 package crm
 
-import "maps"
+import (
+	"maps"
+	"strconv"
+)
 
 // Fields of a credential, which authenticates a user. They are immutable: a password change creates a new
 // record and deletes the old one.
@@ -13,12 +16,31 @@ const (
 	CredentialUntil  FieldID = 21 // when it expires; empty: never
 )
 
+// Fields of a credential that concern its storage.
+const (
+	CredentialEncryptedSecret FieldID = 25 // a secret that is usable as it is, unlike a hash: the key of an authenticator app
+	CredentialOriginal        FieldID = 26 // in a copy for an added sign-in site: id of the original, as text
+)
+
+// IsCredentialCopy reports whether r is a copy of a credential. The masters maintain copies, and no op may
+// change one.
+func IsCredentialCopy(r *Record) bool {
+	return r.Entity == EntityCredential && !r.Value(CredentialOriginal).IsNull()
+}
+
+// CredentialCopyID returns the id of a credential's copy in a credential territory.
+func CredentialCopyID(original RecordID, t TerritoryID) RecordID {
+	return original.Derive("credential copy " + strconv.Itoa(int(t)))
+}
+
 func credentialEntity() *Entity {
 	setImmutable := func(f *Field) { f.Immutable = true }
-	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeShared, System: true, Secret: true,
+	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeHeadOffice, System: true, Secret: true,
 		Delete: DeleteWins, Title: []string{"kind"}, Fields: []*Field{
 			field(CredentialUser, "user", "User", Text).with(required).with(setImmutable).with(indexed),
 			field(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(options("password", "totp", "recovery", "passkey", "identity", "invitation")),
+			field(CredentialEncryptedSecret, "encrypted_secret", "Secret", Encrypted).with(setImmutable),
+			field(CredentialOriginal, "original", "Record", Text).with(func(f *Field) { f.ReadOnly = true }),
 			field(CredentialName, "name", "Name", Text).with(setImmutable).with(maxBytes(100)),
 			field(CredentialKey, "key", "Key", Text).with(setImmutable).with(indexed).with(maxBytes(2048)),
 			field(CredentialSecret, "secret", "Secret", Text).with(setImmutable).with(maxBytes(8 << 10)),

@@ -40,7 +40,11 @@ func grantsOf(v crm.View, site string) (siteGrants, error) {
 			g.add(t, code != home || slices.Contains(rec.Value(crm.SiteTerritories).Set(), code))
 		}
 	}
-	return g, nil
+	credentials, err := crm.CredentialGrants(v, rec)
+	for _, c := range credentials {
+		g.territories = append(g.territories, c.Territory)
+	}
+	return g, err
 }
 
 // add makes t the home territory if there is none yet and, if granted is set, makes it writable.

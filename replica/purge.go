@@ -353,6 +353,9 @@ func redactionReasons(tx *store.Tx, e store.Entry) (orphan, hasErasedData bool, 
 	}
 	for i := range m.Ops {
 		op := &m.Ops[i]
+		if op.Entity == crm.EntityCredential && op.Kind == crm.OpDelete { // a deleted credential always leaves, and the op has no values
+			continue
+		}
 		rec, err := tx.Record(op.Entity, op.Record)
 		if err == nil && (rec == nil || rec.Merged()) { // the survivor of a merge has its values
 			rec, err = crm.Survivor(tx.Record, op.Entity, op.Record)

@@ -83,6 +83,9 @@ func (n *Node) authenticate(header string) (string, error) {
 	if err == nil {
 		err = n.checkNotRevoked(t)
 	}
+	if err == nil {
+		err = n.checkTokenSite(t)
+	}
 	return t.Actor, err
 }
 

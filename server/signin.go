@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/egress"
@@ -19,6 +20,9 @@ func (n *Node) openSignIn() error {
 		return err
 	}
 	c := identity.Config{Node: n.app.TrustedNode(app.SignIn), Sessions: sessions, Domain: n.settings.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
+	if c.Keys = n.keys; n.id.Role != auth.RoleMaster {
+		c.Branch = n.id.Site
+	}
 	httpClient := egress.Client(config.Prefixes(n.settings.EgressAllow))
 	for _, p := range n.settings.SignIn.OpenID {
 		secret, err := config.OpenIDSecret(p.Name, p.SecretFile)
@@ -34,6 +38,18 @@ func (n *Node) openSignIn() error {
 	}
 	n.portal = identity.NewPortal(identity.PortalConfig{Node: c.Node, Sessions: customerSessions, Keys: &auth.CustomerKeys{Dir: n.settings.DataPath("portal", "customers")}, Registry: n.registry, Now: n.env.Now})
 	return nil
+}
+
+// checkTokenSite returns an error if a token belongs to a user who may no longer sign in at this node.
+func (n *Node) checkTokenSite(t auth.TokenEntry) error {
+	if n.authenticator == nil || !access.NeedsAuthorization(t.Actor) || access.IsCustomer(t.Actor) {
+		return nil
+	}
+	err := n.authenticator.CheckTokenSite(context.Background(), t.Actor)
+	if crm.CodeOf(err) == crm.CodeForbidden {
+		return &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token's user may no longer sign in at this site: ask an administrator for a token for the user's own site or for a master"}
+	}
+	return err
 }
 
 // checkNotRevoked returns an error if a user's token was created before the user was last signed out

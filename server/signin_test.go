@@ -21,7 +21,7 @@ func TestSignIn_AcrossNodes(t *testing.T) { inVirtualTime(t, testSignInAcrossNod
 func testSignInAcrossNodes(t *testing.T) {
 	hq, lisbon := newPair(t)
 	ctx := t.Context()
-	user, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
+	user, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon"}, 0)
 	must(t, err)
 	must(t, hq.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
 

@@ -51,6 +51,9 @@ func (s *Service) CreateToken(entity string) func(context.Context, *app.Call, ap
 		}
 		issuedAt := c.App.Now()
 		if s.Authenticator != nil {
+			if err := s.Authenticator.CheckTokenSite(ctx, out.Actor); err != nil {
+				return out, err
+			}
 			signedOutAt, err := s.Authenticator.SignedOutAt(ctx, out.Actor)
 			if err != nil {
 				return out, err

@@ -24,8 +24,8 @@ type DiscoverInput struct {
 	After crm.Seq `query:"after" minimum:"0" doc:"Sequence number of an edit at this node that the session token in the response must cover"`
 }
 
-// Discover returns the nodes that serve a role and hold a site's territories, the nearest healthy
-// one first.
+// Discover returns the nodes that serve a role, hold a site's territories and let the caller sign in, the
+// nearest healthy one first.
 func (s Service) Discover(ctx context.Context, c *app.Call, in DiscoverInput) (out api.DiscoveryResponse, err error) {
 	role, ok := discovery.RoleOf(cmp.Or(in.Role, string(discovery.Platform)))
 	if !ok {
@@ -45,6 +45,9 @@ func (s Service) Discover(ctx context.Context, c *app.Call, in DiscoverInput) (o
 	env := c.App.Env()
 	self, _ := fleet.Node(env.Self)
 	q := discovery.Query{Role: role, Site: cmp.Or(in.Site, self.ClientSite()), Key: cmp.Or(in.Key, c.Actor), QueriedNode: env.Self}
+	if q.SignInSites, err = c.SignInSites(ctx, q.Site); err != nil {
+		return out, err
+	}
 	var hints map[crm.NodeID]discovery.Hint
 	if s.Hints != nil {
 		hints = s.Hints(fleet, cmp.Or(q.Site, self.Site))

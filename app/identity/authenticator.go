@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -33,8 +34,10 @@ type Node interface {
 type Config struct {
 	Node      Node
 	Sessions  *auth.Sessions
-	Domain    string      // parent domain of all nodes, used as the passkey relying party ID; "": the host name of the request
-	Providers []*Provider // OpenID providers
+	Branch    string          // the node's site if it is a replica; "" at a master, where every user may sign in
+	Keys      *keyring.Keeper // decrypts the keys of authenticator apps
+	Domain    string          // parent domain of all nodes, used as the passkey relying party ID; "": the host name of the request
+	Providers []*Provider     // OpenID providers
 
 	Passwords *auth.Passwords      // nil: auth.NewPasswords()
 	Registry  *prometheus.Registry // nil: no metrics
@@ -121,7 +124,7 @@ type SignInResult struct {
 	Session auth.Session
 }
 
-var errBadCredentials = &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "incorrect email address, password or code"}
+var errBadCredentials = &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "incorrect email address, password or code; if you work at another site, sign in there or at head office"}
 
 // SignIn verifies the credentials and creates a session. Even on failure, the result identifies the user
 // if they are known.
@@ -130,12 +133,15 @@ func (a *Authenticator) SignIn(ctx context.Context, client Client, login Login) 
 	if err != nil {
 		return SignInResult{User: usr}, err
 	}
-	return a.startSession(client, usr, method, a.cfg.Now())
+	return a.startSession(ctx, client, usr, method, a.cfg.Now())
 }
 
-// startSession creates a session for an authenticated user.
-func (a *Authenticator) startSession(client Client, usr User, method string, authenticatedAt time.Time) (result SignInResult, err error) {
+// startSession creates a session for an authenticated user, if they may sign in at this node.
+func (a *Authenticator) startSession(ctx context.Context, client Client, usr User, method string, authenticatedAt time.Time) (result SignInResult, err error) {
 	result.User = usr
+	if err := a.checkSite(ctx, usr.ID); err != nil {
+		return result, err
+	}
 	result.Secret, result.Session, err = a.cfg.Sessions.Begin(auth.Session{User: usr.ID.String(), Actor: usr.Email, Method: method, Address: client.Address, UserAgent: strings.ToValidUTF8(client.UserAgent, ""),
 		AuthenticatedAt: authenticatedAt.UTC(), SignedOut: usr.SignedOutAt}, a.cfg.Now())
 	return result, err
@@ -276,7 +282,7 @@ func (a *Authenticator) LookupSession(ctx context.Context, secret string, active
 	usr, err := a.sessionUser(ctx, s)
 	if err == nil && usr.ID.IsZero() {
 		_, err = a.cfg.Sessions.End(func(x auth.Session) bool { return x.ID == s.ID }, a.cfg.Now())
-		err = cmp.Or(err, error(&auth.Error{Code: auth.CodeSessionUnknown, Msg: "you were signed out on all devices, or your account was deactivated: sign in again"}))
+		err = cmp.Or(err, error(&auth.Error{Code: auth.CodeSessionUnknown, Msg: "you were signed out on all devices, or your account was deactivated or moved to another site: sign in again"}))
 	}
 	if err != nil {
 		return usr, s, "", err
@@ -285,13 +291,20 @@ func (a *Authenticator) LookupSession(ctx context.Context, secret string, active
 	return usr, s, pending, err
 }
 
-// sessionUser returns the user of a session, or the zero User if the session has been revoked.
+// sessionUser returns the user of a session, or the zero User if the session has been revoked or the user
+// may no longer sign in at this node.
 func (a *Authenticator) sessionUser(ctx context.Context, s auth.Session) (usr User, err error) {
 	user, err := crm.ParseRecordID(s.User)
 	if err != nil {
 		return usr, err
 	}
-	err = a.read(ctx, func(rd *store.Reader) (err error) { usr, err = activeUser(rd, user); return err })
+	err = a.read(ctx, func(rd *store.Reader) error {
+		ok, err := a.maySignIn(rd, user)
+		if ok {
+			usr, err = activeUser(rd, user)
+		}
+		return err
+	})
 	if !usr.SignedOutAt.Equal(s.SignedOut) {
 		return User{}, err
 	}

@@ -76,10 +76,10 @@ func (a *Authenticator) ChangePassword(ctx context.Context, client Client, s aut
 	if err := a.storePassword(ctx, usr.Email, &usr, password, true); err != nil {
 		return SignInResult{User: usr}, err
 	}
-	return a.startSession(client, usr, s.Method, a.cfg.Now())
+	return a.startSession(ctx, client, usr, s.Method, a.cfg.Now())
 }
 
-// Invite returns a single-use secret with which a user can set a password on any node within
+// Invite returns a single-use secret with which a user can set a password, at their own site or a master, within
 // [InvitationTTL]. It revokes the previous invitation. If resetCredentials is set, it also deletes all
 // other credentials and signs out the user, for example because they have lost their second factor.
 func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.RecordID, resetCredentials bool) (secret string, expiresAt time.Time, err error) {
@@ -130,7 +130,7 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 	if err := a.storePassword(ctx, usr.Email, &usr, password, true); err != nil {
 		return result, err
 	}
-	return a.startSession(client, usr, method, a.cfg.Now())
+	return a.startSession(ctx, client, usr, method, a.cfg.Now())
 }
 
 // findByCredential returns the user whose credential has that kind and key, including all their
@@ -174,8 +174,11 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 	if code == "" {
 		return &crm.Error{Code: CodeSecondFactor, Item: "code", Message: "enter the six-digit code from your authenticator app, or a recovery code"}
 	}
+	refusal := error(errBadCredentials)
 	for _, c := range usr.credentialsOfKind("totp") {
-		if step := auth.TOTP(c.secret).Check(code, a.cfg.Now()); step > 0 && a.advanceCounter(c.ID, step) {
+		if key, err := a.totpKey(c); err != nil {
+			refusal = err // a recovery code still works
+		} else if step := key.Check(code, a.cfg.Now()); step > 0 && a.advanceCounter(c.original, step) {
 			return nil
 		}
 	}
@@ -186,7 +189,7 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 			return a.commit(ctx, consume)
 		}
 	}
-	return errBadCredentials
+	return refusal
 }
 
 // BeginTOTP starts TOTP enrollment. It returns the key for the authenticator app and the secret to pass to
@@ -215,7 +218,7 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 	c := a.newCredentialChange(usr.Email, "totp", user)
 	c.drop(usr.credentialsOfKind("totp")...)
 	c.drop(usr.credentialsOfKind("recovery")...)
-	id := c.add(Credential{Kind: "totp", Name: name, secret: string(totp)})
+	id := c.add(Credential{Kind: "totp", Name: name, encryptedSecret: crm.TextValue(string(totp))})
 	for range recoveryCodeCount {
 		text := rand.Text()[:20] // 100 bits
 		c.add(Credential{Kind: "recovery", key: hashSecret(text)})

@@ -22,5 +22,5 @@ func (a *Authenticator) SignInDemo(ctx context.Context, client Client, user crm.
 	if usr.ID.IsZero() {
 		return result, &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "the demo user was deleted or deactivated; restart the demo"}
 	}
-	return a.startSession(client, usr, MethodDemo, a.cfg.Now())
+	return a.startSession(ctx, client, usr, MethodDemo, a.cfg.Now())
 }

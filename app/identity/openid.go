@@ -125,7 +125,7 @@ func (a *Authenticator) FinishOpenID(ctx context.Context, client Client, name, s
 	if claims.AuthTime > 0 {
 		authenticatedAt = time.Unix(claims.AuthTime, 0)
 	}
-	return a.startSession(client, usr, "openid "+p.Name, authenticatedAt)
+	return a.startSession(ctx, client, usr, "openid "+p.Name, authenticatedAt)
 }
 
 // claims are the ID token claims that this package uses.
@@ -181,6 +181,9 @@ func (a *Authenticator) linkIdentity(ctx context.Context, p *Provider, c claims,
 		return User{}, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: p.Label + " did not return the verified email address of an active user: contact an administrator"}
 	case alreadyLinked: // the user is linked to a different subject, so the provider has reassigned the email address to someone else
 		return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: "your account is linked to a different identity at " + p.Label + ": sign in with another method and unlink it first"}
+	}
+	if err := a.checkSite(ctx, usr.ID); err != nil {
+		return usr, err
 	}
 	change := a.newCredentialChange(usr.Email, "identity", usr.ID)
 	change.add(Credential{Kind: "identity", Name: p.Label, key: key})

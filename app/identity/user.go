@@ -21,6 +21,9 @@ type Credential struct {
 
 	key, secret string
 	version     crm.Version
+
+	encryptedSecret crm.Value    // plaintext only in a credential that is being added; app.Write encrypts it
+	original        crm.RecordID // ID, unless the record is a copy
 }
 
 // read calls fn with a reader that no permissions restrict, so that it can read credential records.
@@ -99,12 +102,16 @@ func credentialsOf(rd *store.Reader, f crm.FieldID, value string, now time.Time)
 			out = append(out, c)
 		}
 	}
-	return out, nil
+	return withoutDuplicates(out), nil
 }
 
 func credentialOf(rd *store.Reader, r *crm.Record) Credential {
 	c := Credential{ID: r.ID, Kind: r.Value(crm.CredentialKind).Str(), Name: r.Value(crm.CredentialName).Str(), CreatedAt: r.Value(crm.FieldCreatedAt).Time().UTC(),
 		key: r.Value(crm.CredentialKey).Str(), secret: r.Value(crm.CredentialSecret).Str(), version: rd.Version(r)}
+	c.encryptedSecret, c.original = r.Value(crm.CredentialEncryptedSecret), r.ID
+	if id, err := crm.ParseRecordID(r.Value(crm.CredentialOriginal).Str()); err == nil {
+		c.original = id
+	}
 	if expiresAt := r.Value(crm.CredentialUntil); !expiresAt.IsNull() {
 		c.ExpiresAt = expiresAt.Time().UTC()
 	}
@@ -134,6 +141,9 @@ func (c *credentialChange) add(cred Credential) crm.RecordID {
 	}
 	if !cred.ExpiresAt.IsZero() {
 		op.Cells = append(op.Cells, crm.Input{Field: crm.CredentialUntil, Value: crm.InstantMillis(cred.ExpiresAt.UnixMilli())})
+	}
+	if !cred.encryptedSecret.IsNull() {
+		op.Cells = append(op.Cells, crm.Input{Field: crm.CredentialEncryptedSecret, Value: cred.encryptedSecret})
 	}
 	c.Ops = append(c.Ops, op)
 	return id
@@ -199,7 +209,7 @@ func Subnet(address string) string {
 	return p.String()
 }
 
-// CredentialsByUser returns all unexpired credentials, keyed by user ID.
+// CredentialsByUser returns the unexpired credentials that this node holds, keyed by user ID.
 func (a *Authenticator) CredentialsByUser(ctx context.Context) (map[string][]Credential, error) {
 	out := map[string][]Credential{}
 	err := a.read(ctx, func(rd *store.Reader) error {
@@ -214,5 +224,8 @@ func (a *Authenticator) CredentialsByUser(ctx context.Context) (map[string][]Cre
 		}
 		return nil
 	})
+	for user, list := range out {
+		out[user] = withoutDuplicates(list)
+	}
 	return out, err
 }

@@ -156,10 +156,13 @@ func (re *Reencryptor) reencrypt(ctx context.Context, read func(*store.Reader) (
 		}
 		encryptor := re.Keys.Encryptor(r, re.Site)
 		for _, rec := range records {
+			if crm.IsCredentialCopy(rec) { // it changes with its original
+				continue
+			}
 			op := crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, BaseVersion: r.Version(rec)}
 			for _, f := range encryptedFields(r.Schema().EntityByID(rec.Entity)) {
 				v := rec.Value(f.ID)
-				if v.IsNull() || encryptor.UsesCurrentKeys(v, rec.ID, rec.Territory) {
+				if v.IsNull() || encryptor.UsesCurrentKeys(v, rec.ID, fieldcrypt.KeyTerritory(rec)) {
 					continue
 				}
 				reencrypted, err := encryptor.Reencrypt(v, f, rec)

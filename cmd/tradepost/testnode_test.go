@@ -118,7 +118,7 @@ func (d *testNode) serve() {
 	d.tb.Cleanup(func() { cancel(); wg.Wait() })
 	sessions, err := auth.LoadSessions(d.tb.TempDir(), time.Hour, time.Hour)
 	must(d.tb, err)
-	authenticator := identity.New(identity.Config{Node: core.TrustedNode(app.SignIn), Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
+	authenticator := identity.New(identity.Config{Node: core.TrustedNode(app.SignIn), Sessions: sessions, Keys: keys, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
 	s, err := httpapi.New(httpapi.Config{
 		App: core, Jobs: jobRunner, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Authenticator: authenticator}), Sign: d.sign, Registry: prometheus.NewRegistry(),
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },

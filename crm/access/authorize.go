@@ -24,7 +24,7 @@ func MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
 // total, need no permission. If the branch allowed the edit under older permissions, the masters park it
 // instead of rejecting it.
 func Authorize(d *decide.Draft) error {
-	for _, check := range []func(*decide.Draft) error{checkPermissions, checkLeases, checkSiteRemoval, checkServiceAccounts, checkBreakGlass, checkBranchLimits} {
+	for _, check := range []func(*decide.Draft) error{checkPermissions, checkLeases, checkSiteRemoval, checkSignInSites, checkServiceAccounts, checkBreakGlass, checkBranchLimits} {
 		if err := check(d); err != nil {
 			return err
 		}

@@ -55,7 +55,7 @@ var publicSystemEntities = []crm.EntityID{crm.EntityTerritory, crm.EntitySite, c
 
 // identityFields lists the user fields that determine permissions and sign-in. Editing them needs full access,
 // because it could grant any permission or revive a stolen session.
-var identityFields = []string{"email", "roles", "team", "site", "active", "signed_out"}
+var identityFields = []string{"email", "roles", "team", "site", "signin_sites", "active", "signed_out"}
 
 // privilegeEntities lists the entities, other than user, whose records determine permissions.
 var privilegeEntities = []string{"permission", "service_account", "site"}

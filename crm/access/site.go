@@ -61,6 +61,13 @@ func siteUses(v crm.View, site crm.Value, now time.Time) (uses []string, err err
 		}
 		add(n, ref.noun, ref.remedy)
 	}
+	for _, ref := range signInSiteFields {
+		n, err := countHaving(v, ref.entity, ref.field, crm.ChoicesValue(site.Str()), func(*crm.Record) bool { return true })
+		if err != nil {
+			return nil, err
+		}
+		add(n, ref.noun, ref.remedy)
+	}
 	n, err := countHaving(v, "join_token", "status", crm.ChoiceValue("open"), func(r *crm.Record) bool {
 		return r.Value(crm.JoinTokenSite).Equal(site) && !now.After(r.Value(crm.JoinTokenUntil).Time())
 	})

@@ -170,6 +170,9 @@ func (d *decider) run() error {
 	if err := d.erase(); err != nil {
 		return err
 	}
+	if err := d.placeCredentials(); err != nil {
+		return err
+	}
 	return d.checkSizes()
 }
 

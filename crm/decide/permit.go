@@ -10,8 +10,10 @@ import (
 // purges and its own status. A review item is evidence, so users may only close it.
 func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 	switch {
-	case !e.System, e.ID == crm.EntityCredential: // package access authorizes these
+	case !e.System: // package access authorizes these
 		return nil
+	case e.ID == crm.EntityCredential:
+		return d.checkCredentialOp(e, op)
 	case e.ID == crm.EntityReview:
 		isClosingField := func(c crm.Input) bool { return c.Field == crm.ReviewStatus || c.Field == crm.ReviewResolution }
 		if op.Kind == crm.OpPatch && !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return !isClosingField(c) }) || d.isNodeAlert(op) {
@@ -56,9 +58,10 @@ func (d *decider) isSelfReport(op *crm.Op) (bool, error) {
 }
 
 // checkWritable returns a rejection unless the author's site holds the territory. Every site may write purge
-// receipts, which are stored in the head office territory.
+// receipts, which are stored in the head office territory. The territory of a credential follows from its
+// user, by whom package access authorizes the edit.
 func (d *decider) checkWritable(e *crm.Entity, t crm.TerritoryID) error {
-	if d.env.Writable == nil || d.env.Writable(t) || e.ID == crm.EntityPurge {
+	if d.env.Writable == nil || d.env.Writable(t) || e.ID == crm.EntityPurge || e.ID == crm.EntityCredential {
 		return nil
 	}
 	return reject(crm.CodeTerritory, e.Name, "the site does not hold the record's territory (%d)", t)

@@ -119,7 +119,16 @@ func (enc Encryptor) Reencrypt(v crm.Value, f *crm.Field, r *crm.Record) (crm.Va
 	if err != nil {
 		return v, err
 	}
-	return enc.Ring.Encrypt(enc.Rand, enc.Now, Location{Entity: r.Entity, Record: r.ID, Field: f.ID, Territory: r.Territory}, f.Indexed, text)
+	return enc.Ring.Encrypt(enc.Rand, enc.Now, Location{Entity: r.Entity, Record: r.ID, Field: f.ID, Territory: KeyTerritory(r)}, f.Indexed, text)
+}
+
+// KeyTerritory returns the territory whose key encrypts a record's values. Credentials use the key of the
+// shared territory, so that the masters can move and copy them without decrypting them.
+func KeyTerritory(r *crm.Record) crm.TerritoryID {
+	if r.Entity == crm.EntityCredential {
+		return crm.Shared
+	}
+	return r.Territory
 }
 
 // UsesCurrentKeys reports whether v is encrypted with the current keys for the record and territory.
@@ -138,7 +147,7 @@ func (enc Encryptor) predictTerritory(ops []crm.Op, op crm.Op, r *crm.Record, de
 	s := enc.View.Schema()
 	e := s.EntityByID(op.Entity)
 	switch {
-	case e.Home == crm.HomeShared:
+	case e.Home == crm.HomeShared, e.ID == crm.EntityCredential: // see KeyTerritory
 		return crm.Shared, nil
 	case e.Home == crm.HomeHeadOffice:
 		return crm.HeadOffice, nil

@@ -172,7 +172,14 @@ func grantedTerritories(r *store.Reader, site string) ([]crm.TerritoryID, error)
 	if err != nil {
 		return nil, err
 	}
+	credentials, err := crm.CredentialGrants(r, rec)
+	if err != nil {
+		return nil, err
+	}
 	out := []crm.TerritoryID{crm.Shared}
+	for _, g := range credentials {
+		out = append(out, g.Territory)
+	}
 	for _, code := range rec.Value(crm.SiteTerritories).Set() {
 		t, known, err := r.TerritoryByCode(code)
 		if err != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -63,7 +64,12 @@ func (s *signInServer) restartWithAuthenticator(t *testing.T) {
 	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
 	s.setup.Core.Audit = s.log
-	s.setup.Access.Authenticator = identity.New(identity.Config{Node: app.New(s.setup.Core).TrustedNode(app.SignIn), Sessions: sessions, Domain: s.domain, Passwords: auth.InsecureTestPasswords(), Now: s.clock})
+	if s.setup.Core.Keys == nil {
+		s.setup.Core.Keys, err = keyring.Open(keyring.Config{Now: s.clock})
+		must(t, err)
+		must(t, s.setup.Core.Keys.AddRoot())
+	}
+	s.setup.Access.Authenticator = identity.New(identity.Config{Node: app.New(s.setup.Core).TrustedNode(app.SignIn), Sessions: sessions, Keys: s.setup.Core.Keys, Domain: s.domain, Passwords: auth.InsecureTestPasswords(), Now: s.clock})
 	s.setup.Authenticate = func(h string) (string, error) {
 		actor, ok := strings.CutPrefix(h, "Bearer ")
 		if !ok {

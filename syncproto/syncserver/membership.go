@@ -47,7 +47,7 @@ type NodeInfo struct {
 type SiteInfo struct {
 	Name       string
 	City       string
-	Grants     []Grant // in the order of the territory set; excludes Shared
+	Grants     []Grant // in the order of the territory set, then the credential territories; excludes Shared
 	ChangedRev crm.Rev // when the record last changed
 
 	LeaseHours int64 // length of the site's offline lease; 0 if not set
@@ -165,10 +165,7 @@ func nodeInfoOf(tx *store.Tx, rec *crm.Record) (NodeInfo, error) {
 func siteInfoOf(tx *store.Tx, rec *crm.Record) (SiteInfo, error) {
 	s := SiteInfo{Name: rec.Value(crm.SiteName).Str(), City: rec.Value(crm.SiteCity).Str(), ChangedRev: rec.Stamp.Rev, LeaseHours: rec.Value(crm.SiteLeaseHours).Int()}
 	c := rec.Cell(crm.SiteTerritories)
-	if c == nil {
-		return s, nil
-	}
-	for i, code := range c.Value.Set() {
+	for i, code := range rec.Value(crm.SiteTerritories).Set() {
 		t, since, err := lookUpTerritory(tx, code)
 		if err != nil {
 			return s, err
@@ -177,7 +174,11 @@ func siteInfoOf(tx *store.Tx, rec *crm.Record) (SiteInfo, error) {
 			s.Grants = append(s.Grants, Grant{t, max(c.Elems[i].Rev, rec.Entered, since)})
 		}
 	}
-	return s, nil
+	credentials, err := crm.CredentialGrants(tx, rec)
+	for _, g := range credentials {
+		s.Grants = append(s.Grants, Grant(g))
+	}
+	return s, err
 }
 
 // lookUpTerritory returns the territory with the given code, or 0 if there is none, and the revision at

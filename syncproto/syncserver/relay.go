@@ -19,7 +19,7 @@ const CodeNotServed crm.Code = "not_served"
 func (n NodeInfo) isRelay() bool { return n.Active && n.Role == auth.RoleReplica && n.SyncAddr != "" }
 
 // MayServe reports whether a relay may serve node n. The relay's site must hold all territories of n's
-// site. If two relays hold the same territories, only the one with the lower node ID may serve the other,
+// site, including its credential territory. If two relays hold the same territories, only the one with the lower node ID may serve the other,
 // which prevents cycles.
 func (m *Membership) MayServe(relay, n crm.NodeID) bool {
 	upstream, downstream := m.Nodes[relay], m.Nodes[n]
@@ -61,7 +61,7 @@ func (s NodeStatus) checkServableBy(relay crm.NodeID) error {
 	n := s.Info.Node
 	if !s.Membership.MayServe(relay, n) {
 		return &crm.Error{Code: CodeNotServed, Op: "connect", Item: fmt.Sprintf("node %d", n),
-			Message: fmt.Sprintf("the relay of site %s does not hold all territories of site %s; connect to a master: %s", s.Membership.Nodes[relay].Site, s.Info.Site, strings.Join(s.Membership.MasterAddresses(0), ", "))}
+			Message: fmt.Sprintf("the relay of site %s does not hold all territories of site %s, or the credentials of its users (see `tradepost site update --signin-for`); connect to a master: %s", s.Membership.Nodes[relay].Site, s.Info.Site, strings.Join(s.Membership.MasterAddresses(0), ", "))}
 	}
 	if !s.Admitted {
 		return &crm.Error{Code: crm.CodeStale, Op: "connect", Item: fmt.Sprintf("node %d", n), Message: "this relay has not received the node's state yet"}

@@ -20,6 +20,7 @@ type Site struct {
 	City        string
 	Territories []string // codes of the granted territories
 	Home        string   // code of the default territory for records created at the site; "" means head office
+	SignInFor   []string // names of the sites whose users may also sign in at this site
 }
 
 // Records is a source from which a Fleet is read, such as a store.Reader.
@@ -45,7 +46,7 @@ func Read(r Records) (Fleet, error) {
 			return f, err
 		}
 		granted := rec.Value(crm.SiteTerritories).Set()
-		f.Sites[rec.Value(crm.SiteName).Str()] = Site{rec.Value(crm.SiteCity).Str(), granted, cmp.Or(rec.Value(crm.SiteHome).Str(), cmp.Or(granted...))}
+		f.Sites[rec.Value(crm.SiteName).Str()] = Site{rec.Value(crm.SiteCity).Str(), granted, cmp.Or(rec.Value(crm.SiteHome).Str(), cmp.Or(granted...)), rec.Value(crm.SiteSignInFor).Set()}
 	}
 	return f, nil
 }

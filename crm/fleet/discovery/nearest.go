@@ -14,6 +14,10 @@ type Query struct {
 	Site        string     // the client's site; "" means head office, which needs all records
 	Key         string     // stable client identifier that determines when a traffic shift moves it
 	QueriedNode crm.NodeID // the node that answers
+
+	// SignInSites lists a user's own site and added sites. It is nil for a client that every node accepts, such
+	// as a service account.
+	SignInSites []string
 }
 
 // A Hint is the observed health and latency of a node. The zero value means unknown.
@@ -33,9 +37,9 @@ type Endpoint struct {
 	LastError string     `json:"last_error,omitempty"` // why the node may be unavailable
 }
 
-// Nearest returns the nodes that serve the role and store the client's territories, in the order to try
-// them. It prefers healthy nodes, then nodes that a traffic shift assigns to the client, then nodes at the
-// client's site, then lower round-trip times (unmeasured last). Ties go to the node that was queried.
+// Nearest returns the nodes that serve the role, store the client's territories and let it sign in, in the
+// order to try them. It prefers healthy nodes, then nodes that a traffic shift assigns to the client, then
+// nodes at the client's site, then lower round-trip times (unmeasured last). Ties go to the queried node.
 func (f Fleet) Nearest(q Query, hints map[crm.NodeID]Hint) []Endpoint {
 	queriedNode, _ := f.Node(q.QueriedNode)
 	out := []Endpoint{}
@@ -44,6 +48,9 @@ func (f Fleet) Nearest(q Query, hints map[crm.NodeID]Hint) []Endpoint {
 			n = n.LocalView()
 		}
 		if !n.Serves(q.Role) || !f.storesRecordsFor(n, q.Site) {
+			continue
+		}
+		if q.SignInSites != nil && !n.Master && !crm.AdmitsUsersOf(n.Site, f.Sites[n.Site].SignInFor, q.SignInSites...) {
 			continue
 		}
 		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.URL, Local: n.Site == cmp.Or(q.Site, queriedNode.Site),

@@ -75,9 +75,9 @@ func userInvite(c *cli.Env) *cobra.Command {
 	var reset, sendEmail bool
 	cmd := withUser(c, &cobra.Command{
 		Use: "invite EMAIL", Short: "Create an invitation link for a user",
-		Long: `Print a link that lets a user set a password. The link works once, on any node, and
-expires after 3 days. It replaces any earlier link. It is a secret, so share it only with
-the user.
+		Long: `Print a link that lets a user set a password. The link works once, at the user's own site or
+at a master, and expires after 3 days. It replaces any earlier link. It is a secret, so
+share it only with the user.
 
 With --send-email, the node emails the link instead. This requires a mail server in the
 node's configuration.`,

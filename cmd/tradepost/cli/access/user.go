@@ -27,6 +27,7 @@ type userFlags struct {
 	name, site, team string
 	timeZone, locale string
 	roles            []string
+	signInSites      []string
 }
 
 func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
@@ -34,10 +35,12 @@ func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f.StringVar(&u.name, "name", "", "display name")
 	f.StringSliceVar(&u.roles, "role", nil, "roles of the user (replaces the current list)")
 	f.StringVar(&u.site, "site", "", "site where the user works")
+	f.StringSliceVar(&u.signInSites, "signin-sites", nil, "other sites where the user may sign in; they receive the user's credentials (replaces the current list)")
 	f.StringVar(&u.team, "team", "", "team of the user")
 	f.StringVar(&u.timeZone, "time-zone", "", "time zone of the user, such as Europe/Oslo (default: the site's)")
 	f.StringVar(&u.locale, "locale", "", "language and region of the user, such as en-US; determines the first day of the week")
 	c.CompleteFlagFromNode(cmd, "role", cli.CompleteFieldValues("permission", "role"))
+	c.CompleteFlagFromNode(cmd, "signin-sites", cli.CompleteFieldValues("site", "name"))
 	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 }
 
@@ -45,7 +48,7 @@ func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 func (u *userFlags) changedFields(cmd *cobra.Command) api.Fields {
 	out := api.Fields{}
 	for flag, fields := range map[string]api.Fields{"name": {"name": u.name}, "role": {"roles": u.roles}, "site": {"site": u.site}, "team": {"team": u.team},
-		"time-zone": {"time_zone": u.timeZone}, "locale": {"locale": u.locale}} {
+		"time-zone": {"time_zone": u.timeZone}, "locale": {"locale": u.locale}, "signin-sites": {"signin_sites": u.signInSites}} {
 		if cmd.Flags().Changed(flag) {
 			maps.Copy(out, fields)
 		}
@@ -115,6 +118,7 @@ func userEdit(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "edit EMAIL", Short: "Edit or deactivate a user", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Example: `  tradepost user edit ana@example.com --role sales,billing
+  tradepost user edit ana@example.com --signin-sites porto,madrid
   tradepost user edit rui@example.com --active=false`,
 	}
 	user.register(c, cmd)
@@ -146,7 +150,7 @@ func userToken(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "token EMAIL", Short: "Create an API token for a user on this node", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Long: `Create and print an API token for a user. It replaces the user's previous token and is
-valid only on this node. Keep it secret.`,
+valid only on this node, while the user may sign in there. Keep it secret.`,
 		Example: `  tradepost user token ana@example.com >ana.token
   tradepost record list account --token-file ana.token`,
 		RunE: func(cmd *cobra.Command, args []string) error {

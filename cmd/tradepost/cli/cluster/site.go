@@ -81,19 +81,29 @@ func locationFlags(cmd *cobra.Command) func() api.Fields {
 func siteUpdate(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "update NAME", Short: "Change the city, country, language or time zone of a site", Args: cli.WantArgs("NAME"),
+		Use: "update NAME", Short: "Change the settings of a site", Args: cli.WantArgs("NAME"),
 		Long: `Change the city, country, language or time zone of a site. An empty value clears the
 setting. When the language changes, the site's nodes rebuild the indexes by which they sort
-lists, and apply no other edits until they are done.`,
-		Example:           `  tradepost site update stockholm --country SE --language sv`,
+lists, and apply no other edits until they are done.
+
+With --signin-for, every user who may sign in at one of the listed sites may also sign in
+at this site, which then stores their credentials. A relay needs this for each site that
+it serves.`,
+		Example: `  tradepost site update stockholm --country SE --language sv
+  tradepost site update singapore --signin-for sydney,auckland`,
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
 	location := locationFlags(cmd)
+	signInFor := cmd.Flags().StringSlice("signin-for", nil, "sites whose users may also sign in at this site (replaces the current list)")
+	c.CompleteFlagFromNode(cmd, "signin-for", cli.CompleteFieldValues("site", "name"))
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fields := location()
+		if cmd.Flags().Changed("signin-for") {
+			fields["signin_for"] = *signInFor
+		}
 		if len(fields) == 0 {
-			return cli.UsageError("site update", "pass --city, --country, --language or --time-zone")
+			return cli.UsageError("site update", "pass --city, --country, --language, --time-zone or --signin-for")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			site, err := findSite(ctx, cl, args[0])

@@ -1,0 +1,81 @@
+package identity
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// maySignIn reports whether the user with that ID may sign in at this node.
+func (a *Authenticator) maySignIn(rd *store.Reader, user crm.RecordID) (bool, error) {
+	if a.cfg.Branch == "" {
+		return true, nil
+	}
+	r, err := rd.Record(rd.Schema().Entity("user").ID, user)
+	if r == nil || err != nil {
+		return false, err
+	}
+	return crm.MaySignIn(rd, r, a.cfg.Branch)
+}
+
+// checkSite returns the error for wrong credentials unless the user may sign in at this node.
+func (a *Authenticator) checkSite(ctx context.Context, user crm.RecordID) error {
+	return a.read(ctx, func(rd *store.Reader) error {
+		ok, err := a.maySignIn(rd, user)
+		if !ok && err == nil {
+			return errBadCredentials
+		}
+		return err
+	})
+}
+
+// CheckTokenSite returns an error with code forbidden if the actor is an active user who may not sign in at
+// this node, and so may not have a token for it either.
+func (a *Authenticator) CheckTokenSite(ctx context.Context, actor string) error {
+	if a.cfg.Branch == "" {
+		return nil
+	}
+	return a.read(ctx, func(rd *store.Reader) error {
+		usr, err := userByEmail(rd, actor)
+		if usr.ID.IsZero() || err != nil {
+			return err
+		}
+		if ok, err := a.maySignIn(rd, usr.ID); ok || err != nil {
+			return err
+		}
+		return &crm.Error{Code: crm.CodeForbidden, Item: actor, Message: "this user may not sign in at " + a.cfg.Branch +
+			": use the user's own site or a master, or ask head office to add this site with `tradepost user edit --signin-sites`"}
+	})
+}
+
+// withoutDuplicates returns one record of each credential, oldest first. A node can hold a credential and
+// any of its copies. The original is preferred, because only it can be deleted.
+func withoutDuplicates(list []Credential) []Credential {
+	slices.SortStableFunc(list, func(a, b Credential) int {
+		switch {
+		case a.original != b.original:
+			return bytes.Compare(a.original[:], b.original[:])
+		case a.ID == a.original:
+			return -1
+		case b.ID == b.original:
+			return 1
+		}
+		return 0
+	})
+	return slices.CompactFunc(list, func(a, b Credential) bool { return a.original == b.original })
+}
+
+// totpKey decrypts the key of an authenticator app.
+func (a *Authenticator) totpKey(c Credential) (auth.TOTP, error) {
+	key, err := a.cfg.Keys.Ring().Decrypt(crm.EntityCredential, crm.CredentialEncryptedSecret, c.encryptedSecret)
+	if crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
+		return "", &crm.Error{Code: fieldcrypt.CodeNoKeys, Item: "code",
+			Message: "this node cannot check authenticator app codes until it receives its keys from head office: enter a recovery code, or use a passkey"}
+	}
+	return auth.TOTP(key), err
+}

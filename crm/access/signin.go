@@ -1,0 +1,57 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// signInSiteFields lists the fields that let users sign in at other sites than their own. Each holds site
+// names.
+var signInSiteFields = []struct{ entity, field, noun, remedy string }{
+	{"user", "signin_sites", "visiting user", "`tradepost user edit EMAIL --signin-sites OTHERS`"},
+	{"site", "signin_for", "other site", "`tradepost site update OTHER --signin-for OTHERS`"},
+}
+
+// checkSignInSites refuses a change to where users may sign in unless it is made at a master and names
+// existing sites. A branch could otherwise obtain the credentials of any user.
+func checkSignInSites(d *decide.Draft) error {
+	for before, after := range d.Changes() {
+		e := d.Schema().EntityByID(after.Entity)
+		for _, ref := range signInSiteFields {
+			if e == nil || e.Name != ref.entity || e.Field(ref.field) == nil {
+				continue
+			}
+			if err := checkSiteNames(d, e.Field(ref.field), before, after); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func checkSiteNames(d *decide.Draft, f *crm.Field, before, after *crm.Record) error {
+	var old []string
+	if before != nil && !before.Deleted {
+		old = before.Value(f.ID).Set()
+	}
+	names := after.Value(f.ID).Set()
+	if after.Deleted || slices.Equal(old, names) {
+		return nil
+	}
+	if !d.AtMaster() {
+		return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "only head office decides where users may sign in; run the command against a master"})
+	}
+	for _, name := range names {
+		site, err := crm.SiteByName(d.Before(), name)
+		if err != nil {
+			return err
+		}
+		if site == nil {
+			return d.Refuse(&crm.Error{Code: crm.CodeNotFound, Item: f.Name, Message: fmt.Sprintf("no site %q; run `tradepost site list` to see all sites", crm.Clip(name))})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,290 @@
+package server
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/leakscan"
+)
+
+const sitePassword = "gravel umbrella sonata"
+
+// A siteBrowser is one user's browser at one node.
+type siteBrowser struct {
+	t     *testing.T
+	node  *testNode
+	email string
+	http  http.Client
+}
+
+func newSiteBrowser(t *testing.T, n *testNode, email string) *siteBrowser {
+	jar, err := cookiejar.New(nil)
+	must(t, err)
+	return &siteBrowser{t, n, email, http.Client{Jar: jar}}
+}
+
+func (b *siteBrowser) call(method, path, body string) (int, string) {
+	b.t.Helper()
+	r, err := http.NewRequestWithContext(b.t.Context(), method, b.node.api.BaseURL+"/api/v1/"+path, strings.NewReader(body))
+	must(b.t, err)
+	resp, err := b.http.Do(r)
+	must(b.t, err)
+	text, err := io.ReadAll(resp.Body)
+	must(b.t, errors.Join(err, resp.Body.Close()))
+	return resp.StatusCode, string(text)
+}
+
+func (b *siteBrowser) want(status int, method, path, body string) string {
+	b.t.Helper()
+	got, text := b.call(method, path, body)
+	if got != status {
+		b.t.Fatalf("%s at %s: %s %s: got %d %s, want %d", b.email, b.node.id.Site, method, path, got, text, status)
+	}
+	return text
+}
+
+func (b *siteBrowser) signIn(status int, code string) string {
+	b.t.Helper()
+	return b.want(status, "POST", "session", fmt.Sprintf(`{"email":%q,"password":%q,"code":%q}`, b.email, sitePassword, code))
+}
+
+// enrollTOTP signs in and sets up an authenticator app.
+func (b *siteBrowser) enrollTOTP() (key auth.TOTP, recoveryCodes []string) {
+	b.t.Helper()
+	eventually(b.t, b.node.keys.CheckCanEncrypt)
+	b.signIn(http.StatusCreated, "")
+	var enrollment api.TOTPEnrollment
+	must(b.t, json.Unmarshal([]byte(b.want(http.StatusOK, "POST", "credentials/begin", `{"kind":"totp"}`)), &enrollment))
+	key = auth.TOTP(enrollment.Secret)
+	var added struct {
+		Codes []string `json:"recovery_codes"`
+	}
+	must(b.t, json.Unmarshal([]byte(b.want(http.StatusCreated, "POST", "credentials", `{"kind":"totp","code":"`+key.Code(time.Now())+`"}`)), &added))
+	return key, added.Codes
+}
+
+// nextCode returns a code that has not been used yet.
+func nextCode(key auth.TOTP) string {
+	time.Sleep(30 * time.Second) // virtual time
+	return key.Code(time.Now())
+}
+
+// addSiteUser creates a user with a password at the master and returns the user's ID.
+func addSiteUser(t *testing.T, hq *testNode, email, role, site string) string {
+	t.Helper()
+	user, err := hq.api.Create(t.Context(), "user", api.Fields{"name": "Test User", "email": email, "roles": []string{role}, "site": site}, waitCommitted)
+	must(t, err)
+	must(t, hq.api.SetPassword(t.Context(), user.Item.ID, sitePassword))
+	return user.Item.ID
+}
+
+// awaitBranch waits until the branch has no pending edits and has verified the master's current revision.
+func awaitBranch(t *testing.T, hq, branch *testNode) {
+	t.Helper()
+	eventually(t, func() error {
+		if s := branch.replica.Status(); s.Outbox.Entries > 0 {
+			return errors.New("the branch has pending edits")
+		}
+		return nil
+	})
+	f, err := hq.backend().Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
+	must(t, err)
+	eventually(t, func() error {
+		if s := branch.replica.Status(); s.VerifiedRev < f.Rev || s.RepairedTerritories > 0 {
+			return fmt.Errorf("the branch has verified revision %d of %d, with %d repairs", s.VerifiedRev, f.Rev, s.RepairedTerritories)
+		}
+		return nil
+	})
+}
+
+// storedSecrets returns the password hashes and recovery code hashes that the node holds for a user.
+func storedSecrets(t *testing.T, n *testNode, user string) (out []string) {
+	t.Helper()
+	_, err := n.backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityCredential)) {
+			if err != nil {
+				return err
+			}
+			if text := r.Value(crm.CredentialSecret).Str() + r.Value(crm.CredentialKey).Str(); text != "" && r.Value(crm.CredentialUser).Str() == user {
+				out = append(out, text[max(0, len(text)-32):])
+			}
+		}
+		return nil
+	})
+	must(t, err)
+	return out
+}
+
+// A branch's disk holds nothing with which to sign in as the head office admin, and no usable TOTP secret
+// of anyone.
+func TestCredentials_NotOnOtherBranches(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, lisbon := newPair(t)
+		admin, ana := addSiteUser(t, hq, "root@example.com", "admin", "hq"), addSiteUser(t, hq, "ana@example.com", "sales", "lisbon")
+		awaitBranch(t, hq, lisbon)
+		adminKey, _ := newSiteBrowser(t, hq, "root@example.com").enrollTOTP()
+		anaKey, _ := newSiteBrowser(t, lisbon, "ana@example.com").enrollTOTP()
+		awaitBranch(t, hq, lisbon)
+
+		wantNoLeaks(t, lisbon.settings.Dir, append(storedSecrets(t, hq, admin), string(adminKey), string(anaKey))...)
+		wantNoLeaks(t, hq.settings.Dir, string(adminKey), string(anaKey))
+		if r, err := leakscan.NewSearch(storedSecrets(t, hq, ana)...).ScanDirs(lisbon.settings.Dir); err != nil || len(r.Found) == 0 {
+			t.Errorf("the scan does not find the hashes of the branch's own user: %v", err)
+		}
+		newSiteBrowser(t, hq, "ana@example.com").signIn(http.StatusCreated, nextCode(anaKey))
+
+		refused := newSiteBrowser(t, lisbon, "root@example.com").signIn(http.StatusUnauthorized, nextCode(adminKey))
+		unknown := newSiteBrowser(t, lisbon, "nobody@example.com").signIn(http.StatusUnauthorized, "")
+		var a, b struct{ Code, Detail string }
+		must(t, errors.Join(json.Unmarshal([]byte(refused), &a), json.Unmarshal([]byte(unknown), &b)))
+		if a != b || a.Detail == "" {
+			t.Errorf("a user of another site gets %s, but an unknown user gets %s", refused, unknown)
+		}
+		if _, err := lisbon.api.CreateUserToken(t.Context(), "user", admin); crm.CodeOf(err) != crm.CodeForbidden {
+			t.Errorf("token for the head office admin at the branch: got %v, want forbidden", err)
+		}
+	})
+}
+
+// Credentials, sessions and tokens follow the sites where a user may sign in, whichever way head office
+// changes them.
+func TestCredentials_FollowSignInSites(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: hashes many passwords")
+	}
+	for name, c := range map[string]struct {
+		entity        string
+		allow, forbid api.Fields
+	}{
+		"own site":   {"user", api.Fields{"site": "lisbon"}, api.Fields{"site": "porto"}},
+		"added site": {"user", api.Fields{"signin_sites": []string{"lisbon"}}, api.Fields{"signin_sites": nil}},
+		"whole site": {"site", api.Fields{"signin_for": []string{"porto"}}, api.Fields{"signin_for": nil}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				hq, lisbon := newPair(t)
+				ctx := t.Context()
+				_, err := hq.api.Create(ctx, "site", api.Fields{"name": "porto", "territories": []string{"iberia"}}, 0)
+				must(t, err)
+				user := addSiteUser(t, hq, "rui@example.com", "sales", "porto")
+				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
+				key, _ := atMaster.enrollTOTP()
+				target := user
+				if c.entity == "site" {
+					sites, _, err := hq.api.Page(ctx, "site", client.Query{Filter: `name == "lisbon"`})
+					must(t, err)
+					target = sites.Items[0].ID
+				}
+				edit := func(fields api.Fields, wantOffered bool) {
+					t.Helper()
+					_, err := hq.api.Patch(ctx, c.entity, target, "", fields, waitCommitted)
+					must(t, err)
+					awaitBranch(t, hq, lisbon)
+					nodes := atMaster.want(http.StatusOK, "GET", "discovery?site=porto", "")
+					if strings.Contains(nodes, `"lisbon"`) != wantOffered || !strings.Contains(nodes, `"hq"`) {
+						t.Errorf("discovery after %v: %s", fields, nodes)
+					}
+				}
+				awaitBranch(t, hq, lisbon)
+				if _, err := lisbon.api.Patch(ctx, c.entity, target, "", c.allow, waitCommitted); crm.CodeOf(err) != crm.CodeForbidden {
+					t.Fatalf("%v at the branch: got %v, want forbidden", c.allow, err)
+				}
+
+				edit(c.allow, true)
+				secrets := storedSecrets(t, lisbon, user)
+				must(t, hq.api.SetPassword(ctx, user, sitePassword)) // the branch must lose the replaced hash too
+				atMaster.signIn(http.StatusCreated, nextCode(key))
+				awaitBranch(t, hq, lisbon)
+				secrets = append(secrets, storedSecrets(t, lisbon, user)...)
+				atBranch.signIn(http.StatusCreated, nextCode(key))
+				token, err := lisbon.api.CreateUserToken(ctx, "user", user)
+				must(t, err)
+				tokenClient := client.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
+				_, err = tokenClient.Schema(ctx)
+				must(t, err)
+
+				edit(c.forbid, false)
+				atBranch.want(http.StatusUnauthorized, "GET", "session", "")
+				atBranch.signIn(http.StatusUnauthorized, nextCode(key))
+				if _, err := tokenClient.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
+					t.Errorf("token after %v: got %v, want unauthorized", c.forbid, err)
+				}
+				time.Sleep(time.Minute) // virtual time
+				wantNoLeaks(t, lisbon.settings.Dir, secrets...)
+
+				edit(c.allow, true)
+				atBranch.signIn(http.StatusCreated, nextCode(key))
+			})
+		})
+	}
+}
+
+// A branch that restarts while offline has no keys. It refuses authenticator codes with a clear error,
+// accepts a recovery code, and lets its own user change the password.
+func TestTOTP_OfflineRestart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: hashes many passwords")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		hq, lisbon := newPair(t)
+		ana := addSiteUser(t, hq, "ana@example.com", "sales", "lisbon")
+		awaitBranch(t, hq, lisbon)
+		key, recoveryCodes := newSiteBrowser(t, lisbon, "ana@example.com").enrollTOTP()
+		awaitBranch(t, hq, lisbon)
+		hq.stop()
+		lisbon.stop()
+		lisbon = startNode(t, lisbon.settings)
+		eventually(t, lisbon.backend().Ready)
+
+		browser := newSiteBrowser(t, lisbon, "ana@example.com")
+		if text := browser.signIn(http.StatusServiceUnavailable, nextCode(key)); !strings.Contains(text, "keys_missing") || !strings.Contains(text, "recovery code") {
+			t.Errorf("got %s, want keys_missing with a hint", text)
+		}
+		browser.signIn(http.StatusCreated, recoveryCodes[0])
+		must(t, lisbon.api.SetPassword(t.Context(), ana, sitePassword))
+		changed := storedSecrets(t, lisbon, ana)
+
+		hq = startNode(t, hq.settings)
+		awaitBranch(t, hq, lisbon)
+		if got := storedSecrets(t, hq, ana); strings.Join(got, " ") != strings.Join(changed, " ") {
+			t.Errorf("the master has %q, want the branch's %q", got, changed)
+		}
+		eventually(t, lisbon.keys.CheckCanEncrypt)
+		browser.signIn(http.StatusCreated, nextCode(key))
+	})
+}
+
+// After a key rotation, TOTP secrets and their copies are encrypted with the new key.
+func TestTOTP_KeyRotation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: hashes many passwords")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		hq, lisbon := newPair(t)
+		user := addSiteUser(t, hq, "root@example.com", "admin", "hq")
+		_, err := hq.api.Patch(t.Context(), "user", user, "", api.Fields{"signin_sites": []string{"lisbon"}}, waitCommitted)
+		must(t, err)
+		key, _ := newSiteBrowser(t, hq, "root@example.com").enrollTOTP()
+		old := hq.keys.Ring().ActiveRoot(time.Now()).ID
+		must(t, hq.keys.AddRoot())
+		time.Sleep(150 * time.Second) // virtual time, until the new key is active and in use
+		awaitBranch(t, hq, lisbon)
+		for _, n := range []*testNode{hq, lisbon} {
+			must(t, n.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Drop(old), nil }))
+			newSiteBrowser(t, n, "root@example.com").signIn(http.StatusCreated, nextCode(key))
+		}
+	})
+}
