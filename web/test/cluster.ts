@@ -40,7 +40,8 @@ export class Cluster {
 
   // addUser creates a user who can sign in at every node.
   async addUser(email: string, name: string, ...flags: string[]): Promise<void> {
-    await this.run("m1", "user", "add", email, "--name", name, ...flags);
+    const branches = this.places.map((p) => p.name).filter((nodeName) => !/^m\d+$/.test(nodeName));
+    await this.run("m1", "user", "add", email, "--name", name, "--signin-sites", branches.join(","), ...flags);
     await this.runWithInput("m1", password, "user", "password", email);
     await this.waitForSync();
   }

@@ -11,6 +11,7 @@ export interface User {
   name: string;
   roles: string[];
   site: string;
+  signInSites: string[]; // other sites where the user may sign in
   team: string;
   title: string;
   timeZone: string;
@@ -27,6 +28,7 @@ const toUser = (it: Item): User => ({
   name: asString(it.name),
   roles: (it.roles as string[] | undefined) ?? [],
   site: asString(it.site),
+  signInSites: (it.signin_sites as string[] | undefined) ?? [],
   team: asString(it.team),
   title: asString(it.title),
   timeZone: asString(it.time_zone),

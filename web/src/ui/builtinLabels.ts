@@ -81,6 +81,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Cost", message: "Cost" });
   i18n.t({ id: "label/Country", message: "Country" });
   i18n.t({ id: "label/Create", message: "Create" });
+  i18n.t({ id: "label/Credential territory", message: "Credential territory" });
   i18n.t({ id: "label/Credit limit", message: "Credit limit" });
   i18n.t({ id: "label/Credit limits", message: "Credit limits" });
   i18n.t({ id: "label/Credit note", message: "Credit note" });
@@ -248,6 +249,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Original due date", message: "Original due date" });
   i18n.t({ id: "label/Original value", message: "Original value" });
   i18n.t({ id: "label/Other record", message: "Other record" });
+  i18n.t({ id: "label/Other sign-in sites", message: "Other sign-in sites" });
   i18n.t({ id: "label/Outcome", message: "Outcome" });
   i18n.t({ id: "label/Overwritten value", message: "Overwritten value" });
   i18n.t({ id: "label/Owner", message: "Owner" });
@@ -392,6 +394,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Shipped date", message: "Shipped date" });
   i18n.t({ id: "label/Shipping address", message: "Shipping address" });
   i18n.t({ id: "label/Shortfall", message: "Shortfall" });
+  i18n.t({ id: "label/Sign-in for users of", message: "Sign-in for users of" });
   i18n.t({ id: "label/Site", message: "Site" });
   i18n.t({ id: "label/Sites", message: "Sites" });
   i18n.t({ id: "label/Size", message: "Size" });

@@ -7,19 +7,21 @@ import { useUsers } from "../../api/users";
 export interface UserAccess {
   roles: string[];
   site: string;
+  signInSites: string[];
   team: string;
 }
 
-// AccessFields edits a user's roles, site and team.
+// AccessFields edits a user's roles, sites and team.
 export function AccessFields(props: { value: UserAccess; onChange: (value: UserAccess) => void; disabled?: boolean }) {
   const { value, onChange, disabled } = props;
   const permissions = usePermissions();
   const sites = useSites();
   const users = useUsers();
+  const otherSites = (sites.data ?? []).map((s) => s.name).filter((name) => name !== value.site);
   const teams = [...new Set((users.data ?? []).map((u) => u.team).filter(Boolean))].sort();
   const roles = rolesIn(permissions.data ?? []).filter((role) => role !== "customer" && role !== "unassigned");
   return (
-    <SimpleGrid cols={{ base: 1, sm: 3 }}>
+    <SimpleGrid cols={{ base: 1, sm: 2 }}>
       <MultiSelect
         label={i18n.t("Roles")}
         data={[...new Set([...roles, ...value.roles])]}
@@ -37,6 +39,15 @@ export function AccessFields(props: { value: UserAccess; onChange: (value: UserA
         disabled={disabled}
         searchable
         clearable
+      />
+      <MultiSelect
+        label={i18n.t("Other sign-in sites")}
+        data={[...new Set([...otherSites, ...value.signInSites])]}
+        value={value.signInSites}
+        onChange={(signInSites) => onChange({ ...value, signInSites })}
+        disabled={disabled}
+        searchable
+        nothingFoundMessage={i18n.t("No results")}
       />
       <Autocomplete
         label={i18n.t("Team")}

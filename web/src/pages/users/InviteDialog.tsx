@@ -12,13 +12,20 @@ import { InvitationLink } from "./InvitationLink";
 export function InviteDialog({ onClose }: { onClose: () => void }) {
   const [email, setEmail] = useState("");
   const [name, setName] = useState("");
-  const [access, setAccess] = useState<UserAccess>({ roles: [], site: "", team: "" });
+  const [access, setAccess] = useState<UserAccess>({ roles: [], site: "", signInSites: [], team: "" });
   const [createdId, setCreatedId] = useState(""); // set once the user exists, so a retry only repeats the invitation
   const inviteUser = useMutation({
     mutationFn: async (): Promise<Invitation> => {
       let id = createdId;
       if (!id) {
-        const fields = { email, name, roles: access.roles, site: access.site || null, team: access.team || null };
+        const fields = {
+          email,
+          name,
+          roles: access.roles,
+          site: access.site || null,
+          signin_sites: access.signInSites,
+          team: access.team || null,
+        };
         id = String((await createRecord("user", fields)).record?.id);
         setCreatedId(id);
       }

@@ -83,7 +83,7 @@ function Section({ title, children }: { title: string; children: ReactNode }) {
 }
 
 function AccessForm({ user }: { user: User }) {
-  const saved: UserAccess = { roles: user.roles, site: user.site, team: user.team };
+  const saved: UserAccess = { roles: user.roles, site: user.site, signInSites: user.signInSites, team: user.team };
   const [access, setAccess] = useState(saved);
   const isMaster = useIsMaster();
   const save = useMutation({
@@ -91,6 +91,7 @@ function AccessForm({ user }: { user: User }) {
       updateRecord("user", user.id, user.etag, {
         roles: access.roles,
         site: access.site || null,
+        signin_sites: access.signInSites,
         team: access.team.trim() || null,
       }),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "user"] }),
