@@ -20,8 +20,8 @@ func user() *crm.Entity {
 			text(26, "department", "Department", maxBytes(120), alias("Dept")),
 			text(27, "clock_changes", "Time zone transitions", maxBytes(8<<10)),
 			choices(28, "roles", "Roles", alias("Role", "Profile", "Profile.Name", "Permission sets")),
-			choices(31, "signin_sites", "Other sign-in sites", indexed),
 			text(29, "team", "Team", indexed, maxBytes(120), alias("Sales team", "Group")),
 			instant(30, "signed_out", "Sessions revoked at"),
+			choices(31, "signin_sites", "Other sign-in sites", indexed),
 		}}
 }
