@@ -114,10 +114,10 @@ func (a *Authenticator) replaceOwnPassword(ctx context.Context, client Client, u
 	if err != nil {
 		return SignInResult{User: usr}, err
 	}
-	return a.startSession(client, current, method, a.cfg.Now())
+	return a.startSession(ctx, client, current, method, a.cfg.Now())
 }
 
-// Invite returns a single-use secret with which a user can set a password on any node within
+// Invite returns a single-use secret with which a user can set a password, at their own site or a master, within
 // [InvitationTTL]. It revokes the previous invitation. If resetCredentials is set, it also deletes all
 // other credentials and signs out the user, for example because they have lost their second factor.
 func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.RecordID, resetCredentials bool) (secret string, expiresAt time.Time, err error) {
@@ -213,8 +213,11 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 	if code == "" {
 		return &crm.Error{Code: CodeSecondFactor, Item: "code", Message: "enter the six-digit code from your authenticator app, or a recovery code"}
 	}
+	refusal := error(errBadCredentials)
 	for _, c := range usr.credentialsOfKind("totp") {
-		if step := auth.TOTP(c.secret).Check(code, a.cfg.Now()); step > 0 && a.advanceCounter(c.ID, step) {
+		if key, err := a.totpKey(c); err != nil {
+			refusal = err // a recovery code still works
+		} else if step := key.Check(code, a.cfg.Now()); step > 0 && a.advanceCounter(c.original, step) {
 			return nil
 		}
 	}
@@ -225,7 +228,7 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 			return a.commit(ctx, consume)
 		}
 	}
-	return errBadCredentials
+	return refusal
 }
 
 // BeginTOTP starts TOTP enrollment. It returns the key for the authenticator app and the secret to pass to
@@ -254,7 +257,7 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 	c := a.newCredentialChange(usr.Email, "totp", usr)
 	c.drop(usr.credentialsOfKind("totp")...)
 	c.drop(usr.credentialsOfKind("recovery")...)
-	id := c.add(Credential{Kind: "totp", Name: name, secret: string(totp)})
+	id := c.add(Credential{Kind: "totp", Name: name, encryptedSecret: crm.TextValue(string(totp))})
 	for range recoveryCodeCount {
 		text := rand.Text()[:20] // 100 bits
 		c.add(Credential{Kind: "recovery", key: hashSecret(text)})

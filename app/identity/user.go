@@ -23,6 +23,9 @@ type Credential struct {
 	key, secret string
 	generation  string
 	version     crm.Version
+
+	encryptedSecret crm.Value    // plaintext only in a credential that is being added; app.Write encrypts it
+	original        crm.RecordID // ID, unless the record is a copy
 }
 
 // read calls fn with a reader that no permissions restrict, so that it can read credential records.
@@ -98,12 +101,16 @@ func credentialsOf(rd *store.Reader, usr User, now time.Time) (out []Credential,
 			out = append(out, c)
 		}
 	}
-	return out, nil
+	return withoutDuplicates(out), nil
 }
 
 func credentialOf(rd *store.Reader, r *crm.Record) Credential {
 	c := Credential{ID: r.ID, Kind: r.Value(crm.CredentialKind).Str(), Name: r.Value(crm.CredentialName).Str(), CreatedAt: r.Value(crm.FieldCreatedAt).Time().UTC(),
 		key: r.Value(crm.CredentialKey).Str(), secret: r.Value(crm.CredentialSecret).Str(), generation: r.Value(crm.CredentialGeneration).Str(), version: rd.Version(r)}
+	c.encryptedSecret, c.original = r.Value(crm.CredentialEncryptedSecret), r.ID
+	if id, err := crm.ParseRecordID(r.Value(crm.CredentialOriginal).Str()); err == nil {
+		c.original = id
+	}
 	if expiresAt := r.Value(crm.CredentialUntil); !expiresAt.IsNull() {
 		c.ExpiresAt = expiresAt.Time().UTC()
 	}
@@ -137,6 +144,9 @@ func (c *credentialChange) add(cred Credential) crm.RecordID {
 	}
 	if c.seen != "" {
 		op.Cells = append(op.Cells, crm.Input{Field: crm.CredentialSeen, Value: crm.TextValue(c.seen)})
+	}
+	if !cred.encryptedSecret.IsNull() {
+		op.Cells = append(op.Cells, crm.Input{Field: crm.CredentialEncryptedSecret, Value: cred.encryptedSecret})
 	}
 	c.Ops = append(c.Ops, op)
 	return id
@@ -203,7 +213,7 @@ func Subnet(address string) string {
 	return p.String()
 }
 
-// CredentialsByUser returns all unexpired credentials, keyed by user ID.
+// CredentialsByUser returns the unexpired credentials that this node holds, keyed by user ID.
 func (a *Authenticator) CredentialsByUser(ctx context.Context) (map[string][]Credential, error) {
 	out := map[string][]Credential{}
 	err := a.read(ctx, func(rd *store.Reader) error {
@@ -218,5 +228,8 @@ func (a *Authenticator) CredentialsByUser(ctx context.Context) (map[string][]Cre
 		}
 		return nil
 	})
+	for user, list := range out {
+		out[user] = withoutDuplicates(list)
+	}
 	return out, err
 }

@@ -3,12 +3,13 @@ package api
 // SiteSettings are the optional settings of a site. A setting that is omitted keeps its value, and an empty
 // string clears it.
 type SiteSettings struct {
-	City          *string `json:"city,omitempty"`
-	Country       *string `json:"country,omitempty"`
-	Language      *string `json:"language,omitempty"`       // BCP 47 tag
-	TimeZone      *string `json:"time_zone,omitempty"`      // IANA name
-	HomeTerritory *string `json:"home_territory,omitempty"` // code of the territory for new records that belong to no account
-	LeaseHours    *int    `json:"lease_hours,omitempty"`    // 1 to 72
+	City          *string   `json:"city,omitempty"`
+	Country       *string   `json:"country,omitempty"`
+	Language      *string   `json:"language,omitempty"`       // BCP 47 tag
+	TimeZone      *string   `json:"time_zone,omitempty"`      // IANA name
+	HomeTerritory *string   `json:"home_territory,omitempty"` // code of the territory for new records that belong to no account
+	LeaseHours    *int      `json:"lease_hours,omitempty"`    // 1 to 72
+	SignInFor     *[]string `json:"signin_for,omitempty"`     // names of the sites whose users may also sign in at this site
 }
 
 // A NewSite is a site to add to the cluster.

@@ -23,6 +23,7 @@ func user() *crm.Entity {
 			choices(28, "roles", "Roles", alias("Role", "Profile", "Profile.Name", "Permission sets")),
 			text(29, "team", "Team", indexed, maxBytes(120), alias("Sales team", "Group")),
 			instant(30, "signed_out", "Sessions revoked at"),
+			choices(31, "signin_sites", "Other sign-in sites", indexed),
 			text(crm.UserSessionGeneration, "session_generation", "Session generation", setByDecision),
 			text(crm.UserCredentialGeneration, "credential_generation", "Credential generation", setByDecision),
 		}}
