@@ -177,20 +177,20 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
 				hq, lisbon := newPair(t)
 				ctx := t.Context()
-				_, err := hq.api.Create(ctx, "site", api.Fields{"name": "porto", "territories": []string{"iberia"}}, 0)
+				_, err := hq.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 				must(t, err)
 				user := addSiteUser(t, hq, "rui@example.com", "sales", "porto")
 				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
 				key, _ := atMaster.enrollTOTP()
-				target := user
-				if c.entity == "site" {
-					sites, _, err := hq.api.Page(ctx, "site", client.Query{Filter: `name == "lisbon"`})
-					must(t, err)
-					target = sites.Items[0].ID
-				}
 				edit := func(fields api.Fields, wantOffered bool) {
 					t.Helper()
-					_, err := hq.api.Patch(ctx, c.entity, target, "", fields, waitCommitted)
+					if c.entity == "site" {
+						sites, _ := fields["signin_for"].([]string)
+						sites = append([]string{}, sites...) // null would leave the setting unchanged
+						_, err = hq.api.ChangeSite(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &sites}}, waitCommitted)
+					} else {
+						_, err = hq.api.Patch(ctx, "user", user, "", fields, waitCommitted)
+					}
 					must(t, err)
 					awaitBranch(t, hq, lisbon)
 					nodes := atMaster.want(http.StatusOK, "GET", "discovery?site=porto", "")

@@ -159,6 +159,9 @@ func siteCells(rd *app.Reader, s api.SiteSettings, granted []string) (cells []cr
 			cells = append(cells, crm.Input{Field: f, Value: crm.TextValue(*text)})
 		}
 	}
+	if s.SignInFor != nil {
+		cells = append(cells, crm.Input{Field: crm.SiteSignInFor, Value: crm.ChoicesValue(*s.SignInFor...)})
+	}
 	if s.LeaseHours != nil {
 		cells = append(cells, crm.Input{Field: crm.SiteLeaseHours, Value: crm.IntegerValue(int64(*s.LeaseHours))})
 	}

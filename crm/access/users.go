@@ -106,7 +106,7 @@ func (u userEntity) isManagedByBranch(d *decide.Draft, user *crm.Record) (bool, 
 	if crm.FoldCase(u.value(user, "site").Str()) != crm.FoldCase(d.Site()) || slices.ContainsFunc(u.value(user, "roles").Set(), reachesBeyondSite) {
 		return false, nil
 	}
-	breakGlass, err := BreakGlassOf(d.Before(), u.value(user, "email").Str(), d.Now().Time())
+	breakGlass, err := BreakGlassOf(d.Before(), u.value(user, "email").Str(), 0, d.Now().Time())
 	return breakGlass == nil || !reachesBeyondSite(breakGlass.Value(crm.BreakGlassRole).Str()), err
 }
 

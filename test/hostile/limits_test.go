@@ -138,7 +138,7 @@ func (l limits) violation(w *world, c change) string {
 			had := w.value(c.before, field).Set()
 			return slices.ContainsFunc(w.value(c.after, field).Set(), func(s string) bool { return !slices.Contains(had, s) })
 		}
-		return unless(!gains("roles") && !gains("sign_in_sites"), privilegeGained)
+		return unless(!gains("roles") && !gains("signin_sites"), privilegeGained)
 	case "credential":
 		return unless(c.always(w.isOwnCredential), credentialChanged)
 	case "node":

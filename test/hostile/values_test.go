@@ -168,7 +168,7 @@ func (g *generator) wantsOptional(e *crm.Entity, f *crm.Field, s style) bool {
 }
 
 // constrainedFields have a syntax or a meaning of their own, so that a random value is rarely accepted.
-var constrainedFields = strings.Fields(`roles sign_in_sites signed_out clock_changes filter fields sort group period rate_date condition
+var constrainedFields = strings.Fields(`roles signin_sites signed_out clock_changes filter fields sort group period rate_date condition
 	hours holidays dashboard repeat repeat_until currency sha256 credit_limit status freight discount tax_rate freight_tax_rate
 	valid_until withdrawn last_run service_level pipeline`)
 
@@ -303,7 +303,7 @@ func (g *generator) meaningfulText(d *draft, f *crm.Field) (string, bool) {
 		return oneOf(g, ownSite, demo.KeyAccountsTerritory), true
 	case f.Name == "territory" && !d.entity.System:
 		return strings.TrimPrefix(site, headOffice), true
-	case f.Name == "territories" || f.Name == "sign_in_sites" || f.Name == "home_territory":
+	case f.Name == "territories" || f.Name == "signin_sites" || f.Name == "home_territory":
 		return foreignSite, true
 	case f.Name == "entity" && f.Kind == crm.Text:
 		return g.subjectEntity(d), true
