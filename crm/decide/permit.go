@@ -26,7 +26,8 @@ func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 		return nil
 	case e.ID == crm.EntityPurge:
 		namesOtherNode := func(c crm.Input) bool {
-			return c.Field == crm.PurgeNode && !c.Value.Equal(crm.IntegerValue(int64(d.m.Node)))
+			return c.Field == crm.PurgeNode && !c.Value.Equal(crm.IntegerValue(int64(d.m.Node))) ||
+				c.Field == crm.PurgeSite && d.env.Site != "" && crm.FoldCase(c.Value.Str()) != crm.FoldCase(d.env.Site)
 		}
 		if op.Kind == crm.OpCreate && !slices.ContainsFunc(op.Cells, namesOtherNode) {
 			return nil
