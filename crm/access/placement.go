@@ -33,7 +33,7 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 
 // mayPlace reports whether the actor may put r in its territory.
 func (s *Scope) mayPlace(e *crm.Entity, r *crm.Record) (bool, error) {
-	if held, err := s.HoldsTerritory(r.Territory); held || err != nil || r.Territory == crm.HeadOffice { // no site holds HeadOffice
+	if held, err := s.HoldsTerritory(r.Territory); held || err != nil || r.Territory == crm.HeadOffice { // a master stores a record there unless it names a territory
 		return err == nil, err
 	}
 	if f := e.Field("territory"); f != nil && e.Parent == "" {

@@ -29,6 +29,7 @@ type Scope struct {
 	limit TerritoryLimit // applies in addition to the roles
 
 	territories      []crm.TerritoryID          // nil: not looked up yet
+	siteMasters      *int                       // number of masters at the actor's site; nil: not looked up yet
 	ownerRelations   map[crm.RecordID]relation  // cached relation to the actor, by the owner's user id
 	parentRelations  map[crm.RecordRef]relation // cached relation of a parent record's owner to the actor
 	shares           map[crm.RecordRef]bool     // records shared with the actor, and whether each is editable; nil: not looked up yet
@@ -301,13 +302,34 @@ func (s *Scope) levelCovers(l Level, r Row) (bool, error) {
 }
 
 // HoldsTerritory reports whether the actor's site holds the territory. Every site holds the shared
-// territory.
+// territory, and every site with a master holds the head office territory.
 func (s *Scope) HoldsTerritory(t crm.TerritoryID) (bool, error) {
+	if t == crm.HeadOffice {
+		return s.isAtHeadOffice()
+	}
 	held, err := s.heldTerritories()
 	return slices.Contains(held, t), err
 }
 
-// heldTerritories returns the territories that the actor's site holds.
+// isAtHeadOffice reports whether the actor's site has a master. A user without a site belongs to head office too,
+// because only the masters let that user sign in.
+func (s *Scope) isAtHeadOffice() (bool, error) {
+	if s.site == "" {
+		return !s.user.IsZero(), nil
+	}
+	if s.siteMasters == nil {
+		n, err := countHaving(s.view, "node", "site", crm.TextValue(s.site), func(r *crm.Record) bool {
+			return r.Value(crm.NodeRole).Str() == "master" && r.Value(crm.NodeStatus).Str() != "removed"
+		})
+		if err != nil {
+			return false, err
+		}
+		s.siteMasters = &n
+	}
+	return *s.siteMasters > 0, nil
+}
+
+// heldTerritories returns the shared territory and those granted to the actor's site.
 func (s *Scope) heldTerritories() ([]crm.TerritoryID, error) {
 	if s.territories != nil {
 		return s.territories, nil

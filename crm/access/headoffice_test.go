@@ -1,0 +1,26 @@
+package access_test
+
+import (
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A cluster without branches has no territories, so all customers are in the head office territory.
+func TestHeadOffice_StaffReadEachOthersCustomers(t *testing.T) {
+	fx := newFixture(t)
+	fx.env.Home = crm.HeadOffice
+	fx.create("site", "s-hq", fields{"name": "hq"})
+	fx.create("node", "m1", fields{"site": "hq", "role": "master"})
+	fx.create("node", "r1", fields{"site": "lisbon", "role": "replica"})
+	fx.addUser("seller", fields{"roles": []string{"sales"}, "site": "hq"})
+	fx.addUser("clerk", fields{"roles": []string{"billing"}, "site": "hq"})
+	fx.create("user", "unplaced", fields{"name": "U", "email": "unplaced@example.com", "roles": []string{"manager"}})
+	fx.assertAccepted(fx.editAs("seller", "create", "account", "acme", fields{"name": "Acme"}))
+	fx.create("account", "nordic", fields{"name": "Nordic", "territory": "oslo"})
+
+	for user, want := range map[string]bool{"clerk": true, "unplaced": true, "billing": false} {
+		fx.assertReads(user+"@example.com", "account", "acme", want)
+		fx.assertReads(user+"@example.com", "account", "nordic", false)
+	}
+}
