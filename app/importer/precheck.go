@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"cmp"
+
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -9,13 +11,14 @@ import (
 
 // authorize fails the rows that the user has no permission to store. The commit checks permissions again
 // once the links are resolved. Checking early lets a dry run report these rows. It returns an error if
-// the user has lost the import permission.
+// the user has lost the import permission, except in the second pass, which must give each row its outcome.
 func (r *runner) authorize(rd *store.Reader, items []*item) error {
 	if !rd.Restricted() {
 		return nil
 	}
-	if err := r.CheckPermission(rd); err != nil {
-		return err
+	denied := r.CheckPermission(rd)
+	if denied != nil && (r.Retry == nil || crm.CodeOf(denied) != crm.CodeForbidden) {
+		return denied
 	}
 	importable, err := rd.ForAction(access.Import)
 	if err != nil {
@@ -33,7 +36,7 @@ func (r *runner) authorize(rd *store.Reader, items []*item) error {
 		if it.existing != nil {
 			op.Kind, op.Record = crm.OpPatch, it.existing.ID
 		}
-		err = rd.PrecheckOps([]crm.Op{op})
+		err = cmp.Or(denied, rd.PrecheckOps([]crm.Op{op}))
 		if err == nil && it.existing != nil {
 			err = checkImportable(importable, op)
 		}

@@ -203,14 +203,11 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 	var schema *crm.Schema
 	if _, err := node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		schema = rd.Schema()
-		return importer.CheckPermission(rd, spec.Entity)
+		return nil
 	}); err != nil {
 		return nil, node, err
 	}
 	plan, err := importer.Analyze(ctx, file, spec, schema, j.cfg.Site)
-	if err == nil {
-		_, err = node.Read(ctx, app.Local, plan.CheckPermission)
-	}
 	return plan, node, err
 }
 
@@ -220,6 +217,9 @@ func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportS
 		return job, err
 	}
 	plan, err := j.Analyze(ctx, id, spec)
+	if err == nil {
+		_, err = j.nodeFor(c.Actor).Read(ctx, app.Local, plan.CheckPermission)
+	}
 	if err == nil && !dryRun {
 		err = j.checkEncryptionKeys(plan)
 	}

@@ -138,6 +138,9 @@ func (s Service) Analyze(ctx context.Context, c *app.Call, in Input[api.ImportRe
 		return api.FileProfile{}, err
 	}
 	plan, err := s.Jobs.Analyze(ctx, in.Job, in.Body.ImportSpec)
+	if err == nil {
+		_, err = c.App.Read(ctx, c.Caller, app.Local, plan.CheckPermission)
+	}
 	if err != nil {
 		return api.FileProfile{}, err
 	}
