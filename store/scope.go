@@ -73,8 +73,12 @@ const maxCoverageScan = 1000
 // siteHoldsAllRecords reports whether the actor's site holds the territories of all records on this node,
 // in which case per-record territory checks can be skipped.
 func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
+	holds := func(t crm.TerritoryID) bool {
+		held, err := scope.HoldsTerritory(t)
+		return held && err == nil || t >= crm.FirstCredentialTerritory // no scope shows credentials
+	}
 	for t := range r.base.territoriesIn(spaceFeed, spaceTombstoneFeed) {
-		if held, err := scope.HoldsTerritory(t); !held || err != nil {
+		if !holds(t) {
 			return false
 		}
 	}
@@ -86,7 +90,7 @@ func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
 		if n++; err != nil || n > maxCoverageScan {
 			return false
 		}
-		if held, err := scope.HoldsTerritory(rec.Territory); !held || err != nil {
+		if !holds(rec.Territory) {
 			return false
 		}
 	}

@@ -81,7 +81,7 @@ var builtinRoles = []struct{ name, permissions string }{
 }
 
 // importingRoles may import the records that their lines in builtinRoles let them create.
-var importingRoles = []string{"admin", "manager", "sales", "service", "billing", "unassigned"}
+var importingRoles = []string{"admin", "manager", "sales", "service", "billing"}
 
 // Fields of a document and of a line item that customers can see.
 const (
