@@ -55,7 +55,7 @@ func (w *world) checkClassification() {
 		}
 	}
 	for _, p := range w.schema.Permissions {
-		if role := p.Value(crm.PermissionRole).Str(); !slices.Contains(staffRoles, role) && role != "customer" && role != "unassigned" {
+		if role := p.Value(crm.PermissionRole).Str(); !slices.Contains(staffRoles, role) && role != "customer" {
 			w.t.Fatalf("role %s is not tested: add it to staffRoles", role)
 		}
 	}
