@@ -45,7 +45,7 @@ func testMembershipNoRecordEdits(t *testing.T) {
 	_, err = branch.api.RemoveReplica(ctx, branch.id.Node, 0)
 	wantCode(t, err, crm.CodeForbidden)
 	_, err = master.api.ChangeSite(ctx, "lisbon", api.SiteChange{Grant: []string{"headoffice"}}, 0)
-	wantCode(t, err, crm.CodeNotFound)
+	wantCode(t, err, crm.CodeInvalid)
 	_, err = master.api.RemoveReplica(ctx, master.id.Node, 0)
 	wantCode(t, err, crm.CodeGuard)
 	_, err = master.api.RemoveReplica(ctx, branch.id.Node, 0)

@@ -39,11 +39,11 @@ func AddSite(ctx context.Context, c *app.Call, in api.NewSite) (app.Written, err
 // ChangeSite changes the settings of a site, and grants or revokes territories, in one edit.
 func ChangeSite(ctx context.Context, c *app.Call, in ChangeSiteInput) (app.Written, error) {
 	return changeMembership(ctx, c, "site.update", func(rd *app.Reader) ([]crm.Op, error) {
-		site, err := findSite(rd, in.Name)
+		cells, err := siteCells(rd, in.Body.SiteSettings, in.Body.Grant)
 		if err != nil {
 			return nil, err
 		}
-		cells, err := siteCells(rd, in.Body.SiteSettings, in.Body.Grant)
+		site, err := findSite(rd, in.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -150,6 +150,9 @@ func siteCells(rd *app.Reader, s api.SiteSettings, granted []string) (cells []cr
 		granted = append(slices.Clone(granted), *s.HomeTerritory)
 	}
 	for _, code := range granted {
+		if crm.FoldCase(code) == crm.FoldCase(string(crm.HomeHeadOffice)) {
+			return nil, app.Invalid("territories", "only the masters hold %q; choose another territory", code)
+		}
 		if _, err := findTerritory(rd, code); err != nil && code != string(crm.HomeShared) {
 			return nil, err
 		}
