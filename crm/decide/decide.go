@@ -495,7 +495,7 @@ func (d *decider) checkGuard(g crm.Guard) error {
 		return err
 	}
 	if r != nil { // or the outcome would disclose the values of another site's record
-		if err := d.checkWritable(d.Schema().EntityByID(r.Entity), r.Territory); err != nil {
+		if err := d.checkHeld(d.Schema().EntityByID(r.Entity), r.Territory); err != nil {
 			return err
 		}
 	}

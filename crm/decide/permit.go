@@ -62,7 +62,15 @@ func (d *decider) isSelfReport(op *crm.Op) (bool, error) {
 // receipts, which are stored in the head office territory. The territory of a credential follows from its
 // user, by whom package access authorizes the edit.
 func (d *decider) checkWritable(e *crm.Entity, t crm.TerritoryID) error {
-	if d.env.Writable == nil || d.env.Writable(t) || e.ID == crm.EntityPurge || e.ID == crm.EntityCredential {
+	if e.ID == crm.EntityPurge || e.ID == crm.EntityCredential {
+		return nil
+	}
+	return d.checkHeld(e, t)
+}
+
+// checkHeld is like checkWritable, but makes no exception for any entity.
+func (d *decider) checkHeld(e *crm.Entity, t crm.TerritoryID) error {
+	if d.env.Writable == nil || d.env.Writable(t) {
 		return nil
 	}
 	return reject(crm.CodeTerritory, e.Name, "the site does not hold the record's territory (%d)", t)
