@@ -182,16 +182,19 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 				user := addSiteUser(t, hq, "rui@example.com", "sales", "porto")
 				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
 				key, _ := atMaster.enrollTOTP()
+				change := func(at *client.Client, fields api.Fields) (err error) {
+					if c.entity == "user" {
+						_, err = at.Patch(ctx, "user", user, "", fields, waitCommitted)
+						return err
+					}
+					sites, _ := fields["signin_for"].([]string)
+					sites = append([]string{}, sites...) // null would leave the setting unchanged
+					_, err = at.ChangeSite(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &sites}}, waitCommitted)
+					return err
+				}
 				edit := func(fields api.Fields, wantOffered bool) {
 					t.Helper()
-					if c.entity == "site" {
-						sites, _ := fields["signin_for"].([]string)
-						sites = append([]string{}, sites...) // null would leave the setting unchanged
-						_, err = hq.api.ChangeSite(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &sites}}, waitCommitted)
-					} else {
-						_, err = hq.api.Patch(ctx, "user", user, "", fields, waitCommitted)
-					}
-					must(t, err)
+					must(t, change(hq.api, fields))
 					awaitBranch(t, hq, lisbon)
 					nodes := atMaster.want(http.StatusOK, "GET", "discovery?site=porto", "")
 					if strings.Contains(nodes, `"lisbon"`) != wantOffered || !strings.Contains(nodes, `"hq"`) {
@@ -199,7 +202,7 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 					}
 				}
 				awaitBranch(t, hq, lisbon)
-				if _, err := lisbon.api.Patch(ctx, c.entity, target, "", c.allow, waitCommitted); crm.CodeOf(err) != crm.CodeForbidden {
+				if err := change(lisbon.api, c.allow); crm.CodeOf(err) != crm.CodeForbidden {
 					t.Fatalf("%v at the branch: got %v, want forbidden", c.allow, err)
 				}
 

@@ -18,7 +18,7 @@ func (m *permissionMatrix) createAs(t *testing.T, actor, entity string, id crm.R
 func TestLinks_HiddenTargetIsLikeMissing(t *testing.T) {
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive
-	m.createAs(t, "system", "territory", id("oslo"), `"code":"osl","name":"Oslo"`)
+	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	m.createAs(t, "system", "user", id("ana"), `"name":"Ana","email":"ana@example.com","roles":["sales"],"site":"lisbon"`)
 	hidden := m.createAs(t, "system", "account", id("hidden"), `"name":"Hidden","territory":"osl"`)
 	missing := id("missing").String()
