@@ -42,7 +42,8 @@ type fieldChange struct {
 	screen    Screen
 	field     *crm.Field
 	op        crm.Op
-	requested crm.Value
+	written   crm.Value // the value in the op
+	requested crm.Value // written, with a link to a merged record redirected
 	before    *crm.Cell // the field before the edit; nil if it was never set
 	after     *crm.Record
 }
@@ -132,7 +133,7 @@ func (t *Timeline) eachFieldChange(h *History, schema *crm.Schema, d *Decision, 
 			if op.Kind == crm.OpTransition && j == 0 || isSetLater(d.Mutation.Ops[i+1:], op, in.Field) {
 				continue
 			}
-			c := fieldChange{history: h, timeline: t, decision: d, edit: e, key: k, screen: e.Screens[k], field: entity.FieldByID(in.Field), op: op, requested: in.Value,
+			c := fieldChange{history: h, timeline: t, decision: d, edit: e, key: k, screen: e.Screens[k], field: entity.FieldByID(in.Field), op: op, written: in.Value, requested: in.Value,
 				before: before.Cell(in.Field), after: after}
 			if c.field == nil {
 				continue

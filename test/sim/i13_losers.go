@@ -28,7 +28,11 @@ func losingValuesKept(h *History) error {
 		if c.causallySeen(c.before.Stamp) || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) {
 			return nil
 		}
-		for _, v := range []crm.Value{c.before.Value, c.requested} {
+		requested := c.requested
+		if c.decision.preservesValue(c.written) { // a review item holds a link as its author wrote it
+			requested = c.written
+		}
+		for _, v := range []crm.Value{c.before.Value, requested} {
 			if !v.Equal(current) && !c.decision.preservesValue(v) {
 				return fmt.Errorf("edit %d of %s.%s conflicted with %q at rev %d; the field is now %q, and %q was lost",
 					c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, v)
