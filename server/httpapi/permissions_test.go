@@ -290,6 +290,9 @@ func (m *permissionMatrix) isAllowed(role string, v *markedField, action crm.Fie
 		return l != "" && l != "none" && (l != "own" || role == "sales" || m.portal != nil)
 	}
 	permission := m.permissions[role][v.entity.Name]
+	if action == crm.PermissionEdit && v.entity.Scope == crm.ScopeCompany && len(permission.Cells) == 0 {
+		return false // a wildcard does not change settings
+	}
 	hidden := !isFieldVisible(permission, v.field.Name)
 	readOnly := slices.Contains(valueIn(permission, crm.PermissionReadOnly).Set(), v.field.Name) || v.entity.Name == "user" && slices.Contains([]string{"email", "roles", "team", "site", "active"}, v.field.Name)
 	return grantsAccess(m.accessLevel(role, v.entity, crm.PermissionRead)) && grantsAccess(m.accessLevel(role, v.entity, action)) && !hidden && (action != crm.PermissionEdit || !readOnly)
