@@ -56,3 +56,12 @@ func TestAuthorize_BranchCredentialsCannotApproveCompanyWideAccess(t *testing.T)
 	fx.env.AtMaster = false // the user is an auditor for now
 	fx.assertRefused(fx.decide("admin", 0, fx.op("create", "credential", "c2", fields{"user": link("sales"), "kind": "password"})), "rejected forbidden", "")
 }
+
+func TestAuthorize_BranchCannotEditCredential(t *testing.T) {
+	fx := newFixture(t)
+	fx.create("credential", "c", fields{"user": link("admin"), "kind": "password", "secret": "hash"})
+	fx.env.AtMaster, fx.env.Site = false, "lisbon"
+	for _, in := range []fields{{}, {"secret": "hash"}, {"until": "2030-01-01T00:00:00Z"}} {
+		fx.assertRefused(fx.editAs("cluster", "patch", "credential", "c", in), "rejected forbidden", "cannot be edited")
+	}
+}

@@ -8,12 +8,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// checkCredentialOp rejects an op on a copy of a credential. Package access authorizes all other ops on
-// credentials.
+// checkCredentialOp rejects an op on a copy of a credential, and lets a branch only create and delete credentials.
+// Package access authorizes those ops by the records that they change. Any other op changes nothing, because all
+// fields are immutable, but it could put a review item into the territory of another site's credential.
 func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
 	r, err := d.record(e.ID, op.Record)
-	if r != nil && crm.IsCredentialCopy(r) {
+	switch {
+	case r == nil:
+	case crm.IsCredentialCopy(r):
 		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed, and a recovery code can be used, only at the user's own site or at a master")
+	case op.Kind != crm.OpDelete && !d.env.AtMaster:
+		return reject(crm.CodeForbidden, e.Name, "a sign-in method cannot be edited, and a removed one cannot be restored; add a new one")
 	}
 	return err
 }

@@ -107,7 +107,7 @@ func isInEffect(d *decider, op *crm.Op, later []crm.Op) (bool, error) {
 	switch {
 	case r == nil || err != nil:
 		return false, err
-	case !(&Draft{d}).Writable(r): // or the outcome would disclose the values of another site's record
+	case d.checkHeld(d.Schema().EntityByID(r.Entity), r.Territory) != nil: // or the outcome would disclose the values of another site's record
 		return false, nil
 	case !op.MergeSurvivorID().IsZero():
 		return r.Merged(), nil
