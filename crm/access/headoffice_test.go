@@ -24,3 +24,17 @@ func TestHeadOffice_StaffReadEachOthersCustomers(t *testing.T) {
 		fx.assertReads(user+"@example.com", "account", "nordic", false)
 	}
 }
+
+func TestPlacement_SharedTerritoryNeedsCompanyWideRole(t *testing.T) {
+	fx := newFixture(t)
+	const denied = "into or out of the shared territory"
+	fx.assertAccepted(fx.editAs("sales", "create", "account", "acme", fields{"name": "Acme"}))
+	for _, user := range []string{"sales", "manager"} {
+		fx.assertRefused(fx.editAs(user, "create", "account", "new", fields{"name": "New", "territory": "shared"}), "rejected forbidden", denied)
+		fx.assertRefused(fx.editAs(user, "patch", "account", "acme", fields{"territory": "shared"}), "rejected forbidden", denied)
+	}
+	fx.assertAccepted(fx.editAs("admin", "patch", "account", "acme", fields{"territory": "shared"}))
+	fx.assertRefused(fx.editAs("manager", "patch", "account", "acme", fields{"territory": "lisbon"}), "rejected forbidden", denied)
+	fx.assertAccepted(fx.editAs("manager", "patch", "account", "acme", fields{"name": "Acme Ltd"}))
+	fx.assertAccepted(fx.editAs("sales", "create", "contact", "ana", fields{"last_name": "Lopes", "account": link("acme")}))
+}

@@ -6,11 +6,11 @@ import (
 )
 
 // checkPlacement refuses an op that creates a record in a territory that the actor's site does not hold, or
-// moves one there. The record's owner passes every other check, and a master holds all territories. It returns
-// the record and the error to show, or a nil error if the op is allowed.
+// moves one there. Without it, a record's owner could put the record anywhere by editing at a master, which holds
+// all territories. It returns the record and the error to show, or a nil error if the op is allowed.
 func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.Error, error) {
 	e := d.Schema().EntityByID(op.Entity)
-	if e.System || e.Home != crm.HomeRoot || s.customerIdentity != nil || actionOf(op) == Delete {
+	if e.System || e.IsSettings() && e.Home != crm.HomeRoot || e.Home == crm.HomeShared || s.customerIdentity != nil || actionOf(op) == Delete {
 		return nil, nil, nil
 	}
 	before, err := s.targetRecord(op)
@@ -25,16 +25,32 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 	if after == nil || err != nil || after.Deleted || before != nil && before.Territory == after.Territory || s.level(a, e.ID) == All {
 		return nil, nil, err
 	}
+	if changesSharing(e, before, after) {
+		return after, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you move a record into or out of the shared territory, which every branch receives; ask an administrator"}, nil
+	}
 	if ok, err := s.mayPlace(e, after); ok || err != nil {
 		return nil, nil, err
 	}
 	return after, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you put a record in a territory that your site does not hold; choose one of your site's territories, or ask an administrator"}, nil
 }
 
+// changesSharing reports whether a record that chooses its own territory enters or leaves the shared one. before
+// is nil for a new record.
+func changesSharing(e *crm.Entity, before, after *crm.Record) bool {
+	f := e.Field("territory")
+	if f == nil || e.Parent != "" {
+		return false
+	}
+	return after.Territory == crm.Shared && !after.Value(f.ID).IsNull() || before != nil && before.Territory == crm.Shared
+}
+
 // mayPlace reports whether the actor may put r in its territory.
 func (s *Scope) mayPlace(e *crm.Entity, r *crm.Record) (bool, error) {
-	if held, err := s.HoldsTerritory(r.Territory); held || err != nil || r.Territory == crm.HeadOffice { // a master stores a record there unless it names a territory
-		return err == nil, err
+	if held, err := s.HoldsTerritory(r.Territory); held || err != nil || e.Home == crm.HomeHeadOffice {
+		return held, err
+	}
+	if r.Territory == crm.HeadOffice { // the default territory at a master
+		return true, nil
 	}
 	if f := e.Field("territory"); f != nil && e.Parent == "" {
 		held, err := s.heldTerritories()
@@ -46,7 +62,7 @@ func (s *Scope) mayPlace(e *crm.Entity, r *crm.Record) (bool, error) {
 	}
 	parent, err := s.view.Record(s.view.Schema().Entity(f.Target).ID, r.Value(f.ID).Link())
 	if parent == nil || err != nil {
-		return err == nil, err // the op that creates the parent is checked itself
+		return err == nil, err // the op that creates the parent gets its own check
 	}
 	if ok, err := s.levelCovers(Team, rowOf(parent)); ok || err != nil {
 		return ok, err
