@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -67,6 +69,24 @@ func (c *Call) roamingClient(ctx context.Context) (roamingClient, error) {
 		return n.ClientSite() == site && (n.Services[discovery.Application].State != discovery.Off || n.Services[discovery.Platform].State != discovery.Off)
 	})
 	return roamingClient{site, fleet.Sites[site].Home, hasNode}, err
+}
+
+// orUsersSite returns rc, unless a branch user creates records at a master without naming a site. That user is
+// treated as a client of their own site, so that the site receives their new customers. Records that cannot name
+// a territory stay at head office.
+func (c *Call) orUsersSite(rc roamingClient, rd *store.Reader, ops []crm.Op) (roamingClient, error) {
+	createsRoot := func(op crm.Op) bool {
+		e := rd.Schema().EntityByID(op.Entity)
+		return op.Kind == crm.OpCreate && e.Home == crm.HomeRoot && e.Parent == ""
+	}
+	if rc.site != "" || !c.App.cfg.Master || !access.NeedsAuthorization(c.Actor) || !slices.ContainsFunc(ops, createsRoot) {
+		return rc, nil
+	}
+	p, err := c.App.profileOf(rd, c.Actor)
+	if err != nil || len(p.sites) == 0 || strings.EqualFold(p.text(p.sites[0], "name"), c.App.cfg.Site) {
+		return rc, err
+	}
+	return roamingClient{homeTerritory: discovery.HomeOf(p.sites[0])}, nil
 }
 
 // assignTerritory puts new records into the territory that the client's own node would choose. Otherwise

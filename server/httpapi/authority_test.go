@@ -203,3 +203,15 @@ func TestDeferredCaller_Write(t *testing.T) {
 		}
 	}
 }
+
+func TestCreate_BranchUserAtMasterUsesOwnSite(t *testing.T) {
+	m := newRBACServer(t)
+	m.restart(func(c *setup) { c.Core.Master, c.Core.Site = true, "hq" })
+	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
+	m.do(t, "system", "POST", "/api/v1/sites", `{"name":"oslo","territories":["osl"]}`, 201)
+	m.create(t, "system", "user", `{"name":"Kari","email":"kari@example.com","roles":["sales"],"site":"oslo"}`)
+	m.create(t, "system", "user", `{"name":"Ola","email":"ola@example.com","roles":["billing"],"site":"oslo"}`)
+	account := m.create(t, "kari@example.com", "account", `{"name":"Fjord"}`)
+	m.do(t, "ola@example.com", "GET", "/api/v1/account/"+account, "", 200)
+	m.create(t, "kari@example.com", "activity", `{"kind":"task","subject":"No customer","at":"2026-03-02T09:00:00Z"}`)
+}

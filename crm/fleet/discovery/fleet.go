@@ -46,7 +46,7 @@ func Read(r Records) (Fleet, error) {
 			return f, err
 		}
 		granted := rec.Value(crm.SiteTerritories).Set()
-		f.Sites[rec.Value(crm.SiteName).Str()] = Site{rec.Value(crm.SiteCity).Str(), granted, cmp.Or(rec.Value(crm.SiteHome).Str(), cmp.Or(granted...)), rec.Value(crm.SiteSignInFor).Set()}
+		f.Sites[rec.Value(crm.SiteName).Str()] = Site{rec.Value(crm.SiteCity).Str(), granted, HomeOf(rec), rec.Value(crm.SiteSignInFor).Set()}
 	}
 	return f, nil
 }
@@ -133,4 +133,9 @@ func (f Fleet) Successors(n Node) []crm.NodeID {
 
 func guardError(n Node, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("node %d", n.Node), Message: fmt.Sprintf(format, args...)}
+}
+
+// HomeOf returns [Site.Home] for a site record.
+func HomeOf(site *crm.Record) string {
+	return cmp.Or(site.Value(crm.SiteHome).Str(), cmp.Or(site.Value(crm.SiteTerritories).Set()...))
 }
