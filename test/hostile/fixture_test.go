@@ -18,6 +18,7 @@ var staffRoles = strings.Fields("sales service billing shipping manager auditor 
 const customEntities = `{"entities": [
 	{"name": "machine_model", "label": "Model", "plural": "Models", "home": "shared", "fields": [{"name": "name", "kind": "text"}]},
 	{"name": "board_note", "label": "Note", "plural": "Notes", "home": "headoffice", "fields": [{"name": "name", "kind": "text"}]},
+	{"name": "cost_center", "label": "Cost center", "plural": "Cost centers", "scope": "company", "fields": [{"name": "name", "kind": "text"}]},
 	{"name": "machine", "label": "Machine", "plural": "Machines", "parent": "account", "fields": [{"name": "name", "kind": "text"},
 		{"name": "account", "kind": "link", "target": "account"}, {"name": "model", "kind": "link", "target": "machine_model"},
 		{"name": "operator", "kind": "link", "target": "contact"}]}]}`

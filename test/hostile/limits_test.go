@@ -30,7 +30,7 @@ var classes = func() map[string]class {
 			dashboard dashboard_card report_schedule machine_model`,
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule permission territory site join_token service_account pipeline stage calendar
-			service_level queue retention_rule processing exchange_rate board_note`,
+			service_level queue retention_rule processing exchange_rate board_note cost_center`,
 		special: `user credential node purge erasure break_glass allocation credit_limit`,
 	} {
 		for _, name := range strings.Fields(names) {
@@ -131,7 +131,7 @@ func (l limits) violation(w *world, c change) string {
 	}
 	switch c.entity.Name {
 	case "user":
-		if !c.always(w.isOwnUser) {
+		if !c.always(func(r *crm.Record) bool { return w.isOwnUser(r) || w.isImportedStaff(r) }) {
 			return userChanged
 		}
 		gains := func(field string) bool {

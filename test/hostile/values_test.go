@@ -283,6 +283,8 @@ func (g *generator) meaningfulText(d *draft, f *crm.Field) (string, bool) {
 		return oneOf(g, "auditor", "auditor", "data_protection", "admin"), true
 	case "saved_report.entity", "saved_view.entity", "permission.entity", "rule.entity":
 		return oneOf(g, "account", "opportunity"), true
+	case "feedback.score":
+		return fmt.Sprint(1 + g.IntN(5)), true
 	case "retention_rule.entity":
 		return "activity", true
 	case "report_schedule.node":

@@ -225,6 +225,12 @@ func (w *world) isOwnUser(r *crm.Record) bool {
 	return w.isOwnSite(r) && !slices.Contains(w.value(r, "roles").Set(), "admin")
 }
 
+// isImportedStaff reports whether the attacker's node created the user, who has no role and no site and so cannot
+// sign in. An import creates such users as owners of records.
+func (w *world) isImportedStaff(r *crm.Record) bool {
+	return r.Cell(crm.FieldCreatedAt).Stamp.Node == w.node && w.value(r, "roles").IsNull() && w.value(r, "site").IsNull()
+}
+
 // isOwnCredential reports whether the credential is that of an own user or of a contact that the site holds.
 func (w *world) isOwnCredential(r *crm.Record) bool {
 	id, _ := crm.ParseRecordID(w.value(r, "user").Str())
