@@ -112,8 +112,8 @@ func (c *Call) AuditReveal(field, reason string) error {
 	return err
 }
 
-// AuditExport durably logs that the records are about to be exported, together with those disclosed since
-// its last call. It fails if the caller has exceeded the export quota.
+// AuditExport durably logs that the records are about to be exported, together with the records disclosed
+// since the previous AuditExport. It fails if the caller has exceeded the export quota.
 func (c *Call) AuditExport(records []*crm.Record) error {
 	state := &c.auditState
 	if state.policy == 0 {
@@ -152,8 +152,8 @@ func (c *Call) MarkRoutine() { c.auditState.routine = true }
 // SkipAudit drops the audit entry of a call that changes and discloses nothing.
 func (c *Call) SkipAudit() { c.auditState = auditState{} }
 
-// dedupeWindow is how many of the most recently disclosed IDs Disclose checks for a duplicate. That is
-// enough to skip an owner who appears with every record of a list, without the cost of a set.
+// dedupeWindow is how many of the most recently disclosed IDs Disclose checks for a duplicate. A short
+// window is cheaper than a set, and catches the common case: many records in a list have the same owner.
 const dedupeWindow = 16
 
 // Disclose adds a record to the call's audit entry, because the result exposes that record to the caller.
@@ -220,8 +220,9 @@ func (c *Call) FinishAudit(outcome crm.Code) error {
 	return c.App.cfg.Audit.Add(e)
 }
 
-// countsAgainstQuota reports whether the call has disclosed records that the quota must count. A blocked user
-// can still sign in, and gets the result of an action that has already taken effect.
+// countsAgainstQuota reports whether the call has disclosed records that the quota must count. Sign-ins are
+// exempt, so that a blocked user can still sign in. So are actions that have already committed an edit, so
+// that the caller gets the result.
 func (s *auditState) countsAgainstQuota(outcome crm.Code) bool {
 	exempt := s.exempt
 	if outcome != "" { // an error message may name other records, but does not show the requested one

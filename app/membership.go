@@ -12,9 +12,8 @@ var membershipCommands = map[crm.EntityID]string{
 	crm.EntityJoinToken: "`tradepost token create` or `tradepost token revoke`",
 }
 
-// requireMembershipOperation refuses a change of the cluster's membership that was written as an ordinary
-// edit, because it would skip the checks of the operation, such as the one that protects the quorum. The
-// node's own edits are exempt.
+// requireMembershipOperation refuses ordinary record edits that change cluster membership. They would skip
+// the safety checks of the membership commands, such as the quorum check. The node's own edits are exempt.
 func requireMembershipOperation(c Caller, ops []crm.Op) error {
 	if c.MembershipOperation || c.Channel == System && c.AuthoredAt == 0 {
 		return nil

@@ -20,7 +20,7 @@ const (
 	// opaqueAfterCrashes is the number of crashes after which the rejection no longer lists the changes that
 	// the mutation would have made.
 	opaqueAfterCrashes = 2 * poisonAfterCrashes
-	// dryRunTimeout limits one decision. Decisions on the largest accounts take seconds.
+	// dryRunTimeout limits the evaluation of one mutation, which takes seconds for the largest accounts.
 	dryRunTimeout = 30 * time.Second
 )
 
@@ -33,12 +33,11 @@ const (
 // crash marker file identifies the mutation. After the second crash the mutation is logged as poison,
 // which every master rejects without evaluating it.
 //
-// A decision that never returns would block all edits, and a goroutine cannot be killed. So a decision
+// An evaluation that never returns would block all edits, and a goroutine cannot be killed. So an evaluation
 // that exceeds timeout also ends the process.
 //
-// Invariant: only one mutation is evaluated at a time, so each crash is attributed to one mutation. k
-// poison mutations crash each master at most poisonAfterCrashes × k times, wherever they are in a
-// batch.
+// Invariant: only one mutation is evaluated at a time, so each crash is attributed to one mutation. Each
+// poison mutation crashes each master at most poisonAfterCrashes times, wherever it is in a batch.
 //
 // Its methods are safe for concurrent use.
 type dryRunner struct {

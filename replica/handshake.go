@@ -59,9 +59,10 @@ func (r *Replica) Hello() (*syncproto.Hello, error) {
 	return h, err
 }
 
-// truncateHelloAtFork makes h report the local history only up to r.forkSeq, if that is set, and then
-// clears it. It is set when the previous handshake found a fork at the masters' last Seq on a disk that
-// has later edits too. The masters can detect the fork only by comparing chain hashes at that Seq.
+// truncateHelloAtFork makes h report the local history only up to r.forkSeq, if that is set, and then clears
+// r.forkSeq. The previous handshake sets it if the masters' last edit from this node differs from the local
+// edit with the same Seq, and the node also has later edits. The masters can detect such a fork only if the
+// Hello reports the chain hash at that Seq.
 func (r *Replica) truncateHelloAtFork(j *store.JournalTx, id *store.Identity, h *syncproto.Hello) error {
 	r.mu.Lock()
 	forkSeq := r.forkSeq
@@ -78,8 +79,8 @@ func (r *Replica) truncateHelloAtFork(j *store.JournalTx, id *store.Identity, h 
 }
 
 // territoriesToResend returns the territories to request in full. During a timeline switch that is all of
-// them. Otherwise it is those staged as full resends, because the upstream that resumes the catch-up might
-// send less.
+// them. Otherwise it is those whose full resend was interrupted, because the next upstream might send only
+// their changes.
 func territoriesToResend(tx *store.Tx, p position) ([]crm.TerritoryID, error) {
 	switch {
 	case p.isSwitching():
@@ -155,8 +156,9 @@ func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) err
 }
 
 // compareHistory compares this node's edits with the masters' record of them. If the local history
-// continues theirs, it does nothing. If the disk is an old copy, or was admitted by a thaw, it renumbers
-// the unsent edits and returns the renumbering. A fork is reported to the masters in the next Hello.
+// continues theirs, it does nothing. If the disk is an old copy, or an admin chose it with `tradepost node
+// thaw`, it renumbers the unsent edits and returns the renumbering. A fork is reported to the masters in the
+// next Hello.
 func (r *Replica) compareHistory(j *store.JournalTx, id *store.Identity, h *syncproto.Hello, w *syncproto.Welcome) (*renumbering, error) {
 	if w.LastSeq >= id.NextSeq || r.isJournalRolledBack() {
 		return renumber(j, id, w, r.position())

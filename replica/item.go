@@ -87,9 +87,9 @@ func (c *change) writeItem(it *syncproto.Item) error {
 // recordAfter returns the record after the item is applied, or nil if it moved out. A move-out item does
 // not remove a record that is now in another territory or has since returned.
 //
-// A delta without a local record, in a territory that is sent in full, was sent before the full resend
-// began. The resend would have replaced the delta if the record were still in the territory, so the record
-// has moved out.
+// If the item is a delta, there is no local record, and the territory is being resent in full, then the
+// record has moved out. The delta predates the resend, which would have replaced it if the record were still
+// in the territory.
 func (c *change) recordAfter(it *syncproto.Item, old *crm.Record) (*crm.Record, error) {
 	if it.Kind == syncproto.ItemLeft {
 		if it.Territory != 0 && old != nil && (old.Territory != it.Territory || old.Stamp.Rev > it.Rev) {
@@ -139,8 +139,8 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 		c.countRepaired(updated.Territory, updated.Stamp.Rev)
 	}
 	ch := crm.Change{Entity: it.Entity, Record: it.ID, Rev: it.Rev, MovedOut: updated == nil}
-	// An undone merge removes the merged record's values. This node may have had them only in the merge
-	// record, with no tombstone whose removal would trigger compaction.
+	// Compact after an undone merge too, because it removes the merged record's values. Usually, removing that
+	// record's tombstone triggers compaction, but this node may never have had the tombstone.
 	c.needsCompaction = c.needsCompaction || updated == nil || max(updated.ErasureRev(), updated.MergeUndoneRev()) > c.batch.From
 	c.receivedErasure = c.receivedErasure || it.Entity == crm.EntityErasure
 	if updated != nil {

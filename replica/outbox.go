@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An Entry is a pending mutation: one made at this node that no master has decided yet.
+// An Entry is a pending mutation: one made at this node that the masters have not committed yet.
 type Entry struct {
 	At       time.Time // when it was acknowledged here
 	Mutation *crm.Mutation
@@ -42,8 +42,9 @@ func (r *Replica) Outbox(ctx context.Context) ([]Entry, error) {
 	return out, err
 }
 
-// Await returns the outcome of a local mutation once it is decided and visible in reads. If ctx ends
-// first, the error has CodeTimeout; the edit is still saved locally and will be decided.
+// Await returns the outcome of a local mutation once the masters have committed it and it is visible in
+// reads. If ctx ends first, the error has CodeTimeout; the edit is still saved locally and will still be
+// sent to the masters.
 func (r *Replica) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 	for {
 		stateChanged := r.stateChanged.wait()
@@ -59,10 +60,10 @@ func (r *Replica) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 	}
 }
 
-// Outcome returns the outcome of a local mutation, and whether it is decided. If the outcome is Accepted,
-// Rev is only an upper bound on the revision of the decision, or 0 if that is no longer known. The error
-// has CodeNotFound if seq was never assigned. After a disk rollback, a seq from an earlier process may
-// refer to a different edit.
+// Outcome returns the outcome of a local mutation, and whether the masters have committed it. If the outcome
+// is Accepted, Rev is only an upper bound on the revision of the commit, or 0 if that is no longer known.
+// The error has CodeNotFound if seq was never assigned. After a disk rollback, a seq from an earlier process
+// may refer to a different edit.
 func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
 	seq = r.currentSeq(seq)
 	o := crm.Outcome{Node: r.cfg.ID.Node, Seq: seq, Kind: crm.Accepted}
@@ -125,8 +126,8 @@ func (r *Replica) observeVisibility(s crm.Stamp) {
 	meter.Observe(r.cfg.Metrics.visibilityDelay, r.cfg.Now().Add(offset).Sub(s.HLC.Time()), r.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
 }
 
-// lowestSeenRevWith returns the minimum of low and the revisions that m's author saw. In both low and the
-// result, 0 means none.
+// lowestSeenRevWith returns the minimum of low and the base revisions of m's ops. A value of 0, in low or in
+// the result, means no revision.
 func lowestSeenRevWith(low crm.Rev, m *crm.Mutation) crm.Rev {
 	for _, op := range m.Ops {
 		if rev := op.BaseVersion.Rev; op.Kind != crm.OpCreate && rev > 0 && (low == 0 || rev < low) {

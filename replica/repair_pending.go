@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A pendingRepair records that a territory differs from the master's. It is stored in the base until a
+// A pendingRepair records that a territory differs from the master's. It is stored in the base file until a
 // batch repairs it, so the repair resumes after a disconnect or a restart.
 type pendingRepair struct {
 	territory        crm.TerritoryID

@@ -18,11 +18,11 @@ import (
 )
 
 // A session drives a SessionState over a connection, with three goroutines: receive reads frames, apply
-// writes batches to the base, and send writes frames. Only send writes to the connection, so that two
-// peers with full buffers cannot deadlock.
+// writes batches to the base file (the committed records), and send writes frames. Only send writes to the
+// connection, so that two peers with full buffers cannot deadlock.
 type session struct {
 	r         *Replica
-	state     *SessionState // apply owns its pull, send owns its sender, and mu protects its requests
+	state     *SessionState // only apply uses state.pull, only send uses state.sender, and mu protects state.requests
 	conn      *syncproto.Conn
 	transport net.Conn
 	addr      string

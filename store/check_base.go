@@ -11,16 +11,16 @@ import (
 )
 
 // Check verifies the state that the transaction sees and returns the problems found. It checks the page
-// structure, the checksums, and that the feed, digest, count, index, root and word rows match the records
-// in both directions. It reads the whole file several times. Corruption is reported as a Finding; the
-// error comes only from ctx or the file system.
+// structure, the checksums, and that the change feed, digests, counts and indexes (including the root and
+// full-text indexes) have exactly the rows that the records require. It reads the whole file several times.
+// Corruption is reported as a Finding; the error comes only from ctx or the file system.
 func (tx *Tx) Check(ctx context.Context) ([]Finding, error) {
 	c := &baseCheck{checker: checker{ctx: ctx, t: tx.transaction}, tx: tx,
 		sums: map[digestBucketKey]*Bucket{}, counts: map[crm.EntityID]uint64{}}
 	return c.finish(tx.f.recoverCorruption(c.run))
 }
 
-// A baseCheck is a check of the base file.
+// A baseCheck is a check of the base file, which holds the committed records.
 type baseCheck struct {
 	checker
 	tx                        *Tx

@@ -22,7 +22,7 @@ type transaction struct {
 	done         bool
 	key          [recordKeySize]byte // scratch space for recordKey
 
-	readerCount *atomic.Int64 // the counter that includes this read transaction; see readTxTracker
+	readerCount *atomic.Int64 // counter of open read transactions, to decrement when this one ends; see readTxTracker
 
 	changed          []RecordKey // records changed by this transaction, added to the changeLog at commit; may contain duplicates
 	discardedCorrupt []RecordKey // unreadable records that were replaced or dropped

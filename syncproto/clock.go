@@ -35,8 +35,8 @@ func (c *Clock) Tick() crm.HLC {
 // may report a date before 1970.
 func (c *Clock) wallMillis() int64 { return max(0, c.Now().UnixMilli()) }
 
-// Observe makes later timestamps greater than h, the effective time of a decided mutation, unless h is
-// more than MaxDrift ahead of the local clock.
+// Observe makes later timestamps greater than h, the timestamp of a committed mutation, unless h is more
+// than MaxDrift ahead of the local clock.
 func (c *Clock) Observe(h crm.HLC) {
 	if h > crm.NewHLC(c.wallMillis()+MaxDrift.Milliseconds()) {
 		return

@@ -7,8 +7,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// RoleRenew is the Join role with which a node presents its certificate to renew it for the same identity.
-// It needs no token. Only Cert is new in the Joined reply.
+// RoleRenew is the Join role for certificate renewal. The node authenticates with its current certificate
+// instead of a token, and keeps its identity. Only Cert is new in the Joined reply.
 const RoleRenew = "renew"
 
 // A Join requests admission with a one-time token. A new node sends it as the only frame on a dedicated

@@ -8,8 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A preset maps the columns of another system's export that match no field name, label or alias. Columns
-// that remain unmapped are ignored with a warning.
+// A preset is a column mapping for another system's export files. It covers the columns that match no field
+// name, label or alias. Columns that remain unmapped are ignored with a warning.
 type preset struct {
 	system           string
 	signatureHeaders []string // headers that identify the system; all must be present, case-sensitively
@@ -86,7 +86,7 @@ func presetOf(header []string) *preset {
 	return nil
 }
 
-// addPreset maps the preset's columns that no flag covers.
+// addPreset applies the preset to the columns that are not already mapped or ignored.
 func (m *mapping) addPreset(p *preset) error {
 	for _, c := range p.columns {
 		i := slices.Index(m.header, c.header)

@@ -99,8 +99,8 @@ func CompareBool(a, b bool) int {
 	return -1
 }
 
-// withView returns the input with the saved view that in.View names applied to it, if any. The request's
-// fields and sort order take precedence over the view's. If both have a filter, records must match both.
+// withView applies the saved view in.View, if set, to the input. The request's fields and sort order take
+// precedence over the view's. If both have a filter, records must match both.
 func withView(rd *app.Reader, e *crm.Entity, in ListInput) (ListInput, error) {
 	if in.View == "" {
 		return in, nil

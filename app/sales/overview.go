@@ -26,7 +26,7 @@ type section struct {
 	expand                            string // link fields that are shown with the title of their target
 }
 
-// unallocatedPayments is the filter for payments that stand on the account.
+// unallocatedPayments is the filter for payments that are not allocated to an invoice.
 const unallocatedPayments = "invoice == null"
 
 // customerSections are the sections of an account's overview. A contact's overview omits the list of
@@ -62,8 +62,7 @@ type OverviewInput struct {
 	Limit int `query:"limit" minimum:"1" maximum:"100" doc:"Records in each section; 10 by default"`
 }
 
-// Overview returns the use case that shows everything about one account or contact, from one
-// consistent state.
+// Overview returns a function that reads an account or contact and its related records in one transaction.
 func Overview(entity string) func(*app.Reader, OverviewInput) (app.JSON[api.Overview], error) {
 	return func(rd *app.Reader, in OverviewInput) (app.JSON[api.Overview], error) {
 		e, rec, err := app.LiveRecord(rd.Reader, entity, in.ID)

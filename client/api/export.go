@@ -2,7 +2,7 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// EncryptedCell is the text that stands for an encrypted value that is not revealed.
+// EncryptedCell is the placeholder for an encrypted value that is not revealed.
 const EncryptedCell = "(encrypted)"
 
 // UnreadableCell is the text that an export shows in place of an encrypted value that could not be

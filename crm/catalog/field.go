@@ -155,7 +155,7 @@ func options(values ...string) fieldOption {
 	}
 }
 
-// transitions allows the field to change from the value from to each value in to.
+// transitions lists the values that the field may change to when its current value is from.
 func transitions(from string, to ...string) fieldOption {
 	return func(f *crm.Field) {
 		f.Policy = crm.Transition

@@ -36,7 +36,7 @@ func stage() *crm.Entity {
 }
 
 // stageChange is an entry in an opportunity's stage history. Package derive creates it in the same
-// decision as the stage change, so created_at and created_by record when and by whom the stage was
+// transaction as the stage change, so created_at and created_by record when and by whom the stage was
 // changed, even offline.
 func stageChange() *crm.Entity {
 	return &crm.Entity{ID: StageChange, Name: "stage_change", Label: "Stage change", Plural: "Stage changes", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,

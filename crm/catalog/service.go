@@ -32,7 +32,7 @@ func serviceLevel() *crm.Entity {
 		}}
 }
 
-// queue holds cases and tasks until a user takes them on.
+// queue holds cases and tasks until they are assigned to a user.
 func queue() *crm.Entity {
 	return &crm.Entity{ID: Queue, Name: "queue", Label: "Queue", Plural: "Queues", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{

@@ -31,8 +31,8 @@ func favorite() *crm.Entity {
 		}}
 }
 
-// massUpdate is one change applied to all records that match a filter. Its parts, one per mutation, list
-// the affected records.
+// massUpdate is one change applied to all records that match a filter. It runs in batches of one mutation
+// each, and a massUpdatePart lists the records of each batch.
 func massUpdate() *crm.Entity {
 	return &crm.Entity{ID: MassUpdate, Name: "mass_update", Label: "Mass update", Plural: "Mass updates", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Title: []string{"name"},
 		Fields: []*crm.Field{

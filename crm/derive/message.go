@@ -28,7 +28,7 @@ func applyMessages(d *decide.Draft) error {
 			continue
 		}
 		switch {
-		case from == "company" && (!d.IsImport() || d.SetByOp(now, e.FieldByID(crm.FieldCreatedAt))): // otherwise its time is unknown
+		case from == "company" && (!d.IsImport() || d.SetByOp(now, e.FieldByID(crm.FieldCreatedAt))): // an imported message without created_at has no known time
 			caseEntity.recordResponse(d, c, now.Value(crm.FieldCreatedAt))
 		case from == "customer" && caseState(caseEntity.value(c, "status").Str()) == "waits":
 			caseEntity.setIfValid(d, c, "status", crm.ChoiceValue("assigned"))

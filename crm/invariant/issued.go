@@ -22,8 +22,9 @@ var contentFields = []string{
 	"line_number", "product", "quantity", "unit_price", "tax_rate", "amount", "order_line", "invoice_line",
 }
 
-// balanceFields follow from the payments and credit notes of an issued invoice, and can be entered only if
-// it was imported. The paid amount is not among them: users who track payments elsewhere enter it.
+// balanceFields are computed from the payments and credit notes of an issued invoice. Users can set them
+// only on an imported invoice. The paid amount is not listed, so that users who track payments elsewhere can
+// enter it.
 var balanceFields = []string{"credited", "balance", "payment_status"}
 
 func isLocked(doc record) bool { return doc.hasStatus("issued", "void") }
@@ -34,8 +35,8 @@ func isImport(d *decide.Draft) bool {
 	return strings.HasSuffix(d.Mutation().Intent, crm.IntentImportSuffix)
 }
 
-// billingDocumentOf returns the name of e, or of the document that has e as its line, and whether that is
-// an invoice or credit note.
+// billingDocumentOf returns the document entity that e belongs to, such as "invoice" for both invoice and
+// invoice_line. ok reports whether it is an invoice or credit note.
 func billingDocumentOf(e *crm.Entity) (name string, ok bool) {
 	name = strings.TrimSuffix(e.Name, "_line")
 	return name, slices.Contains(billingDocuments, name)
@@ -59,8 +60,8 @@ func Locked(find func(crm.EntityID, crm.RecordID) (*crm.Record, error), s *crm.S
 	return isLocked(record{parent, s.Entity(name)}), err
 }
 
-// MarkImported marks the documents that an import creates as already issued or void, and keeps the totals
-// that they were imported with. Call it before totals are derived. It always returns nil.
+// MarkImported sets the imported flag on each issued or void document that an import creates, and stores its
+// original total. Call it before totals are derived. It always returns nil.
 func MarkImported(d *decide.Draft) error {
 	if !isImport(d) {
 		return nil
@@ -131,13 +132,13 @@ func (c *checker) alters(doc, was, now record) bool {
 		!isImported(doc) && c.overrides(was, slices.Concat(contentFields, balanceFields))
 }
 
-// lineImportPeriod is how long after its first line a document that was imported without a total accepts
-// more lines. It leaves time to correct and import the rows that failed.
+// lineImportPeriod applies to documents that were imported without a total. It is how long lines can still
+// be added after the first one. It leaves time to correct and import the rows that failed.
 const lineImportPeriod = 24 * time.Hour
 
 // acceptsLines reports whether lines may be added to a locked document. Package derive keeps the lines of an
-// imported document within its total. Without a total, the document is final after lineImportPeriod, or with
-// its first payment or credit note.
+// imported document within its total. A document without a total accepts lines until lineImportPeriod has
+// passed or it has a payment or credit note.
 func (c *checker) acceptsLines(doc record) bool {
 	if !isImported(doc) || !doc.value("imported_total").IsNull() {
 		return isImported(doc)
@@ -147,8 +148,8 @@ func (c *checker) acceptsLines(doc record) bool {
 		!slices.ContainsFunc(c.before.lines(doc), func(line record) bool { return slices.ContainsFunc(line.stamps("created_at"), expired) })
 }
 
-// edits reports whether a user's edit changed the field. A merge of the linked record changes the value but
-// keeps its stamp, and derived values follow their inputs.
+// edits reports whether a user's edit changed the field. Two kinds of change do not count: a link that was
+// redirected by a merge, which keeps its stamp, and a recomputed derived value.
 func (c *checker) edits(was, now record, name string) bool {
 	if was.value(name).Equal(now.value(name)) {
 		return false
@@ -163,8 +164,8 @@ func (c *checker) edits(was, now record, name string) bool {
 	return !cell.Stamp.Derived() || c.SetByOp(now.Record, now.field(name))
 }
 
-// overrides reports whether a patch asks for another value in one of the fields. A derivation may have
-// discarded that value, but its author must still learn that it was not stored.
+// overrides reports whether a patch tries to change one of the fields. It checks the ops instead of the
+// result, because a derived value may have replaced the requested one, and the user must still get an error.
 func (c *checker) overrides(was record, names []string) bool {
 	return slices.ContainsFunc(c.Mutation().Ops, func(op crm.Op) bool {
 		return op.Ref() == was.Ref() && op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(in crm.Input) bool {

@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// Metrics describe the target as of the last poll, so they survive a restart and reflect deleted backups.
-// They have no series unless backups are scheduled.
+// Metrics describe the backup target (a directory or bucket). They come from its latest listing, so they
+// survive a restart and reflect deleted backups. They have no series unless backups are scheduled.
 type Metrics struct {
 	lastBackupTime, lastRev, recoverableWindow, lastDrillTime, interval *prometheus.GaugeVec
 	failures                                                            *prometheus.CounterVec

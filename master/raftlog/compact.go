@@ -19,8 +19,8 @@ import (
 )
 
 // A compactableLog is a log store whose files can be rewritten without the dropped entries while Raft is
-// running. Otherwise raft-wal keeps their bytes until the segment is full and entirely dropped, and bbolt
-// keeps them until it reuses the pages.
+// running. Without a rewrite, raft-wal keeps the bytes of dropped entries until the segment is full and
+// entirely dropped, and bbolt keeps them until it reuses the pages.
 type compactableLog struct {
 	open    func() (Store, error)
 	rewrite func() error // rewrites the files atomically; the log must be closed
@@ -116,8 +116,8 @@ func (r *compactableLog) GetUint64(key []byte) (uint64, error) {
 }
 
 // rewriteWAL copies the remaining entries of the first segment of the raft-wal log in dir to a new
-// segment. No other segment contains dropped entries. One metadata write swaps it in, and raft-wal deletes
-// any file that the metadata does not list.
+// segment. No other segment contains dropped entries. A single metadata write replaces the old segment with
+// the new one, and raft-wal deletes any file that the metadata does not list.
 func rewriteWAL(dir string) (err error) {
 	if err := finishRotation(dir); err != nil {
 		return err

@@ -46,7 +46,7 @@ const (
 	supportsRanges                             // supports Range requests: 206, or 416 without a problem body
 	noDeadline                                 // no read or write deadline
 	supportsWait                               // accepts the wait and timeout parameters; app.AuditEdit implies it
-	idempotent                                 // its use case honors Idempotency-Key; app.AuditEdit implies it
+	idempotent                                 // supports the Idempotency-Key header; app.AuditEdit implies it
 	hashesPassword                             // hashes a password, so the rate limiter charges more
 	needsRecentLogin                           // grants access or discloses keys, so it requires a recent sign-in even with a token
 	whileLocked                                // returns no customer data, so it is served while the node is locked (see Config.CheckUnlocked) or drained

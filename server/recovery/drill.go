@@ -32,8 +32,8 @@ type DrillRow struct {
 
 // Drill restores the backup into a scratch cluster of one master, waits for it to become the leader and
 // commit an edit, and compares every territory. The master has no network access, because a replica that
-// connected to it would follow its timeline. Drill returns the errors of [Restore], and an error with code
-// corrupt if a digest differs.
+// connected to it would treat it as the restored cluster and switch to its timeline. Drill returns the
+// errors of [Restore], and an error with code corrupt if a digest differs.
 func (u *UnpackedBackup) Drill(ctx context.Context, env config.Env) (rows []DrillRow, err error) {
 	env = env.WithDefaults()
 	s := config.Default()
@@ -42,7 +42,7 @@ func (u *UnpackedBackup) Drill(ctx context.Context, env config.Env) (rows []Dril
 	if err != nil {
 		return nil, err
 	}
-	if err := datadir.RemoveIfExists(s.Path(datadir.ErasedFile)); err != nil { // keeps Restore from reapplying erasures, which could change the digests; this master serves no users
+	if err := datadir.RemoveIfExists(s.Path(datadir.ErasedFile)); err != nil { // reapplying erasures could change the digests; skipping them is safe because this master serves no users
 		return nil, err
 	}
 	if _, err := Restore(ctx, s, u.Snapshot, env); err != nil {

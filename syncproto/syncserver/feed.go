@@ -16,7 +16,7 @@ const defaultPartSize = 256 << 10
 // A Feed brings one replica from its cursor to the latest revision, and keeps it there.
 //
 // In the simple case, a batch holds the changes to the granted territories after the cursor, read in one
-// transaction whose revision is the batch's To. There are three complications.
+// transaction. Batch.To is that transaction's revision. There are three complications.
 //
 // First, a catch-up may not fit in one frame. It is then split into parts, each read in its own
 // transaction, and the last part ends at the revision of its transaction. A record that changes between
@@ -65,7 +65,7 @@ type territoryFeed struct {
 	sendInFull       bool
 	skipRemovalsUpTo crm.Rev             // skip tombstones and move-out markers up to here: their records were never sent
 	repairBuckets    syncproto.BucketSet // buckets whose records are sent in full
-	markersMissing   bool                // this node lacks the tombstones and move-out markers that show which of the replica's staged records have since been removed
+	markersMissing   bool                // this node lacks the tombstones and move-out markers for parts that the replica has already staged
 }
 
 // NewFeed returns the feed for a replica of the site, given its Hello and the Welcome that accepted it.
@@ -219,12 +219,12 @@ func (f *Feed) syncGrants(grants []Grant, head crm.Rev, retained retention) {
 // newTerritoryFeed returns the starting state for a territory. This node has the territory's tombstones
 // and move-out markers for all revisions after retained.
 func (f *Feed) newTerritoryFeed(t crm.TerritoryID, granted, head, retained crm.Rev) *territoryFeed {
-	// The replica may have received its staged parts from another node. They can be assumed to hold a full
-	// copy of the territory only if every node would have sent one: because of the cursor and the grant, or
-	// because the Hello requests it.
+	// The replica may have received its staged parts from another node. Assume that they belong to a full copy
+	// of the territory only in the cases where every node sends one: the replica has no data, the territory was
+	// granted after its cursor, or its Hello requests a full copy.
 	full := f.cursor == 0 || granted > f.cursor || f.resend[t]
 	w := &territoryFeed{grantRev: granted, sendInFull: full || f.cursor < retained}
-	// The staged parts hold no record state that was superseded at or below this revision.
+	// The records in the staged parts are up to date as of this revision.
 	current := max(f.cursor, f.resumeRev)
 	switch {
 	case !w.sendInFull && !f.repairRequests[t].IsEmpty():

@@ -48,8 +48,8 @@ func (link *Link) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.
 	return link.exchange(ctx, func(lc *linkConn) (chan syncproto.Frame, error) { return lc.sendHello(h) })
 }
 
-// Submit forwards mutations. If Reply.Fenced is nonzero, it differs from the Submission's incarnation but
-// is not necessarily the node's current incarnation.
+// Submit forwards mutations. A nonzero Reply.Fenced means only that the Submission's incarnation is
+// outdated. Do not use its value as the node's current incarnation.
 func (link *Link) Submit(ctx context.Context, s Submission) (Reply, error) {
 	f, err := link.call(ctx, func(id uint64) syncproto.Frame { return ToForward(id, s) })
 	if err != nil {

@@ -19,8 +19,8 @@ const CodeNotServed crm.Code = "not_served"
 func (n NodeInfo) isRelay() bool { return n.Active && n.Role == auth.RoleReplica && n.SyncAddr != "" }
 
 // MayServe reports whether a relay may serve node n. The relay's site must hold all territories of n's
-// site, including its credential territory. If two relays hold the same territories, only the one with the lower node ID may serve the other,
-// which prevents cycles.
+// site, including its credential territory. If two relays hold the same territories, only the one with the
+// lower node ID may serve the other, which prevents cycles.
 func (m *Membership) MayServe(relay, n crm.NodeID) bool {
 	upstream, downstream := m.Nodes[relay], m.Nodes[n]
 	if !upstream.isRelay() || !downstream.Active || downstream.Role != auth.RoleReplica || relay == n {
@@ -81,8 +81,8 @@ func (s *Server) checkRelay(st NodeStatus, w *syncproto.Welcome) error {
 	return st.checkServableBy(s.cfg.Relay)
 }
 
-// headAgeMillis returns the milliseconds since the latest revision was known to match the leader's, or
-// math.MaxUint32 if that is unknown.
+// headAgeMillis returns how many milliseconds ago this node was last known to be caught up with the leader,
+// or math.MaxUint32 if that is unknown.
 func (s *Server) headAgeMillis() uint32 {
 	if s.cfg.HeadAge == nil {
 		return 0
@@ -111,8 +111,8 @@ type restrictedUpstream struct {
 
 // AuthorizeRelay checks that a relay may act for a node. The error has code not_served if the relay may
 // not serve the node, stale if the node is not known here yet, or unavailable if the relay is not a
-// cluster member. The code of the relay's own membership error is never returned, because the downstream
-// node would take it to apply to itself.
+// cluster member. It never returns the relay's own membership error, because the downstream node would
+// conclude that it had been removed itself.
 func (s *Server) AuthorizeRelay(relay auth.Identity, n crm.NodeID) error {
 	st, err := s.NodeStatus(crm.NodeID(relay.Node))
 	if err != nil {

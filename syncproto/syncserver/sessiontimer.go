@@ -23,8 +23,8 @@ func (s *Server) newSessionTimer(now time.Time) sessionTimer {
 }
 
 // check returns an error if the session has expired. in and out are cumulative traffic counters, in any
-// unit. Outbound traffic counts as activity only while sending is true, because only then does it show
-// that the replica is reading.
+// unit. Outbound traffic counts as activity only if sending is true. At other times, it does not prove that
+// the replica is reading.
 func (t *sessionTimer) check(now time.Time, in, out int64, sending bool) error {
 	if in != t.in || out != t.out && sending {
 		t.lastActive = now

@@ -243,8 +243,8 @@ func (n *Netns) Dial(ctx context.Context, network, addr string) (conn net.Conn, 
 	return conn, errors.Join(enterErr, err)
 }
 
-// runInside calls do on a thread that has temporarily entered the namespace. Sockets that do opens belong
-// to the namespace.
+// runInside runs a function on a thread that has temporarily entered the namespace. Any socket that the
+// function opens belongs to the namespace.
 func (n *Netns) runInside(do func()) error {
 	targetNS, err := os.Open("/run/netns/" + n.Name)
 	if err != nil {

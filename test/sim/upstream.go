@@ -49,7 +49,7 @@ func (m *masterNode) handshakeAsLeader(h *syncproto.Hello, callback func(syncpro
 	})
 }
 
-// admit gives the disk the next incarnation.
+// admit assigns the next incarnation number to the connecting node, and then welcomes it.
 func (m *masterNode) admit(h *syncproto.Hello, result syncserver.HelloResult, callback func(syncproto.Frame, error)) {
 	e := master.AdmitEntry{Node: h.Node, Nonce: result.Admission, Reason: result.AdmitReason}
 	if result.Admission == (syncserver.Admission{}) {
@@ -176,5 +176,5 @@ func (m *masterNode) handleRequest(f syncproto.Frame, callback func(syncproto.Fr
 	}
 }
 
-// authorRetryDelay is how long an author waits before a retry.
+// authorRetryDelay is how long a simulated user waits before retrying an edit.
 const authorRetryDelay = 250 * time.Millisecond

@@ -45,8 +45,8 @@ type Runner struct {
 	stableSince     time.Time // time of the last edit or pause
 }
 
-// State returns the state, including everything committed before the call. Without a quorum the error has
-// code no_leader.
+// State returns the state of the fleet and its latest rollout, including everything committed before the
+// call. Without a quorum the error has code no_leader.
 func (r *Runner) State(ctx context.Context) (s *State, err error) {
 	_, err = r.Masters.Read(ctx, crm.Consistency{Level: crm.Leader}, func(rd *store.Reader) (err error) {
 		if s, err = Read(rd); err != nil {
@@ -76,8 +76,8 @@ func (r *Runner) PlannerCluster(ctx context.Context) (planfile.Cluster, error) {
 }
 
 // Apply starts a rollout and returns once that is committed. It does nothing if the plan is already
-// running, or was the last to finish and has no drift. A rejection has one of this package's error codes
-// and says what changed.
+// running, or if the latest rollout completed this plan and the fleet still matches it. A rejection has one
+// of this package's error codes and says what changed.
 func (r *Runner) Apply(ctx context.Context, actor string, p *planfile.Plan, o api.RolloutOptions) error {
 	if err := ValidatePlan(p); err != nil {
 		return err

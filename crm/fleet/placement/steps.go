@@ -19,7 +19,7 @@ const (
 	Promote Action = "promote" // the node becomes a voter
 	Lead    Action = "lead"    // the node becomes the leader
 	Start   Action = "start"   // a role starts at the site but gets no clients yet
-	Shift   Action = "shift"   // a percentage of the clients whose site changes is moved to the new sites
+	Shift   Action = "shift"   // a percentage of the reassigned clients moves to the new sites
 	Stop    Action = "stop"    // a role stops at the site
 	Demote  Action = "demote"  // a voter becomes a non-voting master
 	Drain   Action = "drain"   // the node stops accepting edits and flushes its outbox

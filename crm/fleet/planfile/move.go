@@ -12,10 +12,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
 )
 
-// A Move holds the extra data that a plan needs to be applied to a running cluster.
+// A Move describes the migration of a running cluster from its current layout to the planned one.
 type Move struct {
 	Cluster   string              `json:"cluster"` // cluster ID
-	Serial    int                 `json:"serial"`  // the cluster's serial when the plan was made
+	Serial    int                 `json:"serial"`  // serial number of the cluster's latest rollout when the plan was made
 	Hosts     map[string]Host     `json:"hosts"`   // by site name in the plan
 	From      placement.Fleet     `json:"from"`
 	To        placement.Fleet     `json:"to"`
@@ -28,7 +28,7 @@ type Move struct {
 type Route struct {
 	Client string  `json:"client"`
 	City   string  `json:"city"`
-	Office string  `json:"office,omitempty"` // name in the client's site record; absent if the cluster has none
+	Office string  `json:"office,omitempty"` // the client's site name in the cluster; absent if it has no site there
 	Role   string  `json:"role"`             // a node role
 	Demand float64 `json:"demand"`           // requests per second
 	Before string  `json:"before,omitempty"` // the site that served the client before the plan; absent if no site in the plan did
@@ -202,8 +202,8 @@ func (c Client) excludes(s Site) bool {
 	return s.Zone != "" && c.Zones != nil && !slices.Contains(c.Zones, s.Zone)
 }
 
-// grantTerritories gives each site the territories of the offices that it serves. A site that gains
-// territories has users who then need them at the site that serves those users, so this repeats until
+// grantTerritories gives each site the territories of the offices that it serves. Grants are transitive: if
+// site A serves an office at site B, then A also needs the territories that B gains. So this repeats until
 // nothing changes.
 func (m *Move) grantTerritories(offices map[string]Office, servedOffices map[string][]string) {
 	granted := map[string][]string{}
