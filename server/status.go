@@ -16,7 +16,9 @@ func (n *Node) Status(context.Context) (api.Status, error) {
 	if n.master != nil {
 		fillMasterStatus(&s, n.master.Status())
 	} else {
-		fillReplicaStatus(&s, n.replica.Status())
+		r := n.replica.Status()
+		fillReplicaStatus(&s, r)
+		s.Relay = n.relayStatus(r.Relay)
 		if encDir, err := fscrypt.Find(n.settings.Dir, nil); encDir != nil && err == nil {
 			s.DiskEncryption = encDir.KeyID().String()
 		}
@@ -52,11 +54,28 @@ func fillReplicaStatus(s *api.Status, r replica.Status) {
 		Connected: r.Connected, Master: r.Master, LastError: r.LastError, Code: r.Code, RTTMillis: milliseconds(r.RTT), OffsetMillis: milliseconds(r.ClockOffset),
 		Cursor: r.Cursor, Protocol: r.Protocol, CommittedSeq: r.CommittedSeq, Outbox: api.OutboxStatus(r.Outbox), Verified: r.VerifiedRev, Diverged: r.Diverged, DivergedSince: r.DivergedSince, DivergedBuckets: r.DivergedBuckets, RepairStuck: r.RepairStuck,
 		Repaired: r.RepairedTerritories, RepairedRecords: r.RepairedRecords, DiscardedCorruptRecords: r.DiscardedCorruptRecords, Abandoned: r.AbandonedEdits, Corruption: r.Corruption, SwitchingTimeline: r.SwitchingTimeline, Staged: r.StagedRev, Target: r.TargetRev,
-		UpstreamChanges: r.UpstreamChanges, Relay: (*api.RelayStatus)(r.Relay),
+		UpstreamChanges: r.UpstreamChanges,
 	}
 	for _, c := range r.Candidates {
 		s.Candidates = append(s.Candidates, api.CandidateStatus{Address: c.Address, RTTMillis: milliseconds(c.RTT), InUse: c.InUse, Down: c.Down})
 	}
+}
+
+// relayStatus returns nil if r is nil.
+func (n *Node) relayStatus(r *replica.RelayStatus) *api.RelayStatus {
+	if r == nil {
+		return nil
+	}
+	s := &api.RelayStatus{Address: r.Address, Nodes: r.Nodes, LastError: r.LastError}
+	if s.LastError != "" {
+		return s
+	}
+	if self, err := n.replica.Server().NodeStatus(n.id.Node); err != nil {
+		s.LastError = err.Error()
+	} else {
+		s.NeedsSignInFor = self.Membership.SitesNeedingCredentials(n.id.Node)
+	}
+	return s
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

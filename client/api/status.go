@@ -104,6 +104,8 @@ type RelayStatus struct {
 	Address   string `json:"address"`
 	Nodes     int    `json:"nodes"`                // number of connected downstream nodes
 	LastError string `json:"last_error,omitempty"` // why the relay is unavailable
+
+	NeedsSignInFor []string `json:"needs_signin_for,omitempty"` // sites that the relay cannot serve only because it does not hold their credentials
 }
 
 // An OutboxStatus summarizes the edits that the masters have not committed.

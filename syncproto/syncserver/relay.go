@@ -33,6 +33,20 @@ func (m *Membership) MayServe(relay, n crm.NodeID) bool {
 	return !downstream.isRelay() || relay < n || len(missingTerritories(needed, held)) > 0
 }
 
+// SitesNeedingCredentials returns the sorted names of the sites with an active replica of which the relay
+// holds all territories except a credential territory.
+func (m *Membership) SitesNeedingCredentials(relay crm.NodeID) (sites []string) {
+	held := m.Sites[m.Nodes[relay].Site].Grants
+	for _, n := range m.Nodes {
+		missing := missingTerritories(held, m.Sites[n.Site].Grants)
+		if n.Active && n.Role == auth.RoleReplica && len(missing) > 0 && slices.Min(missing) >= crm.FirstCredentialTerritory {
+			sites = append(sites, n.Site)
+		}
+	}
+	slices.Sort(sites)
+	return slices.Compact(sites)
+}
+
 // missingTerritories returns the territories that are in needed but not in held.
 func missingTerritories(held, needed []Grant) (out []crm.TerritoryID) {
 	for _, w := range needed {

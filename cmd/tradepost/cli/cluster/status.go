@@ -233,6 +233,9 @@ func formatRelay(r *api.RelayStatus) string {
 	if r.LastError != "" {
 		text = fmt.Sprintf("not serving at %s: %s", r.Address, r.LastError)
 	}
+	if len(r.NeedsSignInFor) > 0 {
+		text += fmt.Sprintf("; cannot serve %s without their credentials (see `tradepost site update --signin-for`)", strings.Join(r.NeedsSignInFor, ", "))
+	}
 	return text
 }
 
