@@ -272,7 +272,8 @@ func (ev stepEval) takeOutOfService(c discovery.Change) stepResult {
 		return pause("%s", problem)
 	}
 	if ev.fleet.CheckChange(ev.node, c) != nil {
-		return pause("no other node could serve the clients of %s: set the URL of a master that has their role with `tradepost node set NODE --url`", ev.step.Site)
+		return pause("no other node could serve the clients of %s: set the URL of a master that has their role with `tradepost node set NODE --url`, "+
+			"or let its users sign in at another branch with `tradepost site update SITE --signin-for`", ev.step.Site)
 	}
 	return ev.changeNode(ev.node, c)
 }

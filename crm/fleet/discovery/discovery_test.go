@@ -10,11 +10,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// sampleFleet returns a fleet with masters 1 and 2 and three branches. Madrid stores Lisbon's territory;
-// Paris does not.
+// sampleFleet returns a fleet with masters 1 and 2 and three branches. Madrid stores Lisbon's territory
+// and admits its users; Paris does not.
 func sampleFleet() Fleet {
 	f := Fleet{Sites: map[string]Site{"hq": {}, "lisbon": {Territories: []string{"pt"}}, "porto": {Territories: []string{"pt"}},
-		"madrid": {Territories: []string{"es", "pt"}}, "paris": {Territories: []string{"fr"}}}}
+		"madrid": {Territories: []string{"es", "pt"}, SignInFor: []string{"lisbon"}}, "paris": {Territories: []string{"fr"}}}}
 	for i, site := range []string{"hq", "hq", "lisbon", "madrid", "paris"} {
 		f.Nodes = append(f.Nodes, Node{Node: crm.NodeID(i + 1), Site: site, Master: i < 2, Voter: i < 2, URL: "https://" + site, Services: map[Role]Service{}})
 	}
@@ -76,6 +76,7 @@ func TestShift_MovesEachClientOnce(t *testing.T) {
 func TestCheckChange(t *testing.T) {
 	drain, restart := Change{Drain: new(true)}, Change{Restart: new(time.Unix(1, 0))}
 	clearMasterURLs := func(n []Node) { n[0].URL, n[1].URL = "", "" }
+	moveToPorto := func(n []Node) { clearMasterURLs(n); n[2].Site = "porto" }
 	for _, c := range []struct {
 		name   string
 		setup  func([]Node)
@@ -85,6 +86,9 @@ func TestCheckChange(t *testing.T) {
 	}{
 		{"another branch takes over", clearMasterURLs, 3, drain, ""},
 		{"no other node stores its territories", clearMasterURLs, 5, drain, "no other node could serve"},
+		{"its users cannot sign in at the other branch", moveToPorto, 3, drain, "--signin-for"},
+		{"service accounts need no sign-in site", moveToPorto, 3, Change{Services: map[Role]Service{Platform: {State: Off}}}, ""},
+		{"a master admits every user", func(n []Node) { n[2].Site = "porto" }, 3, drain, ""},
 		{"last node with the role", clearMasterURLs, 5, Change{Services: map[Role]Service{Platform: {State: Off}}}, "platform clients"},
 		{"forced", clearMasterURLs, 5, Change{Drain: new(true), Forced: true}, ""},
 		{"last voter", func(n []Node) { n[1].Drain.Rev = 7 }, 1, Change{Drain: new(true), Forced: true}, "could lead"},

@@ -76,6 +76,11 @@ func (f Fleet) storesRecordsFor(n Node, site string) bool {
 	return n.Master || n.Site == site || len(needed) > 0 && !slices.ContainsFunc(needed, lacks)
 }
 
+// admitsUsersOf reports whether the users of any of the sites may sign in at the node.
+func (f Fleet) admitsUsersOf(n Node, sites ...string) bool {
+	return n.Master || crm.AdmitsUsersOf(n.Site, f.Sites[n.Site].SignInFor, sites...)
+}
+
 // CheckChange returns an error with code guard_failed if applying c to n would leave no master that can
 // lead. Unless c is forced, it also rejects a change that leaves clients without a node or restarts two
 // voters at once.
@@ -89,11 +94,12 @@ func (f Fleet) CheckChange(n Node, c Change) error {
 	}
 	for _, role := range Roles {
 		canReplace := func(other Node) bool {
-			return other.Node != n.Node && other.URL != "" && other.Serves(role) && f.storesRecordsFor(other, n.ClientSite())
+			return other.Node != n.Node && other.URL != "" && other.Serves(role) && f.storesRecordsFor(other, n.ClientSite()) &&
+				(role != Application || f.admitsUsersOf(other, n.Site)) // service accounts can use every node
 		}
 		if n.Serves(role) && (drains || c.Services[role].State == Off) && !slices.ContainsFunc(f.Nodes, canReplace) {
-			return guardError(n, "no other node could serve its %s clients: none with that role and their territories has a URL; "+
-				"set one with `tradepost node set NODE --url`, or pass --force", role)
+			return guardError(n, "no other node could serve its %s clients: it needs that role, their territories and a URL, and must let their users sign in; "+
+				"use `tradepost node set NODE --url` or `tradepost site update SITE --signin-for`, or pass --force", role)
 		}
 	}
 	if c.Restart != nil && !c.Restart.IsZero() {

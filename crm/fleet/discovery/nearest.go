@@ -50,7 +50,7 @@ func (f Fleet) Nearest(q Query, hints map[crm.NodeID]Hint) []Endpoint {
 		if !n.Serves(q.Role) || !f.storesRecordsFor(n, q.Site) {
 			continue
 		}
-		if q.SignInSites != nil && !n.Master && !crm.AdmitsUsersOf(n.Site, f.Sites[n.Site].SignInFor, q.SignInSites...) {
+		if q.SignInSites != nil && !f.admitsUsersOf(n, q.SignInSites...) {
 			continue
 		}
 		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.URL, Local: n.Site == cmp.Or(q.Site, queriedNode.Site),
