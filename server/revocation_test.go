@@ -187,6 +187,53 @@ func TestRevocation_ArrivesLast(t *testing.T) {
 	}
 }
 
+// A late sign-out does not bring back the password that a voided one replaced, because the user may have
+// changed it after a theft. The alert says how to let the user in again.
+func TestRevocation_LateSignOutLeavesNoPassword(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts nodes and hashes many passwords")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		th := newTheft(t)
+		th.partitioned(func(n *testNode) { must(t, n.api.SignOut(t.Context(), th.user)) }, func(n *testNode) { th.changePassword(n) })
+		th.wantPassword(thiefPassword, false)
+		th.wantPassword(stolenPassword, false)
+		page, _, err := th.hq.api.Page(t.Context(), "review", client.Query{Filter: `code == "credential_revoked"`})
+		must(t, err)
+		if len(page.Items) != 1 || !strings.Contains(page.Items[0].Text("message"), "tradepost user invite max@example.com") {
+			t.Errorf("got review items %v, want an alert with the command", page.Items)
+		}
+
+		invitation, err := th.hq.api.Invite(t.Context(), th.user, false, false)
+		must(t, err)
+		_, secret, _ := strings.Cut(invitation.Path, "=")
+		newSiteBrowser(t, th.hq, "max@example.com").want(http.StatusCreated, "POST", "session", fmt.Sprintf(`{"invitation":%q,"password":%q}`, secret, resetPassword))
+		th.sync()
+		th.wantPassword(resetPassword, true)
+	})
+}
+
+// Nor does it bring back an authenticator app, so the password alone is enough until the user adds one.
+func TestRevocation_LateSignOutLeavesNoAuthenticator(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts nodes and hashes many passwords")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		th := newTheft(t)
+		must(t, th.hq.api.SetPassword(t.Context(), th.user, sitePassword))
+		old, _ := newSiteBrowser(t, th.hq, "max@example.com").enrollTOTP()
+		th.sync()
+		th.wantPassword(sitePassword, false)
+		th.partitioned(func(n *testNode) { must(t, n.api.SignOut(t.Context(), th.user)) }, func(n *testNode) {
+			browser := newSiteBrowser(t, n, "max@example.com")
+			browser.signIn(http.StatusCreated, nextCode(old))
+			browser.addTOTP()
+		})
+		th.wantPassword(sitePassword, true)
+		th.wantAlert()
+	})
+}
+
 // Of two concurrent resets, the one at head office stands.
 func TestRevocation_ConcurrentResets(t *testing.T) {
 	if testing.Short() {

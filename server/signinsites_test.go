@@ -66,6 +66,12 @@ func (b *siteBrowser) enrollTOTP() (key auth.TOTP, recoveryCodes []string) {
 	b.t.Helper()
 	eventually(b.t, b.node.keys.CheckCanEncrypt)
 	b.signIn(http.StatusCreated, "")
+	return b.addTOTP()
+}
+
+// addTOTP sets up an authenticator app in the current session.
+func (b *siteBrowser) addTOTP() (key auth.TOTP, recoveryCodes []string) {
+	b.t.Helper()
 	var enrollment api.TOTPEnrollment
 	must(b.t, json.Unmarshal([]byte(b.want(http.StatusOK, "POST", "credentials/begin", `{"kind":"totp"}`)), &enrollment))
 	key = auth.TOTP(enrollment.Secret)
