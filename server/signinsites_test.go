@@ -259,7 +259,7 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 		eventually(t, lisbon.backend().Ready)
 
 		browser := newSiteBrowser(t, lisbon, "ana@example.com")
-		if text := browser.signIn(http.StatusServiceUnavailable, nextCode(key)); !strings.Contains(text, "keys_missing") || !strings.Contains(text, "recovery code") {
+		if text := browser.signIn(http.StatusServiceUnavailable, nextCode(key)); !strings.Contains(text, "keys_missing") || !strings.Contains(text, "recovery code if this is your own site") {
 			t.Errorf("got %s, want keys_missing with a hint", text)
 		}
 		browser.signIn(http.StatusCreated, recoveryCodes[0])
@@ -274,6 +274,57 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 		eventually(t, lisbon.keys.CheckCanEncrypt)
 		browser.signIn(http.StatusCreated, nextCode(key))
 	})
+}
+
+// A branch that cannot change a user's credentials refuses their recovery codes and invitations, says where
+// they work, and leaves them valid.
+func TestSignIn_SingleUseSecretsAtOtherSites(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: hashes many passwords")
+	}
+	for name, c := range map[string]struct {
+		role, site       string
+		added, signInFor []string
+		want             string
+	}{
+		"added site":        {"sales", "porto", []string{"lisbon"}, []string{}, "at your own site or at head office"},
+		"whole site":        {"sales", "porto", nil, []string{"porto"}, "at your own site or at head office"},
+		"admin at own site": {"admin", "lisbon", nil, []string{}, "at head office"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				hq, lisbon := newPair(t)
+				ctx := t.Context()
+				_, err := hq.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+				must(t, err)
+				user := addSiteUser(t, hq, "rui@example.com", c.role, c.site)
+				_, err = hq.api.Patch(ctx, "user", user, "", api.Fields{"signin_sites": c.added}, waitCommitted)
+				must(t, err)
+				_, err = hq.api.ChangeSite(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &c.signInFor}}, waitCommitted)
+				must(t, err)
+				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
+				key, recoveryCodes := atMaster.enrollTOTP()
+				invitation, err := hq.api.Invite(ctx, user, false, false)
+				must(t, err)
+				_, secret, _ := strings.Cut(invitation.Path, "=")
+				accept := func(b *siteBrowser, status int) string {
+					return b.want(status, "POST", "session", fmt.Sprintf(`{"invitation":%q,"password":%q,"code":%q}`, secret, resetPassword, nextCode(key)))
+				}
+				awaitBranch(t, hq, lisbon)
+
+				if text := accept(atBranch, http.StatusForbidden); !strings.Contains(text, "open the link "+c.want) {
+					t.Errorf("invitation: got %s, want %q", text, c.want)
+				}
+				for range 2 { // a refused code does not count as used
+					if text := atBranch.signIn(http.StatusForbidden, recoveryCodes[0]); !strings.Contains(text, "use the code "+c.want) {
+						t.Errorf("recovery code: got %s, want %q", text, c.want)
+					}
+				}
+				atMaster.signIn(http.StatusCreated, recoveryCodes[0])
+				accept(atMaster, http.StatusCreated)
+			})
+		})
+	}
 }
 
 // After a key rotation, TOTP secrets and their copies are encrypted with the new key.

@@ -102,6 +102,7 @@ type User struct {
 	Email, Name string
 	Credentials []Credential
 
+	site             string // name of the user's own site; "" if they have none
 	generation       crm.Generation
 	mfaRequiredSince time.Time // when the user's role began to require MFA; zero if it does not
 }
@@ -260,6 +261,13 @@ func (a *Authenticator) advanceCounter(id crm.RecordID, counter int64) bool {
 	}
 	a.lastCounters[id] = counter
 	return true
+}
+
+// resetCounter forgets the last value accepted for the credential.
+func (a *Authenticator) resetCounter(id crm.RecordID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.lastCounters, id)
 }
 
 func (a *Authenticator) countAttempt(method string, err error) {

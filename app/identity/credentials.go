@@ -152,7 +152,7 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 		return result, err
 	}
 	if usr.ID.IsZero() {
-		return result, &crm.Error{Code: crm.CodeUnauthorized, Item: "invitation", Message: "this invitation has expired or was already used: ask an administrator for a new one"}
+		return result, &crm.Error{Code: crm.CodeUnauthorized, Item: "invitation", Message: "this invitation has expired or was already used, or it is for another site: open the link at your own site, or ask an administrator for a new one"}
 	}
 	result.User = usr
 	if err := auth.ValidateNewPassword(password, usr.Name, usr.Email); err != nil {
@@ -165,7 +165,8 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 			return result, err
 		}
 	}
-	return a.replaceOwnPassword(ctx, client, usr, password, method)
+	result, err = a.replaceOwnPassword(ctx, client, usr, password, method)
+	return result, a.explainBranchLimit(err, usr, "invitation", "this branch cannot accept your invitation, but it is still valid: open the link")
 }
 
 // findByCredential returns the user whose credential has that kind and key, including all their
@@ -225,7 +226,11 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 		if c.key == hashSecret(code) && a.advanceCounter(c.ID, 1) {
 			consume := a.newCredentialChange(usr.Email, "recovery", usr)
 			consume.drop(c)
-			return a.commit(ctx, consume)
+			err := a.commit(ctx, consume)
+			if crm.CodeOf(err) == crm.CodeForbidden {
+				a.resetCounter(c.ID) // the code was not used
+			}
+			return a.explainBranchLimit(err, usr, "code", "this branch cannot accept your recovery code, but it is still valid: use a passkey, or use the code")
 		}
 	}
 	return refusal

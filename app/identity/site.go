@@ -53,6 +53,18 @@ func (a *Authenticator) CheckTokenSite(ctx context.Context, actor string) error 
 	})
 }
 
+// explainBranchLimit replaces a branch's refusal to change the user's credentials with advice, to which it
+// appends where the change is possible. It returns any other err unchanged.
+func (a *Authenticator) explainBranchLimit(err error, usr User, item, advice string) error {
+	if a.cfg.Branch == "" || crm.CodeOf(err) != crm.CodeForbidden {
+		return err
+	}
+	if usr.site != "" && crm.FoldCase(usr.site) != crm.FoldCase(a.cfg.Branch) {
+		advice += " at your own site or"
+	}
+	return &crm.Error{Code: crm.CodeForbidden, Item: item, Message: advice + " at head office"}
+}
+
 // withoutDuplicates returns one record of each credential, oldest first. A node can hold a credential and
 // any of its copies. The original is preferred, because only it can be deleted.
 func withoutDuplicates(list []Credential) []Credential {
@@ -75,7 +87,7 @@ func (a *Authenticator) totpKey(c Credential) (auth.TOTP, error) {
 	key, err := a.cfg.Keys.Ring().Decrypt(crm.EntityCredential, crm.CredentialEncryptedSecret, c.encryptedSecret)
 	if crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
 		return "", &crm.Error{Code: fieldcrypt.CodeNoKeys, Item: "code",
-			Message: "this node cannot check authenticator app codes until it receives its keys from head office: enter a recovery code, or use a passkey"}
+			Message: "this node cannot check authenticator app codes until it receives its keys from head office: use a passkey, sign in at another node, or enter a recovery code if this is your own site"}
 	}
 	return auth.TOTP(key), err
 }

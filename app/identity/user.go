@@ -85,7 +85,7 @@ func activeUser(rd *store.Reader, id crm.RecordID) (User, error) {
 	if active := value("active"); !active.IsNull() && !active.Bool() {
 		return User{}, nil
 	}
-	usr := User{ID: id, Email: value("email").Str(), Name: value("name").Str(), generation: crm.GenerationOf(r), mfaRequiredSince: access.MFARequiredSince(rd.Schema(), value("roles").Set())}
+	usr := User{ID: id, Email: value("email").Str(), Name: value("name").Str(), site: value("site").Str(), generation: crm.GenerationOf(r), mfaRequiredSince: access.MFARequiredSince(rd.Schema(), value("roles").Set())}
 	return usr, nil
 }
 

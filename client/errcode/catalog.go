@@ -102,7 +102,7 @@ var Catalog = []Group{
 	}},
 	{"Encryption and the audit log", []Info{
 		{"keys_missing", 503, ExitFailed, "This node does not have the keys for an encrypted field.",
-			"Retry when the node is online, or save the record without that field."},
+			"Retry when the node is online, or save the record without that field. To sign in, use a passkey or another node."},
 		{"key_destroyed", 410, ExitFailed, "The record was erased, so its values cannot be decrypted.",
 			"Erasure is permanent. Create a new record if needed."},
 		{"decryption_failed", 409, ExitFailed, "The encrypted value was modified or belongs to another field.",
