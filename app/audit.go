@@ -55,7 +55,7 @@ type Operation struct {
 	Action  string       // such as "list"
 	Request string       // id of the request
 	Entity  string       // entity in the request; may be ""
-	Record  crm.RecordID // record in the request; may be zero
+	Record  audit.Record // record in the request; its ID may be zero
 }
 
 // An auditState holds the audit entry of a call in progress, and how much of it has been written.
@@ -76,8 +76,8 @@ func (c *Call) BeginAudit(op Operation, at time.Time) {
 		return
 	}
 	c.auditState = auditState{policy: op.Policy, entry: audit.Entry{Time: at, Kind: auditKinds[op.Policy], Action: op.Action, Route: op.Route, Request: op.Request, Entity: Truncate(op.Entity), Reason: Truncate(c.Reason)}}
-	if !op.Record.IsZero() {
-		c.Disclose(op.Record)
+	if !op.Record.ID.IsZero() {
+		c.disclose(Truncate(op.Record.Entity), op.Record.ID)
 		c.auditState.requested = 1
 	}
 }
@@ -112,25 +112,26 @@ func (c *Call) AuditReveal(field, reason string) error {
 	return err
 }
 
-// AuditExport durably logs that the records are about to be exported, together with the records disclosed
+// AuditExport durably logs that the entity's records are about to be exported, together with the records disclosed
 // since the previous AuditExport. It fails if the caller has exceeded the export quota.
-func (c *Call) AuditExport(records []*crm.Record) error {
+func (c *Call) AuditExport(entity string, records []*crm.Record) error {
 	state := &c.auditState
 	if state.policy == 0 {
 		return nil
 	}
-	ids := make([]crm.RecordID, len(records), len(records)+len(state.entry.Records))
-	listed := make(map[crm.RecordID]bool, len(records))
+	all := make([]audit.Record, len(records), len(records)+len(state.entry.Records))
+	listed := make(map[audit.Record]bool, len(records))
 	for i, rec := range records {
-		ids[i], listed[rec.ID] = rec.ID, true
+		all[i] = audit.Record{Entity: entity, ID: rec.ID}
+		listed[all[i]] = true
 	}
-	for _, id := range state.entry.Records {
-		if !listed[id] {
-			ids, listed[id] = append(ids, id), true
+	for _, r := range state.entry.Records {
+		if !listed[r] {
+			all, listed[r] = append(all, r), true
 		}
 	}
 	e := c.auditEntry()
-	e.Records = ids
+	e.Records = all
 	state.entry.Records, state.durable, state.durableRecords, state.exempt = nil, true, 0, 0
 	quotaErr := c.enforceQuota(&e, true)
 	return cmp.Or(c.App.cfg.Audit.Write(e), quotaErr)
@@ -152,37 +153,46 @@ func (c *Call) MarkRoutine() { c.auditState.routine = true }
 // SkipAudit drops the audit entry of a call that changes and discloses nothing.
 func (c *Call) SkipAudit() { c.auditState = auditState{} }
 
-// dedupeWindow is how many of the most recently disclosed IDs Disclose checks for a duplicate. A short
+// dedupeWindow is how many of the most recently disclosed records Disclose checks for a duplicate. A short
 // window is cheaper than a set, and catches the common case: many records in a list have the same owner.
 const dedupeWindow = 16
 
 // Disclose adds a record to the call's audit entry, because the result exposes that record to the caller.
-// It returns the record's ID as text.
-func (c *Call) Disclose(id crm.RecordID) string {
-	c.disclose(id)
+// entity is the name of the record's entity. Disclose returns the record's ID as text.
+func (c *Call) Disclose(entity string, id crm.RecordID) string {
+	c.disclose(entity, id)
 	return id.String()
 }
 
-// DiscloseAll is like Disclose, for any number of records.
-func (c *Call) DiscloseAll(ids ...crm.RecordID) {
-	for _, id := range ids {
-		c.disclose(id)
+// DiscloseRefs is like [Call.Disclose], for any number of records.
+func (rd *Reader) DiscloseRefs(refs ...crm.RecordRef) {
+	for _, ref := range refs {
+		rd.disclose(entityName(rd.Schema(), ref.Entity), ref.ID)
 	}
+}
+
+// entityName returns the name of an entity, or "" if the schema lacks it.
+func entityName(schema *crm.Schema, id crm.EntityID) string {
+	if e := schema.EntityByID(id); e != nil {
+		return e.Name
+	}
+	return ""
 }
 
 // DiscloseIDString is like Disclose, for a record ID in string form. It ignores an invalid ID.
-func (c *Call) DiscloseIDString(text string) {
+func (c *Call) DiscloseIDString(entity, text string) {
 	if id, err := crm.ParseRecordID(text); err == nil {
-		c.disclose(id)
+		c.disclose(entity, id)
 	}
 }
 
-func (c *Call) disclose(id crm.RecordID) {
-	ids := c.auditState.entry.Records
-	if c.auditState.policy == 0 || len(ids) > 0 && ids[0] == id || slices.Contains(ids[max(0, len(ids)-dedupeWindow):], id) {
+func (c *Call) disclose(entity string, id crm.RecordID) {
+	listed := c.auditState.entry.Records
+	same := func(r audit.Record) bool { return r.ID == id && r.Entity == entity } // the ID differs more often
+	if c.auditState.policy == 0 || len(listed) > 0 && same(listed[0]) || slices.ContainsFunc(listed[max(0, len(listed)-dedupeWindow):], same) {
 		return
 	}
-	c.auditState.entry.Records = append(ids, id)
+	c.auditState.entry.Records = append(listed, audit.Record{Entity: entity, ID: id})
 }
 
 // FinishAudit logs the call with the records that it disclosed. outcome is the call's error code, or ""

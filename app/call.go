@@ -85,7 +85,7 @@ type Reader struct {
 
 // SearchHit returns the ID, title and version of a record, and adds the record to the audit entry.
 func (rd *Reader) SearchHit(e *crm.Entity, rec *crm.Record) api.SearchHit {
-	return api.SearchHit{ID: rd.Disclose(rec.ID), Entity: e.Name, Title: e.TitleOf(rec), ETag: rd.Version(rec).String()}
+	return api.SearchHit{ID: rd.Disclose(e.Name, rec.ID), Entity: e.Name, Title: e.TitleOf(rec), ETag: rd.Version(rec).String()}
 }
 
 // Read calls [App.Read] with the call's caller and consistency level.

@@ -37,7 +37,7 @@ type Encoder struct {
 
 // Record appends a record as a flat object.
 func (v *Encoder) Record(dst []byte, e *crm.Entity, r *crm.Record) []byte {
-	v.Reader.disclose(r.ID)
+	v.Reader.disclose(e.Name, r.ID)
 	dst = append(dst, `{"id":"`...)
 	dst = appendID(dst, r.ID)
 	dst = append(dst, `","`...)
@@ -97,7 +97,7 @@ func (v *Encoder) Value(dst []byte, f *crm.Field, value crm.Value) []byte {
 
 // Title returns the title of the record that f links to, or "" if the caller cannot see it.
 func (v *Encoder) Title(f *crm.Field, id crm.RecordID) string {
-	v.Reader.disclose(id)
+	v.Reader.disclose(f.Target, id)
 	e := v.Reader.Schema().Entity(f.Target)
 	if e == nil {
 		return ""

@@ -53,7 +53,7 @@ func (a *App) Write(ctx context.Context, c Caller, consistency crm.Consistency, 
 
 func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Receipt, error) {
 	var built crm.Request
-	req, err := a.prepare(ctx, c, consistency, func(rd *store.Reader, req *crm.Request) error {
+	req, schema, err := a.prepare(ctx, c, consistency, func(rd *store.Reader, req *crm.Request) error {
 		if err := build(rd, req); err != nil {
 			return err
 		}
@@ -64,13 +64,13 @@ func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, 
 		err = a.attachKey(c, &req)
 	}
 	if err != nil {
-		return crm.Receipt{}, a.auditFailure(c, built, err)
+		return crm.Receipt{}, a.auditFailure(c, schema, built, err)
 	}
 	if len(req.Result.Records) == 0 {
 		req.Result.Records = recordsOf(req.Ops)
 	}
 	if a.cfg.Audit != nil {
-		if err := a.cfg.Audit.Write(a.auditEntry(c, req)); err != nil {
+		if err := a.cfg.Audit.Write(a.auditEntry(c, schema, req)); err != nil {
 			return crm.Receipt{}, err
 		}
 	}
@@ -79,7 +79,7 @@ func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, 
 	receipt, err := a.cfg.Node.Commit(ctx, req)
 	receipt.Intent, receipt.Result = req.Intent, req.Result
 	if err = cmp.Or(RejectionError(req.Intent, receipt.Outcome), err); err != nil {
-		return receipt, a.auditFailure(c, req, err)
+		return receipt, a.auditFailure(c, schema, req, err)
 	}
 	return receipt, nil
 }
@@ -102,7 +102,7 @@ func (a *App) Commit(ctx context.Context, c Caller, req crm.Request) (crm.Receip
 // Try returns what Write would do now, without document numbers, and changes nothing. It needs
 // no lease. The Decision is not scoped to the caller: filter its records with [store.Reader.FilterRecord].
 func (a *App) Try(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Decision, error) {
-	req, err := a.prepare(ctx, c, consistency, build)
+	req, _, err := a.prepare(ctx, c, consistency, build)
 	if err != nil {
 		return crm.Decision{}, err
 	}
@@ -125,11 +125,14 @@ func (a *App) checkLease(c Caller) error {
 	return a.cfg.CheckLease()
 }
 
-// prepare builds an edit and runs steps 2 to 5 of Write on it.
-func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Request, error) {
+// prepare builds an edit and runs steps 2 to 5 of Write on it. Even after an error, it returns the schema
+// with which the edit was built, if there is one.
+func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Request, *crm.Schema, error) {
 	req := crm.Request{Actor: c.Actor}
+	var schema *crm.Schema
 	var limit access.TerritoryLimit
 	f, err := a.read(ctx, c, consistency, func(rd, unscoped *store.Reader) error {
+		schema = unscoped.Schema()
 		if err := build(rd, &req); err != nil {
 			return err
 		}
@@ -174,7 +177,7 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 	if err == nil && limit != nil {
 		err = a.checkTerritoryLimit(ctx, limit, req)
 	}
-	return req, err
+	return req, schema, err
 }
 
 // authorize returns an error if the actor lacks permission for the edit, or cannot see a record that it links
@@ -218,23 +221,21 @@ func requireApprover(ops []crm.Op) error {
 	return nil
 }
 
-func (a *App) auditEntry(c Caller, req crm.Request) audit.Entry {
+func (a *App) auditEntry(c Caller, schema *crm.Schema, req crm.Request) audit.Entry {
 	e := audit.Entry{Time: a.cfg.Now(), Actor: c.Actor, Kind: KindEdit, Action: req.Intent, Route: string(c.Channel), Reason: Truncate(c.EditLabel)}
-	for i, op := range req.Ops {
-		if i == 0 || op.Record != req.Ops[i-1].Record {
-			e.Records = append(e.Records, op.Record)
-		}
+	for _, ref := range recordsOf(req.Ops) {
+		e.Records = append(e.Records, audit.Record{Entity: entityName(schema, ref.Entity), ID: ref.ID})
 	}
 	return e
 }
 
 // auditFailure writes a failed edit to the audit log and returns cause, or the log's error if that write
 // fails. An edit that has no ops, because it could not be built, is not logged.
-func (a *App) auditFailure(c Caller, req crm.Request, cause error) error {
+func (a *App) auditFailure(c Caller, schema *crm.Schema, req crm.Request, cause error) error {
 	if a.cfg.Audit == nil || len(req.Ops) == 0 {
 		return cause
 	}
-	e := a.auditEntry(c, req)
+	e := a.auditEntry(c, schema, req)
 	e.Outcome = string(ErrorOf(cause).Code)
 	return cmp.Or(a.cfg.Audit.Add(e), cause)
 }

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
@@ -71,9 +70,9 @@ func (b *bench) measureLargeAuditLog(context.Context) error {
 // edits.
 func writeAuditEntries(log *audit.Log, entries int) error {
 	const customers, page = 5000, 50
-	ids := make([]crm.RecordID, customers+page)
+	ids := make([]audit.Record, customers+page)
 	for n := range ids {
-		ids[n] = recordID(catalog.Account, n)
+		ids[n] = audit.Record{Entity: "account", ID: recordID(catalog.Account, n)}
 	}
 	r := rand.New(rand.NewPCG(42, 5))
 	at := time.Date(2026, 1, 5, 8, 0, 0, 0, time.UTC)

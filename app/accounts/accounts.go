@@ -175,6 +175,6 @@ func Explain(rd *app.Reader, in ExplainInput) (out access.Explanation, err error
 	if err != nil {
 		return out, err
 	}
-	rd.Disclose(rec.ID)
+	rd.DiscloseRefs(rec.Ref())
 	return access.Explain(rd.Reader, actor, rd.App.Env().Self, rd.App.Now(), rec)
 }

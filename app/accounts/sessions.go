@@ -126,7 +126,7 @@ func (s *Service) Credentials(ctx context.Context, c *app.Call, _ app.None) (out
 	}
 	list, err := s.Authenticator.Credentials(ctx, user)
 	for _, x := range list {
-		out.Items = append(out.Items, api.Credential{ID: c.Disclose(x.ID), Kind: x.Kind, Name: x.Name, CreatedAt: x.CreatedAt})
+		out.Items = append(out.Items, api.Credential{ID: c.Disclose("credential", x.ID), Kind: x.Kind, Name: x.Name, CreatedAt: x.CreatedAt})
 	}
 	return out, err
 }

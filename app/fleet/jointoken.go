@@ -33,7 +33,7 @@ func JoinTokens(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api
 			if err != nil {
 				return err
 			}
-			rd.Disclose(rec.ID)
+			rd.DiscloseRefs(rec.Ref())
 			out.Items = append(out.Items, joinTokenInfo(rec, c.App.Now()))
 		}
 		return nil

@@ -58,7 +58,7 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 			if err != nil {
 				return err
 			}
-			rd.Disclose(rec.ID)
+			rd.DiscloseRefs(rec.Ref())
 			n := toAPINode(rec, members, c.App.Now())
 			n.Self = n.Node == c.App.Env().Self && n.Node != 0
 			out.Items = append(out.Items, n)
@@ -116,7 +116,7 @@ func FilterOutbox(ctx context.Context, c *app.Call, entries []api.OutboxEntry) (
 		app.RedactOps(e.Ops)
 		for _, op := range e.Ops {
 			if e.Actor != c.Actor && len(op.Fields) > 0 { // the caller's own values disclose nothing
-				c.DiscloseIDString(op.Record)
+				c.DiscloseIDString(op.Entity, op.Record)
 			}
 		}
 	}

@@ -38,7 +38,7 @@ type ExportOptions struct {
 
 	Zone *time.Location // for all-day events in a calendar, and for times in a workbook; nil is UTC
 
-	OnLinkTitle func(crm.RecordID) // called with each linked record whose title is written; may be nil
+	OnLinkTitle func(crm.RecordRef) // called with each linked record whose title is written; may be nil
 }
 
 // A Writer writes records to a file.
@@ -52,7 +52,7 @@ type Writer interface {
 func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store.Reader) (Writer, error) {
 	o.Zone = cmp.Or(o.Zone, time.UTC)
 	if o.OnLinkTitle == nil {
-		o.OnLinkTitle = func(crm.RecordID) {}
+		o.OnLinkTitle = func(crm.RecordRef) {}
 	}
 	switch o.Format {
 	case CSV, XLSX:
@@ -79,7 +79,7 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 type columns struct {
 	fields  []*crm.Field
 	reader  func() *store.Reader // provides link titles; nil omits them
-	onTitle func(crm.RecordID)
+	onTitle func(crm.RecordRef)
 }
 
 // titleSuffix ends the header of a column that shows a link target's title. Imports ignore such columns
@@ -93,7 +93,7 @@ func (c columns) title(f *crm.Field, v crm.Value) (string, error) {
 	if v.IsNull() || target == nil {
 		return "", nil
 	}
-	c.onTitle(v.Link())
+	c.onTitle(target.Ref(v.Link()))
 	return c.reader().Title(target.ID, v.Link())
 }
 
@@ -236,7 +236,7 @@ type vobjectWriter struct {
 	w       *vobject.Writer
 	columns []vobjectColumn
 	reader  func() *store.Reader
-	onTitle func(crm.RecordID)
+	onTitle func(crm.RecordRef)
 }
 
 // A vobjectColumn maps a vCard or calendar column to a field.
@@ -308,7 +308,7 @@ func (w *vobjectWriter) liveTitle(e crm.EntityID, id crm.RecordID) (string, erro
 	if target == nil || target.Deleted || err != nil {
 		return "", err
 	}
-	w.onTitle(id)
+	w.onTitle(target.Ref())
 	return rd.Schema().EntityByID(e).TitleOf(target), nil
 }
 

@@ -241,7 +241,7 @@ func diskError(op string, err error) error {
 
 // FailedRows opens the file of failed rows, which may still be growing. For a mass update, it calls
 // disclose to format each record id, so that the caller can record the disclosure in the audit log.
-func (j *Jobs) FailedRows(id int, disclose func(crm.RecordID) string) (io.ReadCloser, error) {
+func (j *Jobs) FailedRows(id int, disclose func(entity string, id crm.RecordID) string) (io.ReadCloser, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	entry, err := j.find(id)

@@ -53,7 +53,7 @@ func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.Invalid
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := j.FailedRows(id, crm.RecordID.String)
+	f, err := j.FailedRows(id, func(_ string, record crm.RecordID) string { return record.String() })
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		return []string{}, []api.InvalidRow{}, nil
 	}

@@ -131,7 +131,7 @@ func (j *Jobs) shrinkMassPlan(id int) error {
 
 // massUpdateFailedRows returns all problems of a mass update as CSV. It calls disclose to format each
 // record id.
-func (j *Jobs) massUpdateFailedRows(id int, disclose func(crm.RecordID) string) (io.ReadCloser, error) {
+func (j *Jobs) massUpdateFailedRows(id int, disclose func(entity string, id crm.RecordID) string) (io.ReadCloser, error) {
 	plan, err := j.loadMassPlan(id)
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (j *Jobs) massUpdateFailedRows(id int, disclose func(crm.RecordID) string) 
 	rows := [][]string{{"id", "field", "code", "error"}}
 	for _, t := range plan.Targets {
 		for _, p := range t.Problems {
-			rows = append(rows, []string{disclose(t.Record), p.Field, string(p.Code), p.Message})
+			rows = append(rows, []string{disclose(plan.Request.Entity, t.Record), p.Field, string(p.Code), p.Message})
 		}
 	}
 	var b bytes.Buffer

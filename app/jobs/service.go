@@ -112,9 +112,7 @@ func (s Service) Get(ctx context.Context, c *app.Call, in GetInput) (api.Job, er
 // auditDisclosedRecords records in the audit log that the response names these records.
 func auditDisclosedRecords(c *app.Call, list []api.SkippedRecord) {
 	for _, skipped := range list {
-		if id, err := crm.ParseRecordID(skipped.ID); err == nil {
-			c.Disclose(id)
-		}
+		c.DiscloseIDString(skipped.Entity, skipped.ID)
 	}
 }
 
@@ -164,7 +162,7 @@ func (s Service) Preview(ctx context.Context, c *app.Call, in Input[api.ImportRe
 	out.Profile, out.Items, err = s.Jobs.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
 	for _, row := range out.Items {
 		if !row.Existing.IsZero() {
-			c.Disclose(row.Existing)
+			c.Disclose(in.Body.Entity, row.Existing)
 		}
 	}
 	return out, err

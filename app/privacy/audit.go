@@ -49,8 +49,8 @@ func authorizedAuditLog(rd *app.Reader) (*audit.Log, error) {
 // An AuditFilter selects entries of the audit log.
 type AuditFilter struct {
 	Actor   string       `query:"actor"`
-	Record  crm.RecordID `query:"record" doc:"A record that was read or changed"`
-	Entity  string       `query:"entity"`
+	Record  crm.RecordID `query:"record" doc:"ID of a record that was read or changed"`
+	Entity  string       `query:"entity" doc:"The entity in the request or, with record, the entity of that record"`
 	Action  string       `query:"action" doc:"An action, or a prefix of it that ends before a dot"`
 	Kind    string       `query:"kind" enum:"read,edit,export,reveal,session,action"`
 	Outcome string       `query:"outcome" doc:"An error code, or the word any to match all errors"`
@@ -107,13 +107,16 @@ func auditEventOf(rd *app.Reader, f *audit.NumberedEntry) (api.AuditEvent, error
 	if e == nil || len(f.Records) > maxTitlesPerEntry {
 		return event, nil
 	}
-	for _, id := range f.Records {
-		title, err := rd.Title(e.ID, id)
+	for _, r := range f.Records {
+		if r.Entity != e.Name {
+			continue
+		}
+		title, err := rd.Title(e.ID, r.ID)
 		if err != nil {
 			return event, err
 		}
 		if title != "" {
-			event.Records = append(event.Records, api.RecordRef{ID: rd.Disclose(id), Title: title})
+			event.Records = append(event.Records, api.RecordRef{ID: rd.Disclose(e.Name, r.ID), Title: title})
 		}
 	}
 	return event, nil

@@ -35,7 +35,7 @@ func recordsOf(rd *app.Reader) privacy.Records {
 }
 
 func personSummary(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Person {
-	s := api.Person{ID: rd.Disclose(r.ID), Entity: e.Name, Title: e.TitleOf(r), CreatedAt: r.Value(crm.FieldCreatedAt).Time(), Deleted: r.Deleted, Erased: r.Erased()}
+	s := api.Person{ID: rd.Disclose(e.Name, r.ID), Entity: e.Name, Title: e.TitleOf(r), CreatedAt: r.Value(crm.FieldCreatedAt).Time(), Deleted: r.Deleted, Erased: r.Erased()}
 	if f := e.Field("email"); f != nil {
 		s.Email = r.Value(f.ID).Str()
 	}
@@ -113,7 +113,7 @@ func Export(rd *app.Reader, in ExportInput) (out privacy.Export, err error) {
 		return out, err
 	}
 	for _, i := range person.Items {
-		rd.Disclose(i.Record.ID)
+		rd.Disclose(i.Entity.Name, i.Record.ID)
 	}
 	rd.RecordsScanned += len(out.Records)
 	err = addAccesses(rd.App.Env().Audit, &out, person)
@@ -135,15 +135,16 @@ func addAccesses(log *audit.Log, out *privacy.Export, p *privacy.Person) error {
 	if log == nil {
 		return nil
 	}
-	isPersonal := map[crm.RecordID]bool{}
+	isPersonal := map[audit.Record]bool{}
 	for _, i := range p.Items {
-		isPersonal[i.Record.ID] = isPersonal[i.Record.ID] || i.Relation == privacy.Self || i.Relation == privacy.Related
+		r := audit.Record{Entity: i.Entity.Name, ID: i.Record.ID}
+		isPersonal[r] = isPersonal[r] || i.Relation == privacy.Self || i.Relation == privacy.Related
 	}
 	for f, err := range log.Read(audit.Query{}) {
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(f.Records, func(id crm.RecordID) bool { return isPersonal[id] }) {
+		if slices.ContainsFunc(f.Records, func(r audit.Record) bool { return isPersonal[r] }) {
 			out.AddAccess(f.Actor, f.Action, f.Time)
 		}
 	}
@@ -197,7 +198,7 @@ func erasuresIn(c *app.Call, receipts []crm.Receipt) []string {
 	for _, receipt := range receipts {
 		for _, ref := range receipt.Result.Records {
 			if ref.Entity == crm.EntityErasure {
-				ids = append(ids, c.Disclose(ref.ID))
+				ids = append(ids, c.Disclose("erasure", ref.ID))
 			}
 		}
 	}
@@ -246,7 +247,7 @@ func planErasure(rd *app.Reader, in api.ErasureRequest) (out api.ErasureResult, 
 func erasureResult(rd *app.Reader, plan *privacy.Plan) api.ErasureResult {
 	out := api.ErasureResult{Records: []api.ErasureOutcome{}, Blockers: []api.ErasureOutcome{}, PossibleMatches: []api.Person{}, Erasures: []string{}}
 	outcomeOf := func(s privacy.Step) api.ErasureOutcome {
-		f := api.ErasureOutcome{ID: rd.Disclose(s.Record.ID), Entity: s.Entity.Name, Title: s.Entity.TitleOf(s.Record), Part: string(s.Relation), Outcome: string(s.Outcome), Reason: s.Reason}
+		f := api.ErasureOutcome{ID: rd.Disclose(s.Entity.Name, s.Record.ID), Entity: s.Entity.Name, Title: s.Entity.TitleOf(s.Record), Part: string(s.Relation), Outcome: string(s.Outcome), Reason: s.Reason}
 		if !s.Until.IsZero() {
 			f.Until = s.Until.Format(time.DateOnly)
 		}
@@ -286,7 +287,7 @@ func Receipt(sign func(text string) ([]byte, error)) func(*app.Reader, ReceiptIn
 		if err != nil {
 			return out, err
 		}
-		rd.Disclose(erasure.ID)
+		rd.DiscloseRefs(erasure.Ref())
 		var nodes []*crm.Record
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {

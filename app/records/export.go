@@ -98,7 +98,7 @@ func (x *Export) prepare(rd *app.Reader, in ExportInput) error {
 		return err
 	}
 	opts := importer.ExportOptions{Format: in.Format, Decrypted: in.Reveal, IncludeLinkTitles: in.Titles, Raw: in.Raw, Zone: zone}
-	opts.OnLinkTitle = func(id crm.RecordID) { x.call.DiscloseAll(id) }
+	opts.OnLinkTitle = func(ref crm.RecordRef) { x.rd.DiscloseRefs(ref) }
 	for _, f := range fields {
 		opts.Fields = append(opts.Fields, f.Name)
 	}
@@ -128,7 +128,7 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 		if first { // later pages may rescan the same records, which is not charged to the caller
 			c.AddCost(page.Scanned)
 		}
-		if err := c.AuditExport(page.Records); err != nil {
+		if err := c.AuditExport(x.list.Entity.Name, page.Records); err != nil {
 			return err
 		}
 		if page.Next == "" {

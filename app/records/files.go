@@ -102,7 +102,7 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 	out := []api.Attachment{}
 	for _, f := range files {
 		if f.isComplete() {
-			out = append(out, api.Attachment{ID: rd.Disclose(f.ID), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
+			out = append(out, api.Attachment{ID: rd.Disclose("file", f.ID), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
 				AttachedAt: f.Value(crm.FieldCreatedAt).Time(), AttachedBy: f.Value(crm.FieldCreatedBy).Str(), ETag: rd.Version(f.Record).String()})
 		}
 	}
@@ -153,7 +153,7 @@ func (fs Files) Attach(ctx context.Context, c *app.Call, in Input[api.AttachRequ
 // file.
 func uploadFromReceipt(c *app.Call, receipt crm.Receipt) Upload {
 	records := receipt.Result.Records
-	return Upload{api.UploadStatus{ID: c.Disclose(records[len(records)-1].ID)}, true}
+	return Upload{api.UploadStatus{ID: c.Disclose("file", records[len(records)-1].ID)}, true}
 }
 
 // buildAttachEdit builds the edit that creates a file and deletes abandoned uploads. It returns the ID of
@@ -227,7 +227,7 @@ func uploadStatus(ctx context.Context, c *app.Call, id crm.RecordID) (api.Upload
 	if err != nil {
 		return api.UploadStatus{}, err
 	}
-	return api.UploadStatus{ID: c.Disclose(id), Offset: f.storedBytes(parts), Done: f.isComplete()}, nil
+	return api.UploadStatus{ID: c.Disclose("file", id), Offset: f.storedBytes(parts), Done: f.isComplete()}, nil
 }
 
 // StoreInput is the input of Store.
@@ -372,7 +372,7 @@ func FileContent(ctx context.Context, c *app.Call, in app.ByID) (app.File, error
 	if checksum(out.Content) != f.value("sha256").Str() {
 		return out, &crm.Error{Code: crm.CodeCorrupt, Op: "read file", Item: out.Name, Message: "the content does not match its checksum; download the file from another node, and run `tradepost node check` on this one"}
 	}
-	c.DiscloseIDString(f.value("record").Str()) // downloading a file counts as reading the record that it is attached to
+	c.DiscloseIDString(f.value("entity").Str(), f.value("record").Str()) // downloading a file counts as reading the record that it is attached to
 	c.AddCost(len(out.Content) / catalog.PartSize)
 	return out, nil
 }

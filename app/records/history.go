@@ -20,7 +20,7 @@ func History(rd *app.Reader, in app.Ref) (api.RecordHistory, error) {
 	if err != nil {
 		return api.RecordHistory{}, err
 	}
-	rd.Disclose(rec.ID)
+	rd.Disclose(e.Name, rec.ID)
 	out, err := historyOf(rd, e, rec, versions)
 	rd.RecordsScanned += len(out.Items)
 	return out, err
@@ -80,7 +80,7 @@ func addMerges(h *api.RecordHistory, rd *app.Reader, entity *crm.Entity, rec *cr
 		if err != nil {
 			return err
 		}
-		rd.Disclose(id)
+		rd.Disclose(entity.Name, id)
 		title, err := json.Marshal(titleOf(entity, source, m))
 		if err != nil {
 			return err

@@ -225,7 +225,7 @@ func Search(rd *app.Reader, in SearchInput) (out api.Items[api.SearchHit], err e
 	rd.RecordsScanned += len(hits)
 	out.Items = make([]api.SearchHit, len(hits))
 	for i, h := range hits {
-		out.Items[i] = api.SearchHit{ID: rd.Disclose(h.Record.ID), Entity: h.Entity.Name, Title: h.Title, ETag: rd.Version(h.Record).String()}
+		out.Items[i] = api.SearchHit{ID: rd.Disclose(h.Entity.Name, h.Record.ID), Entity: h.Entity.Name, Title: h.Title, ETag: rd.Version(h.Record).String()}
 	}
 	return out, err
 }

@@ -45,7 +45,7 @@ func Reveal(ctx context.Context, c *app.Call, in Input[api.RevealRequest]) (out 
 	if err != nil {
 		return out, err
 	}
-	out = api.RevealResponse{ID: c.Disclose(rec.ID), Field: f.Name}
+	out = api.RevealResponse{ID: c.Disclose(in.Entity, rec.ID), Field: f.Name}
 	if err := c.AuditReveal(f.Name, reason); err != nil {
 		return out, err
 	}

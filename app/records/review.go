@@ -98,7 +98,7 @@ func GetReview(rd *app.Reader, in app.ByID) (api.ReviewItem, error) {
 // redactedReview returns a review item with its encrypted values redacted. The stored review record is
 // unchanged, because Resolve needs the values.
 func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
-	rd.Disclose(rec.ID)
+	rd.DiscloseRefs(rec.Ref())
 	item, err := reviewOf(rd, rec)
 	if err == nil {
 		err = countDependents(rd, rec, &item)
@@ -109,12 +109,12 @@ func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 		}
 	}
 	app.RedactOps(item.Ops)
-	rd.DiscloseIDString(item.Record)
+	rd.DiscloseIDString(item.Entity, item.Record)
 	for _, op := range item.Ops {
-		rd.DiscloseIDString(op.Record)
+		rd.DiscloseIDString(op.Entity, op.Record)
 	}
 	for _, related := range item.Related {
-		rd.DiscloseIDString(related.Record)
+		rd.DiscloseIDString(related.Entity, related.Record)
 	}
 	for _, remedy := range item.Remedies {
 		app.RedactOps(remedy.Ops)

@@ -52,7 +52,7 @@ func countViolations(ctx context.Context, in api.TestRuleRequest, rd *app.Reader
 			continue
 		}
 		if out.Violations++; out.Violations <= maxExamples {
-			out.Examples = append(out.Examples, api.RuleExample{ID: rd.Disclose(rec.ID), Title: preview.Entity().TitleOf(rec), Message: message})
+			out.Examples = append(out.Examples, api.RuleExample{ID: rd.Disclose(preview.Entity().Name, rec.ID), Title: preview.Entity().TitleOf(rec), Message: message})
 		}
 	}
 	return out, nil

@@ -54,7 +54,7 @@ func replayedUndoResult(rd *app.Reader, in api.UndoRequest, receipts []crm.Recei
 				return result, err
 			}
 			if e := rd.Schema().EntityByID(ref.Entity); e != nil && rec != nil {
-				result.Reverted = append(result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(ref.ID), Title: e.TitleOf(rec), Ops: []crm.OpJSON{}})
+				result.Reverted = append(result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(e.Name, ref.ID), Title: e.TitleOf(rec), Ops: []crm.OpJSON{}})
 			}
 		}
 	}

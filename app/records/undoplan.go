@@ -127,7 +127,7 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 			}
 			change.Reason += `; to reopen the order, set its status to "confirmed"`
 		}
-		skipped := api.SkippedChange{Entity: e.Name, Record: rd.Disclose(rec.ID), Title: title, By: change.BlockedBy.Actor, Message: change.Reason}
+		skipped := api.SkippedChange{Entity: e.Name, Record: rd.Disclose(e.Name, rec.ID), Title: title, By: change.BlockedBy.Actor, Message: change.Reason}
 		if f := e.FieldByID(change.Field); f != nil {
 			skipped.Field = f.Name
 		}
@@ -144,7 +144,7 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 		ops[i].BaseVersion = rd.Version(rec)
 	}
 	u.opsByRecord = append(u.opsByRecord, ops)
-	u.result.Reverted = append(u.result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(rec.ID), Title: title, Ops: crm.FormatOps(rd.Schema(), ops)})
+	u.result.Reverted = append(u.result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(e.Name, rec.ID), Title: title, Ops: crm.FormatOps(rd.Schema(), ops)})
 	return nil
 }
 

@@ -155,7 +155,7 @@ func Views(rd *app.Reader, in ViewsInput) (out api.Items[api.View], err error) {
 	}
 	out.Items, err = viewsOf(rd.Reader, rd.Actor, in.Entity)
 	for _, v := range out.Items {
-		rd.DiscloseIDString(v.ID)
+		rd.DiscloseIDString("saved_view", v.ID)
 	}
 	rd.RecordsScanned += len(out.Items)
 	return out, err

@@ -28,7 +28,7 @@ func Dashboards(rd *app.Reader, _ app.None) (out api.Items[api.DashboardSummary]
 			return out, err
 		}
 		if d := toDashboardSummary(e, rec); d.Shared || d.Owner == rd.Actor {
-			rd.Disclose(rec.ID)
+			rd.Disclose(e.Name, rec.ID)
 			out.Items = append(out.Items, d)
 		}
 	}
@@ -62,7 +62,7 @@ func (s *Service) Dashboard(ctx context.Context, c *app.Call, in app.ByID) (api.
 		enc := &app.Encoder{Reader: rd, ExpandAll: true}
 		for i, card := range cards {
 			for _, source := range card.sources {
-				rd.Disclose(source.ID)
+				rd.DiscloseRefs(source.Ref())
 			}
 			if i >= maxCards { // the card is still listed, so that the user can remove it
 				card.Problem = new(app.Problem(errTooManyCards))

@@ -229,7 +229,7 @@ func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := call.AuditExport(nil); err != nil {
+	if err := call.AuditExport("", nil); err != nil {
 		return 0, err
 	}
 	sent := 0

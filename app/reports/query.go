@@ -114,7 +114,7 @@ func appendRow(dst []byte, row []crm.Value, groups []report.Group, enc *app.Enco
 		}
 		if i < len(groups) {
 			if f := groups[i].Path.Field; f.Kind == crm.Link {
-				enc.Reader.DiscloseIDString(value.String())
+				enc.Reader.DiscloseIDString(f.Target, value.String())
 			}
 			dst = enc.Value(dst, groups[i].Path.Field, value)
 		} else {

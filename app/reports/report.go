@@ -88,7 +88,7 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 		return out, err
 	}
 	rd.RecordsScanned += out.Scanned
-	rd.DiscloseAll(out.Identified...)
+	rd.DiscloseRefs(out.Identified...)
 	if q.Limit > 0 {
 		out.Omitted = 0 // rows beyond an explicit limit are not reported as omitted
 	}

@@ -66,7 +66,7 @@ func ListSavedReports(rd *app.Reader, in ListSavedReportsInput) (out api.Items[a
 			return out, err
 		}
 		if saved := toSavedReport(e, r); saved.Shared && !in.Mine || saved.Owner == rd.Actor {
-			rd.Disclose(r.ID)
+			rd.Disclose(e.Name, r.ID)
 			out.Items = append(out.Items, saved)
 		}
 	}

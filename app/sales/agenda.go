@@ -168,7 +168,7 @@ func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort s
 			return err
 		}
 		v := rec.Value(e.Field(dueField).ID)
-		d := agendaItem{api.AgendaItem{Kind: kind, Due: v.Time().In(a.zone).Format(time.RFC3339), Entity: e.Name, ID: a.rd.Disclose(rec.ID), Title: e.TitleOf(rec), Account: account}, v.Time()}
+		d := agendaItem{api.AgendaItem{Kind: kind, Due: v.Time().In(a.zone).Format(time.RFC3339), Entity: e.Name, ID: a.rd.Disclose(e.Name, rec.ID), Title: e.TitleOf(rec), Account: account}, v.Time()}
 		if v.Kind() == crm.Date { // due at the end of that day in the user's time zone
 			d.Due, d.dueAt = v.String(), crm.StartOfDay(crm.DateDays(v.Int()+1), a.zone)
 		}
@@ -183,6 +183,6 @@ func (a *agenda) accountTitle(e *crm.Entity, rec *crm.Record) (string, error) {
 	if account == nil || err != nil {
 		return "", err
 	}
-	a.rd.Disclose(account.ID)
+	a.rd.DiscloseRefs(account.Ref())
 	return a.rd.Schema().EntityByID(account.Entity).TitleOf(account), nil
 }

@@ -22,10 +22,13 @@ func LeadMatches(rd *app.Reader, in app.ByID) (api.LeadMatches, error) {
 		return api.LeadMatches{}, err
 	}
 	matches, err := findMatches(rd, lead)
-	for _, match := range slices.Concat(matches.Accounts, matches.Contacts) {
-		rd.DiscloseIDString(match.ID)
-		rd.RecordsScanned++
+	for _, match := range matches.Accounts {
+		rd.DiscloseIDString("account", match.ID)
 	}
+	for _, match := range matches.Contacts {
+		rd.DiscloseIDString("contact", match.ID)
+	}
+	rd.RecordsScanned += len(matches.Accounts) + len(matches.Contacts)
 	return matches, err
 }
 
@@ -183,7 +186,7 @@ func conversionOf(rd *app.Reader, id crm.RecordID, req api.ConvertLeadRequest) (
 }
 
 func duplicateError(rd *app.Reader, entity string, match api.LeadMatch) error {
-	rd.DiscloseIDString(match.ID)
+	rd.DiscloseIDString(entity, match.ID)
 	return &crm.Error{Code: crm.CodePossibleDuplicate, Op: "lead.convert", Item: entity, Message: fmt.Sprintf(
 		`the lead may be a duplicate of %s (%s). Pass its ID, %s, the ID of another match, or "new" to create a new %s`, match.Title, strings.Join(match.Reasons, ", "), match.ID, entity)}
 }
@@ -195,7 +198,7 @@ func checkConvertible(rd *app.Reader, e *crm.Entity, lead *crm.Record) error {
 		return nil
 	}
 	id := lead.Value(f.ID).Link()
-	rd.Disclose(id)
+	rd.Disclose(f.Target, id)
 	title, err := rd.Title(rd.Schema().Entity(f.Target).ID, id)
 	if err != nil {
 		return err

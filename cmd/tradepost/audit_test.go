@@ -33,7 +33,7 @@ func appendReads(t *testing.T, dir string, n *auth.NodeCert) audit.Head {
 	l, err := audit.Open(audit.Config{Dir: filepath.Join(dir, "audit"), Signer: n.NoteSigner(), Now: func() time.Time { return noon }})
 	must(t, err)
 	for i := range 11 {
-		e := audit.Entry{Time: noon.Add(time.Duration(i) * time.Hour), Actor: "ana", Action: "open", Entity: "account", Records: []crm.RecordID{{byte(i)}}}
+		e := audit.Entry{Time: noon.Add(time.Duration(i) * time.Hour), Actor: "ana", Action: "open", Entity: "account", Records: []audit.Record{{Entity: "account", ID: crm.RecordID{byte(i)}}}}
 		if i == 10 {
 			e.Outcome = "forbidden"
 		}

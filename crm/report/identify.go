@@ -76,7 +76,7 @@ func (s *sample) add(from int, offsets, slots []uint32) {
 
 // appendIdentified appends the records that a result row identifies: all of a small group, and the first of
 // a large group that shows a personal value.
-func (s *sample) appendIdentified(out []crm.RecordID, row slotRow) []crm.RecordID {
+func (s *sample) appendIdentified(out []crm.RecordRef, row slotRow) []crm.RecordRef {
 	rows := s.bySlot[row.slot][:]
 	if end := slices.Index(rows, 0); end >= 0 {
 		rows = rows[:end]
@@ -92,7 +92,7 @@ func (s *sample) appendIdentified(out []crm.RecordID, row slotRow) []crm.RecordI
 		}
 	}
 	for _, r := range rows[:n] {
-		out = append(out, s.side.table.ids[r])
+		out = append(out, s.side.table.entity.Ref(s.side.table.ids[r]))
 	}
 	return out
 }

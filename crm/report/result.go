@@ -28,7 +28,7 @@ type Result struct {
 
 	// Identified lists the records that Rows identify by a group value, such as a name or an email address. It
 	// may contain duplicates, and omits the records that a link value points to.
-	Identified []crm.RecordID
+	Identified []crm.RecordRef
 }
 
 func (r *Report) columns() []Column {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -13,18 +14,28 @@ import (
 
 // An Entry records one action, whether performed or denied. Empty fields are omitted from its JSON line.
 type Entry struct {
-	Time    time.Time      // millisecond precision
-	Actor   string         // "" if unauthenticated
-	Kind    string         // category for readers of the log, such as "read" or "edit"; "" for routine entries
-	Action  string         // such as "list" or "account.patch"
-	Route   string         // the route or command used
-	Entity  string         // the entity that Records belong to
-	Records []crm.RecordID // the records returned or changed, in response order
-	Rows    int            // number of rows returned, if they are not listed in Records
-	Request string         // request ID, as in the response
-	Outcome string         // "" if the action was completed or started, otherwise the error code
-	Reason  string         // as given by the actor
+	Time    time.Time // millisecond precision
+	Actor   string    // "" if unauthenticated
+	Kind    string    // category for readers of the log, such as "read" or "edit"; "" for routine entries
+	Action  string    // such as "list" or "account.patch"
+	Route   string    // the route or command used
+	Entity  string    // the entity in the request; Records may be of others
+	Records []Record  // the records returned or changed, in response order
+	Rows    int       // number of rows returned, if they are not listed in Records
+	Request string    // request ID, as in the response
+	Outcome string    // "" if the action was completed or started, otherwise the error code
+	Reason  string    // as given by the actor
 }
+
+// A Record identifies a record, like [crm.RecordRef]. It has the entity's name, so that the log can be read
+// without the schema.
+type Record struct {
+	Entity string // "" if unknown, as for an op on an entity that does not exist
+	ID     crm.RecordID
+}
+
+// String returns the record as in a JSON line: "entity:ID".
+func (r Record) String() string { return r.Entity + ":" + r.ID.String() }
 
 // timeLayout is RFC 3339 with milliseconds, in UTC.
 const timeLayout = "2006-01-02T15:04:05.000Z"
@@ -39,13 +50,14 @@ func (e *Entry) AppendLine(dst []byte) []byte {
 	dst = appendMember(dst, `,"action":`, e.Action)
 	dst = appendMember(dst, `,"route":`, e.Route)
 	dst = appendMember(dst, `,"entity":`, e.Entity)
-	for i, id := range e.Records {
+	for i, r := range e.Records {
 		if i == 0 {
 			dst = append(dst, `,"records":["`...)
 		} else {
 			dst = append(dst, `,"`...)
 		}
-		dst = append(appendID(dst, id), '"')
+		dst = append(appendEscaped(dst, r.Entity), ':')
+		dst = append(appendID(dst, r.ID), '"')
 	}
 	if len(e.Records) > 0 {
 		dst = append(dst, ']')
@@ -70,13 +82,18 @@ func appendID(dst []byte, id crm.RecordID) []byte {
 	return append(dst, b[:]...)
 }
 
-// appendMember appends a JSON member unless s is empty. It does its own escaping, because that of
-// encoding/json has changed between Go releases.
+// appendMember appends a JSON member unless s is empty.
 func appendMember(dst []byte, key, s string) []byte {
 	if s == "" {
 		return dst
 	}
 	dst = append(append(dst, key...), '"')
+	return append(appendEscaped(dst, s), '"')
+}
+
+// appendEscaped appends the content of a JSON string. It does its own escaping, because that of
+// encoding/json has changed between Go releases.
+func appendEscaped(dst []byte, s string) []byte {
 	for _, c := range s { // invalid UTF-8 becomes U+FFFD
 		switch {
 		case c == '"' || c == '\\':
@@ -87,7 +104,7 @@ func appendMember(dst []byte, key, s string) []byte {
 			dst = utf8.AppendRune(dst, c)
 		}
 	}
-	return append(dst, '"')
+	return dst
 }
 
 // ParseLine parses the output of [Entry.AppendLine].
@@ -103,11 +120,15 @@ func ParseLine(line []byte) (Entry, error) {
 	}
 	e := Entry{Time: in.Time, Actor: in.Actor, Kind: in.Kind, Action: in.Action, Route: in.Route, Entity: in.Entity, Rows: in.Rows, Request: in.Request, Outcome: in.Outcome, Reason: in.Reason}
 	for _, text := range in.Records {
-		id, err := crm.ParseRecordID(text)
+		colon := strings.LastIndexByte(text, ':')
+		if colon < 0 {
+			return Entry{}, fmt.Errorf("read audit entry: the record %q has no entity", text)
+		}
+		id, err := crm.ParseRecordID(text[colon+1:])
 		if err != nil {
 			return Entry{}, fmt.Errorf("read audit entry: %w", err)
 		}
-		e.Records = append(e.Records, id)
+		e.Records = append(e.Records, Record{text[:colon], id})
 	}
 	return e, nil
 }

@@ -24,7 +24,7 @@ const (
 	MaxFlushDelay      = time.Minute     // how long Add keeps accepting entries while disk writes fail
 	CheckpointEvery    = 5 * time.Minute // interval between checkpoints; none is signed without new entries
 	defaultSegmentSize = 16 << 20        // bytes
-	maxRecordIDs       = 1 << 18         // distinct record IDs per segment, about 10 MB of memory
+	maxRecordIDs       = 1 << 18         // distinct records per segment, about 20 MB of memory
 	maxTemplates       = 1 << 14         // distinct entry templates per segment; invalid requests can create many
 	maxUnflushedBytes  = 64 << 20        // buffered bytes above which new entries are rejected
 )

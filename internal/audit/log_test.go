@@ -57,6 +57,9 @@ func recordID(n uint64) crm.RecordID {
 	return crm.NewRecordID(start.Add(-time.Duration(n)*time.Minute), r)
 }
 
+// record returns a deterministic record for n. Each page of 50 is of one entity.
+func record(n uint64) Record { return Record{[]string{"account", "contact"}[n/50%2], recordID(n)} }
+
 // typicalEntry generates the n-th entry of a typical day in a branch with 5,000 customers, where users
 // open records and view the same few lists repeatedly.
 func typicalEntry(r *rand.Rand, n int) Entry {
@@ -65,24 +68,24 @@ func typicalEntry(r *rand.Rand, n int) Entry {
 	customer := uint64(r.ExpFloat64() * 800)
 	switch p := r.IntN(100); {
 	case p < 62:
-		e.Action, e.Route, e.Records = "point", "GET /api/v1/{entity}/{id}", []crm.RecordID{recordID(customer)}
+		e.Action, e.Route, e.Records = "point", "GET /api/v1/{entity}/{id}", []Record{record(customer)}
 	case p < 82:
 		e.Action, e.Route = "list", "GET /api/v1/{entity}"
 		page := uint64(r.ExpFloat64() * 4)
 		for i := range uint64(50) {
-			e.Records = append(e.Records, recordID(page*50+i))
+			e.Records = append(e.Records, record(page*50+i))
 		}
 	case p < 90:
 		e.Action, e.Route, e.Entity = "search", "GET /api/v1/search", ""
 		for range r.IntN(10) {
-			e.Records = append(e.Records, recordID(customer+uint64(r.IntN(40))))
+			e.Records = append(e.Records, record(customer+uint64(r.IntN(40))))
 		}
 	case p < 98:
-		e.Action, e.Route, e.Records = e.Entity+".patch", "PATCH /api/v1/{entity}/{id}", []crm.RecordID{recordID(customer)}
+		e.Action, e.Route, e.Records = e.Entity+".patch", "PATCH /api/v1/{entity}/{id}", []Record{record(customer)}
 	case p < 99:
 		e.Action, e.Route, e.Rows = "report", "GET /api/v1/reports", 12
 	default:
-		e.Action, e.Route, e.Outcome, e.Records = "point", "GET /api/v1/{entity}/{id}", "forbidden", []crm.RecordID{recordID(customer)}
+		e.Action, e.Route, e.Outcome, e.Records = "point", "GET /api/v1/{entity}/{id}", "forbidden", []Record{record(customer)}
 	}
 	return e
 }
@@ -444,16 +447,17 @@ func TestRead_Query(t *testing.T) {
 		must(t, l.Add(e))
 	}
 	must(t, l.Close())
-	target := recordID(60)
+	target := record(60)
 	for name, test := range map[string]struct {
 		q    Query
 		want func(Entry) bool
 	}{
-		"Actor":   {Query{Actor: "user3@example.com"}, func(e Entry) bool { return e.Actor == "user3@example.com" }},
-		"Record":  {Query{Record: target}, func(e Entry) bool { return slices.Contains(e.Records, target) }},
-		"Entity":  {Query{Entity: "case", Action: "list"}, func(e Entry) bool { return e.Entity == "case" && e.Action == "list" }},
-		"Action":  {Query{Action: "contact"}, func(e Entry) bool { return e.Action == "contact.patch" }},
-		"Refused": {Query{Outcome: "any"}, func(e Entry) bool { return e.Outcome != "" }},
+		"Actor":               {Query{Actor: "user3@example.com"}, func(e Entry) bool { return e.Actor == "user3@example.com" }},
+		"Record":              {Query{Record: target.ID}, func(e Entry) bool { return slices.Contains(e.Records, target) }},
+		"Record of an entity": {Query{Entity: target.Entity, Record: target.ID}, func(e Entry) bool { return slices.Contains(e.Records, target) }},
+		"Entity":              {Query{Entity: "case", Action: "list"}, func(e Entry) bool { return e.Entity == "case" && e.Action == "list" }},
+		"Action":              {Query{Action: "contact"}, func(e Entry) bool { return e.Action == "contact.patch" }},
+		"Refused":             {Query{Outcome: "any"}, func(e Entry) bool { return e.Outcome != "" }},
 		"Time": {Query{From: entries[100].Time, To: entries[200].Time}, func(e Entry) bool {
 			return !e.Time.Before(entries[100].Time) && e.Time.Before(entries[200].Time)
 		}},
@@ -468,9 +472,9 @@ func TestRead_Query(t *testing.T) {
 }
 
 func TestEntry_Line(t *testing.T) {
-	e := Entry{Time: start.Add(1234567), Actor: "ana@example.com", Action: "reveal", Route: "POST /x", Entity: "account", Records: []crm.RecordID{recordID(1)},
+	e := Entry{Time: start.Add(1234567), Actor: "ana@example.com", Action: "reveal", Route: "POST /x", Entity: "account", Records: []Record{record(1)},
 		Rows: 3, Request: "a-1", Outcome: "forbidden", Reason: "a \"call\"\n\\ from\x00 Ж \xff"}
-	want := `{"time":"2026-03-02T08:00:00.001Z","actor":"ana@example.com","action":"reveal","route":"POST /x","entity":"account","records":["` + recordID(1).String() +
+	want := `{"time":"2026-03-02T08:00:00.001Z","actor":"ana@example.com","action":"reveal","route":"POST /x","entity":"account","records":["account:` + recordID(1).String() +
 		`"],"rows":3,"request":"a-1","outcome":"forbidden","reason":"a \"call\"\u000a\\ from\u0000 Ж ` + "\ufffd" + `"}`
 	line := e.AppendLine(nil)
 	if string(line) != want {
@@ -481,7 +485,7 @@ func TestEntry_Line(t *testing.T) {
 	if !bytes.Equal(parsed.AppendLine(nil), line) {
 		t.Errorf("after a round trip: %s", parsed.AppendLine(nil))
 	}
-	if _, err := ParseLine([]byte(`{"records":["x"]}`)); err == nil {
+	if _, err := ParseLine([]byte(`{"records":["account:x"]}`)); err == nil {
 		t.Error("ParseLine accepted an invalid ID")
 	}
 }

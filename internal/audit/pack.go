@@ -12,7 +12,7 @@ import (
 )
 
 // Entries are repetitive: a few users perform a few actions on the same records. A segment therefore
-// stores each record ID and each entry template once, and refers to them by index afterwards. IDs that
+// stores each record and each entry template once, and refers to them by index afterwards. Records that
 // appeared consecutively before, as in a list that is viewed again, are encoded as one run. An entry for a
 // known record takes about 16 bytes.
 
@@ -41,8 +41,8 @@ func fingerprintOf(h tlog.Hash, number int64) uint32 {
 type packer struct {
 	deltaState                               // state after the previous entry
 	templateIndexes map[entryTemplate]uint64 // index of each template
-	stringIndexes   map[string]uint64        // index of each string used in a template
-	idIndexes       map[crm.RecordID]uint64
+	stringIndexes   map[string]uint64        // index of each entity name and each string used in a template
+	idIndexes       map[Record]uint64
 }
 
 // deltaState is the state that the next entry is delta-encoded against.
@@ -53,7 +53,7 @@ type deltaState struct {
 }
 
 func newPacker() *packer {
-	return &packer{templateIndexes: map[entryTemplate]uint64{}, stringIndexes: map[string]uint64{}, idIndexes: map[crm.RecordID]uint64{}}
+	return &packer{templateIndexes: map[entryTemplate]uint64{}, stringIndexes: map[string]uint64{}, idIndexes: map[Record]uint64{}}
 }
 
 // append encodes e and its fingerprint.
@@ -86,22 +86,24 @@ func (p *packer) appendTemplate(dst []byte, k entryTemplate) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(p.templateIndexes)))
 	p.templateIndexes[k] = uint64(len(p.templateIndexes))
 	for _, s := range k.fields() {
-		n, known := p.stringIndexes[*s]
-		if !known {
-			n = uint64(len(p.stringIndexes))
-			p.stringIndexes[*s] = n
-		}
-		dst = binary.AppendUvarint(dst, n)
-		if !known {
-			dst = appendString(dst, *s)
-		}
+		dst = p.appendIndexedString(dst, *s)
 	}
 	return dst
 }
 
+// appendIndexedString encodes the index of s, followed by s if it is new.
+func (p *packer) appendIndexedString(dst []byte, s string) []byte {
+	if n, known := p.stringIndexes[s]; known {
+		return binary.AppendUvarint(dst, n)
+	}
+	n := uint64(len(p.stringIndexes))
+	p.stringIndexes[s] = n
+	return appendString(binary.AppendUvarint(dst, n), s)
+}
+
 // appendRun encodes the longest prefix of ids that forms one run and returns its length. A run consists
-// either of new IDs or of known IDs with consecutive indexes.
-func (p *packer) appendRun(dst []byte, ids []crm.RecordID) ([]byte, int) {
+// either of new records of one entity or of known records with consecutive indexes.
+func (p *packer) appendRun(dst []byte, ids []Record) ([]byte, int) {
 	first, known := p.idIndexes[ids[0]]
 	n := 1
 	if known {
@@ -118,14 +120,15 @@ func (p *packer) appendRun(dst []byte, ids []crm.RecordID) ([]byte, int) {
 	}
 	p.idIndexes[ids[0]] = uint64(len(p.idIndexes))
 	for ; n < len(ids); n++ {
-		if _, ok := p.idIndexes[ids[n]]; ok {
+		if _, ok := p.idIndexes[ids[n]]; ok || ids[n].Entity != ids[0].Entity {
 			break
 		}
 		p.idIndexes[ids[n]] = uint64(len(p.idIndexes))
 	}
 	dst = binary.AppendUvarint(dst, uint64(n)<<1|1)
-	for _, id := range ids[:n] {
-		dst = append(dst, id[:]...)
+	dst = p.appendIndexedString(dst, ids[0].Entity)
+	for _, r := range ids[:n] {
+		dst = append(dst, r.ID[:]...)
 	}
 	p.nextIDIndex = uint64(len(p.idIndexes))
 	return dst, n
@@ -138,11 +141,11 @@ func appendString(dst []byte, s string) []byte {
 // An unpacker decodes the entries of one segment.
 type unpacker struct {
 	deltaState
-	templates       []entryTemplate
-	templateStrings []string
-	ids             []crm.RecordID
-	unreadBatch     []byte // unread part of the batch
-	malformed       bool
+	templates   []entryTemplate
+	strings     []string
+	ids         []Record
+	unreadBatch []byte // unread part of the batch
+	malformed   bool
 }
 
 var errMalformedEntry = errors.New("malformed entry")
@@ -181,11 +184,12 @@ func (u *unpacker) readEntry(e *Entry) (fingerprint uint32, err error) {
 // The range that RFC 3339 can represent (years 0 to 9999), in Unix milliseconds.
 const minTime, maxTime = -62167219200000, 253402300799999
 
-func (u *unpacker) readRun(n uint64, isNew bool) []crm.RecordID {
+func (u *unpacker) readRun(n uint64, isNew bool) []Record {
 	if isNew {
+		entity := u.readIndexedString()
 		raw := u.take(n * 16)
 		for ; len(raw) > 0; raw = raw[16:] {
-			u.ids = append(u.ids, crm.RecordID(raw[:16]))
+			u.ids = append(u.ids, Record{entity, crm.RecordID(raw[:16])})
 		}
 		u.nextIDIndex = uint64(len(u.ids))
 	} else {
@@ -205,17 +209,23 @@ func (u *unpacker) readTemplate() entryTemplate {
 	}
 	var k entryTemplate
 	for _, s := range k.fields() {
-		at := u.uvarint(uint64(len(u.templateStrings)))
-		if at == uint64(len(u.templateStrings)) && !u.malformed {
-			u.templateStrings = append(u.templateStrings, string(u.take(u.uvarint(math.MaxInt32))))
-		}
-		if u.malformed {
+		if *s = u.readIndexedString(); u.malformed {
 			return k
 		}
-		*s = u.templateStrings[at]
 	}
 	u.templates = append(u.templates, k)
 	return k
+}
+
+func (u *unpacker) readIndexedString() string {
+	at := u.uvarint(uint64(len(u.strings)))
+	if at == uint64(len(u.strings)) && !u.malformed {
+		u.strings = append(u.strings, string(u.take(u.uvarint(math.MaxInt32))))
+	}
+	if u.malformed {
+		return ""
+	}
+	return u.strings[at]
 }
 
 func (u *unpacker) templateAt(n uint64) entryTemplate {
@@ -268,7 +278,7 @@ func (u *unpacker) toPacker() *packer {
 	for i, k := range u.templates {
 		p.templateIndexes[k] = uint64(i)
 	}
-	for i, s := range u.templateStrings {
+	for i, s := range u.strings {
 		p.stringIndexes[s] = uint64(i)
 	}
 	for i, id := range u.ids {

@@ -17,20 +17,27 @@ import (
 type Query struct {
 	From, To time.Time // From is inclusive, To is exclusive
 	Actor    string
-	Action   string // exact, or a prefix up to a dot: "account" also matches "account.patch"
-	Entity   string // matches Entry.Entity or, if that is empty, the prefix of Entry.Action, such as "account" in "account.patch"
-	Record   crm.RecordID
+	Action   string            // exact, or a prefix up to a dot: "account" also matches "account.patch"
+	Entity   string            // without Record, matches Entry.Entity or, if that is empty, the prefix of Entry.Action, such as "account" in "account.patch"
+	Record   crm.RecordID      // matches a listed record of Entity, or of any entity if Entity is empty
 	Outcome  string            // exact, or "any" to match every entry that has an outcome, that is, every denied request
 	Filter   func(*Entry) bool // optional additional filter
 }
 
 func (q *Query) matches(e *Entry) bool {
 	return (q.From.IsZero() || !e.Time.Before(q.From)) && (q.To.IsZero() || e.Time.Before(q.To)) &&
-		(q.Actor == "" || q.Actor == e.Actor) && (q.Entity == "" || q.Entity == e.Entity || e.Entity == "" && strings.HasPrefix(e.Action, q.Entity+".")) &&
+		(q.Actor == "" || q.Actor == e.Actor) &&
 		(q.Action == "" || q.Action == e.Action || strings.HasPrefix(e.Action, q.Action+".")) &&
-		(q.Record.IsZero() || slices.Contains(e.Records, q.Record)) &&
+		q.matchesSubject(e) &&
 		(q.Outcome == "" || q.Outcome == e.Outcome || q.Outcome == "any" && e.Outcome != "") &&
 		(q.Filter == nil || q.Filter(e))
+}
+
+func (q *Query) matchesSubject(e *Entry) bool {
+	if q.Record.IsZero() {
+		return q.Entity == "" || q.Entity == e.Entity || e.Entity == "" && strings.HasPrefix(e.Action, q.Entity+".")
+	}
+	return slices.ContainsFunc(e.Records, func(r Record) bool { return r.ID == q.Record && (q.Entity == "" || q.Entity == r.Entity) })
 }
 
 // A NumberedEntry is an entry with its zero-based position in the log.

@@ -19,7 +19,7 @@ import (
 // entries but the state of the Merkle tree so far, so that tree heads can still be verified after earlier
 // segments are deleted.
 const (
-	segmentMagic    = "TPAUDT\x00\x02"
+	segmentMagic    = "TPAUDT\x00\x03"
 	segmentSuffix   = ".log"
 	batchHeaderSize = 12      // bytes: the payload length, the payload checksum, and a checksum of those two fields
 	maxBatchSize    = 1 << 30 // bytes

@@ -151,7 +151,9 @@ func TestAudit_EveryRoute(t *testing.T) {
 			disclosing[rt.id] = true
 			id, err := crm.ParseRecordID(m[1])
 			must(t, err)
-			if !slices.ContainsFunc(logged, func(e audit.Entry) bool { return slices.Contains(e.Records, id) }) {
+			if !slices.ContainsFunc(logged, func(e audit.Entry) bool {
+				return slices.ContainsFunc(e.Records, func(r audit.Record) bool { return r.ID == id && r.Entity != "" })
+			}) {
 				t.Errorf("%s returned %s, but logged %+v", pattern, id, logged)
 			}
 		}
@@ -176,7 +178,7 @@ func TestAudit_LogsEditsBeforeApplying(t *testing.T) {
 	for _, e := range closeAndReadLog()[""] {
 		got = append(got, e.Actor+" "+e.Action+" "+e.Records[0].String()+" "+e.Outcome)
 	}
-	want := []string{"ana account.create " + account + " ", "ana account.create " + account + " ", "ana account.create " + account + " already_exists"}
+	want := []string{"ana account.create account:" + account + " ", "ana account.create account:" + account + " ", "ana account.create account:" + account + " already_exists"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

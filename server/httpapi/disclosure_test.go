@@ -48,8 +48,8 @@ func TestDisclosures_AreAuditedAndCounted(t *testing.T) {
 		var logged []string
 		for e, err := range audit.Read(dir, audit.Query{}) {
 			must(t, err)
-			for _, id := range e.Records {
-				logged = append(logged, id.String())
+			for _, r := range e.Records {
+				logged = append(logged, r.ID.String())
 			}
 		}
 		if !slices.Equal(slices.Compact(slices.Sorted(slices.Values(logged))), slices.Sorted(slices.Values(want))) {

@@ -61,7 +61,7 @@ func (s *Server) signInCustomer(x *exchange, in api.PortalSignInRequest) (out ap
 		customer, err = portal.SignIn(x.ctx(), clientInfo(x.r), in.Email, in.Password)
 	}
 	if !customer.ID.IsZero() {
-		out = api.PortalCustomer{ID: x.call.Disclose(customer.ID), Name: customer.Name}
+		out = api.PortalCustomer{ID: x.call.Disclose("contact", customer.ID), Name: customer.Name}
 	}
 	if err != nil {
 		return out, err
@@ -84,7 +84,7 @@ func (s *Server) showCustomer(x *exchange, _ app.None) (api.PortalCustomer, erro
 	if err != nil {
 		return api.PortalCustomer{}, err
 	}
-	return api.PortalCustomer{ID: x.call.Disclose(customer.ID), Name: customer.Name}, nil
+	return api.PortalCustomer{ID: x.call.Disclose("contact", customer.ID), Name: customer.Name}, nil
 }
 
 func (s *Server) signOutCustomer(x *exchange, _ app.None) error {

@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -193,4 +195,18 @@ func (h handler) onlyIf(supported bool, operation, supportedBy string) handler {
 		h.serve = func(*exchange) error { return app.NotSupported(operation, supportedBy) }
 	}
 	return h
+}
+
+// entityBySegment has the entities of the path segments that are not themselves an entity's name.
+var entityBySegment = map[string]string{"reviews": "review", "dashboards": "dashboard", "credentials": "credential", "tokens": "join_token", "break-glass": "break_glass", "sessions": "session"}
+
+// recordEntity returns the entity of the record that {id} in the path names, or "" if that is a parameter too
+// or the path has no {id}.
+func (r *route) recordEntity() string {
+	segments := strings.Split(r.path, "/")
+	i := slices.Index(segments, "{id}")
+	if i < 1 || segments[i-1] == "{entity}" {
+		return ""
+	}
+	return cmp.Or(entityBySegment[segments[i-1]], segments[i-1])
 }

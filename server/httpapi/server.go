@@ -127,6 +127,7 @@ func (s *Server) withMiddleware(rt *route) http.Handler {
 	}
 	stats := s.metrics.forRoute(rt, role)
 	operation := app.Operation{Policy: rt.audit, Route: rt.method + " " + rt.path, Action: rt.auditAction()}
+	operation.Record.Entity = rt.recordEntity()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		start, id := s.now(), s.requestID(r)
 		x := &exchange{ResponseWriter: w, server: s, route: rt, responseBuffer: responseBuffers.Get().(*responseBuffer)}
@@ -165,7 +166,7 @@ func describeOperation(op app.Operation, r *http.Request, requestID string) app.
 	}
 	if text := r.PathValue("id"); text != "" {
 		if id, err := crm.ParseRecordID(text); err == nil {
-			op.Record = id
+			op.Record.ID, op.Record.Entity = id, cmp.Or(r.PathValue("entity"), op.Record.Entity)
 		}
 	}
 	return op

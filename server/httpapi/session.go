@@ -34,7 +34,7 @@ func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.Session, error) 
 func (s *Server) completeSignIn(x *exchange, result identity.SignInResult, err error) error {
 	authenticator := s.cfg.Accounts.Authenticator
 	if !result.ID.IsZero() {
-		x.call.Disclose(result.ID)
+		x.call.Disclose("user", result.ID)
 	}
 	if err != nil {
 		return err

@@ -452,7 +452,7 @@ func TestSignIn_IsAudited(t *testing.T) {
 		must(t, err)
 		e := f.Entry
 		subject := ""
-		if len(e.Records) > 0 && e.Records[0].String() == s.ana {
+		if len(e.Records) > 0 && e.Records[0].String() == "user:"+s.ana {
 			subject = " of ana"
 		}
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s%s %s %s", e.Actor, e.Action, subject, e.Outcome, e.Reason)))

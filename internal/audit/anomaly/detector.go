@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
 // An Action is what to do with a response.
@@ -34,7 +34,7 @@ type Access struct {
 	Addr            string    // client address; "" if unknown
 	AuthenticatedAt time.Time // when the actor last authenticated; zero if never
 	Export          bool      // the records are being exported to a file
-	Records         []crm.RecordID
+	Records         []audit.Record
 }
 
 // A Finding is the action to take for an Access, and the reason.
@@ -198,11 +198,11 @@ func (a *actor) count(access Access, quota int) *tally {
 	if access.Export {
 		t = &a.exported
 	}
-	for _, id := range access.Records {
+	for _, r := range access.Records {
 		if t.n-t.exempt > 2*quota {
 			break
 		}
-		t.add(id)
+		t.add(r)
 	}
 	return t
 }

@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
 var monday = time.Date(2026, 11, 2, 0, 0, 0, 0, time.UTC)
 
-// ids returns n record IDs, numbered starting at from.
-func ids(from, n int) (out []crm.RecordID) {
+// ids returns n records, numbered starting at from.
+func ids(from, n int) (out []audit.Record) {
 	for i := range n {
 		id := crm.RecordID{}.Derive(fmt.Sprint("record ", from+i))
-		out = append(out, id)
+		out = append(out, audit.Record{Entity: "account", ID: id})
 	}
 	return out
 }
@@ -148,7 +149,23 @@ func BenchmarkDetector_Observe(b *testing.B) {
 	d := New(DefaultPolicy())
 	listAccess := access("ana@x.org", monday, 0, 50)
 	for n := 0; b.Loop(); n++ {
-		binary.BigEndian.PutUint32(listAccess.Records[n%50][8:], uint32(n%1000))
+		binary.BigEndian.PutUint32(listAccess.Records[n%50].ID[8:], uint32(n%1000))
 		d.Observe(listAccess)
+	}
+}
+
+// Callers choose IDs, so they can make any part of two IDs equal.
+func TestDetector_CountsSimilarIDs(t *testing.T) {
+	d := New(DefaultPolicy())
+	similar := access("ana@x.org", monday, 0, 10)
+	for i := range similar.Records {
+		clear(similar.Records[i].ID[8:])
+	}
+	d.Observe(similar)
+	if n := d.Usages(monday)[0].Viewed; n != 10 {
+		t.Errorf("got %d records, want 10", n)
+	}
+	if n := testing.AllocsPerRun(10, func() { d.Observe(Access{Actor: similar.Actor, At: monday, Records: similar.Records}) }); n >= 10 {
+		t.Errorf("got %v allocations for 10 records", n)
 	}
 }

@@ -1,23 +1,23 @@
 package anomaly
 
 import (
-	"encoding/binary"
+	"hash/maphash"
 
-	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
-// hashMultiplier is 2^64 divided by the golden ratio (Fibonacci hashing). It distributes even deliberately
-// similar IDs evenly.
-const hashMultiplier = 0x9e3779b97f4a7c15
+// hashSeed is secret, because callers choose IDs and could otherwise make records collide. All sets share it,
+// so that they can be merged.
+var hashSeed = maphash.MakeSeed()
 
-// A recordSet holds distinct records, keyed by the last eight bytes of their IDs, which are random. A set
+// A recordSet holds distinct records, keyed by a 64-bit hash of their entities and IDs. A set
 // of a million records has a 1 in 40 million chance of a collision. The zero value is empty.
 type recordSet struct {
 	slots []uint64 // length is a power of two, at most half full; 0 marks a free slot
 	n     int
 }
 
-func (s *recordSet) add(id crm.RecordID) { s.addKey(max(binary.LittleEndian.Uint64(id[8:]), 1)) }
+func (s *recordSet) add(r audit.Record) { s.addKey(max(maphash.Comparable(hashSeed, r), 1)) }
 
 func (s *recordSet) addKey(key uint64) {
 	if 2*s.n >= len(s.slots) {
@@ -32,7 +32,7 @@ func (s *recordSet) addKey(key uint64) {
 // find returns the slot that holds key, or the free slot where it belongs.
 func (s *recordSet) find(key uint64) int {
 	mask := len(s.slots) - 1
-	slot := int(key*hashMultiplier>>32) & mask
+	slot := int(key>>32) & mask
 	for s.slots[slot] != 0 && s.slots[slot] != key {
 		slot = (slot + 1) & mask
 	}

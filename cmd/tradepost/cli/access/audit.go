@@ -56,7 +56,7 @@ func (flags *auditFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&flags.q.Actor, "actor", "", "filter by user or service account")
 	f.StringVar(&flags.record, "record", "", "filter by the ID of a record that was read or changed")
-	f.StringVar(&flags.q.Entity, "entity", "", "filter by entity")
+	f.StringVar(&flags.q.Entity, "entity", "", "filter by the entity in the request or, with --record, by the entity of that record")
 	f.StringVar(&flags.q.Action, "action", "", "filter by action, such as list, open, export or account.patch; an entity name matches every change to it")
 	f.StringVar(&flags.q.Outcome, "outcome", "", `filter by error code, such as forbidden; "any" matches every denied request`)
 	f.StringVar(&flags.since, "since", "", "include entries from this date or time, such as 2026-03-02 or 2026-03-02T15:04:05Z")
@@ -101,7 +101,7 @@ func auditQuery(c *cli.Env) *cobra.Command {
 		Use: "query", Short: "Search the audit log", Args: cli.WantArgs(),
 		Long: `Show the most recent entries that match all filters, oldest first. An edit has two
 entries: one written before the edit is made, and one for the request.`,
-		Example: `  tradepost audit query --record 01890f3e-7c5a-7d2b-8e4f-0123456789ab
+		Example: `  tradepost audit query --entity account --record 01890f3e-7c5a-7d2b-8e4f-0123456789ab
   tradepost audit query --actor ana@example.com --since 2026-03-02 --action export
   tradepost audit query --outcome any`,
 	}
