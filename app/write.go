@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -181,12 +182,40 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 }
 
 // authorize returns an error if the actor lacks permission for the edit, or cannot see a record that it links
-// to.
+// to or adds to the favorites.
 func authorize(rd *store.Reader, req crm.Request) error {
 	if err := rd.PrecheckOps(req.Ops); err != nil {
 		return err
 	}
-	return rd.CheckLinks(req.Ops)
+	if err := rd.CheckLinks(req.Ops); err != nil {
+		return err
+	}
+	return checkFavorites(rd, req.Ops)
+}
+
+// checkFavorites refuses a new favorite unless rd shows its record or the edit creates it. A favorite names its
+// record in text fields, so CheckLinks does not cover it.
+func checkFavorites(rd *store.Reader, ops []crm.Op) error {
+	for i := range ops {
+		if ops[i].Entity != catalog.Favorite || !ops[i].Kind.MayCreate() {
+			continue
+		}
+		favorite, err := EntityOf(rd.Schema(), "favorite")
+		if err != nil {
+			return err
+		}
+		draft := ops[i].Draft()
+		id, err := ParseID("record", draft.Value(favorite.Field("record").ID).Str())
+		if err != nil {
+			return err
+		}
+		e, _, err := LiveRecord(rd, draft.Value(favorite.Field("entity").ID).Str(), id)
+		createsRecord := func(op crm.Op) bool { return op.Kind.MayCreate() && op.Ref() == e.Ref(id) }
+		if err != nil && (e == nil || !slices.ContainsFunc(ops, createsRecord)) {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a *App) encrypt(rd *store.Reader, req *crm.Request) (err error) {

@@ -17,6 +17,6 @@ func (c *Client) AddFavorite(ctx context.Context, entity, id string, w Wait) (Ed
 }
 
 // RemoveFavorite removes a record from the user's favorites.
-func (c *Client) RemoveFavorite(ctx context.Context, id string, w Wait) (EditResult, error) {
-	return c.edit(ctx, request{method: "DELETE", path: path("favorites", id), query: w.query()})
+func (c *Client) RemoveFavorite(ctx context.Context, entity, id string, w Wait) (EditResult, error) {
+	return c.edit(ctx, request{method: "DELETE", path: path("favorites", entity, id), query: w.query()})
 }

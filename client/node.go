@@ -20,6 +20,7 @@ import (
 type ReviewQuery struct {
 	Status string // open, resolved, dismissed or all; "" is open
 	Kind   string // such as conflict, collision, parked or rejected; "" is any
+	Entity string // entity of Record or, without Record, of the affected record; "" is any
 	Record string // id of the affected or a related record; "" is any
 	Limit  int
 	Cursor string
@@ -30,6 +31,7 @@ func (c *Client) Reviews(ctx context.Context, filter ReviewQuery) (api.ReviewIte
 	q := url.Values{}
 	setParam(q, "status", filter.Status)
 	setParam(q, "kind", filter.Kind)
+	setParam(q, "entity", filter.Entity)
 	setParam(q, "record", filter.Record)
 	setParam(q, "cursor", filter.Cursor)
 	setLimit(q, filter.Limit)

@@ -82,8 +82,8 @@ func AddFavorite(ctx context.Context, c *app.Call, in api.FavoriteRequest) (app.
 	})
 }
 
-// RemoveFavorite removes the record with that ID from the caller's favorites.
-func RemoveFavorite(ctx context.Context, c *app.Call, in app.ByID) (app.Written, error) {
+// RemoveFavorite removes a record from the caller's favorites.
+func RemoveFavorite(ctx context.Context, c *app.Call, in app.Ref) (app.Written, error) {
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		e, err := app.EntityOf(rd.Schema(), "favorite")
 		if err != nil {
@@ -94,7 +94,7 @@ func RemoveFavorite(ctx context.Context, c *app.Call, in app.ByID) (app.Written,
 			return err
 		}
 		for _, f := range favorites {
-			if f.record.ID == in.ID || f.entry.ID == favoriteID(f.entity, in.ID, c.Actor) {
+			if f.entity.Name == in.Entity && (f.record.ID == in.ID || f.entry.ID == favoriteID(f.entity, in.ID, c.Actor)) {
 				ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: e.ID, Record: f.entry.ID, BaseVersion: rd.Version(f.entry)})
 			}
 		}

@@ -286,7 +286,6 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
-	reviews, err := ListReviews(rd, ReviewsInput{Record: rec.ID})
-	reviews.Items = slices.DeleteFunc(reviews.Items, func(item api.ReviewItem) bool { return item.Record == rec.ID.String() && item.Entity != in.Entity })
+	reviews, err := ListReviews(rd, ReviewsInput{Entity: in.Entity, Record: rec.ID})
 	return api.RecordSidebar{Files: files, Reviews: reviews.Items}, err
 }

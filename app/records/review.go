@@ -18,7 +18,8 @@ import (
 type ReviewsInput struct {
 	Status string       `query:"status" doc:"open (the default), resolved, dismissed or all"`
 	Kind   string       `query:"kind" doc:"conflict, collision, parked, rejected, duplicate, alert or notice"`
-	Record crm.RecordID `query:"record" doc:"Only items about this record, or that name it as related"`
+	Entity string       `query:"entity" doc:"Only items about this entity or, with record, the entity of that record"`
+	Record crm.RecordID `query:"record" doc:"Only items about the record with this ID, or that name it as related"`
 	Paging
 }
 
@@ -57,8 +58,8 @@ func reviewQuery(rd *app.Reader, in ReviewsInput) (l query.List, err error) {
 		}
 		conditions = append(conditions, name+` == "`+value+`"`)
 	}
-	if !in.Record.IsZero() {
-		condition, err := aboutRecord(rd, in.Record)
+	if in.Entity != "" || !in.Record.IsZero() {
+		condition, err := subjectFilter(rd, in.Entity, in.Record)
 		if err != nil {
 			return l, err
 		}
@@ -71,17 +72,34 @@ func reviewQuery(rd *app.Reader, in ReviewsInput) (l query.List, err error) {
 	return l, err
 }
 
-// aboutRecord returns the filter for the items that have the record as their subject or as a related record.
-// It is a plain comparison where possible, because an alternative cannot use the index.
-func aboutRecord(rd *app.Reader, id crm.RecordID) (string, error) {
-	condition, reviews := `record == "`+id.String()+`"`, rd.Schema().EntityByID(crm.EntityReview)
-	for _, e := range rd.Schema().Entities {
+// subjectFilter returns the filter for the items that have a record as their subject or as a related record.
+// Without an entity, it matches every record with the ID. Without an ID, it matches every subject of the entity.
+// It has no alternatives where possible, because an alternative cannot use the index.
+func subjectFilter(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
+	filter, entities := `record == "`+id.String()+`"`, rd.Schema().Entities
+	if entity != "" {
+		e, err := app.EntityOf(rd.Schema(), entity)
+		if err != nil {
+			return "", err
+		}
+		ofEntity := `entity == "` + e.Name + `"`
+		if id.IsZero() {
+			return ofEntity, nil
+		}
+		filter, entities = filter+" && "+ofEntity, []*crm.Entity{e}
+	}
+	reviews := rd.Schema().EntityByID(crm.EntityReview)
+	for _, e := range entities {
 		ref := crm.SubjectRef(e, id)
 		for _, err := range rd.Having(reviews, reviews.FieldByID(crm.ReviewRelated), crm.ChoicesValue(ref)) {
-			return `(` + condition + ` || "` + ref + `" in related)`, err
+			if err != nil {
+				return "", err
+			}
+			filter = `((` + filter + `) || "` + ref + `" in related)`
+			break
 		}
 	}
-	return condition, nil
+	return filter, nil
 }
 
 // GetReview returns one review item.

@@ -61,3 +61,36 @@ func TestConvertLead_AvoidsAccountWithItsID(t *testing.T) {
 		t.Errorf("got %d %s, want a new account", status, got)
 	}
 }
+
+func TestReusedID_ReviewFilter(t *testing.T) {
+	m := newRBACServer(t)
+	id := crm.RecordID{}.Derive
+	same := m.createAs(t, "system", "account", id("same"), `"name":"Acme"`)
+	m.createAs(t, "system", "contact", id("same"), `"last_name":"Reis"`)
+	for _, entity := range []string{"account", "contact"} {
+		for message, record := range map[string]string{"about " + entity: same, "related to " + entity: id("other").String()} {
+			cells := []crm.Input{{Field: crm.ReviewKind, Value: crm.ChoiceValue(crm.KindAlert)}, {Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
+				{Field: crm.ReviewEntity, Value: crm.TextValue(entity)}, {Field: crm.ReviewRecord, Value: crm.TextValue(record)}, {Field: crm.ReviewMessage, Value: crm.TextValue(message)},
+				{Field: crm.ReviewNode, Value: crm.IntegerValue(int64(testNodeID))}}
+			if record != same {
+				cells = append(cells, crm.Input{Field: crm.ReviewRelated, Value: crm.ChoicesValue(entity + ":" + same)})
+			}
+			m.mustCommit(crm.Request{Actor: "cluster", Intent: "review.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: id(message), Cells: cells}}})
+		}
+	}
+	for path, want := range map[string][2]int{ // the numbers of items for the account and for the contact
+		"contact/" + same + "/sidebar":          {0, 2},
+		"reviews?record=" + same:                {2, 2},
+		"reviews?entity=account&record=" + same: {2, 0},
+		"reviews?entity=contact&record=" + same: {0, 2},
+		"reviews?entity=contact":                {0, 2},
+	} {
+		_, got := m.request("system", "GET", "/api/v1/"+path, "")
+		count := func(entity string) int {
+			return strings.Count(got, `"about `+entity+`"`) + strings.Count(got, `"related to `+entity+`"`)
+		}
+		if counts := [2]int{count("account"), count("contact")}; counts != want {
+			t.Errorf("%s: got %v items, want %v: %.200s", path, counts, want, got)
+		}
+	}
+}

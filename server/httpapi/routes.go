@@ -61,7 +61,7 @@ func (s *Server) recordRoutes() []route {
 		newRoute("POST /api/v1/views", "save_view", staff, app.AuditEdit, handleCall(records.SaveView), "Save a view, replacing one with the same name", mayCreate),
 		newRoute("GET /api/v1/favorites", "list_favorites", staff, app.AuditRead, handleRead("list", records.Favorites), "List your favorites"),
 		newRoute("POST /api/v1/favorites", "add_favorite", staff, app.AuditEdit, handleCall(records.AddFavorite), "Add a record to your favorites"),
-		newRoute("DELETE /api/v1/favorites/{id}", "remove_favorite", staff, app.AuditEdit, handleCall(records.RemoveFavorite), "Remove a record from your favorites"),
+		newRoute("DELETE /api/v1/favorites/{entity}/{id}", "remove_favorite", staff, app.AuditEdit, handleCall(records.RemoveFavorite), "Remove a record from your favorites"),
 		newRoute("GET /api/v1/reviews", "list_reviews", staff, app.AuditRead, handleRead("review", records.ListReviews), "List the review queue, newest first"),
 		newRoute("GET /api/v1/reviews/{id}", "get_review", staff, app.AuditRead, handleRead("point", records.GetReview), "Get an item of the review queue"),
 		newRoute("POST /api/v1/reviews/{id}/resolve", "resolve_review", staff, app.AuditEdit, handleCall(records.Resolve), "Resolve an item of the review queue"),

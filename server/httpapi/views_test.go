@@ -107,9 +107,9 @@ func TestFavoritesAndTags(t *testing.T) {
 	if got := titles(); !slices.Equal(got, []string{"account Acme"}) {
 		t.Errorf("got favorites %q, want Acme", got)
 	}
-	_, err := s.client.RemoveFavorite(t.Context(), acme, 0)
+	_, err := s.client.RemoveFavorite(t.Context(), "account", acme, 0)
 	must(t, err)
-	if _, err := s.client.RemoveFavorite(t.Context(), acme, 0); crm.CodeOf(err) != crm.CodeNotFound || len(titles()) != 0 {
+	if _, err := s.client.RemoveFavorite(t.Context(), "account", acme, 0); crm.CodeOf(err) != crm.CodeNotFound || len(titles()) != 0 {
 		t.Errorf("second removal: got %v and favorites %q, want not_found and none", err, titles())
 	}
 	_, err = s.client.AddFavorite(t.Context(), "account", acme, 0)
@@ -125,7 +125,7 @@ func TestFavoritesAndTags(t *testing.T) {
 	if got := titles(); !slices.Equal(got, []string{"account Acme Lda"}) {
 		t.Errorf("favorites after a merge: %q", got)
 	}
-	_, err = s.client.RemoveFavorite(t.Context(), duplicate, 0)
+	_, err = s.client.RemoveFavorite(t.Context(), "account", duplicate, 0)
 	must(t, err)
 	if got := titles(); len(got) > 0 {
 		t.Errorf("favorites after a merge and a removal: %q", got)

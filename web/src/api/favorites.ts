@@ -14,6 +14,8 @@ export const useFavorites = () =>
 export const useSetFavorite = () =>
   useMutation({
     mutationFn: ({ entity, id, favorite }: { entity: string; id: string; favorite: boolean }) =>
-      favorite ? callApi("POST", "favorites", { body: { entity, record: id } }) : callApi("DELETE", `favorites/${id}`),
+      favorite
+        ? callApi("POST", "favorites", { body: { entity, record: id } })
+        : callApi("DELETE", `favorites/${entity}/${id}`),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: favoritesKey }),
   });

@@ -164,7 +164,7 @@ func recordGet(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		reviews, err := api.Reviews(ctx, client.ReviewQuery{Record: record.ID})
+		reviews, err := api.Reviews(ctx, client.ReviewQuery{Entity: args[0], Record: record.ID})
 		if err != nil {
 			return err
 		}

@@ -35,6 +35,7 @@ func reviewList(c *cli.Env) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&filter.Status, "status", "open", "filter by status: open, resolved, dismissed or all")
 	f.StringVar(&filter.Kind, "kind", "", "filter by kind: conflict, collision, parked (an edit held for review), rejected, duplicate, alert or notice")
+	f.StringVar(&filter.Entity, "entity", "", "filter by the entity of the affected record or, with --record, of that record")
 	f.StringVar(&filter.Record, "record", "", "filter by the ID of the affected or a related record")
 	f.IntVar(&limit, "limit", limit, "maximum number of items to show")
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "any items match")

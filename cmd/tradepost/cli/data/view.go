@@ -117,11 +117,11 @@ func favoriteCommand(c *cli.Env) *cobra.Command {
 		},
 	}
 	removeCmd := &cobra.Command{
-		Use: "remove ID", Short: "Remove a record from your favorites", Args: cli.WantArgs("ID"),
-		Example: `  tradepost record favorite remove 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use: "remove ENTITY ID", Short: "Remove a record from your favorites", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example: `  tradepost record favorite remove account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &removeWait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-				return api.RemoveFavorite(ctx, args[0], w)
+				return api.RemoveFavorite(ctx, args[0], args[1], w)
 			})
 		},
 	}
