@@ -6,7 +6,7 @@ import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { type KeyboardEvent, Suspense, useEffect, useRef, useState } from "react";
 import { get } from "../api/client";
-import { useSession } from "../api/currentUser";
+import { useCanImport, useSession } from "../api/currentUser";
 import { useSchema } from "../api/hooks";
 import type { Api } from "../api/types";
 import { activateLanguage, type Language, languages } from "../locales";
@@ -205,6 +205,7 @@ function useCommands(
   const navigate = useNavigate();
   const schema = useSchema();
   const { data: session } = useSession();
+  const canImport = useCanImport();
   const { setColorScheme } = useMantineColorScheme();
   const entities = schema.data?.entities ?? [];
   const page = (to: string, label: string, icon: IconName): Choice => ({
@@ -213,7 +214,7 @@ function useCommands(
     icon,
     run: () => navigate({ to }),
   });
-  const pages = destinations(entities, session?.privileges ?? []).map(
+  const pages = destinations(entities, session?.privileges ?? [], canImport).map(
     ({ to, recycleBin, ...rest }): Choice => ({
       ...rest,
       id: recycleBin ? `${to}/recycle-bin` : to,

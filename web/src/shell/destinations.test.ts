@@ -11,8 +11,8 @@ const entities = [
   { id: 16, name: "account", plural: "Accounts" },
   { id: 17, name: "lead", plural: "Leads" },
 ] as Entity[];
-const search = (query: string, privileges: Privilege[] = ["administer", "audit"]) =>
-  filterByQuery(destinations(entities, privileges), query);
+const search = (query: string, privileges: Privilege[] = ["administer", "audit"], canImport = true) =>
+  filterByQuery(destinations(entities, privileges, canImport), query);
 
 test.each([
   ["settings", "/admin"],
@@ -40,4 +40,8 @@ test("label matches rank above keyword matches", () => {
 test("pages that need a privilege are hidden from users without it", () => {
   expect(search("settings", [])).toEqual([]);
   expect(search("audit log", ["administer"])).toEqual([]);
+});
+
+test("import is hidden from users without the import permission", () => {
+  expect(search("import", [], false).map((d) => d.to)).not.toContain("/import");
 });

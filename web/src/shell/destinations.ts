@@ -15,8 +15,8 @@ export interface Destination {
   recycleBin?: string; // an entity whose recycle bin opens on top of the page
 }
 
-// destinations returns the pages available to a user with the given privileges.
-export function destinations(entities: Entity[], privileges: Privilege[]): Destination[] {
+// destinations returns the pages available to a user with the given privileges and import permission.
+export function destinations(entities: Entity[], privileges: Privilege[], canImport: boolean): Destination[] {
   const page = (to: string, label: string, icon: IconName, keywords?: string): Destination => ({
     to,
     label,
@@ -34,7 +34,7 @@ export function destinations(entities: Entity[], privileges: Privilege[]): Desti
     page("/call", i18n.t("Call"), "people"),
     ...listEntities.map((e) => page(`/${e.name}`, pluralOf(e), iconOf(e.name))),
     page("/agenda", i18n.t("Calendar"), "calendar"),
-    page("/import", i18n.t("Import"), "upload", i18n.t("imports, upload, CSV")),
+    ...(canImport ? [page("/import", i18n.t("Import"), "upload", i18n.t("imports, upload, CSV"))] : []),
     ...(privileges.length > 0 ? [page("/admin", i18n.t("Settings"), "gear", i18n.t("administration, setup"))] : []),
     ...settingsPages()
       .filter((settingsPage) => !settingsPage.privilege || privileges.includes(settingsPage.privilege))
