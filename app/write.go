@@ -30,7 +30,8 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 //  1. lease: an offline branch accepts edits only for a limited time;
 //  2. permissions, before any value is examined, so that an error reveals no hidden data;
 //  3. step-up authentication, if the edit changes privileges;
-//  4. inherited values, validators and normalizers, and the check of entered document numbers;
+//  4. inherited values, validators and normalizers, the check of entered document numbers, and the
+//     attachment quota;
 //  5. field encryption, so that no plaintext reaches a disk or the network;
 //  6. audit: the entry is durable before the edit is;
 //  7. commit.
@@ -168,6 +169,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			}
 		}
 		if err := a.checkDocumentNumbers(unscoped, req); err != nil {
+			return err
+		}
+		if err := checkFileQuota(unscoped, req); err != nil {
 			return err
 		}
 		return a.encrypt(unscoped, &req)

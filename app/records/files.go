@@ -202,11 +202,11 @@ func loadFile(ctx context.Context, c *app.Call, id crm.RecordID) (f file, parts 
 		}
 		f, parts = file{e, rec}, 0
 		if f.isComplete() {
-			parts = partCount(f.size())
+			parts = app.PartCount(f.size())
 			return nil
 		}
 		part, err := app.EntityOf(rd.Schema(), "file_part")
-		for err == nil && parts < partCount(f.size()) {
+		for err == nil && parts < app.PartCount(f.size()) {
 			var p *crm.Record
 			if p, err = rd.Record(part.ID, catalog.PartID(id, parts)); p == nil || err != nil {
 				break
@@ -217,8 +217,6 @@ func loadFile(ctx context.Context, c *app.Call, id crm.RecordID) (f file, parts 
 	})
 	return f, parts, err
 }
-
-func partCount(size int64) int { return int((size + catalog.PartSize - 1) / catalog.PartSize) }
 
 func (f file) storedBytes(parts int) int64 { return min(int64(parts)*catalog.PartSize, f.size()) }
 
@@ -252,12 +250,12 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 		return uploadStatus(ctx, c, id)
 	}
 	var partSeqs []crm.Seq
-	for ; parts < partCount(f.size()); parts++ {
+	for ; parts < app.PartCount(f.size()); parts++ {
 		b := make([]byte, f.storedBytes(parts+1)-f.storedBytes(parts))
 		if _, err := io.ReadFull(in.Body, b); err != nil {
 			return uploadStatus(ctx, c, id)
 		}
-		if parts == partCount(f.size())-1 {
+		if parts == app.PartCount(f.size())-1 {
 			if extra, _ := io.ReadFull(in.Body, make([]byte, 1)); extra > 0 {
 				return out, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("the upload exceeds the declared size of %d bytes; attach the file again with the correct size", f.size())}
 			}
@@ -338,7 +336,7 @@ func readContent(ctx context.Context, c *app.Call, f file) (content []byte, err 
 			return err
 		}
 		content = make([]byte, 0, f.size())
-		for n := range partCount(f.size()) {
+		for n := range app.PartCount(f.size()) {
 			p, err := rd.Record(e.ID, catalog.PartID(f.ID, n))
 			if err != nil {
 				return err

@@ -27,6 +27,8 @@ var Catalog = []Group{
 			"Close streams or wait for a request to finish, then retry. See [Limits](limits.md)."},
 		{"job_quota_exceeded", 409, ExitFailed, "The caller has too many open jobs, or their files take too much space.",
 			"Remove jobs with `tradepost job remove`. See [Limits](limits.md)."},
+		{"file_quota_exceeded", 409, ExitFailed, "The attachments that the user has uploaded take too much space.",
+			"Delete attachments and unfinished uploads that are no longer needed. See [Limits](limits.md#attachments)."},
 		{"file_type", 415, ExitUsage, "The file format cannot be imported.",
 			"Save the file as CSV or XLSX."},
 		{"rows_failed", 0, ExitFailed, "Some rows of an import or mass update failed. The others were saved.",

@@ -23,6 +23,7 @@ export function errorSummary(code: string): string {
       return i18n.t("A value is invalid or missing.");
     case "too_large":
     case "job_quota_exceeded":
+    case "file_quota_exceeded":
       return i18n.t("The size limit was exceeded.");
     case "lease_expired":
     case "lease_locked":

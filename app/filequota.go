@@ -1,0 +1,111 @@
+package app
+
+import (
+	"fmt"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// CodeFileQuota means that a user's attachments take too much space.
+const CodeFileQuota crm.Code = "file_quota_exceeded"
+
+// fileQuota is the space that the attachments of one actor may take on a node, in bytes.
+const fileQuota = 8 << 30
+
+// PartCount returns the number of parts of a file that has size bytes. size must be positive.
+func PartCount(size int64) int { return int((size-1)/catalog.PartSize + 1) }
+
+// checkFileQuota refuses an edit that takes an actor's attachments over the quota. A file counts with its
+// declared size from the start of its upload, so the edit is also refused if it gives a file more parts than
+// that size needs. rd must be unscoped, because files count even if their creator can no longer see them.
+func checkFileQuota(rd *store.Reader, req crm.Request) error {
+	e := rd.Schema().EntityByID(catalog.File)
+	if e == nil {
+		return nil
+	}
+	sizes := map[crm.RecordID]int64{} // of the files that the edit adds
+	partsByActor, partsByFile := map[string]int{}, map[crm.RecordID]int{}
+	for i := range req.Ops {
+		op := &req.Ops[i]
+		if op.Entity != catalog.File && op.Entity != catalog.FilePart {
+			continue
+		}
+		rec, creator, err := addedRecord(rd, op, req.Actor)
+		switch {
+		case err != nil:
+			return err
+		case rec == nil:
+		case op.Entity == catalog.FilePart:
+			partsByFile[rec.Value(catalog.PartFile).Link()]++
+		case fileSize(e, rec) < 1:
+			return Invalid("size", "the file must not be empty")
+		default:
+			sizes[rec.ID] = fileSize(e, rec)
+			partsByActor[creator] += PartCount(sizes[rec.ID])
+		}
+	}
+	for actor, parts := range partsByActor {
+		if err := checkStoredFiles(rd, e, actor, parts); err != nil {
+			return err
+		}
+	}
+	for id, parts := range partsByFile {
+		if err := checkPartCount(rd, e, id, sizes[id], parts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addedRecord returns the record that an op of actor creates or restores, and who created it. The record is nil
+// for any other op.
+func addedRecord(rd *store.Reader, op *crm.Op, actor string) (rec *crm.Record, creator string, err error) {
+	old, err := rd.Record(op.Entity, op.Record)
+	switch {
+	case err != nil:
+		return nil, "", err
+	case old == nil && op.Kind.MayCreate():
+		return op.Draft(), actor, nil
+	case old != nil && old.Deleted && op.Kind == crm.OpRestore:
+		return old, old.Value(crm.FieldCreatedBy).Str(), nil
+	}
+	return nil, "", nil
+}
+
+func fileSize(e *crm.Entity, file *crm.Record) int64 { return file.Value(e.Field("size").ID).Int() }
+
+// checkStoredFiles returns a CodeFileQuota error if the actor's files leave no space for that many more parts.
+func checkStoredFiles(rd *store.Reader, e *crm.Entity, actor string, parts int) error {
+	for file, err := range rd.Scan(e) {
+		if err != nil {
+			return err
+		}
+		if file.Value(crm.FieldCreatedBy).Str() == actor {
+			parts += PartCount(max(fileSize(e, file), 1))
+		}
+	}
+	if parts <= fileQuota/catalog.PartSize {
+		return nil
+	}
+	return &crm.Error{Code: CodeFileQuota, Item: actor, Message: fmt.Sprintf("this file would take the user's attachments over the limit of %d GiB; delete attachments and unfinished uploads that are no longer needed", fileQuota>>30)}
+}
+
+// checkPartCount refuses that many more parts for a file whose size does not need them. size is 0 unless the
+// same edit adds the file.
+func checkPartCount(rd *store.Reader, e *crm.Entity, id crm.RecordID, size int64, parts int) error {
+	if size == 0 {
+		file, err := rd.Record(e.ID, id)
+		if file == nil || err != nil { // the decision rejects a part without a file
+			return err
+		}
+		size = max(fileSize(e, file), 1)
+	}
+	part := rd.Schema().EntityByID(catalog.FilePart)
+	stored, err := rd.CountChildren(crm.Child{Entity: part, Field: part.FieldByID(catalog.PartFile)}, id, PartCount(size))
+	if err != nil || stored+parts <= PartCount(size) {
+		return err
+	}
+	return &crm.Error{Code: crm.CodeTooLarge, Item: id.String(), Message: fmt.Sprintf("the upload exceeds the declared size of %d bytes; attach the file again with the correct size", size)}
+}
