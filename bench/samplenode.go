@@ -82,7 +82,7 @@ func (node *sampleNode) fill(ctx context.Context) error {
 		site.Name, site.Territory = site.City, territoryCode(i)
 		sites = append(sites, site)
 	}
-	company := sample.New(42, node.records, sites, time.Now()) // one account per required record, which is more than enough
+	company := sample.New(42, node.records, sites, time.Now()) // node.records is an upper bound on the number of accounts needed
 	for req := range company.Shared() {
 		if _, err := commit(ctx, leader, req); err != nil {
 			return err

@@ -8,7 +8,7 @@ const (
 	UserCredentialGeneration FieldID = 33
 )
 
-// CodeCredentialRevoked means that a credential was created without knowledge of a revocation, and is void.
+// CodeCredentialRevoked means that a concurrent revocation has invalidated a new credential.
 const CodeCredentialRevoked Code = "credential_revoked"
 
 // A Generation identifies the revocations that a user has had. Sessions, tokens and credentials carry the

@@ -207,7 +207,7 @@ func (f *Field) parseDecimal(s string) (Value, error) {
 		}
 		groups := strings.Split(strings.TrimLeft(intPart, "+-"), ",")
 		if i < 0 && len(groups) == 2 || strings.Contains(num[max(i, 0):], ",") && i >= 0 || slices.ContainsFunc(groups[1:], func(g string) bool { return len(g) != 3 }) {
-			return Value{}, f.invalid("%q: write the number with a point and without thousands separators, as 1265.50", Clip(s))
+			return Value{}, f.invalid("%q: write the number with a decimal point and without thousands separators, as 1265.50", Clip(s))
 		}
 		num = strings.ReplaceAll(num, ",", "")
 	}

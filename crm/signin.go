@@ -14,7 +14,7 @@ const FirstCredentialTerritory TerritoryID = 1 << 30
 
 func siteSignInFields() []*Field {
 	return []*Field{
-		field(SiteSignInFor, "signin_for", "Sign-in for users of", Choices).with(indexed),
+		field(SiteSignInFor, "signin_for", "Allow sign-in for users of sites", Choices).with(indexed),
 		field(SiteCredentialTerritory, "credential_territory", "Credential territory", Integer).with(autoNumbered),
 	}
 }
@@ -49,7 +49,7 @@ func SignInSites(s *Schema, user *Record) (own string, added []string) {
 	return own, added
 }
 
-// AdmitsUsersOf reports whether a user who may sign in at any of the named sites may sign in at a branch.
+// AdmitsUsersOf reports whether a branch accepts sign-ins from users of any of the given sites.
 // signInFor is the value of the branch's [SiteSignInFor].
 func AdmitsUsersOf(branch string, signInFor []string, sites ...string) bool {
 	return slices.ContainsFunc(sites, func(site string) bool {
@@ -75,7 +75,7 @@ func MaySignIn(v Finder, user *Record, branch string) (bool, error) {
 // A CredentialGrant lets a site hold a credential territory.
 type CredentialGrant struct {
 	Territory TerritoryID
-	Rev       Rev // start of the uninterrupted grant
+	Rev       Rev // revision since which the site has held the territory continuously
 }
 
 // CredentialGrants returns the credential territories that a site holds: its own, and those of the sites in

@@ -15,14 +15,14 @@ const (
 	CredentialSecret FieldID = 20 // data to verify a sign-in against; package auth reads it
 	CredentialUntil  FieldID = 21 // when it expires; empty: never
 
-	CredentialGeneration FieldID = 22 // the user's [Generation.Credentials]; set by the decision
+	CredentialGeneration FieldID = 22 // the user's [Generation.Credentials]; set by decide.Decide
 	CredentialSeen       FieldID = 23 // the user's [Generation.Sessions], as the author saw it
 )
 
 // Fields of a credential that concern its storage.
 const (
-	CredentialEncryptedSecret FieldID = 25 // a secret that is usable as it is, unlike a hash: the key of an authenticator app
-	CredentialOriginal        FieldID = 26 // in a copy for an added sign-in site: id of the original, as text
+	CredentialEncryptedSecret FieldID = 25 // authenticator app key; encrypted because it cannot be hashed
+	CredentialOriginal        FieldID = 26 // id of the original credential, as text; set only in copies made for a user's additional sign-in sites
 )
 
 // IsCredentialCopy reports whether r is a copy of a credential. The masters maintain copies, and no op may

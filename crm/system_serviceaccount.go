@@ -4,7 +4,7 @@ package crm
 const (
 	ServiceAccountName        FieldID = 16
 	ServiceAccountRoles       FieldID = 17 // role names
-	ServiceAccountSite        FieldID = 18 // the site whose territories the access level "territory" covers; empty: shared records only
+	ServiceAccountSite        FieldID = 18 // access level "territory" covers this site's territories; if empty, it covers only shared records
 	ServiceAccountAddresses   FieldID = 19 // allowed source ranges, such as 10.1.0.0/16; empty: any
 	ServiceAccountUntil       FieldID = 20
 	ServiceAccountIdleDays    FieldID = 21 // a node refuses the account if it was not used at that node for this many days; empty: 14

@@ -12,8 +12,8 @@ import (
 // recallTimeout bounds how long Recall waits to catch up with the leader.
 const recallTimeout = 2 * time.Second
 
-// Recall returns the record of an idempotency key with the outcome of its edit, or nil if the masters have
-// decided no edit with that key in the last [crm.IdempotencyKeyTTL].
+// Recall looks up an idempotency key. It returns the key's entry, including the outcome of its edit, or nil
+// if the masters have committed no edit with that key in the last [crm.IdempotencyKeyTTL].
 //
 // A follower may lag. If latest is true, Recall first catches up with the leader. If that takes more than
 // 2 seconds or there is no leader, it answers from this master's local state.

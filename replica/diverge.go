@@ -164,7 +164,7 @@ func (r *Replica) markBaseCorrupt(cause string) {
 		return
 	}
 	r.cfg.Metrics.resync.WithLabelValues("corrupt").Inc()
-	r.cfg.Logger.Error("ALARM: the base is damaged; it will be fetched again once a master is reachable, and local edits are safe in the journal", "cause", cause, "file", r.base.Path())
+	r.cfg.Logger.Error("ALARM: base.db is corrupt; it will be fetched again once a master is reachable, and local edits are safe in the journal", "cause", cause, "file", r.base.Path())
 	r.stateChanged.fire()
 	notify(r.repairNeeded)
 }

@@ -120,7 +120,7 @@ func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) err
 		return err
 	}
 	if cause := r.baseCorruption(); cause != "" && h.Cursor > 0 {
-		r.cfg.Logger.Error("the base is damaged; fetching it again and keeping local edits", "cause", cause)
+		r.cfg.Logger.Error("base.db is corrupt; fetching it again and keeping local edits", "cause", cause)
 		return errors.Join(errRetryHandshake, r.resetBase())
 	}
 	var renumbered *renumbering

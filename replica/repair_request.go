@@ -34,7 +34,7 @@ type repairTracker struct {
 func (p *pull) nextRepair() (*syncproto.Repair, error) {
 	pos, q := p.r.position(), &p.repairs
 	if cause := p.r.baseCorruption(); cause != "" && pos.rev > 0 {
-		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "continue", Item: p.r.base.Path(), Message: "the base is damaged (" + cause + ") and will be fetched again"}
+		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "continue", Item: p.r.base.Path(), Message: "base.db is corrupt (" + cause + ") and will be fetched again"}
 	}
 	wants := q.bucketsToRequest(p.r.currentRepairs())
 	if len(wants) == 0 || pos.rev == 0 || pos.isSwitching() || maps.Equal(wants, q.requested) {

@@ -155,7 +155,7 @@ func (r *Replica) openFiles() (err error) {
 	if crm.CodeOf(err) != crm.CodeCorrupt {
 		return err
 	}
-	r.cfg.Logger.Error("the base is damaged; it will be rebuilt from the masters, and local edits are safe in the journal", "file", path, "error", err)
+	r.cfg.Logger.Error("base.db is corrupt; it will be rebuilt from the masters, and local edits are safe in the journal", "file", path, "error", err)
 	r.cfg.Metrics.resync.WithLabelValues("corrupt").Inc()
 	if err := os.Remove(path); err != nil {
 		return err

@@ -36,10 +36,10 @@ type Status struct {
 	LagSeconds        float64   `json:"lag_seconds"` // seconds since AsOf
 
 	Seq          crm.Seq `json:"seq"`           // newest local edit
-	CommittedSeq crm.Seq `json:"committed_seq"` // highest decided local edit
+	CommittedSeq crm.Seq `json:"committed_seq"` // newest local edit that the masters have committed
 	Outbox       struct {
 		Entries  int       `json:"entries"`
-		Internal int       `json:"internal,omitempty"` // how many entries are the node's own announcements; counts only those made since Open
+		Internal int       `json:"internal,omitempty"` // entries created by the node itself rather than by a user, counted since Open
 		Bytes    int       `json:"bytes"`
 		Oldest   time.Time `json:"oldest,omitzero"`
 	} `json:"outbox"`
@@ -52,7 +52,7 @@ type Status struct {
 	RepairedTerritories     int               `json:"repaired,omitempty"`         // territories repaired since Open
 	RepairedRecords         int               `json:"repaired_records,omitempty"` // records changed by those repairs
 	DiscardedCorruptRecords int               `json:"overwritten,omitempty"`      // corrupt records replaced or dropped without a repair since Open
-	AbandonedEdits          int               `json:"abandoned,omitempty"`        // local edits abandoned as corrupt since Open, before a master was known to have them
+	AbandonedEdits          int               `json:"abandoned,omitempty"`        // corrupt local edits discarded since Open that no master had confirmed receiving
 	Corruption              string            `json:"damage,omitempty"`           // describes corruption of the journal or of the whole base; empty if there is none
 	StagedRev               crm.Rev           `json:"staged,omitempty"`           // revision that the current catch-up or bootstrap has reached
 	TargetRev               crm.Rev           `json:"target,omitempty"`           // revision at which that catch-up or bootstrap ends

@@ -35,8 +35,8 @@ func (n *Node) discoveryHints(fleet discovery.Fleet, site string) map[crm.NodeID
 	return out
 }
 
-// nodeProblems returns the reasons why nodes may be unavailable. It ignores other nodes' reports that they
-// are not ready, because these are stale on arrival; a client learns that from the node itself.
+// nodeProblems returns the reasons why nodes may be unavailable. It ignores "not ready" reports from other
+// nodes, which are already stale when they arrive. A client gets a node's readiness from that node.
 func (n *Node) nodeProblems() map[crm.NodeID]string {
 	out, now := map[crm.NodeID]string{}, n.env.Now()
 	for _, report := range n.nodeReports.list(now, false) {

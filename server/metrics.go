@@ -34,7 +34,7 @@ func (m nodeMetrics) register() {
 		meter.NewFuncCollector("cert_expiry_timestamp_seconds", "Expiry of the node, cluster CA and web certificates, as Unix time.", m.reportCertificateExpiry, "kind"),
 		meter.NewFuncCollector("field_key_age_seconds", "Time since the current field encryption key became active. Absent if the node has no key.", m.reportFieldKeyAge),
 		m.recordGauge("break_glass_active", "Break-glass access grants that are currently active.", m.countBreakGlassGrants),
-		m.recordGauge("service_accounts", "Service accounts by the state of their API key: active, stopped or ended.", m.countServiceAccounts, "state"),
+		m.recordGauge("service_accounts", "Service accounts by the state of their API key: active, stopped (disabled) or ended (expired).", m.countServiceAccounts, "state"),
 		m.recordGauge("records", "Live records of the main built-in entities on this node.", countRecords, "entity"),
 	)
 	if n.replica != nil {

@@ -5,8 +5,8 @@
 // replica's base file can be deleted, because the masters send its contents again.
 //
 // The journal file ([OpenJournal], [Journal], [JournalTx]) exists only on replicas and cannot be rebuilt. It
-// holds the node's identity, the mutations that the masters have not yet committed (outbox), those they
-// have (tail), and the records with the pending mutations applied (overlay).
+// holds the node's identity, the mutations that the masters have not yet committed (outbox), the committed
+// ones (tail), and the records with the pending mutations applied (overlay).
 //
 // A [Reader] merges the base and the overlay into the view that users see.
 //

@@ -114,7 +114,7 @@ func numberAtMost[T ~uint16 | ~uint32 | ~uint64](c *codec, name string, v *T, li
 func describeLimit(limit uint64) string {
 	switch {
 	case limit == uint64(crm.Pending-1):
-		return "a decided Rev, below 2^63 - 1"
+		return "a committed revision, below 2^63 - 1"
 	case limit&(limit+1) == 0:
 		return fmt.Sprintf("%d bits", bits.Len64(limit))
 	}

@@ -8,9 +8,9 @@ import type { Plugin } from "vite";
 // view, which may use a language other than the app's.
 const bundlesOwnMessages = (file: string) => /^src\/(pages\/(?!list\/|record\/|print\/)|shell\/guides)/.test(file);
 
-// splitCatalogs keeps messages that only secondary pages use, about half of all, out of the initial load.
-// It inlines them into the modules that use them, in all languages, so switching language needs no further
-// request for them.
+// splitCatalogs reduces the initial download. About half of the messages are used only by secondary pages,
+// so it moves them from the main catalog into the modules that use them. Each module gets all languages, so
+// switching language needs no extra request.
 export async function splitCatalogs(): Promise<Plugin> {
   const config = getConfig();
   const [appCatalog] = await getCatalogs(config);

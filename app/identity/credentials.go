@@ -21,8 +21,8 @@ const (
 	maxPasskeys       = 20
 )
 
-// SetPassword resets a user: it replaces all their credentials with a password, because a thief may have
-// added any of them, and signs them out on all nodes. The error has
+// SetPassword replaces all of a user's credentials with a password and signs the user out on all nodes. No
+// credential is kept, because an attacker may have added it. The error has
 // [auth.CodePasswordWeak] if the password is easy to guess.
 func (a *Authenticator) SetPassword(ctx context.Context, actor string, user crm.RecordID, password string) error {
 	usr, err := a.requireUser(ctx, user)
@@ -44,7 +44,7 @@ func (a *Authenticator) requireUser(ctx context.Context, id crm.RecordID) (User,
 	return usr, err
 }
 
-// reset makes the change void all of the user's credentials, including those that this node does not have.
+// reset marks c as a reset, which revokes all of the user's credentials, even those not stored on this node.
 // The change must also sign the user out.
 func (c *credentialChange) reset(usr User) {
 	c.Intent = crm.IntentCredentialReset
@@ -106,7 +106,8 @@ func (a *Authenticator) replaceOwnPassword(ctx context.Context, client Client, u
 	if err != nil {
 		return SignInResult{User: usr}, err
 	}
-	// The session needs the new generation, but must not get that of a reset that has arrived since.
+	// Reload the user to get the new generation for the session. If the new password is gone, a concurrent
+	// reset has removed it, so no session may start.
 	current, err := a.requireUser(ctx, usr.ID)
 	if err == nil && !slices.ContainsFunc(current.Credentials, func(cred Credential) bool { return cred.secret == hash }) {
 		err = errSignedOut

@@ -28,9 +28,9 @@ type editKey struct {
 	creates bool
 }
 
-// NewRetry returns the second pass for the results of Unconfirmed. mayOverwrite must report whether the
-// value with that stamp is older than the import or was set by it. A row that would overwrite any other
-// value fails.
+// NewRetry returns a Retry for the rows that [Unconfirmed] returned. Given the stamp of a field value,
+// mayOverwrite must report whether the value predates the import or was set by it. A row that would
+// overwrite any other value fails.
 func NewRetry(unconfirmed []Tentative, mayOverwrite func(crm.Stamp) bool) *Retry {
 	r := &Retry{firstPassCounts: map[int]api.JobCounts{}, merged: map[int]bool{}, logged: map[editKey]bool{}, retriedIDs: map[crm.RecordID]bool{}, mayOverwrite: mayOverwrite}
 	for _, t := range unconfirmed {

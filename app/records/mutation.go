@@ -54,7 +54,7 @@ func indexedName(list string, i int) string { return fmt.Sprintf("%s[%d]", list,
 // buildMutationEdit builds the edit from its API representation.
 func buildMutationEdit(rd *app.Reader, m api.MutationRequest, ed *app.Edit) error {
 	if len(m.Intent) > 100 || len(m.Ops) == 0 || len(m.Ops) > crm.MaxOps || len(m.Guards) > crm.MaxOps {
-		return app.Invalid("body", "a mutation must have an intent of at most 100 bytes and 1 to %d ops", crm.MaxOps)
+		return app.Invalid("body", "a mutation must have 1 to %d ops, and its intent must be at most 100 bytes", crm.MaxOps)
 	}
 	for i, in := range m.Ops {
 		e, op, err := parseOp(rd, in)
@@ -81,8 +81,8 @@ func buildMutationEdit(rd *app.Reader, m api.MutationRequest, ed *app.Edit) erro
 	return nil
 }
 
-// intentOf names a mutation after its ops. The caller must not choose the name, because it is the action in
-// the audit log, and some names change how the edit is decided.
+// intentOf derives a mutation's intent from its ops. The caller must not choose the intent, because it is the
+// action in the audit log, and some intents change how the edit is evaluated.
 func intentOf(schema *crm.Schema, ops []crm.Op) string {
 	first := ops[0]
 	if slices.ContainsFunc(ops, func(op crm.Op) bool {

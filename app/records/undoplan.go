@@ -91,8 +91,8 @@ func (u *undoPlan) addRecords(rd *app.Reader, records []*crm.Record) error {
 	return nil
 }
 
-// checkConsistent rejects an undo that would delete a record that the edit created while another of its
-// changes cannot be reverted. For example, a lead would stay converted although its account is gone.
+// checkConsistent rejects a partial undo that deletes records. If one change cannot be reverted, the records
+// that the edit created must stay. Otherwise, for example, a lead would stay converted with no account.
 func (u *undoPlan) checkConsistent() error {
 	deletes := slices.ContainsFunc(u.opsByRecord, func(ops []crm.Op) bool { return ops[len(ops)-1].Kind == crm.OpDelete })
 	i := slices.IndexFunc(u.result.Skipped, func(change api.SkippedChange) bool { return change.At == nil })
@@ -148,9 +148,9 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	return nil
 }
 
-// reversibleCancellation returns the step in which the edit set the field, if that canceled an order that has
-// been shipped or invoiced. The declared transitions, which [crm.Record.Undo] follows, make a cancellation
-// final, but invariant.AllowsTransition lets such an order be confirmed again.
+// reversibleCancellation reports whether the edit canceled a shipped or invoiced order, and returns that
+// status change. [crm.Record.Undo] follows the declared transitions, in which a cancellation is final,
+// but invariant.AllowsTransition lets such an order be confirmed again.
 func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, field crm.FieldID) (crm.Step, bool) {
 	isSet := func(name string) bool { return e.Field(name) != nil && !rec.Value(e.Field(name).ID).IsNull() }
 	if e.Name != "order" || rec.Deleted || !isSet("status") || e.Field("status").ID != field || rec.Value(field).Str() != "cancelled" || !isSet("shipment_status") && !isSet("invoice_status") {

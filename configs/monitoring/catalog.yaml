@@ -88,7 +88,7 @@
   type: counter
   labels: [target]
   roles: [master]
-  help: Failed attempts to list, create, announce or prune backups.
+  help: Failed attempts to list, create or prune backups, or to notify the branches of a new backup.
 - name: tradepost_backup_interval_seconds
   type: gauge
   labels: [target]
@@ -418,7 +418,7 @@
   type: counter
   labels: []
   roles: [master, replica]
-  help: Bounded reads rejected because this node was too far behind.
+  help: Bounded-staleness reads rejected because this node was too far behind.
 - name: tradepost_read_staleness_seconds
   type: histogram
   labels: [consistency]
@@ -558,7 +558,7 @@
   type: gauge
   labels: [state]
   roles: [master, replica]
-  help: 'Service accounts by the state of their API key: active, stopped or ended.'
+  help: 'Service accounts by the state of their API key: active, stopped (disabled) or ended (expired).'
 - name: tradepost_sessions_active
   type: gauge
   labels: []

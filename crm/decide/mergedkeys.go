@@ -6,8 +6,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// saveMergedKeys lists in the merge record the unique values that lead to the survivor from now on: those
-// of the merged record, and those of the survivor that the mutation replaced. See [crm.SurvivorByKey].
+// saveMergedKeys stores in the merge record the unique values that now resolve to the survivor: the merged
+// record's values, and any survivor values that the mutation replaced. See [crm.SurvivorByKey].
 func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Record) {
 	var keys []string
 	prior := d.originals[slices.Index(d.writeOrder, survivor.Ref())]
@@ -30,9 +30,9 @@ func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Reco
 	}
 }
 
-// keyHolder returns the live record that the value v of the unique field f led to before the mutation: the
-// record that has the value, or else the survivor of a record that had it. It returns nil if there is none,
-// or if the mutation has taken the value from that record.
+// keyHolder looks up value v of the unique field f as of before the mutation. It returns the live record that
+// has the value or, if that record was merged, its survivor. It returns nil if there is no such record, or
+// if the mutation has removed the value from it.
 func keyHolder(d *decider, e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, error) {
 	id, ok, err := d.Lookup(e, f, v)
 	if err != nil || ok && d.working[e.Ref(id)] != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Saw reports whether the author's node had the edit with this stamp when it accepted the mutation. Unlike
-// a record version, this covers records that the mutation does not name. A master has every edit.
+// Saw reports whether the edit with stamp s had reached the author's node when the mutation was made. Unlike
+// a record version check, it also works for records outside the mutation. A master has seen every edit.
 func (dr *Draft) Saw(s crm.Stamp) bool {
 	return s.Node == dr.d.m.Node || s.Rev == crm.Pending || s.Rev <= knownRev(dr.d)
 }
@@ -45,8 +45,8 @@ func (dr *Draft) CloseCollision(item *crm.Record) {
 	}
 }
 
-// UpdateCollision makes a review item from OpenCollision describe c, the part that the mutation leaves
-// unrepaired. The item stays open even if the mutation applies one of its remedies.
+// UpdateCollision updates a review item from OpenCollision after a partial repair; c is the remaining
+// collision. The item stays open even if the mutation applies one of its remedies.
 func (dr *Draft) UpdateCollision(item *crm.Record, c Collision) {
 	item = dr.d.edit(item)
 	if item.Value(crm.ReviewStatus).Str() == "resolved" {

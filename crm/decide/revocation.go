@@ -154,7 +154,7 @@ func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation)
 			continue
 		}
 		return &rejection{record: c.after, reason: crm.Error{Code: crm.CodeCredentialRevoked, Item: c.value(c.after, "email").Str(),
-			Message: fmt.Sprintf("a new sign-in method (%s) was discarded, because it was added without knowledge of a sign-out, reset or password change; if the user did not add it, someone else had access to the account",
+			Message: fmt.Sprintf("a new sign-in method (%s) was discarded because a concurrent sign-out, reset or password change revoked it; if the user did not add it, someone else had access to the account",
 				credential.Value(crm.CredentialKind).Str())}}
 	}
 	return nil

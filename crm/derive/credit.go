@@ -99,7 +99,7 @@ func (x *quotaTracker) owed(change *orderChange, limit *crm.Record) (crm.Value, 
 			}
 			replaced = replaced || invariant.FullyCredited(invoice.Entity, r)
 		}
-		if replaced { // what was credited may have been invoiced again
+		if replaced { // a fully credited invoice may have been replaced by a new one
 			sum = maxValue(sum, unpaid)
 		}
 	}

@@ -99,10 +99,10 @@ func (e entity) checkPaymentsOf(d *decide.Draft, was, invoice *crm.Record) error
 	return nil
 }
 
-// invariantPaymentAccount names the collision of a payment with an invoice of another account.
+// invariantPaymentAccount is the invariant that a payment and its invoice have the same account.
 const invariantPaymentAccount = "payment_matches_invoice_account"
 
-// closeMismatch closes the payment's review item about an invoice of another account, if that is repaired. A
+// closeMismatch closes the payment's account mismatch review item if the mismatch no longer exists. A
 // replica may lack the invoice, so it leaves this to the masters.
 func (e entity) closeMismatch(d *decide.Draft, payment *crm.Record) error {
 	if d.Optimistic() {

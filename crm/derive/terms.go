@@ -72,7 +72,7 @@ var (
 //	Net 30 EOM, EOM + 30                   30 days after the end of the invoice's month
 //	15 MFI                                 the 15th of the month following the invoice
 //
-// It returns Null if invoiceDate is not a date, or unless it understands the whole text.
+// It returns Null if invoiceDate is not a date, or if any part of terms is not recognized.
 func DueDate(terms string, invoiceDate crm.Value) crm.Value {
 	if terms == "" || invoiceDate.Kind() != crm.Date {
 		return crm.Value{}

@@ -13,9 +13,9 @@ import (
 // maxListed limits the related records and the remedies of one review item.
 const maxListed = 50
 
-// Check enforces the invariants on a mutation whose derived values are computed. It aborts a change to an
-// issued document with [decide.Draft.Hold], reports each invariant that the mutation breaks or breaks
-// further with [decide.Draft.Collide], and closes the collisions that the mutation repairs. It reads
+// Check enforces the invariants on a mutation. Call it after computing the derived values. It aborts a
+// change to an issued document with [decide.Draft.Hold], reports each new or worsened violation with
+// [decide.Draft.Collide], and closes the collisions that the mutation repairs. It reads
 // nothing unless the mutation changes a sales document, or deletes or restores an account.
 func Check(d *decide.Draft) error {
 	c := &checker{Draft: d, before: &state{source: d.Before()}, after: &state{source: d}}
@@ -79,8 +79,8 @@ func (c *checker) addSubjects(was, now record) {
 	differs := func(field string) bool { return !was.value(field).Equal(now.value(field)) }
 	switch in := inputs[name]; {
 	case !was.exists() && (name == "account" || name == "order" || name == "order_line"):
-		return // nothing is shipped or invoiced yet, which keeps imports fast
-	case name == "order" && c.edits(was, now, "account"): // not an input, so that a merge of accounts checks no orders
+		return // a new record has no shipments or invoices; skipping it keeps imports fast
+	case name == "order" && c.edits(was, now, "account"): // "account" is left out of inputs, so that merging accounts does not recheck their orders
 	case was.live() == now.live() && !slices.ContainsFunc(in.fields, differs) && !slices.ContainsFunc(in.links, differs):
 		return
 	}
@@ -139,7 +139,7 @@ func (c *checker) checkSubject(s *subject) error {
 		worse, unchanged := compare(before, after)
 		covered := slices.ContainsFunc(inv.coveredBy, func(name string) bool { return slices.Contains(reported, name) })
 		worse = slices.DeleteFunc(worse, func(b breach) bool {
-			return covered || inv.byEdits && !c.counts(b) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
+			return covered || inv.byEdits && !c.isCollision(b) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
 		})
 		if improved, _ := compare(after, before); len(worse) == 0 && len(improved) == 0 {
 			continue
@@ -174,23 +174,23 @@ func compare(earlier, later []breach) (worse, rest []breach) {
 	return worse, rest
 }
 
-// counts reports whether the edits that caused a breach make it a collision. An import may load any state
-// that users could have chosen.
-func (c *checker) counts(b breach) bool {
+// isCollision reports whether a breach results from a forbidden edit in this mutation, or from concurrent
+// edits. A record that an import creates is exempt from the check for forbidden edits.
+func (c *checker) isCollision(b breach) bool {
 	if slices.ContainsFunc(b.forbidden, c.IsOwn) && !(isImport(c.Draft) && c.createdNow(b.record)) {
 		return true
 	}
 	unseen := func(s crm.Stamp) bool { return !c.Saw(s) }
-	meet := func(own, other []crm.Stamp) bool {
+	concurrent := func(own, other []crm.Stamp) bool {
 		return slices.ContainsFunc(own, c.IsOwn) && slices.ContainsFunc(other, unseen)
 	}
-	return meet(b.sides[0], b.sides[1]) || meet(b.sides[1], b.sides[0])
+	return concurrent(b.sides[0], b.sides[1]) || concurrent(b.sides[1], b.sides[0])
 }
 
 func (c *checker) createdNow(r record) bool { return !c.before.get(r.e, r.ID).exists() }
 
 // report reports the breaches that the mutation made worse, and updates or closes the open review item, if
-// there is one. Of the other breaches, the item keeps those that it already names.
+// there is one. A breach in others stays in the item only if the item already lists its record.
 func (c *checker) report(inv *invariant, subject record, worse, others []breach) error {
 	item, err := c.OpenCollision(inv.name, subject.Ref())
 	if err != nil {

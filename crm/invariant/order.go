@@ -17,7 +17,7 @@ var (
 // AllowsTransition reports whether the status f of an order may change to the value although its
 // transitions do not allow that. There are two such cases:
 //
-//   - A cancellation or hold arrives after shipments that its author had not seen have completed the order.
+//   - Shipments complete the order, and then a concurrent cancellation or hold arrives.
 //     It applies, as it would have if it had arrived first.
 //   - A canceled order that was shipped or invoiced is confirmed again, which resolves that collision.
 func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value) bool {
@@ -52,7 +52,7 @@ func isInForce(invoice record) bool {
 }
 
 // FullyCredited reports whether r, a record of e, is an issued invoice whose credit notes cover its total.
-// Like a void invoice, it leaves its order lines to be invoiced again.
+// Like a void invoice, it allows its order lines to be invoiced again.
 func FullyCredited(e *crm.Entity, r *crm.Record) bool {
 	invoice := record{r, e}
 	return e.Name == "invoice" && isIssued(invoice) && !isInForce(invoice)
@@ -82,7 +82,7 @@ func (s *state) fulfillments(order record) []record {
 	return distinct(docs)
 }
 
-// reversals returns the remedies that take back the documents, as far as one edit can.
+// reversals returns the remedies that reverse the documents. It omits any that need more than one edit.
 func reversals(docs ...record) (out []decide.Remedy) {
 	for _, doc := range filter(docs, record.live) {
 		switch doc.e.Name {
@@ -147,8 +147,8 @@ func canceledAfterFulfillment(s *state, order record) (out []breach) {
 	return out
 }
 
-// fulfilledOnHold finds the shipments and invoices of an order that is on hold. A user may put the
-// remainder of an order on hold, but may not ship or invoice it then.
+// fulfilledOnHold finds the shipments and invoices of an order that is on hold. A user may put a
+// partly fulfilled order on hold, but may not ship or invoice an order while it is on hold.
 func fulfilledOnHold(s *state, order record) (out []breach) {
 	if !order.hasStatus("on_hold") {
 		return nil
@@ -217,7 +217,7 @@ func returnedBeyondShipped(s *state, order record) []breach {
 			t.shipped.Add(&t.shipped, n)
 		}
 	}
-	total, returns := new(big.Rat), []record(nil) // one breach for all products, so that merging two of them changes nothing
+	total, returns := new(big.Rat), []record(nil) // one breach for all products, so that merging two products does not look like a new breach
 	for _, product := range products {
 		if t := tallies[product]; t.returned.Cmp(&t.shipped) > 0 {
 			total.Add(total, excess(&t.returned, &t.shipped))
@@ -230,8 +230,8 @@ func returnedBeyondShipped(s *state, order record) []breach {
 	return []breach{{record: order, excess: total, others: returns, remedies: reversals(returns...)}}
 }
 
-// repricedAfterFulfillment finds the products and prices of an order that an invoice or shipment may
-// disagree with. A user may invoice at another price, and may price an order after it has shipped. A user
+// repricedAfterFulfillment finds the products and prices of an order that may differ from those invoiced
+// or shipped. A user may invoice at another price, and may price an order after it has shipped. A user
 // may not change an invoiced price or a shipped product on the order.
 func repricedAfterFulfillment(s *state, order record) (out []breach) {
 	for _, line := range s.lines(order) {
@@ -265,9 +265,9 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 	return out
 }
 
-// movedAfterFulfillment finds the invoices of an order that a user moved to another account, or its shipments
-// if it has no invoice. Shipments name no account, so any move contradicts them. A user may invoice another
-// account than the order's, and may move the order to the account that was invoiced.
+// movedAfterFulfillment checks an order that a user moved to another account. It finds the order's invoices
+// or, if there are none, its shipments. Shipments have no account field, so any move conflicts with them. A
+// user may invoice an account other than the order's, and may move the order to the invoiced account.
 func movedAfterFulfillment(s *state, order record) (out []breach) {
 	moved := order.stamps("account")
 	if slices.Equal(moved, order.stamps("created_at")) {

@@ -24,7 +24,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		recoverableWindow: meter.Gauges("backup_recoverable_window_seconds", "Time from the oldest backup in the target to the newest.", "target"),
 		lastDrillTime:     meter.Gauges("backup_drill_last_success_timestamp_seconds", "When a backup in the target last passed a restore drill, in Unix seconds; 0 if never.", "target"),
 		interval:          meter.Gauges("backup_interval_seconds", "Time between two scheduled backups.", "target"),
-		failures:          meter.Counters("backup_failures_total", "Failed attempts to list, create, announce or prune backups.", "target"),
+		failures:          meter.Counters("backup_failures_total", "Failed attempts to list, create or prune backups, or to notify the branches of a new backup.", "target"),
 	}
 	reg.MustRegister(m.lastBackupTime, m.lastRev, m.recoverableWindow, m.lastDrillTime, m.interval, m.failures)
 	return m

@@ -22,9 +22,9 @@ const (
 )
 
 const (
-	echoInterval = 50 * time.Millisecond // between the echoes of a burst, which do not wait for replies
+	echoInterval = 50 * time.Millisecond // time between echoes; each is sent without waiting for the previous reply
 	sampleBytes  = 256 << 10
-	replyTimeout = 10 * time.Second // limits dialing, and separately one burst of echoes
+	replyTimeout = 10 * time.Second // timeout for dialing; also the timeout for one burst of echoes
 	connTimeout  = 2 * time.Minute  // limits a whole connection; enough for a throughput sample at 20 kbit/s
 )
 

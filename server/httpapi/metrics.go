@@ -55,7 +55,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		served:                   meter.Counters("http_requests_total", "Requests served, by kind: read or write (from users and API clients), or other (probes, pages, administration, clients sent to another node).", "kind", "code_class"),
 		inFlight:                 meter.Gauge("http_requests_in_flight", "Requests in progress, including streams."),
 		requestSize:              meter.Histogram("http_request_size_bytes", "Size of request bodies."),
-		boundedRejections:        meter.Counter("read_bounded_rejected_total", "Bounded reads rejected because this node was too far behind."),
+		boundedRejections:        meter.Counter("read_bounded_rejected_total", "Bounded-staleness reads rejected because this node was too far behind."),
 		serviceAccountRejections: meter.InitSeries(meter.Counters("service_account_rejections_total", "Rejected requests of service accounts, by reason.", "reason"), rejectionReasons...),
 		denied:                   meter.InitSeries(meter.Counters("authz_denied_total", "Requests denied with 401 or 403, by error code.", "rule"), string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
 
@@ -73,8 +73,8 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	return m, reg.Register(meter.NewScrape(m.requestDuration, m.served, m.inFlight, m.requestSize, queries, reports, scanned, staleness, m.boundedRejections, m.serviceAccountRejections, m.denied))
 }
 
-// metricsHandler serves /metrics. It uses gzhttp because the standard library's gzip would take a third of
-// the time of a scrape at a master.
+// metricsHandler serves /metrics. It uses gzhttp because the standard library's gzip is slow: on a master,
+// it would account for a third of the scrape time.
 func metricsHandler(reg prometheus.Gatherer) http.Handler {
 	compressed, err := gzhttp.NewWrapper(gzhttp.CompressionLevel(1)) // the fastest level
 	if err != nil {

@@ -17,7 +17,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   const { TRADEPOST_ADDR: existingAddress, TRADEPOST_TOKEN_FILE: tokenFile } = process.env;
   if (existingAddress && tokenFile) {
     await ensureUser(existingAddress, await readFile(tokenFile, "utf8"));
-    project.provide("places", [{ name: "office", address: existingAddress, token: tokenFile }]);
+    project.provide("nodes", [{ name: "office", address: existingAddress, token: tokenFile }]);
     return async () => {};
   }
   const bench = fileURLToPath(new URL("../../bench", import.meta.url));
@@ -30,7 +30,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   for await (const line of createInterface({ input: node.stdout })) {
     const [address = "", token = ""] = line.split(" ");
     await ensureUser(address, await readFile(token, "utf8"));
-    project.provide("places", [{ name: "office", address, token }]);
+    project.provide("nodes", [{ name: "office", address, token }]);
     return async () => {
       node.kill("SIGINT");
       await stopped;

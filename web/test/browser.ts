@@ -21,7 +21,7 @@ interface Fixtures {
 // test user Ana is signed in at a node.
 export const test = base.extend<Fixtures>({
   // biome-ignore lint/correctness/noEmptyPattern: vitest derives the fixture's dependencies from this pattern
-  cluster: async ({}, use) => use(new Cluster(inject("places"))),
+  cluster: async ({}, use) => use(new Cluster(inject("nodes"))),
   browser: [
     // biome-ignore lint/correctness/noEmptyPattern: as above
     async ({}, use) => {

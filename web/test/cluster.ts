@@ -23,13 +23,13 @@ export interface ClusterNode {
 // Cluster is a running cluster with sample data: masters m1 to m3, and branches named after their cities.
 export class Cluster {
   constructor(
-    readonly places: ClusterNode[],
+    readonly nodes: ClusterNode[],
     readonly signInLinks: string[] = [], // the demo's sign-in links: first the salesperson's, then the admin's
   ) {}
 
   at(name: string): ClusterNode {
-    const node = this.places.find((p) => p.name === name);
-    if (!node) throw new Error(`no node ${name}; there are ${this.places.map((p) => p.name)}`);
+    const node = this.nodes.find((p) => p.name === name);
+    if (!node) throw new Error(`no node ${name}; there are ${this.nodes.map((p) => p.name)}`);
     return node;
   }
 
@@ -40,7 +40,7 @@ export class Cluster {
 
   // addUser creates a user who can sign in at every node.
   async addUser(email: string, name: string, ...flags: string[]): Promise<void> {
-    const branches = this.places.map((p) => p.name).filter((nodeName) => !/^m\d+$/.test(nodeName));
+    const branches = this.nodes.map((p) => p.name).filter((nodeName) => !/^m\d+$/.test(nodeName));
     await this.run("m1", "user", "add", email, "--name", name, "--signin-sites", branches.join(","), ...flags);
     await this.runWithInput("m1", password, "user", "password", email);
     await this.waitForSync();
@@ -85,13 +85,13 @@ export async function startCluster(branches: number, accounts: number): Promise<
     await exited;
     await rm(dir, { recursive: true, force: true });
   };
-  const places: ClusterNode[] = [];
+  const nodes: ClusterNode[] = [];
   const links: string[] = [];
   for await (const line of createInterface({ input: child.stdout })) {
     const [, name, address, token] = /^(\S+) +(?:master|replica) .* (http:\S+) +(\S+)$/.exec(line) ?? [];
-    if (name && address && token) places.push({ name, address, token });
+    if (name && address && token) nodes.push({ name, address, token });
     if (line.includes("/demo/signin?")) links.push(line.trim());
-    if (line.startsWith("Stop with")) return [new Cluster(places, links), stop];
+    if (line.startsWith("Stop with")) return [new Cluster(nodes, links), stop];
   }
   await stop();
   throw new Error("the cluster exited before it was ready");

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, inject, test } from "vitest";
 import { Cluster } from "./cluster";
 
 const resolvePath = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-const node = new Cluster(inject("places")).at("m1");
+const node = new Cluster(inject("nodes")).at("m1");
 let dir: string; // a standalone project, as an API user would create
 let token: string;
 

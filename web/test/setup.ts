@@ -3,7 +3,7 @@ import { buildBinary, type ClusterNode, startCluster } from "./cluster";
 
 declare module "vitest" {
   export interface ProvidedContext {
-    places: ClusterNode[];
+    nodes: ClusterNode[];
   }
 }
 
@@ -17,6 +17,6 @@ export default async function setup(project: TestProject): Promise<() => Promise
     await stop();
     throw error;
   }
-  project.provide("places", cluster.places);
+  project.provide("nodes", cluster.nodes);
   return stop;
 }

@@ -13,7 +13,7 @@ type swapper struct {
 	nearestSite []int     // by request: the serving site, or -1
 	bestCost    []float64 // by request: cost at that site
 	secondCost  []float64 // by request: cost at the second-best site
-	closingCost []float64 // by site: added request cost if it is closed, given the slot being considered for opening
+	closingCost []float64 // by site: increase in request cost from closing it, assuming that the candidate slot is opened
 }
 
 func newSwapper(m *model) *swapper {

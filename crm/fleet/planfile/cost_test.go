@@ -83,8 +83,8 @@ func TestMake_HeadOfficeIsServedWhereThatIsAllowed(t *testing.T) {
 		want    string
 	}{
 		{"{name: London, price: {platform: 1}}", false, "London serves platform for head office"},
-		{`{name: London, never: ["*"]}`, false, "no plan can satisfy this constraint together with: never platform at Amsterdam, London"},
-		{"{name: Paris, rent: 9}", true, "no plan can satisfy this constraint together with: never platform at Amsterdam;"},
+		{`{name: London, never: ["*"]}`, false, "must serve platform for head office, but the spec forbids that role at every master site (Amsterdam, London)"},
+		{"{name: Paris, rent: 9}", true, "forbids that role at every master site (Amsterdam);"},
 	} {
 		spec := mustReadSpec(t, `
 worth: 1

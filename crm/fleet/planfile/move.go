@@ -135,12 +135,12 @@ func (spec *Spec) assignHeadOfficeRoles(p *Plan) error {
 		}
 		eligible := slices.DeleteFunc(slices.Clone(masters), func(site string) bool { return spec.site(site).forbids(r.Name) })
 		if len(eligible) == 0 {
-			return fmt.Errorf("%s for head office, whose records only masters have: no plan can satisfy this constraint together with: never %[1]s at %s; allow it at one master",
+			return fmt.Errorf("a master must serve %s for head office, but the spec forbids that role at every master site (%s); allow it at one of them",
 				r.Name, strings.Join(masters, ", "))
 		}
 		servingSite := eligible[max(0, slices.Index(eligible, to.Leader))]
 		to.Sites[servingSite] = placement.Union(to.Sites[servingSite], []string{role})
-		p.Move.Notes = append(p.Move.Notes, fmt.Sprintf("%s serves %s for head office, whose records only masters have.", servingSite, role))
+		p.Move.Notes = append(p.Move.Notes, fmt.Sprintf("%s serves %s for head office, because only masters store its records.", servingSite, role))
 		if i := slices.IndexFunc(p.Sites, func(s SitePlan) bool { return s.Name == servingSite }); i >= 0 {
 			price := spec.site(servingSite).Price[r.Name]
 			p.Sites[i].Next = append(p.Sites[i].Next, r.Name)

@@ -20,7 +20,8 @@ const (
 // 1% of the accounts have a fifth of the records. The mean account has 3 contacts,
 // 2 orders, 1 opportunity, 4 activities and 0.3 cases.
 func (s *accountSize) choose(g *bulkGenerator) {
-	// The integral of 188,600 / (x+5000) for x from 0 to one million is one million.
+	// The constants give a mean weight of 1000: the integral of 188,600 / (x+5000) for x from 0 to
+	// one million is one million.
 	s.weight = 188_600_000 / (g.rand.IntN(1_000_000) + 5_000)
 	s.contacts = 1 + g.roundRandomly(2*s.weight)
 	s.orders = g.roundRandomly(2 * s.weight)
@@ -29,7 +30,7 @@ func (s *accountSize) choose(g *bulkGenerator) {
 	s.activities = g.roundRandomly(4 * s.weight)
 }
 
-// roundRandomly rounds thousandths up or down at random, which preserves the mean.
+// roundRandomly returns thousandths/1000, rounded up or down at random so that the mean is preserved.
 func (g *bulkGenerator) roundRandomly(thousandths int) int {
 	return (thousandths + g.rand.IntN(1000)) / 1000
 }

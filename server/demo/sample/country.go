@@ -62,8 +62,8 @@ var unknownCountry = country{locale: "en", zone: "UTC", currency: baseCurrency, 
 	nameConjunction: " & ", salutations: [2]string{"Ms.", "Mr."},
 	companyNames: []string{"% Manufacturing", "% Construction", "% Foods", "% Logistics", "% Hotels", "% Stores"}}
 
-// countryOf returns the country that the site names. If it names none, countryOf
-// returns the country that lists the site's city, or else unknownCountry.
+// countryOf returns the site's country. If s.Country is empty, it looks the country
+// up by city. It returns unknownCountry if nothing matches.
 func countryOf(s Site) *country {
 	for _, c := range countries {
 		matchesName := strings.EqualFold(c.code, s.Country) || strings.EqualFold(c.name, s.Country)

@@ -15,7 +15,7 @@ const setupActor = "sample"
 
 // Shared returns the requests that create what all sites share: users, products,
 // prices, exchange rates, letterheads, the service setup and a dashboard. They also
-// create the work of [Admin]. Apply them in order.
+// create the activities and opportunities of [Admin]. Apply them in order.
 func (c *Company) Shared() []crm.Request {
 	r := newRandom(c.seed, sharedStream-1)
 	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), articleOps(), dashboardOps(), c.adminOps())
@@ -125,7 +125,7 @@ const (
 )
 
 // serviceOps creates the queues and service levels. The general levels count
-// calendar time; each site's gold level counts the site's business hours.
+// all hours; each site's gold level counts only the site's business hours.
 func (c *Company) serviceOps() []crm.Op {
 	var ops []crm.Op
 	for _, q := range [][2]string{{serviceQueue, "Deliveries, returns and product questions."}, {billingQueue, "Invoices, payments and credit notes."},

@@ -33,7 +33,7 @@ export function startLiveUpdates(): () => void {
   };
 }
 
-// Dependencies is the type of a query's meta.shows, which says when to refetch the query. It either lists
+// Dependencies is the type of a query's meta.dependsOn, which says when to refetch the query. It either lists
 // the entities that the query depends on besides the one in its key, or is a function that decides from
 // the changed entity and the query's data.
 type Dependencies = string[] | ((entity: string, data: unknown) => boolean);
@@ -45,7 +45,7 @@ function dependsOn(
 ): boolean {
   if (queryEntity === entity && (kind === "list" || (kind === "item" && ids.has(id)))) return true;
   if (kind === "schema") return entity === "entity" || entity === "field";
-  const dependencies = (meta?.shows ?? []) as Dependencies;
+  const dependencies = (meta?.dependsOn ?? []) as Dependencies;
   return Array.isArray(dependencies) ? dependencies.includes(entity) : dependencies(entity, state.data);
 }
 

@@ -15,6 +15,6 @@ export const useOverview = (entity: "account" | "contact", id: string, limit: nu
     queryFn: ({ signal }) => get(`${entity}/${id}/overview`, { limit }, signal),
     placeholderData: (old) => old,
     meta: {
-      shows: ["contact", "opportunity", "order", "invoice", "case", "feedback", "activity", "shipment", "payment"],
+      dependsOn: ["contact", "opportunity", "order", "invoice", "case", "feedback", "activity", "shipment", "payment"],
     },
   });

@@ -68,7 +68,7 @@ export const useDashboards = () =>
 const dashboardKey = (id: string) => ["list", "dashboard_card", id];
 
 // dashboardDependsOn reports whether a change to the entity affects a dashboard. Until the dashboard has
-// loaded, any entity may.
+// loaded, it returns true for every entity.
 const dashboardDependsOn = (entity: string, response?: WithRevision<{ cards: Card[] }>) =>
   !response || ["dashboard", "saved_report", ...response.data.cards.map((c) => c.report.entity)].includes(entity);
 
@@ -77,7 +77,7 @@ export const useDashboard = (id: string) =>
   useQuery({
     queryKey: dashboardKey(id),
     queryFn: ({ signal }) => getWithRevision(`dashboards/${id}`, {}, signal),
-    meta: { shows: dashboardDependsOn },
+    meta: { dependsOn: dashboardDependsOn },
     enabled: id !== "",
   });
 

@@ -35,7 +35,7 @@ export const useDueItems = () =>
         (item) => item.overdue || (item.entity === "case" && Date.parse(item.due) - Date.now() < dueSoonMs),
       );
     },
-    meta: { shows: ["activity"] },
+    meta: { dependsOn: ["activity"] },
     refetchInterval: 60_000, // items become overdue without any change event
   });
 

@@ -17,7 +17,7 @@ export function useSidebar(entity: string, id: string): SidebarData & { error: E
   const { data = emptySidebar, error } = useQuery({
     queryKey: sidebarKey(entity, id),
     queryFn: ({ signal }) => get(`${entity}/${id}/sidebar`, {}, signal),
-    meta: { shows: ["file"] },
+    meta: { dependsOn: ["file"] },
   });
   return { ...data, error };
 }

@@ -19,6 +19,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Allocated", message: "Allocated" });
   i18n.t({ id: "label/Allocation", message: "Allocation" });
   i18n.t({ id: "label/Allocations", message: "Allocations" });
+  i18n.t({ id: "label/Allow sign-in for users of sites", message: "Allow sign-in for users of sites" });
   i18n.t({ id: "label/Amount", message: "Amount" });
   i18n.t({ id: "label/Annual revenue", message: "Annual revenue" });
   i18n.t({ id: "label/Anonymized records", message: "Anonymized records" });
@@ -397,7 +398,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Shipped date", message: "Shipped date" });
   i18n.t({ id: "label/Shipping address", message: "Shipping address" });
   i18n.t({ id: "label/Shortfall", message: "Shortfall" });
-  i18n.t({ id: "label/Sign-in for users of", message: "Sign-in for users of" });
   i18n.t({ id: "label/Site", message: "Site" });
   i18n.t({ id: "label/Sites", message: "Sites" });
   i18n.t({ id: "label/Size", message: "Size" });

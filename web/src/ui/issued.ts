@@ -9,8 +9,8 @@ const contentFields = new Set(
 );
 const balanceFields = new Set(["credited", "balance", "payment_status"]);
 
-// billingDocumentOf returns the name of the entity, or of the document that has it as its line, if that is an
-// invoice or credit note. Otherwise it returns "".
+// billingDocumentOf returns "invoice" for an invoice or invoice line, "credit_note" for a credit note or
+// credit note line, and "" for any other entity.
 export const billingDocumentOf = (entity: string): string => /^(invoice|credit_note)(_line)?$/.exec(entity)?.[1] ?? "";
 
 // isLocked reports whether a record is an issued or void invoice or credit note.

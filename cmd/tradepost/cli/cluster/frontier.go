@@ -36,8 +36,8 @@ func placementFrontier(c *cli.Env) *cobra.Command {
 		Use:   "frontier FILE",
 		Short: "Compare the cost and latency of adding more sites",
 		Long: `Show the best plan for the current sites plus 0, 1, 2 or more extra sites. Each row shows
-the monthly cost, the latency, and the latency that the last added site saves for its
-cost, in milliseconds per unit of currency. Site counts that would exceed the budget or a
+the monthly cost, the latency, and the milliseconds saved per unit of additional cost
+compared with the previous row. Site counts that would exceed the budget or a
 hard limit are omitted.`,
 		Example: "  tradepost plan frontier fleet.yaml --extra 8\n  tradepost plan frontier fleet.yaml --rtt cluster --demand cluster --role platform",
 		Args:    cli.WantArgs("FILE"),
@@ -45,7 +45,7 @@ hard limit are omitted.`,
 	p.register(cmd.Flags())
 	cmd.Flags().IntVar(&extra, "extra", 6, "maximum number of extra sites")
 	cmd.Flags().BoolVar(&fromScratch, "from-scratch", false, "ignore the current sites")
-	cmd.Flags().StringVar(&roleName, "role", "", "service to show latency for (default: the service with the most requests)")
+	cmd.Flags().StringVar(&roleName, "role", "", "role to show latency for (default: the role with the most requests)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if extra < 0 {
 			return cli.UsageError("--extra", "invalid value %d: must be 0 or greater", extra)

@@ -18,8 +18,8 @@ func searchCommand(c *cli.Env) *cobra.Command {
 		Use: "search WORD...", Short: "Search records by text or phone number", Args: cli.WantArgs("WORD..."),
 		Long: `Search names, numbers, notes and other searchable fields. Each WORD must match the
 beginning of a word in the record, or any part of a word in Chinese, Japanese, Korean or
-Thai. An exact name comes first. Accents and phone number formatting are ignored, and a
-national phone number belongs to the site's country. If nothing matches, the search
+Thai. Exact name matches are listed first. Accents and phone number formatting are ignored.
+A phone number without a country code uses the site's. If nothing matches, the search
 allows one wrong letter in a word.`,
 		Example: `  tradepost search hausler --entity account,contact
   tradepost search 020 7946 0199`,

@@ -23,7 +23,7 @@ function FormatSelect({ setup, onChange, setting, label, description, options, a
     <Select
       label={label}
       description={description}
-      error={ambiguous && !setup[setting] && i18n.t("The file does not show its format. Select one.")}
+      error={ambiguous && !setup[setting] && i18n.t("The format could not be detected. Select one.")}
       data={[
         { value: "", label: i18n.t("Detect from the file") },
         ...Object.entries(options).map(([value, label]) => ({ value, label })),

@@ -112,7 +112,8 @@ export function mappingTargetsOf(schema: Schema, entity: Entity): MappingTarget[
       ? [{ value: "first_name+last_name", label: `${first.label} + ${last.label}`, field: { ...last, label: "" } }]
       : [];
   const amount = fieldOf(entity, "currency") ? undefined : writableFields.find((f) => f.money);
-  const currency = amount ? [{ value: "currency", label: i18n.t("Currency"), field: amount }] : []; // of the row's amounts
+  // If the entity has no currency field, a Currency column sets the currency of all amounts in the row.
+  const currency = amount ? [{ value: "currency", label: i18n.t("Currency"), field: amount }] : [];
   return [...fullName, ...writableFields.flatMap((field) => fieldTargets(schema, field)), ...currency];
 }
 

@@ -138,7 +138,7 @@ export function DocumentProgress({ document, item, lines, busy }: Props) {
           {runAction.error.message}
         </Alert>
       )}
-      <FollowUpDocuments document={document.name} item={item} />
+      <RelatedDocuments document={document.name} item={item} />
       {dialog === "pay" && <PaymentDialog invoice={item} onClose={() => setDialog(undefined)} />}
       {(dialog === "ship" || dialog === "invoice" || dialog === "credit" || dialog === "return") && (
         <QuantitiesDialog
@@ -153,7 +153,7 @@ export function DocumentProgress({ document, item, lines, busy }: Props) {
   );
 }
 
-interface FollowUpSpec {
+interface RelatedSpec {
   entity: string;
   fields: string[];
   appliesTo: (item: Item) => boolean;
@@ -161,7 +161,7 @@ interface FollowUpSpec {
 
 const amountOf = (value: unknown) => Number((value as { amount?: string } | undefined)?.amount ?? 0);
 
-const followUpsByEntity: Record<string, FollowUpSpec[]> = {
+const relatedByEntity: Record<string, RelatedSpec[]> = {
   quote: [
     { entity: "order", fields: ["status", "order_date", "total"], appliesTo: (q) => q.status === "closed_accepted" },
   ],
@@ -175,14 +175,14 @@ const followUpsByEntity: Record<string, FollowUpSpec[]> = {
   ],
 };
 
-// FollowUpDocuments lists the documents created from this one.
-function FollowUpDocuments({ document, item }: { document: string; item: Item }) {
-  return followUpsByEntity[document]
+// RelatedDocuments lists the documents created from this one.
+function RelatedDocuments({ document, item }: { document: string; item: Item }) {
+  return relatedByEntity[document]
     ?.filter((f) => f.appliesTo(item))
-    .map((f) => <FollowUpList key={f.entity} {...f} document={document} id={item.id} />);
+    .map((f) => <RelatedList key={f.entity} {...f} document={document} id={item.id} />);
 }
 
-function FollowUpList({ document, id, entity, fields }: FollowUpSpec & { document: string; id: string }) {
+function RelatedList({ document, id, entity, fields }: RelatedSpec & { document: string; id: string }) {
   const list = useQuery({
     queryKey: ["list", entity, "of", document, id],
     queryFn: ({ signal }) => fetchPage(entity, { filter: `${document} == "${id}"`, limit: 20, expand: "*" }, signal),

@@ -83,7 +83,7 @@ export function EncryptedValue({ field, item }: { field: Field; item: Item }) {
                 disabled={revealValue.isPending || reason.trim() === ""}
                 onClick={() => revealValue.mutate(true)}
               >
-                {i18n.t("Copy without showing")}
+                {i18n.t("Copy to clipboard")}
               </Button>
             </Group>
           </Stack>

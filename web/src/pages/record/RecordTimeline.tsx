@@ -32,7 +32,7 @@ export function RecordTimeline({ entity, id }: { entity: string; id: string }) {
       return { events, more: activities.next !== undefined };
     },
     placeholderData: (old) => old,
-    meta: { shows: ["activity", "stage_change"] },
+    meta: { dependsOn: ["activity", "stage_change"] },
   });
   if (!timeline.data) return null;
   return (

@@ -56,11 +56,16 @@ function describeCollision(invariant: string | undefined, title: string): string
         title,
       });
     case "fulfilled_within_order":
-      return i18n.t("Edits at two sites have left more of order {title} shipped or invoiced than is ordered.", {
+      return i18n.t(
+        "After edits at two sites, the shipped or invoiced quantity of order {title} exceeds the ordered quantity.",
+        {
+          title,
+        },
+      );
+    case "return_within_shipped":
+      return i18n.t("After edits at two sites, the returned quantity of order {title} exceeds the shipped quantity.", {
         title,
       });
-    case "return_within_shipped":
-      return i18n.t("Edits at two sites have left more of order {title} returned than was shipped.", { title });
     case "settled_invoice_kept":
       return i18n.t("One site deleted invoice {title} while another recorded a payment or credit note for it.", {
         title,
@@ -70,11 +75,13 @@ function describeCollision(invariant: string | undefined, title: string): string
         title,
       });
     case "credit_within_invoice":
-      return i18n.t("Edits at two sites have left more of invoice {title} credited than was invoiced.", { title });
+      return i18n.t("After edits at two sites, the credited amount of invoice {title} exceeds its total.", { title });
     case "credit_not_negative":
-      return i18n.t("Edits at two sites have left credit note {title} issued with a negative total.", { title });
+      return i18n.t("After edits at two sites, credit note {title} is issued with a negative total.", { title });
     case "refund_within_paid":
-      return i18n.t("Edits at two sites have left more refunded on invoice {title} than was paid.", { title });
+      return i18n.t("After edits at two sites, the refunded amount of invoice {title} exceeds the amount paid.", {
+        title,
+      });
     case "payment_matches_invoice_account":
       return i18n.t(
         "Payment {title} is allocated to an invoice of another account. Unlink the payment, or correct its account.",
@@ -84,7 +91,7 @@ function describeCollision(invariant: string | undefined, title: string): string
       return i18n.t("One site issued invoice {title} while another left one of its lines without a price.", { title });
     case "payment_within_invoice":
       return i18n.t(
-        "Payments or credit notes from two sites add up to more than invoice {title}. Refund the difference, or take back a payment or credit note that was recorded in error.",
+        "Payments or credit notes from two sites add up to more than invoice {title}. Refund the difference, or reverse a payment or credit note that was recorded in error.",
         { title },
       );
     case "recorded_once":

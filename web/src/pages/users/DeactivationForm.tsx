@@ -24,7 +24,7 @@ function useOwnedCounts(user: User) {
   );
   return useQuery({
     queryKey: ["list", "owned", user.id],
-    meta: { shows: ownableEntities },
+    meta: { dependsOn: ownableEntities },
     enabled: entities.length > 0,
     queryFn: ({ signal }) =>
       Promise.all(
