@@ -50,12 +50,17 @@ func (q *commitQueue) add(c *commit) {
 	q.queue = append(q.queue, c)
 }
 
-// take removes and returns the oldest requests, up to maxGroupSize.
-func (q *commitQueue) take() []*commit {
+// fill moves the oldest requests to the end of group, until that has maxGroupSize requests. base is the state
+// that they will be validated against, or nil if it will be opened later. If base is outdated, fill moves nothing,
+// because their authors may have read a newer state.
+func (q *commitQueue) fill(group []*commit, base *store.Tx) []*commit {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n := min(len(q.queue), maxGroupSize)
-	group := slices.Clone(q.queue[:n])
+	if base != nil && !base.IsLatest() {
+		return group
+	}
+	n := min(len(q.queue), maxGroupSize-len(group))
+	group = append(group, q.queue[:n]...)
 	q.queue = slices.Delete(q.queue, 0, n)
 	return group
 }
@@ -116,7 +121,7 @@ func (r *Replica) commit(ctx context.Context, c *commit) (crm.Receipt, error) {
 func (r *Replica) writeUntilDone(c *commit) {
 	defer func() { r.commits.writerToken <- struct{}{} }()
 	for !c.finished() {
-		r.writeGroup(r.commits.take())
+		r.writeGroup()
 	}
 }
 
@@ -129,29 +134,40 @@ func (c *commit) finished() bool {
 	}
 }
 
-// writeGroup saves a group to the journal with one fsync and then completes its requests.
-func (r *Replica) writeGroup(group []*commit) {
-	for _, c := range group {
-		c.err = errWritePanicked
-		defer close(c.done)
-	}
+// writeGroup saves the queued requests to the journal with one fsync and then completes them. Requests that
+// arrive while it validates the others join the group. Otherwise the first caller to return from a large group
+// would get a transaction of its own, and the rest would wait for its fsync.
+func (r *Replica) writeGroup() {
+	group, err := r.commits.fill(nil, nil), error(errWritePanicked)
+	defer func() {
+		for _, c := range group {
+			if err != nil {
+				c.receipt, c.err = crm.Receipt{}, fmt.Errorf("save edit: %w", err)
+			}
+			close(c.done)
+		}
+	}()
 	var w *writer
-	err := r.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
+	result := r.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
 		if w, err = r.newWriter(j, tx); err != nil {
 			return err
 		}
-		return w.processAll(group)
+		for i := 0; i < len(group); i++ {
+			if group[i].err, err = w.process(group[i]); err != nil {
+				return err
+			}
+			if i == len(group)-1 {
+				group = r.commits.fill(group, tx)
+			}
+		}
+		return w.finish(group[0].requestedAt)
 	})
-	if errors.Is(err, errNothingToWrite) {
-		err = nil
-	} else if err == nil || isUnsynced(err) {
+	if errors.Is(result, errNothingToWrite) {
+		result = nil
+	} else if result == nil || isUnsynced(result) {
 		r.publishWrite(w)
 	}
-	for _, c := range group {
-		if err != nil {
-			c.receipt, c.err = crm.Receipt{}, fmt.Errorf("save edit: %w", err)
-		}
-	}
+	err = result
 }
 
 // errWritePanicked is returned to the other requests of a group if writing it panics.
@@ -203,18 +219,12 @@ func (r *Replica) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
 	return &writer{rebaser: rb, r: r, identity: id, baseRev: baseRev}, err
 }
 
-// processAll saves each request, validating it against the state left by the previous ones. An invalid
-// request does not affect the others. The returned error is a store failure.
-func (w *writer) processAll(group []*commit) (err error) {
-	for _, c := range group {
-		if c.err, err = w.process(c); err != nil {
-			return err
-		}
-	}
+// finish makes the writes that a group needs only once. now is the time of its first request.
+func (w *writer) finish(now time.Time) error {
 	if w.savedCount == 0 {
 		return errNothingToWrite
 	}
-	if err := w.j.ExpireKeys(group[0].requestedAt.UnixMilli()); err != nil {
+	if err := w.j.ExpireKeys(now.UnixMilli()); err != nil {
 		return err
 	}
 	return w.j.SetIdentity(w.identity)
@@ -254,7 +264,8 @@ func (w *writer) evaluate(req crm.Request) (j evaluation, refusal, failure error
 	return evaluation{m, encoded, dec}, dec.TrialErr(m.Intent), nil
 }
 
-// process validates the request and saves it. refusal and failure have the same meaning as for evaluate.
+// process validates the request against the state left by the previous ones, and saves it.
+// refusal and failure have the same meaning as for evaluate.
 func (w *writer) process(c *commit) (refusal, failure error) {
 	if err := w.checkIdempotencyKey(c); err != nil {
 		return err, nil

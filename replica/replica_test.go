@@ -407,6 +407,38 @@ func TestCommit_GroupsShareOneTransaction(t *testing.T) {
 	})
 }
 
+// A request joins the group that is being validated, unless its author may have read a newer base.
+func TestCommit_LateRequestJoinsGroup(t *testing.T) {
+	for baseChanges, wantTransactions := range map[bool]uint64{false: 1, true: 2} {
+		bubble(t, func(t *testing.T) {
+			m := newScriptedMaster(t)
+			b := start(t, m, t.TempDir())
+			m.disconnect()
+			synctest.Wait()
+			before := b.journal.Stats().Commits
+			request := func(name string) crm.Request {
+				return crm.Request{Actor: "bea", Ops: []crm.Op{account(name, text(accTerritory, "north"))}}
+			}
+			late := make(chan error)
+			sendLate := func(*store.JournalTx) (err error) {
+				if baseChanges {
+					err = b.base.Update(func(*store.Tx) error { return nil })
+				}
+				go func() {
+					_, err := b.Commit(t.Context(), request("late"))
+					late <- err
+				}()
+				synctest.Wait()
+				return err
+			}
+			_, err := b.Replica.commit(t.Context(), &commit{req: request("first"), extraWrite: sendLate})
+			b.want(errors.Join(err, <-late), nil)
+			b.want(b.journal.Stats().Commits-before, wantTransactions)
+			b.wantConsistent()
+		})
+	}
+}
+
 func TestCommit_DiskFullAcknowledgesNothing(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScriptedMaster(t)

@@ -49,6 +49,8 @@ type file struct {
 
 	syncFailed atomic.Bool // whether writeErr is set because a sync failed, rather than because a Disk hook panicked; readable without holding writerMu
 
+	lastCommitID atomic.Int64 // bbolt ID of the last transaction that began to commit; set before its writes are visible
+
 	statsMu sync.Mutex // protects stats
 	stats   Stats      // the commit counters
 

@@ -75,6 +75,10 @@ func (t *transaction) end(writable bool) {
 // Writable reports whether the transaction may write.
 func (t *transaction) Writable() bool { return t.bolt.Writable() }
 
+// IsLatest reports whether no other transaction can have read a newer state of the file yet. It may return false
+// for the latest state, such as during a commit or after a failed one.
+func (t *transaction) IsLatest() bool { return t.f.lastCommitID.Load() <= int64(t.bolt.ID()) }
+
 // Rollback ends the transaction without effect. After Commit it does nothing.
 func (t *transaction) Rollback() error {
 	if t.done {
@@ -91,6 +95,7 @@ func (t *transaction) commit() error {
 	if t.done || !t.bolt.Writable() {
 		return t.f.wrapError("commit", berrors.ErrTxNotWritable)
 	}
+	t.f.lastCommitID.Store(int64(t.bolt.ID()))
 	t.f.changes.add(t.bolt.ID(), t.changed)
 	stats, err := t.commitAndEnd()
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 const (
 	mutationRows  = 100 // may be exceeded to keep an order's lines together
 	mutationBytes = 40 << 10
-	maxInFlight   = 9 // concurrent mutations; limited because they delay users' edits and their transaction is held in memory
+	maxInFlight   = 8 // concurrent mutations; limited because they delay users' edits and their transaction is held in memory
 )
 
 // A step is the op for one row, or for one record created for a link.
