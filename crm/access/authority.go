@@ -18,9 +18,9 @@ type Author struct {
 // AuthorOf returns the author of the edit with that stamp.
 func AuthorOf(s crm.Stamp) Author { return Author{Actor: s.Actor, Node: s.Node} }
 
-// ChangedAtOtherBranch reports whether r was restored, or one of the edits with the given stamps was made, at a
-// branch other than the author's node. Work that r defines must then not run, because that branch would
-// borrow the author's authority.
+// ChangedAtOtherBranch reports whether a branch other than the author's node restored r or made one of the edits
+// with the given stamps. If so, the work that r defines must not run, because the other branch's changes would
+// run with the author's permissions.
 func (a Author) ChangedAtOtherBranch(v crm.View, r *crm.Record, edits []crm.Stamp) (bool, error) {
 	nodes := []crm.NodeID{crm.NodeID(r.Value(crm.FieldRestored).Int())}
 	for _, s := range edits {
@@ -72,8 +72,8 @@ func LimitOf(v crm.View, n crm.NodeID) (TerritoryLimit, error) {
 	return (&Scope{view: v, site: node.Value(crm.NodeSite).Str()}).heldTerritories()
 }
 
-// Narrow returns s, a scope in v, limited to the territories of l. s is nil if the actor is unrestricted,
-// and may be modified.
+// Narrow limits s, a scope in v, to the territories of l and returns the result. It may modify s. Pass nil for an
+// unrestricted actor.
 func (l TerritoryLimit) Narrow(v crm.View, s *Scope) *Scope {
 	if l == nil {
 		return s

@@ -24,8 +24,8 @@ func BreakGlassOf(v crm.View, actor string, node crm.NodeID, now time.Time) (*cr
 	return nil, nil
 }
 
-// breakGlassValidAt reports whether the grant is valid at the node. A grant that a branch made is valid only
-// at that node, and never gives full access, even if its role has gained it since.
+// breakGlassValidAt reports whether the grant is valid at the node. A grant made at a branch is valid only at
+// that node. It never gives full access, even if its role was later changed to have full access.
 func breakGlassValidAt(s *crm.Schema, grant *crm.Record, node crm.NodeID) bool {
 	site := grant.Cell(crm.BreakGlassSite)
 	return site == nil || site.Stamp.Node == node && !grantsFullAccess(s, grant)
@@ -35,8 +35,8 @@ func grantsFullAccess(s *crm.Schema, grant *crm.Record) bool {
 	return rolesOf(s, []string{grant.Value(crm.BreakGlassRole).Str()}, Read).fullAccess
 }
 
-// checkBreakGlass validates the mutation's changes to break-glass grants and their alerts. A grant is
-// requested, takes effect at most once, and ends; package decide keeps its expiration time from moving forward.
+// checkBreakGlass validates the mutation's changes to break-glass grants and their alerts. A grant is requested,
+// takes effect at most once, and ends. Package decide ensures that it is never extended.
 func checkBreakGlass(d *decide.Draft) error {
 	for before, after := range d.Changes() {
 		var err error

@@ -7,10 +7,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// canReadCollision reports whether the actor can read a review item as far as its related records and
-// remedies are concerned. One readable related record is enough, so that a shipping clerk sees that a
-// canceled order was shipped even if it was also invoiced. Of the other related records, the item may hold
-// only what a link would disclose, plus the status that a remedy sets.
+// canReadCollision checks the actor's read access to a review item's related records and remedies. One readable
+// related record is enough, so that a shipping clerk sees that a canceled order was shipped even if it was also
+// invoiced. For the unreadable records, the item may disclose only what a link to them would, plus the status
+// that a remedy sets.
 func (s *Scope) canReadCollision(item referencingRow) (bool, error) {
 	related := item.Value(crm.ReviewRelated).Set()
 	concernsActor := len(related) == 0
@@ -48,7 +48,7 @@ func (s *Scope) canReadCollision(item referencingRow) (bool, error) {
 	return concernsActor, nil
 }
 
-// canReadValues reports whether the actor can read the values other than a status that the op sets.
+// canReadValues reports whether the actor can read the values that the op sets, ignoring the status field.
 func (s *Scope) canReadValues(item referencingRow, op crm.OpJSON) (bool, error) {
 	hasValues := false
 	for name, value := range op.Fields {

@@ -56,15 +56,15 @@ func (s *Scope) mayLinkTo(l decide.Link) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if target == nil { // if its creation was rejected, the decision says so and groups the two edits
+	if target == nil { // if its creation was rejected, Decide reports that and links the two review items
 		_, refused, err := s.view.Refused(l.Ref())
 		return refused, err
 	}
 	return s.CanRead(rowOf(target))
 }
 
-// authorizeLinks is CheckLinks for the masters, which check a branch's edit again. A replica has already
-// checked it, and would only add the targets to the records that the edit must be rebased for.
+// authorizeLinks runs CheckLinks at the masters, which check a branch's edit again. A replica skips it: the links
+// are already checked there, and reading their targets would cause needless rebases when they change.
 func (s *Scope) authorizeLinks(d *decide.Draft) error {
 	if d.Optimistic() {
 		return nil
@@ -83,8 +83,8 @@ func (s *Scope) authorizeLinks(d *decide.Draft) error {
 	return s.refuse(d, r, denied)
 }
 
-// textReferences lists the entities whose records affect the record that their fields "entity" and "record"
-// name.
+// textReferences lists the entities whose records affect another record, which they identify by the text fields
+// "entity" and "record".
 var textReferences = map[string]bool{"share": true, "file": true, "dismissed_duplicate": true}
 
 // checkBranchReferences refuses a branch's change to a share, file or dismissed duplicate of a record that its
@@ -114,7 +114,7 @@ func checkBranchReferences(d *decide.Draft) error {
 		if err != nil {
 			return err
 		}
-		// A share of a missing record would take effect when another site creates it, as an import does.
+		// A share of a missing record would take effect if another site later created that ID, as an import can.
 		if target != nil && !d.Writable(target) || target == nil && e.Name == "share" && !r.Deleted {
 			return d.Refuse(&crm.Error{Code: crm.CodeTerritory, Item: e.Name, Message: "its record is not in the territories of the site where the edit was made; head office can apply the edit"})
 		}

@@ -5,9 +5,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// checkPlacement refuses an op that creates a record in a territory that the actor's site does not hold, or
-// moves one there. Without it, a record's owner could put the record anywhere by editing at a master, which holds
-// all territories. It returns the record and the error to show, or a nil error if the op is allowed.
+// checkPlacement refuses an op that creates a record in, or moves it to, a territory that the actor's site does
+// not hold. Without this check, a record's owner could put it in any territory by editing at a master, which
+// holds them all. It returns the record and the error to show, or a nil error if the op is allowed.
 func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.Error, error) {
 	e := d.Schema().EntityByID(op.Entity)
 	if e.System || e.IsSettings() && e.Home != crm.HomeRoot || e.Home == crm.HomeShared || s.customerIdentity != nil || actionOf(op) == Delete {
@@ -34,8 +34,8 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 	return after, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you put a record in a territory that your site does not hold; choose one of your site's territories, or ask an administrator"}, nil
 }
 
-// changesSharing reports whether a record that chooses its own territory enters or leaves the shared one. before
-// is nil for a new record.
+// changesSharing reports whether a record with its own territory field moves into or out of the shared territory.
+// before is nil for a new record.
 func changesSharing(e *crm.Entity, before, after *crm.Record) bool {
 	f := e.Field("territory")
 	if f == nil || e.Parent != "" {

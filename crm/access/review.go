@@ -20,7 +20,7 @@ func (s *Scope) checkResolution(item *crm.Record, op *crm.Op, ops []crm.Op) (*cr
 func (s *Scope) mayResolve(item *crm.Record) (bool, error) {
 	source := referencingRow{Row: rowOf(item), author: item.Value(crm.ReviewActor).Str()}
 	switch item.Value(crm.ReviewKind).Str() {
-	case crm.KindNotice, crm.KindAlert: // closing these decides nothing about a record
+	case crm.KindNotice, crm.KindAlert: // closing these does not affect any record
 		return s.canReadReferenced(source.Row)
 	case "rejected", "parked": // the edit was not applied, and its author may withdraw it
 		if crm.FoldCase(source.author) == crm.FoldCase(s.actor) {
@@ -39,8 +39,8 @@ func (s *Scope) mayResolve(item *crm.Record) (bool, error) {
 	if f := e.Field(item.Value(crm.ReviewField).Str()); f != nil && slices.Contains(s.grants[e.ID].denied[Edit], f.ID) {
 		return false, nil
 	}
-	// A collision is about the records that collide. Two invoices for one order are for billing to accept,
-	// not for the owner of the order and its lines.
+	// Resolving a collision requires permission to edit the colliding records. For example, if an order has two
+	// invoices, billing staff resolve that, not the owner of the order and its lines.
 	hasColliding := false
 	if item.Value(crm.ReviewKind).Str() == crm.KindCollision {
 		for _, ref := range item.Value(crm.ReviewRelated).Set() {
@@ -77,9 +77,8 @@ func (s *Scope) mayEditReferenced(source referencingRow, e *crm.Entity, id crm.R
 	return s.may(Create, row)
 }
 
-// appliesRemedy reports whether closing resolves the item together with an edit of a record that one of its
-// remedies changes. That edit needs its own permission, and the item stays open if a part of the collision
-// remains.
+// appliesRemedy reports whether the op closing resolves the item with one of its remedies, and ops also edit that
+// remedy's record. That edit is authorized separately, and the item stays open if part of the collision remains.
 func appliesRemedy(schema *crm.Schema, item *crm.Record, closing *crm.Op, ops []crm.Op) bool {
 	var remedies []crm.Remedy
 	result := closing.Draft()

@@ -18,8 +18,8 @@ func (p permission) asDefaultFor(e *crm.Entity) permission {
 	return p
 }
 
-// mayChangeSetting reports whether the access level allows changing r, a setting of entity e. Shares do not
-// count, and below All a site setting must belong to the actor's site.
+// mayChangeSetting reports whether the access level allows changing r, a setting of entity e. Shares are ignored.
+// Unless the level is All, a site setting must belong to the actor's site.
 func (s *Scope) mayChangeSetting(l Level, e *crm.Entity, r Row) (bool, error) {
 	if l != All && isSiteBound(e) && !e.BelongsToSite(r.Value, s.site) {
 		return false, nil
@@ -27,7 +27,8 @@ func (s *Scope) mayChangeSetting(l Level, e *crm.Entity, r Row) (bool, error) {
 	return s.levelCovers(l, r)
 }
 
-// isSiteBound reports whether e holds site settings other than users. Only full access can give a user a site.
+// isSiteBound reports whether e's records are site settings. Users are excluded, because setting a user's site
+// requires full access.
 func isSiteBound(e *crm.Entity) bool { return e.Scope == crm.ScopeSite && e.Name != "user" }
 
 // authorizeSettings refuses a mutation that changes a setting without permission. Unlike authorize, it also
@@ -67,7 +68,8 @@ func (s *Scope) settingDenial(e *crm.Entity, a Action) *crm.Error {
 	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: fmt.Sprintf("your role does not let you %s %s; ask an administrator to make this change at head office", a, what)}
 }
 
-// checkSettingAttachments gives the files that are attached to a setting the scope of that setting.
+// checkSettingAttachments refuses a change to a file that is attached to a setting, unless the author's node may
+// change that setting.
 func checkSettingAttachments(d *decide.Draft) error {
 	if d.AtMaster() {
 		return nil

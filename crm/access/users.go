@@ -7,8 +7,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// checkUserChanges limits a branch to the users that it manages. It ignores the actor, which a branch can
-// claim freely.
+// checkUserChanges lets a branch change only the users that it manages. It ignores the actor, because a branch
+// can claim any actor.
 func checkUserChanges(d *decide.Draft) error {
 	e := d.Schema().Entity("user")
 	if e == nil {
@@ -99,8 +99,8 @@ func (u userEntity) branchMaySetCredential(d *decide.Draft, credential *crm.Reco
 	return u.isManagedByBranch(d, user)
 }
 
-// isManagedByBranch reports whether the user belongs to the author's site, and has no role that reaches beyond
-// it, including through break-glass access.
+// isManagedByBranch reports whether the user belongs to the author's site and has no role, including a
+// break-glass role, that gives access beyond that site.
 func (u userEntity) isManagedByBranch(d *decide.Draft, user *crm.Record) (bool, error) {
 	reachesBeyondSite := func(role string) bool { return ReachesBeyondSite(d.Schema(), role) }
 	if crm.FoldCase(u.value(user, "site").Str()) != crm.FoldCase(d.Site()) || slices.ContainsFunc(u.value(user, "roles").Set(), reachesBeyondSite) {
@@ -110,8 +110,9 @@ func (u userEntity) isManagedByBranch(d *decide.Draft, user *crm.Record) (bool, 
 	return breakGlass == nil || !reachesBeyondSite(breakGlass.Value(crm.BreakGlassRole).Str()), err
 }
 
-// checkApprover refuses the approval of break-glass access beyond a site by a user whose credentials a branch
-// has set. Otherwise the branch could sign in at a master as both the requester and the approver.
+// checkApprover refuses the approval of a break-glass role with access beyond one site, if the approver's
+// credentials were set at a branch. Otherwise that branch could sign in at a master as both the requester and the
+// approver.
 func (u userEntity) checkApprover(d *decide.Draft) error {
 	for before, after := range d.Changes() {
 		if after.Entity != crm.EntityBreakGlass || !hasUniqueEmail(u.Entity) {
@@ -133,8 +134,9 @@ func (u userEntity) checkApprover(d *decide.Draft) error {
 	return nil
 }
 
-// ReachesBeyondSite reports whether a role gives access to more than its holder's site: to the records of
-// all territories, to system records other than break-glass grants, or to edit other users.
+// ReachesBeyondSite reports whether a role gives a user access beyond the user's own site. That is the case if it
+// allows reading records in all territories, accessing system records other than break-glass grants, or editing
+// other users.
 func ReachesBeyondSite(s *crm.Schema, role string) bool {
 	r := rolesOf(s, []string{role}, Read)
 	return r.fullAccess || slices.ContainsFunc(s.Entities, func(e *crm.Entity) bool {

@@ -13,7 +13,7 @@ func assignHistorical(d *decider, e *crm.Entity, r *crm.Record, f *crm.Field, op
 	switch {
 	case e.System || !op.Kind.MayCreate() || v.Kind() != crm.Instant:
 		return reject(crm.CodeReadOnly, f.Name, "the field is set by the system")
-	case op.Kind == crm.OpFill: // another node created the record first, and it keeps its time
+	case op.Kind == crm.OpFill: // another node created the record first; keep the existing time
 		return nil
 	case v.Int() > d.env.HLC.Millis():
 		return reject(crm.CodeInvalid, f.Name, "%s is in the future; check the date and its time zone", v)
@@ -25,9 +25,9 @@ func assignHistorical(d *decider, e *crm.Entity, r *crm.Record, f *crm.Field, op
 	return nil
 }
 
-// DescribesPast reports whether the mutation describes r as it became at some earlier time, so that the
-// mutation's own time is not the time of any event in r. That holds for an import, and for a new record
-// whose creation time is in the past.
+// DescribesPast reports whether the mutation records r as historical data, in which case the mutation's time must
+// not be used as the time of an event in r. That is true for an import, and for a new record whose creation time
+// is in the past.
 func (dr *Draft) DescribesPast(r *crm.Record) bool {
 	created := r.Cell(crm.FieldCreatedAt)
 	return dr.IsImport() || created != nil && created.Stamp == dr.d.stamp && created.Value.Int() < dr.d.env.HLC.Millis()

@@ -36,7 +36,7 @@ func grantBreakGlass(d *decider) {
 	}
 }
 
-// shortenBreakGlass sets the expiration time of a break-glass grant, which only ever moves back. Ending a
+// shortenBreakGlass sets the expiration time of a break-glass grant, which can only be made earlier. Ending a
 // grant that has already ended changes nothing, so two nodes can end it concurrently.
 func shortenBreakGlass(d *decider, r *crm.Record, until crm.Value) error {
 	switch {

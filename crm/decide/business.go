@@ -17,8 +17,8 @@ type Business interface {
 	// Derives reports whether Derive would set this field of the record in its current state, overriding user
 	// input.
 	Derives(*Draft, *crm.Record, *crm.Field) (bool, error)
-	// AllowsTransition reports whether the field of the record may change to the value, although the field's
-	// transitions do not allow it.
+	// AllowsTransition reports whether the record's field may change to the value even though the field's
+	// transitions forbid it.
 	AllowsTransition(*Draft, *crm.Record, *crm.Field, crm.Value) bool
 	// Validate returns the error for the first rule that the records violate after all ops and Derive. The
 	// error comes from [Draft.Violation] or [Draft.Refuse].
@@ -26,7 +26,7 @@ type Business interface {
 	// MayDisclose reports whether an error shown to the edit's author may identify the given record, which
 	// blocks the edit.
 	MayDisclose(*Draft, *crm.Record) (bool, error)
-	// ReachesBeyondSite reports whether a role gives access to more than the site of its holder.
+	// ReachesBeyondSite reports whether a role gives a user access to data outside the user's own site.
 	ReachesBeyondSite(s *crm.Schema, role string) bool
 }
 

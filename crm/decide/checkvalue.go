@@ -46,7 +46,7 @@ func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
 // can read it and the author's site holds it.
 func (d *decider) rejectDuplicateKey(entityID crm.EntityID, f *crm.Field, v crm.Value, holderID crm.RecordID) error {
 	e := d.Schema().EntityByID(entityID)
-	if f.Series != "" && !d.env.AtMaster && d.env.Rev != crm.Pending { // a branch issued it, as one does after its disk is rolled back
+	if f.Series != "" && !d.env.AtMaster && d.env.Rev != crm.Pending { // a branch may reuse numbers after a rollback
 		return reject(crm.CodeDuplicateKey, f.Name, "%q was already issued for another %s; if this one is a different document, apply it with an empty number to get a new one, and replace any copy that was sent", crm.Clip(v.String()), e.Name)
 	}
 	if d.env.Business != nil {

@@ -26,9 +26,9 @@ type Remedy struct {
 
 // Collide reports that the mutation breaks an invariant that spans records.
 //
-// A node refuses a new edit that does so; see [crm.Decision.TrialErr]. An edit that a branch has already
-// acknowledged describes something that happened, so it is applied, and a review item reports the collision.
-// There is at most one open item per invariant and subject. A later collision updates it.
+// A node refuses a new edit that breaks one; see [crm.Decision.TrialErr]. An edit that a branch has already
+// acknowledged records a real event, such as a shipment, so it is applied and a review item reports the
+// collision. There is at most one open item per invariant and subject. A later collision updates that item.
 func (dr *Draft) Collide(c Collision) error { return dr.d.collide(c) }
 
 // Hold returns the error that aborts the mutation because it would change the issued document r. A node

@@ -8,9 +8,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// checkCredentialOp rejects an op on a copy of a credential, and lets a branch only create and delete credentials.
-// Package access authorizes those ops by the records that they change. Any other op changes nothing, because all
-// fields are immutable, but it could put a review item into the territory of another site's credential.
+// checkCredentialOp rejects any op on a copy of a credential. At a branch, it allows only creating and deleting
+// credentials, which package access authorizes based on the changed records. Other ops change nothing, because
+// all fields are immutable, but they could create a review item in the territory of another site's credential.
 func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
 	r, err := d.record(e.ID, op.Record)
 	switch {
@@ -23,11 +23,11 @@ func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
 	return err
 }
 
-// placeCredentials puts the credentials of every user that the mutation affects into the territories of the
-// sites where that user may sign in. It runs after validation, because its writes are not the author's.
+// placeCredentials stores the credentials of each affected user in the territories of the sites where that user
+// may sign in. It runs after validation, because the system makes these writes, not the author.
 //
-// A replica skips it. It lacks the records of other sites, and reads its pending credentials whatever their
-// territory.
+// A replica skips this step. It lacks the records of other sites, and it can read its own pending credentials
+// regardless of their territory.
 func (d *decider) placeCredentials() error {
 	userEntity := d.Schema().Entity("user")
 	if d.env.Rev == crm.Pending || userEntity == nil {
@@ -69,8 +69,9 @@ type credentialPlacer struct {
 
 func (p *credentialPlacer) addUser(id string) { p.users = append(p.users, id) }
 
-// addSite adds the users of a site that was created, deleted or restored. A user's site need not exist, but
-// an added site must, so only the former is searched.
+// addSite adds the users of a site that was created, deleted or restored. It searches only the "site" field of
+// users, which may name a site that does not exist. Additional sign-in sites must always exist, so they need no
+// search.
 func (p *credentialPlacer) addSite(site *crm.Record) error {
 	if !site.Deleted {
 		p.newSites = append(p.newSites, site)
@@ -100,9 +101,9 @@ func (p *credentialPlacer) sitesOf(user *crm.Record) []string {
 	return append([]string{own}, added...)
 }
 
-// placeUser moves a user's credentials to the territory of the user's own site, and keeps one copy of each
-// in the territory of every added site. Whatever no site needs, including every tombstone, moves to head
-// office, so that replicas drop it together with its history.
+// placeUser moves a user's credentials to the territory of the user's own site, and keeps one copy of each in the
+// territory of every additional sign-in site. Records that no site needs, including all tombstones, move to the
+// head office territory, so that replicas drop them and their history.
 func (p *credentialPlacer) placeUser(user string) error {
 	records, err := p.credentialsOf(user)
 	if err != nil {
@@ -203,8 +204,8 @@ func (p *credentialPlacer) siteTerritory(name string) (crm.TerritoryID, error) {
 	return crm.TerritoryID(number.Int()), nil
 }
 
-// unusedTerritory returns a credential territory that no site has. It hashes the site's id instead of
-// counting up, so that the number of a deleted site, which may be restored, is not handed out next.
+// unusedTerritory returns a credential territory that no site uses. It hashes the site's id instead of using a
+// counter, which could reuse the number of a deleted site that is later restored.
 func (p *credentialPlacer) unusedTerritory(site crm.RecordID) (crm.Value, error) {
 	e := p.Schema().EntityByID(crm.EntitySite)
 	for sum := sha256.Sum256(site[:]); ; sum = sha256.Sum256(sum[:]) {

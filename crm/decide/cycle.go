@@ -7,12 +7,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// invariantCycle names the collision of links that make a record its own ancestor.
+// invariantCycle is the invariant that no record is its own ancestor.
 const invariantCycle = "cycle"
 
-// isHierarchy reports whether e's field f can lead back to a record of e, and must not lead back to the
-// record itself. That covers the links to e, unless they allow cycles, and a parent link if following the
-// parents of entities returns to e.
+// isHierarchy reports whether e's field f must be checked for cycles. That is true for a link from e to e that
+// does not allow cycles, and for a parent link if the chain of parent entities leads back to e.
 func isHierarchy(s *crm.Schema, e *crm.Entity, f *crm.Field) bool {
 	if f.Kind != crm.Link || f.Name != e.Parent {
 		return f.Kind == crm.Link && f.Target == e.Name && !f.AllowCycles
@@ -52,9 +51,10 @@ func (x *structureCheck) checkCycles(e *crm.Entity, before, r *crm.Record) error
 	return nil
 }
 
-// cycleThrough returns the live records on the path of links from r back to r, or nil if there is no such
-// path. Only a record that the mutation wrote can link to a new one, and that record is checked too, so the
-// search from a new record stops at the first unchanged one. This keeps the import of a deep hierarchy linear.
+// cycleThrough returns the live records on the path of links from r back to r, or nil if there is no such path.
+// If r is new, the search stops at the first record that the mutation did not write. That is safe because only a
+// written record can link to a new one, and every written record is checked too. It keeps the time to import a
+// deep hierarchy linear.
 func (x *structureCheck) cycleThrough(r *crm.Record, linkOf func(*crm.Record) *crm.Field, isNew bool) ([]*crm.Record, error) {
 	visited := map[crm.RecordRef]bool{}
 	for path := []*crm.Record{r}; ; {

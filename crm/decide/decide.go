@@ -494,7 +494,7 @@ func (d *decider) checkGuard(g crm.Guard) error {
 	if err != nil {
 		return err
 	}
-	if r != nil { // or the outcome would disclose the values of another site's record
+	if r != nil { // without this check, the outcome would disclose the values of another site's record
 		if err := d.checkHeld(d.Schema().EntityByID(r.Entity), r.Territory); err != nil {
 			return err
 		}

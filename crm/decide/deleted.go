@@ -8,17 +8,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// invariantDeletedParent names the collision of a deletion with a change to the records that belong or link
-// to the deleted record.
+// invariantDeletedParent is the invariant that is broken when a deletion collides with a change to the deleted
+// record's children or to records that link to it.
 const invariantDeletedParent = "deleted_parent"
 
-// mayBeConcurrent reports whether the masters have decided edits that the author's node did not have. A
-// replica leaves the search for those to the masters, which keeps its own decisions cheap to rebase.
+// mayBeConcurrent reports whether the masters have committed edits that the author's node had not received. It is
+// always false at a replica: only the masters search for concurrent edits, which keeps rebasing cheap.
 func (x *structureCheck) mayBeConcurrent() bool {
 	return x.env.Rev != crm.Pending && knownRev(x.decider) < x.env.Rev-1
 }
 
-// checkDeletions finds the changes that the mutation's deletions had not seen.
+// checkDeletions finds concurrent changes that collide with the mutation's deletions.
 func (x *structureCheck) checkDeletions() error {
 	if !x.mayBeConcurrent() {
 		return nil
@@ -45,7 +45,8 @@ func (x *structureCheck) checkDeletions() error {
 // record.
 func isRestorable(r *crm.Record) bool { return r.Deleted && !r.Merged() && !r.Erased() }
 
-// A changeSearch looks for changes below a deleted record that the author's node did not have.
+// A changeSearch searches the descendants of a deleted record for changes that the author's node had not
+// received.
 type changeSearch struct {
 	*structureCheck
 	deleted *crm.Record
@@ -85,7 +86,8 @@ func (s changeSearch) visitLinks(c crm.Child, r *crm.Record) error {
 		if w := s.working[child.Ref()]; w != nil && w.Value(c.Field.ID).Link() != r.ID {
 			continue
 		}
-		// A restore changes no value. Entered shows it, unless the child only followed its parent.
+		// A restore changes no cells, so use Entered to detect it. Ignore a child that was only restored or moved
+		// together with its parent.
 		had := nodeHad(s.decider, child.Stamp) || child.Entered != child.Stamp.Rev || child.Entered == r.Entered || !isParent
 		had = had && (!isParent || nodeHadCombined(s.decider, child))
 		for _, cell := range child.Cells {
@@ -117,9 +119,10 @@ func (s changeSearch) visitMerges(survivor *crm.Record) error {
 	return err
 }
 
-// checkDeletedTargets checks a live record that the mutation wrote. It must not be put under a deleted
-// parent. Other edits below a deleted record, and other links to one, collide only if the author's node did
-// not have the deletion: an order can still be invoiced after its contact or one of its products is deleted.
+// checkDeletedTargets checks the links of a live record that the mutation wrote. The record must not be given a
+// deleted parent. Other edits of a deleted record's descendants, and other links to a deleted record, collide
+// only if the author's node had not received the deletion. For example, an order can still be invoiced after its
+// contact or one of its products is deleted.
 func (x *structureCheck) checkDeletedTargets(e *crm.Entity, before, r *crm.Record) error {
 	restored := before != nil && before.Deleted
 	for _, f := range e.Fields {
@@ -144,7 +147,7 @@ func (x *structureCheck) checkDeletedTargets(e *crm.Entity, before, r *crm.Recor
 	return nil
 }
 
-// checkAncestors looks for an ancestor of r whose deletion the author's node did not have.
+// checkAncestors looks for a deleted ancestor of r whose deletion the author's node had not received.
 func (x *structureCheck) checkAncestors(r *crm.Record) error {
 	for path := []*crm.Record{r}; ; {
 		last := path[len(path)-1]
@@ -159,8 +162,8 @@ func (x *structureCheck) checkAncestors(r *crm.Record) error {
 	}
 }
 
-// addDeletedParent adds r to the collision about a deleted record. If that record was deleted with its
-// owner, the collision is about the owner.
+// addDeletedParent adds r to the collision about a deleted record. If that deletion cascaded from a parent
+// record, the collision is about that parent.
 func (x *structureCheck) addDeletedParent(deleted, r *crm.Record) error {
 	chain, err := deletedChain(x.decider, deleted)
 	if err != nil {
@@ -185,8 +188,8 @@ func (x *structureCheck) addDeletedParent(deleted, r *crm.Record) error {
 	return nil
 }
 
-// newDeletedParent returns the collision about the last record of a deletedChain. It includes the records
-// of the open review item about the same deletion, which it will replace.
+// newDeletedParent returns the collision about the last record of a deletedChain. If there is an open review item
+// about the same deletion, the collision will replace its content, so it includes that item's records.
 func (x *structureCheck) newDeletedParent(chain []*crm.Record) (Collision, error) {
 	subject := chain[len(chain)-1]
 	e := x.Schema().EntityByID(subject.Entity)

@@ -2,8 +2,8 @@ package decide
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// isRoot reports whether the records of e are roots: each names its own territory, and the records under it
-// follow.
+// isRoot reports whether the records of e are roots. A root's territory field determines the territory of the
+// root and of all records under it.
 func isRoot(e *crm.Entity) bool {
 	return e.Home == crm.HomeRoot && e.Parent == "" && e.Field(territoryField) != nil
 }
@@ -22,9 +22,9 @@ func checkOpIDs(ops []crm.Op) error {
 	return nil
 }
 
-// checkNewRoot rejects a record that becomes a root with the ID of another root, or of an expired one that
-// left records in a territory of another site. [crm.Record.Root] has no entity, so those records would move
-// with the new root.
+// checkNewRoot rejects a new root that has the same ID as a root of another entity, or as a deleted root whose
+// tombstone has expired but whose records remain in another site's territory. [crm.Record.Root] stores only an
+// ID, so the other root's records would move with the new root.
 func checkNewRoot(d *decider, e *crm.Entity, r *crm.Record) error {
 	for _, other := range d.Schema().Entities {
 		if other.ID == e.ID || !isRoot(other) {
@@ -54,8 +54,8 @@ func rejectExisting(e *crm.Entity, id crm.RecordID) error {
 	return reject(crm.CodeExists, e.Name, "record %s already exists", id)
 }
 
-// checkChildIDs rejects a mutation that puts a record under a root with the same ID. The store would take it
-// for the root, and leave it behind when the root moves.
+// checkChildIDs rejects a mutation that puts a record under a root with the same ID. The store would mistake the
+// record for the root, and would not move it when the root moves.
 func checkChildIDs(d *decider) error {
 	for _, r := range (&Draft{d}).Changes() {
 		if r.Root != r.ID || r.Deleted {

@@ -11,8 +11,8 @@ func knownRev(d *decider) crm.Rev {
 	return d.env.Lineage.Clamp(crm.Version{Rev: d.m.KnownRev}, d.m.Timeline).Rev
 }
 
-// nodeHad reports whether the author's node had the edit with stamp s. A record version covers one record,
-// so this is the best evidence of what the author knew about the others.
+// nodeHad reports whether the author's node had received the edit with stamp s. An op's record version covers
+// only its own record, so for other records this is the best evidence of what the author knew.
 func nodeHad(d *decider, s crm.Stamp) bool {
 	return s.Derived() || (&Draft{d}).Saw(s)
 }
@@ -31,8 +31,8 @@ func nodeHadRestore(d *decider, r *crm.Record) bool {
 	return c == nil || (&Draft{d}).Saw(crm.Stamp{Rev: c.Stamp.Rev, Node: crm.NodeID(c.Value.Int())})
 }
 
-// nodeHadValue is like nodeHad for a value of r. A value that a merge copied has the revision of that merge,
-// so if the node made the merge itself, the value's original stamp counts.
+// nodeHadValue is like nodeHad for a value of r. A merge gives the values that it copies its own revision. If the
+// author's node made that merge, the value's original stamp is checked instead.
 func nodeHadValue(d *decider, r *crm.Record, s crm.Stamp) (bool, error) {
 	if nodeHad(d, s) {
 		return true, nil
@@ -60,8 +60,9 @@ func mergesInto(d *decider, r *crm.Record) (out []*crm.Record, err error) {
 	return out, nil
 }
 
-// noteCombined sets [crm.FieldCombinedRev] if the mutation is about to change r's counter or set f, and the
-// author's node did not have its current value. Only masters do so, because it takes a decided revision.
+// noteCombined sets [crm.FieldCombinedRev] if the author's node had not received the current value of f, a
+// counter or set field of r that the mutation is about to change. Only the masters set it, because it needs a
+// committed revision.
 func noteCombined(d *decider, r *crm.Record, f *crm.Field) {
 	c := r.Cell(f.ID)
 	if c != nil && d.env.Rev != crm.Pending && !nodeHad(d, c.Stamp) && c.Stamp.Rev > combinedRev(r) {
@@ -69,7 +70,8 @@ func noteCombined(d *decider, r *crm.Record, f *crm.Field) {
 	}
 }
 
-// nodeHadCombined reports whether the author's node had every change that r's counters and sets combine.
+// nodeHadCombined reports whether the author's node had received all concurrent changes that were combined in r's
+// counters and sets.
 func nodeHadCombined(d *decider, r *crm.Record) bool { return combinedRev(r) <= knownRev(d) }
 
 func combinedRev(r *crm.Record) crm.Rev { return crm.Rev(r.Value(crm.FieldCombinedRev).Int()) }

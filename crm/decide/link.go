@@ -39,11 +39,13 @@ func linksTo(s *crm.Schema, r *crm.Record, f *crm.Field, target *crm.Record) boo
 // Ref returns the identity of the link's target.
 func (l Link) Ref() crm.RecordRef { return l.Target.Ref(l.ID) }
 
-// Exists reports whether the link is not new, so that its author needs no access to its target. ops are all
-// ops of the edit, and v is the state before them. Only records for which canRead reports true are considered.
+// Exists reports whether the link already exists, in which case its author needs no access to the target. ops are
+// all ops of the edit, and v is the state before them. Only records for which canRead reports true are
+// considered.
 //
-// A link is not new if its record already has it. Neither is a link other than the parent that is copied from
-// a record that the edit connects with its record, as when a quote is converted or a duplicate is merged.
+// A link exists if its record already has it. Except for a parent link, it also exists if it is copied from
+// another record that the edit links to or merges with the link's record, as when a quote is converted or a
+// duplicate is merged.
 func (l Link) Exists(v crm.View, ops []crm.Op, canRead func(*crm.Record) (bool, error)) (bool, error) {
 	s := v.Schema()
 	sources := []crm.RecordRef{l.Op.Ref()}
@@ -69,7 +71,8 @@ func (l Link) Exists(v crm.View, ops []crm.Op, canRead func(*crm.Record) (bool, 
 	return false, nil
 }
 
-// connectedRecords returns the records that op links to, and those that ops link to or merge into op's record.
+// connectedRecords returns the records that op links to, and the records of any ops that link to op's record or
+// merge into it.
 func connectedRecords(s *crm.Schema, ops []crm.Op, op *crm.Op) (out []crm.RecordRef) {
 	for l := range LinksOf(s, op) {
 		out = append(out, l.Ref())
@@ -88,7 +91,8 @@ func connectedRecords(s *crm.Schema, ops []crm.Op, op *crm.Op) (out []crm.Record
 }
 
 // checkLinkTerritories rejects a branch's new link to a record outside the territories of its site. Derived
-// values and rules follow links, so such a link could change or disclose that record. It must run before them.
+// values and rules follow links, so such a link could change or disclose that record. This check must therefore
+// run before derivation and validation.
 func checkLinkTerritories(d *decider) error {
 	if d.env.Rev == crm.Pending || d.env.Writable == nil {
 		return nil
@@ -97,7 +101,7 @@ func checkLinkTerritories(d *decider) error {
 	for i := range d.m.Ops {
 		for l := range LinksOf(d.Schema(), &d.m.Ops[i]) {
 			if e := d.Schema().EntityByID(l.Op.Entity); l.Target.Home == crm.HomeShared || e.Home == crm.HomeRoot && l.Field.Name == e.Parent {
-				continue // every site holds the former, and a record is checked in the territory of the latter
+				continue // all sites hold shared records; a parent's territory is checked through its child
 			}
 			target, err := d.record(l.Target.ID, l.ID)
 			if err == nil && (target == nil || target.Merged()) {
@@ -119,9 +123,9 @@ func checkLinkTerritories(d *decider) error {
 	return nil
 }
 
-// rejectUnheldLink returns the rejection for a link to a record that the author's site does not hold. If the
-// site may have held it when the edit was made, the edit is handled like one of a record that moved away.
-// Otherwise the record counts as missing.
+// rejectUnheldLink returns the rejection for a link to a record that the author's site does not hold. If the site
+// may have held the record when the edit was made, the rejection is the same as for editing a record that has
+// moved to another territory. Otherwise the record is reported as missing.
 func rejectUnheldLink(d *decider, l Link, target *crm.Record) error {
 	sites := d.Schema().EntityByID(crm.EntitySite)
 	site, err := (&Draft{d}).Lookup(sites, sites.FieldByID(crm.SiteName), crm.TextValue(d.env.Site))

@@ -65,9 +65,9 @@ func (d *decider) matchDuplicates() error {
 	return nil
 }
 
-// matchImportKeys handles imported records, whose ids are derived from a unique key. If another record has
-// taken the key in the meantime, or has it from a merge, the two are duplicates, because an import treats
-// equal keys as the same record.
+// matchImportKeys finds duplicates of imported records, whose ids are derived from a unique key. If another
+// record has taken the key in the meantime, or has inherited it through a merge, the two are duplicates, because
+// an import treats equal keys as the same record.
 func (d *decider) matchImportKeys() error {
 	for i := range d.m.Ops {
 		op := &d.m.Ops[i]

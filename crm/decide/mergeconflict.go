@@ -6,9 +6,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// reportMergeConflicts creates a conflict for each value that a merge drops although its author had not seen
-// both records' values of the field. before is the survivor as it was before the merge filled it. Had the
-// unseen edit arrived after the merge, it would have met the other value as an ordinary conflict.
+// reportMergeConflicts creates a conflict for each value that a merge discards, unless the merge's author had
+// seen that field's value in both records. This matches the ordinary conflict that the unseen edit would have
+// caused if it had arrived after the merge. before is the survivor as it was before the merge.
 func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *crm.Record) error {
 	i := len(d.m.Ops) - 1 // a merge is the last op
 	for _, f := range e.Fields {
@@ -46,9 +46,9 @@ func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *c
 	return nil
 }
 
-// isNewerThanVersion reports whether the author merged an older version of r than the node had, one without
-// the value stamped s. A merge op cannot say which of a replica's own edits its author saw, so those count
-// as seen, and so do the values that they copied.
+// isNewerThanVersion reports whether the value stamped s is newer than the version of r that the author merged,
+// even if the author's node had received it. A merge op does not record which of a replica's own edits the author
+// saw, so those edits and the values that they copied count as seen.
 func isNewerThanVersion(d *decider, r *crm.Record, s crm.Stamp, op *crm.Op) bool {
 	isLocal := !d.env.AtMaster && (s.Node == d.m.Node || s.Rev == crm.Pending || s.Rev > knownRev(d))
 	return op.Ref() == r.Ref() && op.BaseVersion.Rev != 0 && !isLocal && !d.authorSaw(s, op)

@@ -7,10 +7,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// placeRejection moves the review item of a refused edit from its author's territory to its account's, if
-// the users who hold the account must resolve it: the author's site has lost the account, the edit changes an
-// issued document, or it depends on such an edit. An edit of several accounts stays with its author, because
-// no other site may hold all of its values.
+// placeRejection moves the review item of a refused edit from the author's territory to the account's territory,
+// if the users there must resolve it. That is the case if the author's site no longer holds the account, if the
+// edit changes an issued document, or if it depends on such an edit. The item for an edit of several accounts
+// stays in the author's territory, because other sites may not be allowed to hold all of its values.
 func placeRejection(d *decider, item *crm.Record, rej *rejection) error {
 	if d.env.Rev == crm.Pending || !rej.held && rej.reason.Code != crm.CodeTerritory && rej.dependsOn.IsZero() {
 		return nil
@@ -38,7 +38,8 @@ func placeRejection(d *decider, item *crm.Record, rej *rejection) error {
 	return nil
 }
 
-// commonRoot returns the root that the records of all ops have or would have, or zero if there is none.
+// commonRoot returns the root shared by the records of all ops, including new records, or zero if they do not
+// share one.
 func commonRoot(d *decider) (root crm.RecordID, err error) {
 	named := map[crm.RecordRef]bool{} // the records of the earlier ops
 	rootOf := func(e *crm.Entity, id crm.RecordID) (crm.RecordID, error) {
@@ -62,8 +63,8 @@ func commonRoot(d *decider) (root crm.RecordID, err error) {
 	return root, nil
 }
 
-// placingLink returns the link from which a record that op creates gets its root: its parent or, as for a
-// payment that names only its invoice, a link to a sibling. It returns nil if there is none.
+// placingLink returns the link that determines the root of the record that op creates. That is the parent link
+// or, if it is empty, a link to a sibling record, such as a payment's invoice. It returns nil if there is none.
 func placingLink(s *crm.Schema, e *crm.Entity, op *crm.Op) *crm.Field {
 	if e == nil || e.Parent == "" || !op.Kind.MayCreate() {
 		return nil
@@ -80,7 +81,8 @@ func placingLink(s *crm.Schema, e *crm.Entity, op *crm.Op) *crm.Field {
 	return nil
 }
 
-// storedRoot returns the root of a record, or that of the review item that holds its rejected creation.
+// storedRoot returns the root of a record. If the record's creation was rejected, it returns the root of the
+// review item for that rejection.
 func storedRoot(d *decider, e *crm.Entity, id crm.RecordID) (crm.RecordID, error) {
 	if e == nil {
 		return crm.RecordID{}, nil
@@ -111,12 +113,12 @@ func rootRecord(d *decider, id crm.RecordID) (*crm.Record, error) {
 	return nil, nil
 }
 
-// groupTerritoryRejection links the review item of an edit in a territory that its site no longer holds to
-// the oldest open item of the same node and account. All that a branch did for an account that moved away
-// can then be applied in one step, and in the original order.
+// groupTerritoryRejection groups the edits that were rejected because their site no longer holds the account. It
+// links item to the oldest open review item for the same node and account, so that all of the branch's edits of
+// that account can be applied in one step and in their original order.
 //
-// If the item has left the author's site and is the author's first in its group, the result is a notice
-// for the author. Otherwise it is nil.
+// It returns a notice for the author if item was moved to the account's territory and is the author's first item
+// in the group. Otherwise it returns nil.
 func groupTerritoryRejection(d *decider, item *crm.Record) (notice *crm.Record, err error) {
 	root := item.Root
 	if root.IsZero() {
@@ -156,8 +158,8 @@ func groupTerritoryRejection(d *decider, item *crm.Record) (notice *crm.Record, 
 	return notice, nil
 }
 
-// explainMove makes the item's message name its record and say who can apply the edit. The name comes from
-// the edit itself, because the author's site may no longer read the record.
+// explainMove sets the item's message, which names the edited record and says who can apply the edit. The name
+// comes from the edit itself, because the author's site is no longer allowed to read the record.
 func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 	op := &d.m.Ops[0]
 	e := d.Schema().EntityByID(op.Entity)
@@ -177,7 +179,8 @@ func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 	return nil
 }
 
-// closeMoveNotices resolves the author's notice about an edit that the mutation applies from a review item.
+// closeMoveNotices closes the author's notice about a territory rejection when the mutation resolves the
+// rejection's review item.
 func closeMoveNotices(d *decider, item *crm.Record) error {
 	if item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) || item.Value(crm.ReviewStatus).Str() != "resolved" {
 		return nil

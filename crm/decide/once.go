@@ -82,8 +82,8 @@ func logUndo(d *decider, op *crm.Op) error {
 	return nil
 }
 
-// repeatsResolution reports whether m closes a review item that another edit has closed in the same way and
-// with the same result. Such a mutation has nothing left to do.
+// repeatsResolution reports whether the mutation closes a review item that another edit has already closed in the
+// same way and with the same result. Such a mutation is a no-op.
 func repeatsResolution(d *decider) (bool, error) {
 	m := d.m
 	if !slices.ContainsFunc(m.Guards, func(g crm.Guard) bool { return g.Entity == crm.EntityReview }) {
@@ -100,14 +100,14 @@ func repeatsResolution(d *decider) (bool, error) {
 	return closes, nil
 }
 
-// isInEffect reports whether op's record is as op would leave it, apart from what the later ops change. An
-// addition to a counter cannot be recognized, and counts as being in effect.
+// isInEffect reports whether op's record already has the state that op would give it, ignoring the fields that
+// the later ops set. A counter increment cannot be detected, so it counts as already applied.
 func isInEffect(d *decider, op *crm.Op, later []crm.Op) (bool, error) {
 	r, err := d.Record(op.Entity, op.Record)
 	switch {
 	case r == nil || err != nil:
 		return false, err
-	case d.checkHeld(d.Schema().EntityByID(r.Entity), r.Territory) != nil: // or the outcome would disclose the values of another site's record
+	case d.checkHeld(d.Schema().EntityByID(r.Entity), r.Territory) != nil: // do not disclose another site's values
 		return false, nil
 	case !op.MergeSurvivorID().IsZero():
 		return r.Merged(), nil

@@ -43,8 +43,8 @@ func (d *decider) unmergeOptOuts(e *crm.Entity, merge, survivor, restored *crm.R
 	}
 }
 
-// checkRedirectable returns a rejection unless the author's site may apply op, an edit of a merged record,
-// to the survivor. An opt-out must reach the person, so for that it is enough to hold the merged record's
+// checkRedirectable returns a rejection unless the author's site may apply op, an edit of a merged record, to the
+// survivor. An opt-out must always take effect, so it is also allowed if the site holds the merged record's
 // former territory.
 func (d *decider) checkRedirectable(e *crm.Entity, op *crm.Op, merge, survivor *crm.Record) error {
 	if op.OnlyOptsOut(e, survivor) && d.checkWritable(e, crm.TerritoryID(merge.Value(crm.MergeTerritory).Int())) == nil {

@@ -58,9 +58,9 @@ func (d *decider) isSelfReport(op *crm.Op) (bool, error) {
 	return r.Value(crm.NodeNumber).Equal(crm.IntegerValue(int64(d.m.Node))), nil
 }
 
-// checkWritable returns a rejection unless the author's site holds the territory. Every site may write purge
-// receipts, which are stored in the head office territory. The territory of a credential follows from its
-// user, by whom package access authorizes the edit.
+// checkWritable returns a rejection unless the author's site holds the territory. There are two exceptions. Every
+// site may write purge receipts, which are stored in the head office territory. Credentials are exempt too,
+// because package access authorizes their edits based on the credential's user.
 func (d *decider) checkWritable(e *crm.Entity, t crm.TerritoryID) error {
 	if e.ID == crm.EntityPurge || e.ID == crm.EntityCredential {
 		return nil

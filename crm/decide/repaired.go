@@ -57,13 +57,13 @@ func (x *structureCheck) closeItemsAbout(e *crm.Entity, r *crm.Record) error {
 	return nil
 }
 
-// isRepaired reports whether an item is about a deletion or a cycle, and all of its records are in order.
+// isRepaired reports whether item is about a deletion or a cycle, and none of its records still has that problem.
 func (x *structureCheck) isRepaired(item *crm.Record) (bool, error) {
 	invariant := item.Value(crm.ReviewInvariant).Str()
 	if invariant != invariantCycle && invariant != invariantDeletedParent && !offersOnlyRestore(item) {
 		return false, nil
 	}
-	var deleted *crm.Record // the subject, while the item's deletion is in effect
+	var deleted *crm.Record // the item's subject, if it is still deleted
 	for i, ref := range append([]string{subjectRefOf(item)}, item.Value(crm.ReviewRelated).Set()...) {
 		e, id, parseErr := x.Schema().ParseSubject(ref)
 		if parseErr != nil {
@@ -74,7 +74,7 @@ func (x *structureCheck) isRepaired(item *crm.Record) (bool, error) {
 		case r == nil || err != nil:
 			return false, err
 		case i == 0 && isRestorable(r) && invariant != invariantCycle:
-			if deleted = r; invariant == "" { // the deletion hides changes of the subject itself
+			if deleted = r; invariant == "" { // the subject's own concurrent changes are still deleted
 				return false, nil
 			}
 		case r.Deleted && deleted != nil && (r.Merged() || r.Stamp == deleted.Stamp):
@@ -88,16 +88,16 @@ func (x *structureCheck) isRepaired(item *crm.Record) (bool, error) {
 	return true, nil
 }
 
-// offersOnlyRestore reports whether an item is about a deletion that had not seen the record's latest changes.
-// Unlike a parked edit of a deleted record, it holds no values.
+// offersOnlyRestore reports whether item is about a deletion whose author had not seen the record's latest
+// changes. Unlike a parked edit of a deleted record, such an item contains no field values.
 func offersOnlyRestore(item *crm.Record) bool {
 	var ops []crm.OpJSON
 	return item.Value(crm.ReviewCode).Str() == string(crm.CodeDeleted) && json.Unmarshal([]byte(item.Value(crm.ReviewOps).Str()), &ops) == nil &&
 		len(ops) == 1 && ops[0].Op == crm.OpRestore.String()
 }
 
-// hasSoundLinks reports whether the live record r is on no cycle, has no deleted ancestor, and does not link to
-// deleted, which may be nil.
+// hasSoundLinks reports whether the live record r is not part of a cycle, has no deleted ancestor, and does not
+// link to the record deleted, which may be nil.
 func (x *structureCheck) hasSoundLinks(e *crm.Entity, r, deleted *crm.Record) (bool, error) {
 	for _, f := range e.Fields {
 		if deleted != nil && linksTo(x.Schema(), r, f, deleted) {

@@ -9,20 +9,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A revocation is the extent to which an edit revokes a user's access. Each includes the ones before it.
+// A revocation is the level at which an edit revokes a user's access. Each level includes the lower ones.
 type revocation int
 
 const (
 	notRevoked     revocation = iota
 	revokedByUser             // the user changed their password or signed out everywhere
 	revokedByAdmin            // someone else signed the user out, or the user was deactivated, reactivated or restored
-	reset                     // all credentials are void too
+	reset                     // all credentials are invalidated too
 )
 
 // A signInChange is what a mutation does to one user and their credentials.
 type signInChange struct {
 	e             *crm.Entity
-	before, after *crm.Record   // the user; before is after for a new user
+	before, after *crm.Record   // the user; both are the same record if it is new or unchanged
 	created       []*crm.Record // the new credentials
 }
 
@@ -79,7 +79,7 @@ func signInChanges(d *decider, e *crm.Entity) (changes []*signInChange, err erro
 }
 
 func (c *signInChange) apply(d *decider) error {
-	g := crm.GenerationOf(c.before) // not of after, to which a merge or its undo may have copied other values
+	g := crm.GenerationOf(c.before) // not c.after: a merge or unmerge may have copied other values into it
 	if c.before.Merged() {
 		g = crm.GenerationOf(c.after)
 	}
@@ -111,7 +111,7 @@ func (c *signInChange) apply(d *decider) error {
 	return nil
 }
 
-// value returns the value of the named field of a state of the user.
+// value returns the named field of user, which is c.before or c.after.
 func (c *signInChange) value(user *crm.Record, name string) crm.Value {
 	if f := c.e.Field(name); f != nil {
 		return user.Value(f.ID)
@@ -119,8 +119,8 @@ func (c *signInChange) value(user *crm.Record, name string) crm.Value {
 	return crm.Value{}
 }
 
-// revocation returns the extent to which the mutation revokes the user's access. A request to sign out or
-// deactivate counts even if its value loses to a concurrent one, so that no clock decides.
+// revocation returns the level at which the mutation revokes the user's access. A request to sign out or
+// deactivate counts even if a concurrent edit wins the conflict, so that the result does not depend on clocks.
 func (c *signInChange) revocation(d *decider) revocation {
 	if c.before == c.after {
 		return notRevoked
@@ -144,9 +144,9 @@ func (c *signInChange) revocation(d *decider) revocation {
 	return notRevoked
 }
 
-// checkSeen rejects the mutation if it creates a credential whose author had not seen the generation g. A
-// reset overrides what the user did meanwhile, because that may have been the thief, and a reset at a master
-// overrides everything.
+// checkSeen rejects the mutation if it creates a credential whose author had not seen the generation g. Resets
+// are an exception. A reset overrides the user's own concurrent revocations, because an attacker may have made
+// them, and a reset at a master overrides all revocations.
 func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation) error {
 	for _, credential := range c.created {
 		seen := crm.ParseSessionGeneration(credential.Value(crm.CredentialSeen).Str())
@@ -160,8 +160,8 @@ func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation)
 	return nil
 }
 
-// outgrowsBranch reports whether the user gains access that their branch could not have given to the holder
-// of their credentials: a first role, a role that reaches beyond the site, or another site.
+// outgrowsBranch reports whether the user gains access that their branch could not have granted: a first role, a
+// role with access beyond the site, or a different site.
 func (c *signInChange) outgrowsBranch(d *decider) bool {
 	if crm.FoldCase(c.value(c.before, "site").Str()) != crm.FoldCase(c.value(c.after, "site").Str()) {
 		return true
@@ -172,9 +172,9 @@ func (c *signInChange) outgrowsBranch(d *decider) bool {
 	})
 }
 
-// nextGeneration returns the generation after a revocation. A replica and the masters compute the same one
-// only if the replica had seen the revocations that this one does not override. Otherwise, whatever the
-// replica issued after its own revocation is void as well.
+// nextGeneration returns the generation after a revocation. A replica and the masters compute the same generation
+// only if the replica had seen all earlier revocations, apart from those that this one overrides. If they differ,
+// anything that the replica issued after its own revocation is invalid too.
 func nextGeneration(d *decider, g crm.Generation, level revocation) crm.Generation {
 	previous := g.Sessions()
 	if level == reset {
@@ -190,13 +190,15 @@ func nextGeneration(d *decider, g crm.Generation, level revocation) crm.Generati
 	return g
 }
 
-// voidCredentials deletes the credentials that the revocation voids and its ops did not delete, and raises
-// an alert if there are any. Those are all for a reset, and otherwise the ones that the author's node lacked.
+// voidCredentials deletes the revoked credentials that the ops have not already deleted, and raises an alert if
+// there are any. A reset revokes all of the user's credentials. Any other revocation revokes only those that the
+// author's node had not received.
 func (c *signInChange) voidCredentials(d *decider, level revocation, reason string) error {
 	missed := func(f *crm.Field) bool {
 		return f != nil && c.before.Cell(f.ID) != nil && !nodeHad(d, c.before.Cell(f.ID).Stamp)
 	}
-	// A thief who signs out at an offline branch must not void the credentials that replaced the stolen ones.
+	// An attacker who signs out at an offline branch must not revoke the credentials that replaced the stolen
+	// ones.
 	if level < reset && missed(c.e.FieldByID(crm.UserCredentialGeneration)) || level == revokedByUser && missed(c.e.Field("signed_out")) {
 		return nil
 	}

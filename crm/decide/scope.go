@@ -23,12 +23,12 @@ func (dr *Draft) CheckScope(r *crm.Record) error {
 	return dr.d.checkScope(dr.d.Schema().EntityByID(r.Entity), r)
 }
 
-// hasOwnRules reports whether narrower rules take the place of the entity's scope. They are in
-// checkSystemRecordOp and in package access.
+// hasOwnRules reports whether the entity is exempt from scope checks because more specific rules apply. Those
+// rules are in checkSystemRecordOp and in package access.
 func hasOwnRules(e *crm.Entity) bool { return e.System || e.Name == "user" }
 
 // checkScope returns a rejection if r is a setting that the author's node may not change. It ignores the actor,
-// which is only the node's claim. r is nil for a record that does not exist yet.
+// because a node can claim any actor. r is nil for a record that does not exist yet.
 func (d *decider) checkScope(e *crm.Entity, r *crm.Record) error {
 	switch {
 	case d.env.AtMaster || hasOwnRules(e):
@@ -58,8 +58,9 @@ func (d *decider) checkScopes() error {
 	return nil
 }
 
-// checkSettingChange checks both states of a setting, so that a site can neither take one over nor hand one to
-// another site. A setting that only follows its parent to another territory has not changed.
+// checkSettingChange checks a setting's old and new state, so that a site can neither take over another site's
+// setting nor assign one to another site. A setting that only moves with its parent to another territory does not
+// count as changed.
 func (d *decider) checkSettingChange(e *crm.Entity, before, after *crm.Record) error {
 	sameCell := func(a, b crm.Cell) bool { return a.Field == b.Field && a.Stamp == b.Stamp && a.Value.Equal(b.Value) }
 	moved := before != nil && (before.Territory != after.Territory || before.Root != after.Root)

@@ -6,7 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Limits on one collision of links.
+// Limits on the size of a collision that a structureCheck reports.
 const (
 	maxRelated        = 1000 // related records that its review item lists
 	maxRecordRemedies = 10   // related records that get a remedy of their own
@@ -94,11 +94,12 @@ func (x *structureCheck) report(c Collision) error {
 	return nil
 }
 
-// itemAbout returns an open review item, written by this decision, that covers a collision of the given
-// records, the first of which is its subject. It returns nil if there is none.
+// itemAbout returns an open review item, written by this decision, that already covers a collision of the given
+// records. refs[0] is the collision's subject. It returns nil if there is no such item.
 //
-// A conflict with a deletion covers it by naming any of the records. A collision with another invariant must
-// name the subject. Otherwise it is about a different problem, and its repair would close both.
+// An item about a delete conflict covers the collision if it lists any of the records. An item about another
+// invariant must list the subject. Otherwise the two are different problems, and repairing one would close the
+// item for both.
 func (x *structureCheck) itemAbout(refs []string, invariant string) *crm.Record {
 	items := slices.Clone(x.reviews)
 	for _, ref := range x.writeOrder {

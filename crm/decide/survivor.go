@@ -107,7 +107,7 @@ func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, 
 	}
 	to := *op
 	to.Record = survivor.ID
-	if op.Kind == crm.OpFill { // the survivor keeps its own key, and that is no conflict
+	if op.Kind == crm.OpFill { // the survivor keeps its own import key, which is not a conflict
 		to.Cells = withoutImportKey(e, op)
 	}
 	switch otherID := op.MergeSurvivorID(); {

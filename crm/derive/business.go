@@ -20,8 +20,8 @@ var _ decide.Business = Business{}
 var documentEntities = []string{"opportunity", "quote", "order", "invoice", "credit_note"}
 
 const (
-	// MaxLines limits the lines of a document, and the payments and credit notes of an invoice, because every
-	// change to one of them sums them all.
+	// MaxLines limits the lines of a document, and the payments and credit notes of an invoice, because a change
+	// to any one of them recomputes the sum of all.
 	MaxLines = 10_000
 
 	lineSuffix = "_line"

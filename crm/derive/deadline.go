@@ -12,8 +12,8 @@ import (
 // patches. The patches need no values.
 const IntentUpdateDeadlines = "case.update_deadlines"
 
-// MaxDeadlineCases limits the open cases that the edit of a calendar examines, because all other writes wait
-// for it. The leader updates the rest afterward, with [IntentUpdateDeadlines].
+// MaxDeadlineCases limits how many open cases are examined when a calendar is edited, because that edit blocks
+// all other writes. The leader updates the remaining cases afterward, with [IntentUpdateDeadlines].
 const MaxDeadlineCases = 1000
 
 // calendarFields are the fields that define a calendar's business time.

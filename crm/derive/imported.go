@@ -10,9 +10,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 )
 
-// keepImportedTotals is the last step of updateDocument for a document that was imported as issued, with a
-// total. The imported amounts stay, because the customer has the original. The others are derived only while
-// the lines, whose totals are t, add up to the imported total.
+// keepImportedTotals is the last step of updateDocument for a document that was imported as issued and has an
+// imported total. Imported amounts are kept, because they must match the customer's copy. A missing subtotal,
+// discount or tax amount is derived only if the lines add up to the imported total. t holds the totals computed
+// from the lines.
 func (e entity) keepImportedTotals(d *decide.Draft, r *crm.Record, line entity, lines []*crm.Record, t Totals) error {
 	order := e.compareWithImported(r, line, lines, t)
 	if was, _, previous := e.previousState(d, r, line, lines); len(lines) > len(previous) {
@@ -38,8 +39,9 @@ func (e entity) keepImportedTotals(d *decide.Draft, r *crm.Record, line entity, 
 	return nil
 }
 
-// compareWithImported returns -1, 0 or 1 if the lines fall short of the imported total, reach it or go beyond
-// it. The other system may have rounded the tax of each line, so each taxed line may add one minor unit.
+// compareWithImported returns -1, 0 or 1 if the lines' total is less than, equal to or greater than the imported
+// total. The source system may have rounded the tax per line, so the comparison has a tolerance of one minor unit
+// per taxed line.
 func (e entity) compareWithImported(r *crm.Record, line entity, lines []*crm.Record, t Totals) int {
 	imported := e.value(r, "imported_total").Rat()
 	diff := new(big.Rat).Sub(t.Total.Rat(), imported)
@@ -62,7 +64,7 @@ func (e entity) compareWithImported(r *crm.Record, line entity, lines []*crm.Rec
 }
 
 // IsCalculatedTotal reports whether the field f of r holds a nonzero line amount or document total that was
-// calculated from prices. A value that is written to it is replaced by the same calculation.
+// calculated from prices. Any value written to such a field is overwritten by the calculated one.
 func IsCalculatedTotal(e *crm.Entity, r *crm.Record, f *crm.Field) bool {
 	c := r.Cell(f.ID)
 	return c != nil && c.Stamp.Derived() && c.Value.Int() != 0 &&

@@ -75,9 +75,9 @@ func inheritValues(d *decide.Draft) error {
 	return nil
 }
 
-// Inherited returns the value that the record created by ops[i] would inherit from a linked record in v or
-// in an earlier op. The value is Null if there is none. A node adds it to the op, so that the value that
-// the author saw holds even if the linked record changes before the edit syncs.
+// Inherited returns the value that the record created by ops[i] would inherit from a linked record in v or in an
+// earlier op. The value is Null if there is none. A node adds the value to the op, so that the record keeps what
+// the author saw even if the linked record changes before the edit syncs.
 func Inherited(v crm.View, ops []crm.Op, i int) (crm.Input, error) {
 	e := entity{v.Schema().EntityByID(ops[i].Entity)}
 	if _, inherits := inheritances[e.name()]; !inherits {

@@ -5,9 +5,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// followConversions passes the opt-outs and consents of a converted lead on to its contact. It is part of
-// the decision and not of the conversion's ops, so that it also covers those that the author of the
-// conversion had not seen, and those that arrive later.
+// followConversions carries the opt-outs and consents of a converted lead over to its contact. It runs as a
+// derivation instead of in the conversion's ops, so that it also covers opt-outs and consents that the
+// conversion's author had not seen or that arrive later.
 func followConversions(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -71,7 +71,7 @@ func isWritten(was, now *crm.Record, f *crm.Field) bool {
 	return !was.Merged() && (old == nil || old.Stamp != c.Stamp)
 }
 
-// passConsents links the lead's consents to its contact when that changes.
+// passConsents links the lead's consents to its contact when the lead's converted_contact field changes.
 func (e entity) passConsents(d *decide.Draft, was, lead *crm.Record) error {
 	var previous crm.RecordID
 	if was != nil {
@@ -95,8 +95,8 @@ func (e entity) passConsents(d *decide.Draft, was, lead *crm.Record) error {
 	return nil
 }
 
-// followLead places a consent that is new, or that a merge or an unmerge gave to another lead. A consent
-// that has a contact stays with it, unless its lead is no longer converted.
+// followLead calls placeConsent for a consent that is new, or that a merge or unmerge moved to another lead. A
+// consent that already has a contact keeps it, unless the lead is no longer converted.
 func (e entity) followLead(d *decide.Draft, consent *crm.Record) error {
 	lead, err := e.linkedRecord(d, consent, "lead")
 	if lead == nil || err != nil {
@@ -108,8 +108,9 @@ func (e entity) followLead(d *decide.Draft, consent *crm.Record) error {
 	return e.placeConsent(d, consent, lead)
 }
 
-// placeConsent links a consent of the lead to the lead's contact and moves it to that contact's territory.
-// Without such a contact, it moves it to the lead's territory. A contact that a user entered is kept.
+// placeConsent links a consent of the lead to the lead's converted contact and moves it to that contact's
+// territory. If there is no such contact, the consent moves to the lead's territory. A contact that a user
+// entered is kept.
 func (e entity) placeConsent(d *decide.Draft, consent, lead *crm.Record) error {
 	if !e.isChildOf("contact") {
 		return nil

@@ -16,7 +16,7 @@ func assignOwners(d *decide.Draft) error {
 	}
 	users := map[string]*crm.Record{} // by email address; nil: not a user
 	for was, now := range d.Changes() {
-		// A duplicate that the masters merge on creation does not get here until it is unmerged.
+		// A duplicate that the masters merge on creation gets its owner only when it is unmerged.
 		if was != nil && !was.Merged() || now.Deleted {
 			continue
 		}
@@ -39,8 +39,8 @@ func assignOwners(d *decide.Draft) error {
 	return nil
 }
 
-// NeedsOwner reports whether the new record r of entity e has no owner, and an empty owner has no meaning of
-// its own. Such a record goes to its creator, unless a rule assigns it first. e may be nil.
+// NeedsOwner reports whether the new record r of entity e needs a default owner: it has none, and an empty owner
+// has no special meaning for it. Its creator becomes the owner, unless a rule assigns one first. e may be nil.
 func NeedsOwner(e *crm.Entity, r *crm.Record) bool {
 	if e == nil || e.System {
 		return false
@@ -50,7 +50,7 @@ func NeedsOwner(e *crm.Entity, r *crm.Record) bool {
 		return false
 	case e.Name == "user": // the owner is the user's manager
 		return false
-	case e.Owned: // a part, such as a line, belongs to its parent's owner; these two are documents of their own
+	case e.Owned: // owned records, such as lines, use their parent's owner, except for these two documents
 		return e.Name == "shipment" || e.Name == "return_order"
 	}
 	return entity{e}.link(r, "queue").IsZero() // a case or task in a queue is waiting for a user to take it

@@ -102,8 +102,8 @@ func (e entity) checkPaymentsOf(d *decide.Draft, was, invoice *crm.Record) error
 // invariantPaymentAccount is the invariant that a payment and its invoice have the same account.
 const invariantPaymentAccount = "payment_matches_invoice_account"
 
-// closeMismatch closes the payment's account mismatch review item if the mismatch no longer exists. A
-// replica may lack the invoice, so it leaves this to the masters.
+// closeMismatch closes the review item about a payment whose account differs from its invoice's, if the mismatch
+// no longer exists. Only the masters do this, because a replica may lack the invoice.
 func (e entity) closeMismatch(d *decide.Draft, payment *crm.Record) error {
 	if d.Optimistic() {
 		return nil

@@ -21,8 +21,9 @@ func deletedWithBilling(s *state, account record) (out []breach) {
 	return out
 }
 
-// receivedTwice finds the identical payments of an account. Two of them collide here only if at least one is
-// unallocated: an invoice reports its own payments, and a transfer may be split evenly between invoices.
+// receivedTwice finds the identical payments of an account. Two payments collide at the account level only if at
+// least one is not allocated to an invoice. Duplicates within one invoice are reported for that invoice, and
+// equal payments on different invoices may be parts of one bank transfer.
 func receivedTwice(s *state, account record) []breach {
 	out := identicalPayments(s.children(account, "payment"))
 	for i := range out {
@@ -38,8 +39,8 @@ func receivedTwice(s *state, account record) []breach {
 	return out
 }
 
-// addAccountOf adds the account of r, which may be any changed record, if r can affect its invariants. An
-// account may have many documents, so most changes must not make it a subject.
+// addAccountOf adds r's account as a subject if the change to r can affect the account's invariants. r may be any
+// changed record. An account may have many documents and is expensive to check, so most changes skip it.
 func (c *checker) addAccountOf(r record) {
 	if !r.exists() {
 		return
@@ -52,7 +53,7 @@ func (c *checker) addAccountOf(r record) {
 	default:
 		return
 	}
-	// Only the masters can find that a branch's new payment repeats one that the branch did not have.
+	// Only the masters can detect that a branch's new payment duplicates one that the branch had not received.
 	mayRepeat := cause == "payment" && !((c.AtMaster() || c.Optimistic()) && c.createdNow(r))
 	if account := c.after.linked(r, "account"); account.exists() && (account.Deleted || mayRepeat) {
 		c.addSubject(account, cause)

@@ -31,13 +31,14 @@ type checker struct {
 	subjectsByRef map[crm.RecordRef]*subject
 }
 
-// A subject is an account, order, invoice or credit note that the mutation affects.
+// A subject is a record whose invariants must be checked: an account, order, invoice or credit note that the
+// mutation affects.
 type subject struct {
 	record
 	causes []string // entities of the changed records that affect it
 }
 
-// inputs lists, by entity, the fields that the invariants read, and the links that lead toward a subject.
+// inputs lists, by entity, the fields that the invariants read, and the links to follow to find the subjects.
 var inputs = map[string]struct{ fields, links []string }{
 	"account":           {},
 	"order":             {fields: slices.Concat([]string{"status"}, orderPriceFields)},
@@ -80,7 +81,7 @@ func (c *checker) addSubjects(was, now record) {
 	switch in := inputs[name]; {
 	case !was.exists() && (name == "account" || name == "order" || name == "order_line"):
 		return // a new record has no shipments or invoices; skipping it keeps imports fast
-	case name == "order" && c.edits(was, now, "account"): // "account" is left out of inputs, so that merging accounts does not recheck their orders
+	case name == "order" && c.edits(was, now, "account"): // not in inputs, so that account merges skip orders
 	case was.live() == now.live() && !slices.ContainsFunc(in.fields, differs) && !slices.ContainsFunc(in.links, differs):
 		return
 	}
@@ -108,7 +109,7 @@ func (c *checker) followLinks(r record, cause string) {
 	}
 }
 
-// addSubject adds r if its entity is the subject of invariants, and reports whether it is.
+// addSubject adds r if its entity has invariants, and reports whether the entity has any.
 func (c *checker) addSubject(r record, cause string) bool {
 	if r.e.Name != "account" && r.e.Name != "order" && !slices.Contains(billingDocuments, r.e.Name) {
 		return false
@@ -154,7 +155,8 @@ func (c *checker) checkSubject(s *subject) error {
 	return nil
 }
 
-// compare splits the later breaches into those that are new or have grown, and the rest.
+// compare splits the breaches in later into those that are new or have a larger excess than in earlier, and the
+// rest.
 func compare(earlier, later []breach) (worse, rest []breach) {
 	type key struct {
 		ref    crm.RecordRef
@@ -210,7 +212,7 @@ func (c *checker) report(inv *invariant, subject record, worse, others []breach)
 	return nil
 }
 
-// collision describes the breaches of one subject.
+// collision builds the collision to report for the breaches of one subject.
 func (inv *invariant) collision(subject record, breaches []breach) decide.Collision {
 	out := decide.Collision{Invariant: inv.name, Subject: subject.Record, Message: fmt.Sprintf(inv.message, subject.name())}
 	out.Refusal = fmt.Sprintf(cmp.Or(inv.refusal, inv.message), subject.name())

@@ -42,9 +42,9 @@ func (s *state) settlements(invoice record) []record {
 	return slices.Concat(s.children(invoice, "payment"), filter(s.children(invoice, "credit_note"), isIssued))
 }
 
-// creditedBeyondInvoice finds credit notes that add up to more than the invoice or than one of its lines. A
-// line may be credited several times at a reduced price, and the amounts of partial credits are rounded, so
-// a line counts only if both its quantity and its amount are exceeded.
+// creditedBeyondInvoice finds credit notes that together exceed the invoice's total or one of its lines. A line
+// is over-credited only if both its quantity and its amount are exceeded. Either alone can be valid: a line may
+// be credited several times at a reduced price, and the amounts of partial credits are rounded.
 func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 	notes := filter(s.children(invoice, "credit_note"), isIssued)
 	if len(notes) == 0 || invoice.hasStatus("void") {
@@ -76,8 +76,8 @@ func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 	return out
 }
 
-// negativeCredit finds an issued credit note that would increase its invoice. Only an invoice with a negative
-// total, such as one for returned goods, is credited with negative amounts.
+// negativeCredit finds an issued credit note with a negative total, which would increase the amount owed. That is
+// allowed only if the invoice's total is negative too, as for returned goods.
 func negativeCredit(s *state, note record) []breach {
 	if !isIssued(note) || note.number("total").Sign() >= 0 || s.linked(note, "invoice").number("total").Sign() < 0 {
 		return nil
@@ -85,8 +85,8 @@ func negativeCredit(s *state, note record) []breach {
 	return []breach{{record: note, excess: new(big.Rat).Neg(note.number("total")), remedies: reversals(note)}}
 }
 
-// refundedBeyondPaid finds refunds that exceed the payments of an invoice. A negative total is owed to the
-// customer, so it may be refunded too.
+// refundedBeyondPaid finds refunds that exceed the payments of an invoice. If the invoice's total is negative,
+// that amount is owed to the customer and may be refunded too.
 func refundedBeyondPaid(s *state, invoice record) []breach {
 	if invoice.number("paid").Sign() >= 0 || invoice.hasStatus("void") {
 		return nil
@@ -102,7 +102,8 @@ func refundedBeyondPaid(s *state, invoice record) []breach {
 	return []breach{{record: invoice, excess: over, others: payments, remedies: reversals(refunds...), undoable: true}}
 }
 
-// unpricedLines finds the lines of an invoice issued here that have a quantity but no price.
+// unpricedLines finds the lines of an issued invoice that have a quantity but no price. Imported invoices are
+// exempt.
 func unpricedLines(s *state, invoice record) (out []breach) {
 	if !isIssued(invoice) || isImported(invoice) {
 		return nil
@@ -115,8 +116,8 @@ func unpricedLines(s *state, invoice record) (out []breach) {
 	return out
 }
 
-// overpaid finds payments that, with the credit notes, exceed the invoice. A user may record that, because
-// the money has arrived.
+// overpaid finds payments and credit notes that together exceed the invoice's total. A user may knowingly record
+// an overpayment, because the money was received.
 func overpaid(s *state, invoice record) []breach {
 	total := invoice.value("total").Rat()
 	if total == nil || invoice.hasStatus("void") {
@@ -160,8 +161,8 @@ func identicalPayments(payments []record) []breach {
 	})
 }
 
-// itemsOf returns a function that describes a document by the source lines and quantities that it covers,
-// or by its total if it names no source line.
+// itemsOf returns a function that builds a comparison key for a document. The key lists each line's link in the
+// field sourceLine, with the line's quantity. If no line has that link, the key is the document's total.
 func (s *state) itemsOf(sourceLine string) func(record) string {
 	return func(doc record) string {
 		var items []string
@@ -178,7 +179,7 @@ func (s *state) itemsOf(sourceLine string) func(record) string {
 	}
 }
 
-// identical returns a breach for each document that has the same description as another.
+// identical returns a breach for each document for which describe returns the same key as for another.
 func identical(docs []record, describe func(record) string) (out []breach) {
 	if len(docs) < 2 {
 		return nil
@@ -203,8 +204,8 @@ func identical(docs []record, describe func(record) string) (out []breach) {
 	return out
 }
 
-// issuedContent pairs the edit that issued a document with the edits of its content. They collide if the
-// user who issued it had not seen them all.
+// issuedContent returns a breach whose two sides are the edit that issued the document and the edits of its
+// content. The breach counts only if the two sides were concurrent.
 func issuedContent(s *state, doc record) []breach {
 	if !isIssued(doc) {
 		return nil

@@ -12,9 +12,9 @@ import (
 // billingDocuments lists the entities whose records are locked once they are issued.
 var billingDocuments = []string{"invoice", "credit_note"}
 
-// contentFields lists the fields of invoices, credit notes and their lines that are locked. The owner, the
-// external ID and custom fields are internal, so they can still change. The web app has the same list in
-// web/src/ui/issued.ts.
+// contentFields lists the fields of invoices, credit notes and their lines that are locked once the document is
+// issued. The owner, the external ID and custom fields are internal, so they can still change. The web app has
+// the same list in web/src/ui/issued.ts.
 var contentFields = []string{
 	"number", "account", "contact", "order", "invoice", "credit_note", "invoice_date", "credit_date", "due_date", "billing_address", "shipping_address",
 	"payment_terms", "purchase_order", "description", "reason", "currency", "price_book", "discount", "freight", "freight_tax_rate", "tax_included",
@@ -42,8 +42,8 @@ func billingDocumentOf(e *crm.Entity) (name string, ok bool) {
 	return name, slices.Contains(billingDocuments, name)
 }
 
-// Locked reports whether the field f of r is part of the content of an issued or void document. r may be
-// nil, or any record of the schema. find reads the document of a line, and is the only source of errors.
+// Locked reports whether the field f of r is part of the content of an issued or void document. r may be nil, or
+// any record of the schema. If r is a line, find loads its document. Errors come only from find.
 func Locked(find func(crm.EntityID, crm.RecordID) (*crm.Record, error), s *crm.Schema, r *crm.Record, f *crm.Field) (bool, error) {
 	if r == nil {
 		return false, nil
@@ -110,8 +110,8 @@ func (c *checker) checkIssued(was, now record) error {
 	return nil
 }
 
-// alters reports whether the change from was to now, of the locked document doc or one of its lines, is
-// forbidden.
+// alters reports whether the change from was to now is forbidden. The changed record is the locked document doc
+// or one of its lines.
 func (c *checker) alters(doc, was, now record) bool {
 	isLine := now.Entity != doc.Entity
 	switch {
@@ -132,13 +132,13 @@ func (c *checker) alters(doc, was, now record) bool {
 		!isImported(doc) && c.overrides(was, slices.Concat(contentFields, balanceFields))
 }
 
-// lineImportPeriod applies to documents that were imported without a total. It is how long lines can still
-// be added after the first one. It leaves time to correct and import the rows that failed.
+// lineImportPeriod is how long a document that was imported without a total accepts more lines after its first
+// line. It leaves time to correct the rows that failed and import them again.
 const lineImportPeriod = 24 * time.Hour
 
-// acceptsLines reports whether lines may be added to a locked document. Package derive keeps the lines of an
-// imported document within its total. A document without a total accepts lines until lineImportPeriod has
-// passed or it has a payment or credit note.
+// acceptsLines reports whether lines may be added to a locked document, which is possible only if it was
+// imported. If it has an imported total, package derive checks that the lines do not exceed it. Otherwise it
+// accepts lines until lineImportPeriod has passed or it has a payment or credit note.
 func (c *checker) acceptsLines(doc record) bool {
 	if !isImported(doc) || !doc.value("imported_total").IsNull() {
 		return isImported(doc)

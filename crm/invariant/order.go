@@ -14,12 +14,12 @@ var (
 	linePriceFields  = []string{"product", "unit_price", "discount", "tax_rate", "amount"}
 )
 
-// AllowsTransition reports whether the status f of an order may change to the value although its
-// transitions do not allow that. There are two such cases:
+// AllowsTransition reports whether an order's status field f may change to the given value even though the
+// field's transitions forbid it. There are two such cases:
 //
-//   - Shipments complete the order, and then a concurrent cancellation or hold arrives.
-//     It applies, as it would have if it had arrived first.
-//   - A canceled order that was shipped or invoiced is confirmed again, which resolves that collision.
+//   - The order became "shipped" automatically, and then a concurrent edit cancels it or puts it on hold.
+//     That edit is applied, as it would have been if it had arrived first.
+//   - A canceled order that was shipped or invoiced is confirmed again, which resolves its collision.
 func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value) bool {
 	order := record{r, d.Schema().EntityByID(r.Entity)}
 	if order.e.Name != "order" || f.Name != "status" {
@@ -38,7 +38,7 @@ func mayReopen(order record) bool {
 	return order.hasStatus("cancelled") && !(order.value("shipment_status").IsNull() && order.value("invoice_status").IsNull())
 }
 
-// hasShipped reports whether the goods of a shipment have left.
+// hasShipped reports whether the shipment is in transit or delivered.
 func hasShipped(shipment record) bool { return shipment.hasStatus("in_transit", "delivered") }
 
 func isReceived(returnOrder record) bool { return returnOrder.hasStatus("received") }
@@ -71,7 +71,8 @@ func (s *state) documentsOf(line record, entity string, keep func(record) bool) 
 	return distinct(out)
 }
 
-// fulfillments returns the order's shipments that have left and its invoices that are in force.
+// fulfillments returns the order's shipments that are in transit or delivered, and its invoices that are issued
+// and not fully credited.
 func (s *state) fulfillments(order record) []record {
 	docs := slices.Concat(filter(s.children(order, "shipment"), hasShipped), filter(s.children(order, "invoice"), isInForce))
 	for _, line := range s.lines(order) {
@@ -82,7 +83,8 @@ func (s *state) fulfillments(order record) []record {
 	return distinct(docs)
 }
 
-// reversals returns the remedies that reverse the documents. It omits any that need more than one edit.
+// reversals returns the remedies that reverse the documents, such as voiding an invoice. It skips a document that
+// cannot be reversed in one edit.
 func reversals(docs ...record) (out []decide.Remedy) {
 	for _, doc := range filter(docs, record.live) {
 		switch doc.e.Name {
@@ -93,7 +95,7 @@ func reversals(docs ...record) (out []decide.Remedy) {
 				out = append(out, doc.remedy("delete", crm.OpDelete)...)
 			}
 		case "invoice", "credit_note":
-			if doc.number("credited").Sign() == 0 { // CompleteRemedy takes care of payments
+			if doc.number("credited").Sign() == 0 { // CompleteRemedy unlinks any payments
 				out = append(out, doc.setRemedy("void", "status", crm.ChoiceValue("void"))...)
 			}
 		case "payment":
@@ -125,7 +127,7 @@ func deletedAfterFulfillment(s *state, order record) (out []breach) {
 			deleted = order
 		}
 		add(deleted, slices.Concat(s.documentsOf(line, "shipment", hasShipped), s.documentsOf(line, "invoice", isNotVoid)))
-		if line.number("shipped").Sign() > 0 && line.stamps("shipped") != nil { // entered without a shipment
+		if line.number("shipped").Sign() > 0 && line.stamps("shipped") != nil { // the quantity was entered by hand
 			out = append(out, breach{record: line, remedies: deleted.remedy("restore", crm.OpRestore), undoable: true})
 		}
 	}
@@ -185,8 +187,8 @@ func fulfilledBeyondOrder(s *state, order record) (out []breach) {
 	return out
 }
 
-// returnedBeyondShipped finds the products of which more was returned than the order shipped. That would
-// let a site sell stock that does not exist.
+// returnedBeyondShipped finds the products whose returned quantity exceeds the quantity that the order shipped.
+// Such a return would let a site sell stock that does not exist.
 func returnedBeyondShipped(s *state, order record) []breach {
 	type tally struct {
 		shipped, returned big.Rat
@@ -217,7 +219,8 @@ func returnedBeyondShipped(s *state, order record) []breach {
 			t.shipped.Add(&t.shipped, n)
 		}
 	}
-	total, returns := new(big.Rat), []record(nil) // one breach for all products, so that merging two products does not look like a new breach
+	// Report one breach for all products, so that merging two products does not look like a new breach.
+	total, returns := new(big.Rat), []record(nil)
 	for _, product := range products {
 		if t := tallies[product]; t.returned.Cmp(&t.shipped) > 0 {
 			total.Add(total, excess(&t.returned, &t.shipped))
@@ -230,9 +233,9 @@ func returnedBeyondShipped(s *state, order record) []breach {
 	return []breach{{record: order, excess: total, others: returns, remedies: reversals(returns...)}}
 }
 
-// repricedAfterFulfillment finds the products and prices of an order that may differ from those invoiced
-// or shipped. A user may invoice at another price, and may price an order after it has shipped. A user
-// may not change an invoiced price or a shipped product on the order.
+// repricedAfterFulfillment finds the products and prices of an order that may differ from those invoiced or
+// shipped. A user may invoice at a different price than the order's, and may change the order's prices after it
+// has shipped. On the order, a user may not change a price that was invoiced or a product that was shipped.
 func repricedAfterFulfillment(s *state, order record) (out []breach) {
 	for _, line := range s.lines(order) {
 		if line.number("invoiced").Sign() != 0 {
@@ -287,8 +290,8 @@ func movedAfterFulfillment(s *state, order record) (out []breach) {
 	return out
 }
 
-// differences returns a breach for each field in which original, an order or order line, differs from its
-// copy in the shipment or invoice doc.
+// differences returns a breach for each of the fields that differs between original and copied. original is an
+// order or order line, and copied is the corresponding record in doc, a shipment or invoice.
 func differences(original, copied, doc record, fields []string) (out []breach) {
 	var revert []crm.Input
 	for _, name := range fields {

@@ -6,10 +6,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// CompleteRemedy adapts the stored ops of a remedy to the payments and credit notes in v, which may have
-// arrived after the collision. A remedy that voids an invoice also unlinks its payments, which stay on the
-// account. The result is empty if the invoice has an issued credit note, because it cannot be voided then.
-// An error always comes from v.
+// CompleteRemedy updates the stored ops of a remedy for the payments and credit notes in v, which may have been
+// added after the collision. A remedy that voids an invoice also unlinks its payments, which stay on the account.
+// The result is empty if the invoice has an issued credit note, because such an invoice cannot be voided. Errors
+// come only from v.
 func CompleteRemedy(v crm.View, action string, ops []crm.Op) ([]crm.Op, error) {
 	if action != "void" || len(ops) != 1 {
 		return ops, nil

@@ -19,7 +19,8 @@ type source interface {
 	Deleted(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error]
 }
 
-// A state reads records by name. It keeps the first read error in err, which makes all results invalid.
+// A state reads records from a source by entity and field name. It stores the first read error in err. If err is
+// set, all results are invalid.
 type state struct {
 	source
 	lists map[listKey][]record
@@ -32,7 +33,7 @@ type listKey struct {
 	deleted bool
 }
 
-// get returns the record or its tombstone. The result does not exist if neither is known.
+// get returns the record or its tombstone. If neither is found, the result's exists method reports false.
 func (s *state) get(e *crm.Entity, id crm.RecordID) record {
 	if e == nil || id.IsZero() {
 		return record{}
@@ -42,8 +43,8 @@ func (s *state) get(e *crm.Entity, id crm.RecordID) record {
 	return record{r, e}
 }
 
-// linked returns the record of the entity that r links to. Links between documents are named after their
-// target.
+// linked returns the record of the named entity that r links to. A link field between documents has the same name
+// as its target entity.
 func (s *state) linked(r record, entity string) record {
 	if f := r.field(entity); f == nil || f.Target != entity {
 		return record{}
@@ -54,7 +55,7 @@ func (s *state) linked(r record, entity string) record {
 // children returns the live records of the entity that link to parent, sorted by ID.
 func (s *state) children(parent record, entity string) []record { return s.list(parent, entity, false) }
 
-// deleted is like children for tombstones.
+// deleted is like children, but returns tombstones.
 func (s *state) deleted(parent record, entity string) []record { return s.list(parent, entity, true) }
 
 // lines returns the live lines of a document.
@@ -96,7 +97,7 @@ func filter(records []record, keep func(record) bool) []record {
 	return slices.DeleteFunc(slices.Clone(records), func(r record) bool { return !keep(r) })
 }
 
-// A record is a record with its entity. If it does not exist, all of its fields are empty.
+// A record pairs a [crm.Record] with its entity. If Record is nil, all fields read as empty.
 type record struct {
 	*crm.Record
 	e *crm.Entity
@@ -173,8 +174,8 @@ func sum(records []record, name string) *big.Rat {
 	return total
 }
 
-// excess returns by how much n exceeds the limit, or nil if it does not. A negative limit, such as the
-// quantity of returned goods on an order, is exceeded downward.
+// excess returns the amount by which n exceeds the limit, or nil if it does not. If the limit is negative, such
+// as the quantity of returned goods on an order, n exceeds it by being more negative.
 func excess(n, limit *big.Rat) *big.Rat {
 	diff := new(big.Rat).Sub(n, limit)
 	if limit.Sign() < 0 {

@@ -11,23 +11,24 @@ import (
 // An invariant is a rule about a subject and its related records.
 type invariant struct {
 	name     string
-	subjects []string // entities that it is about
+	subjects []string // entities that it applies to
 	find     func(s *state, subject record) []breach
 
-	// ofDeleted makes it apply to deleted subjects as well.
+	// ofDeleted means that the invariant also applies to deleted subjects.
 	ofDeleted bool
-	// byEdits means that the state is legitimate if users chose it knowingly, such as an overpayment. A breach
-	// then counts only because of the edits that caused it; see breach.sides.
+	// byEdits means that users may knowingly create this state, such as an overpayment. A breach is then reported
+	// only if concurrent or forbidden edits caused it; see breach.sides.
 	byEdits bool
-	// coveredBy lists earlier invariants whose review item also describes a breach of this one by the same
-	// mutation. Any other breach needs its own item, or else the repair of one would hide the other.
+	// coveredBy lists earlier invariants in the table that describe the same problem. If the mutation is reported
+	// for one of them, it is not reported for this one. All other breaches get separate review items, because
+	// repairing one breach would otherwise close the item for both.
 	coveredBy []string
-	// onlyAfter, if not nil, lists the entities whose changes can affect the result. It saves a replica the
-	// reads that would make it decide unrelated pending edits again.
+	// onlyAfter, if not nil, limits the check to mutations that change one of these entities. This avoids reads
+	// that would make a replica rebase unrelated pending edits.
 	onlyAfter []string
 
-	// Formats of the error and of the review item, with the subject's name as the argument. They contain no
-	// amounts and name no other record, because the reader may lack permission to see those.
+	// Format strings for the error (refusal) and the review item (message). The argument is the subject's name.
+	// They mention no amounts or other records, because the reader may lack permission to see those.
 	refusal, message string
 }
 
@@ -38,10 +39,11 @@ type breach struct {
 	excess   *big.Rat // how far a limit is exceeded; nil if there is no limit
 	others   []record // the other records involved
 	remedies []decide.Remedy
-	undoable bool // the undo of an import may cause it, because only the imported record is lost
+	undoable bool // allowed when undoing an import, because only the imported record is lost
 
-	// For an invariant with byEdits: the breach counts if the mutation is on one side and its author had not
-	// seen an edit on the other side, or if the mutation is one of the forbidden edits.
+	// These fields apply to an invariant with byEdits. sides holds the stamps of two groups of conflicting edits.
+	// The breach is reported if the mutation is in one group and its author had not seen an edit in the other, or
+	// if the mutation's stamp is in forbidden.
 	sides     [2][]crm.Stamp
 	forbidden []crm.Stamp
 }
@@ -51,9 +53,10 @@ var (
 	invoices = []string{"invoice"}
 )
 
-// table lists the invariants. Those with byEdits come last, because an earlier report can cover them.
+// table lists the invariants. Those with byEdits come last, because coveredBy can refer only to earlier entries.
 var table = []invariant{
-	// Package decide reports other changes below a deleted record under the same name, so a deletion has one item.
+	// Package decide uses the same name for other changes to the children of a deleted record, so that each
+	// deletion gets only one review item.
 	{name: "deleted_parent", subjects: []string{"account"}, find: deletedWithBilling, ofDeleted: true,
 		refusal: "%s cannot be deleted and have issued invoices, credit notes or payments; keep or restore it, or merge it into another account",
 		message: "One site deleted %s while another recorded an invoice, credit note or payment for it"},
@@ -123,11 +126,11 @@ type Violation struct {
 	Related   []*crm.Record // the other records involved
 }
 
-// Violations returns the invariants that are broken for the subject, which may be any record or tombstone.
-// Call it for every record to check a whole state. It leaves out the states that users may choose
-// knowingly, such as an overpayment. An error always comes from v.
+// Violations returns the invariants that the subject breaks. The subject may be any record or tombstone. To check
+// a whole database, call it for every record. It ignores states that users may create knowingly, such as an
+// overpayment. Errors come only from v.
 //
-// Only concurrent edits lead to a violation. The decision then creates a review item of kind
+// Only concurrent edits can cause a violation. When they do, the decision creates a review item of kind
 // [crm.KindCollision] with the same invariant and subject.
 func Violations(v crm.View, subject *crm.Record) ([]Violation, error) {
 	s, r := &state{source: v}, record{subject, v.Schema().EntityByID(subject.Entity)}
