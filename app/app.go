@@ -152,9 +152,9 @@ func (a *App) Subscribe(ctx context.Context) <-chan crm.Change { return a.cfg.No
 // Ready returns nil if the node can serve, or the reason why it cannot.
 func (a *App) Ready() error { return a.cfg.Node.Ready() }
 
-// TrustedNode returns a Node for code that authenticates callers itself, such as sign-in. Its Commit and
-// Try run every step of [App.Write] for the actor of the request. Its Read is not scoped to any caller and
-// also returns credentials.
+// TrustedNode returns a Node for code that performs its own authentication, such as sign-in. Its Commit and Try
+// run every step of [App.Write] for the actor of the request. Its Read is not scoped to any caller and also
+// returns credentials.
 func (a *App) TrustedNode(ch Channel) Node { return trustedNode{a.cfg.Node, a, ch} }
 
 type trustedNode struct {

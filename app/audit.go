@@ -36,7 +36,7 @@ const (
 	AuditRead
 	// AuditEdit is like AuditRead, for an operation whose only effects are edits.
 	AuditEdit
-	// AuditSignIn is like AuditRead, for an operation that authenticates the caller itself.
+	// AuditSignIn is like AuditRead, for an operation that performs its own authentication.
 	AuditSignIn
 	// AuditAction makes the entry durable before the operation starts.
 	AuditAction
@@ -188,7 +188,8 @@ func (c *Call) DiscloseIDString(entity, text string) {
 
 func (c *Call) disclose(entity string, id crm.RecordID) {
 	listed := c.auditState.entry.Records
-	same := func(r audit.Record) bool { return r.ID == id && r.Entity == entity } // the ID differs more often
+	// Compare the ID first, because it differs more often.
+	same := func(r audit.Record) bool { return r.ID == id && r.Entity == entity }
 	if c.auditState.policy == 0 || len(listed) > 0 && same(listed[0]) || slices.ContainsFunc(listed[max(0, len(listed)-dedupeWindow):], same) {
 		return
 	}
@@ -231,8 +232,8 @@ func (c *Call) FinishAudit(outcome crm.Code) error {
 }
 
 // countsAgainstQuota reports whether the call has disclosed records that the quota must count. Sign-ins are
-// exempt, so that a blocked user can still sign in. So are actions that have already committed an edit, so
-// that the caller gets the result.
+// exempt, so that a blocked user can still sign in. Actions that have already committed an edit are also exempt,
+// so that the caller gets the result.
 func (s *auditState) countsAgainstQuota(outcome crm.Code) bool {
 	exempt := s.exempt
 	if outcome != "" { // an error message may name other records, but does not show the requested one

@@ -12,9 +12,9 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/phone"
 )
 
-// Calendar returns when the caller's days, weeks and fiscal years begin. Days follow [App.Zone]. Weeks follow
-// the locale of the user, else of the request, else of the site. The fiscal year is that of the site's
-// letterhead, else of the default letterhead. Errors come from rd.
+// Calendar returns when the caller's days, weeks and fiscal years begin. Days use the time zone from [App.Zone].
+// Weeks use the first available of the user's, the request's and the site's locales. The fiscal year comes from
+// the site's letterhead, falling back to the default letterhead. Errors come from rd.
 func (rd *Reader) Calendar() (report.Calendar, error) {
 	p, err := rd.App.profileOf(rd.Reader, rd.Actor)
 	if err != nil {
@@ -64,9 +64,9 @@ var regionsByFirstWeekday = map[time.Weekday]string{
 		PA PE PH PK PR PT PY SA SG SV TH TT TW UM US VE VI WS YE ZA ZW`,
 }
 
-// firstWeekday returns the first day of the week for locales in order of preference. Each is a language
-// tag or an Accept-Language list, and is ignored if it is empty or invalid. Without any, it is the day of
-// the country, or Monday.
+// firstWeekday returns the first day of the week for the locales, which are in order of preference. Each is a
+// language tag or an Accept-Language list, and is ignored if it is empty or invalid. If no locale is usable, the
+// country determines the day. The default is Monday.
 func firstWeekday(locales []string, country string) time.Weekday {
 	region := regionOf(locales, country).String()
 	for day, regions := range regionsByFirstWeekday {
@@ -77,8 +77,9 @@ func firstWeekday(locales []string, country string) time.Weekday {
 	return time.Monday
 }
 
-// regionOf returns the region of the preferred language: the first one that a tag of that language names,
-// else the country if it is an ISO 3166 code, else the region where the language is most used.
+// regionOf returns the region of the first tag that has both the preferred language and an explicit region. If
+// there is no such tag, it returns the country if that is an ISO 3166 code, and otherwise the region where the
+// preferred language is most used.
 func regionOf(locales []string, country string) language.Region {
 	var tags []language.Tag
 	for _, list := range locales {

@@ -32,7 +32,7 @@ type Caller struct {
 	IdempotencyKey  *IdempotencyKey // key of the current request; nil if it has none
 	RequestZone     *time.Location  // time zone that the request names; nil if none. Use [App.Zone] to get the caller's zone
 	Languages       string          // locales that the request prefers, in the format of Accept-Language; may be ""
-	EditLabel       string          // the caller's own name for the request's edits, which the audit log keeps as their reason
+	EditLabel       string          // caller-supplied label for the edits; the audit log stores it as the reason
 	ErasurePlanned  bool            // the erasures that the request creates were planned under the retention rules
 
 	// AuthoredAt is the node at which deferred work was defined; 0 for a request. Reads and writes are then

@@ -27,9 +27,10 @@ func (a *App) scopedReader(rd *store.Reader, c Caller) (*store.Reader, error) {
 	return rd.AsAt(c.Actor, a.cfg.Self, access.Read, a.cfg.Now())
 }
 
-// checkTerritoryLimit refuses an edit that would leave one of its records outside the limit. The masters
-// cannot check this, because they authorize the node that runs the work and not the one that defined it. For
-// the same reason it refuses shared records, which include the settings that only a master may change.
+// checkTerritoryLimit refuses an edit that would leave one of its records in a territory that limit does not
+// allow. The masters cannot check this, because they authorize the node that runs the work and not the one that
+// defined it. For the same reason, edits of shared records are refused: these include the settings that only a
+// master may change.
 func (a *App) checkTerritoryLimit(ctx context.Context, limit access.TerritoryLimit, req crm.Request) error {
 	decision, err := a.cfg.Node.Try(ctx, req)
 	if err != nil {

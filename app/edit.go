@@ -18,7 +18,7 @@ type Edit struct {
 	secrets []Secret
 }
 
-// A Subject is a record that an edit is about.
+// A Subject identifies a record that an edit affects.
 type Subject struct {
 	Entity *crm.Entity
 	ID     crm.RecordID

@@ -17,8 +17,8 @@ const fileQuota = 8 << 30
 // PartCount returns the number of parts of a file that has size bytes. size must be positive.
 func PartCount(size int64) int { return int((size-1)/catalog.PartSize + 1) }
 
-// checkFileQuota refuses an edit that takes an actor's attachments over the quota. A file counts with its
-// declared size from the start of its upload, so the edit is also refused if it gives a file more parts than
+// checkFileQuota refuses an edit that would make an actor's attachments exceed the quota. A file's declared size
+// counts toward the quota as soon as its upload starts, so the edit is also refused if it adds more parts than
 // that size needs. rd must be unscoped, because files count even if their creator can no longer see them.
 func checkFileQuota(rd *store.Reader, req crm.Request) error {
 	e := rd.Schema().EntityByID(catalog.File)
@@ -59,8 +59,8 @@ func checkFileQuota(rd *store.Reader, req crm.Request) error {
 	return nil
 }
 
-// addedRecord returns the record that an op of actor creates or restores, and who created it. The record is nil
-// for any other op.
+// addedRecord returns the record that op creates or restores, and its creator. For a new record, the creator is
+// actor. The record is nil for any other op.
 func addedRecord(rd *store.Reader, op *crm.Op, actor string) (rec *crm.Record, creator string, err error) {
 	old, err := rd.Record(op.Entity, op.Record)
 	switch {
@@ -76,7 +76,8 @@ func addedRecord(rd *store.Reader, op *crm.Op, actor string) (rec *crm.Record, c
 
 func fileSize(e *crm.Entity, file *crm.Record) int64 { return file.Value(e.Field("size").ID).Int() }
 
-// checkStoredFiles returns a CodeFileQuota error if the actor's files leave no space for that many more parts.
+// checkStoredFiles returns a CodeFileQuota error if adding the given number of parts would exceed the actor's
+// quota.
 func checkStoredFiles(rd *store.Reader, e *crm.Entity, actor string, parts int) error {
 	for file, err := range rd.Scan(e) {
 		if err != nil {
@@ -92,8 +93,8 @@ func checkStoredFiles(rd *store.Reader, e *crm.Entity, actor string, parts int) 
 	return &crm.Error{Code: CodeFileQuota, Item: actor, Message: fmt.Sprintf("this file would take the user's attachments over the limit of %d GiB; delete attachments and unfinished uploads that are no longer needed", fileQuota>>30)}
 }
 
-// checkPartCount refuses that many more parts for a file whose size does not need them. size is 0 unless the
-// same edit adds the file.
+// checkPartCount returns an error if adding the given number of parts would exceed the file's declared size.
+// size is 0 unless the same edit adds the file.
 func checkPartCount(rd *store.Reader, e *crm.Entity, id crm.RecordID, size int64, parts int) error {
 	if size == 0 {
 		file, err := rd.Record(e.ID, id)

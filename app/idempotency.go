@@ -118,8 +118,8 @@ func (a *App) writeIdempotent(ctx context.Context, c Caller, consistency crm.Con
 	if c.IdempotencyKey.replayCalled {
 		return receipt, err
 	}
-	// Any error may be caused by an earlier attempt that the first lookup missed, because that attempt ran
-	// concurrently or this master was behind.
+	// The first lookup can miss an earlier attempt if that attempt ran concurrently or this master was behind.
+	// Any error may be caused by such an attempt, so look it up again.
 	switch previous, lookupErr := a.lookupNextEdit(ctx, c, true); {
 	case previous.Replayed:
 		return previous, RejectionError(previous.Intent, previous.Outcome)
@@ -162,8 +162,8 @@ func writesCiphertext(op crm.Op) bool {
 	return slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Value.Kind() == crm.Encrypted })
 }
 
-// bindToRootKey makes a fingerprint depend on a root encryption key, or on the current one if root is 0.
-// Otherwise a stolen disk and a guessable idempotency key would be enough to test guesses of an encrypted
+// bindToRootKey makes a fingerprint depend on the given root encryption key, or on the current root key if root
+// is 0. Otherwise a stolen disk and a guessable idempotency key would be enough to test guesses of an encrypted
 // value.
 func (a *App) bindToRootKey(key *crm.RequestKey, root uint32) error {
 	root, secret, err := a.cfg.Keys.FileKey(root)

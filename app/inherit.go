@@ -8,8 +8,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// addInheritedValues adds to each op that creates a record the value that the record inherits; see
-// [derive.Inherited]. If the caller may not set the field, the value is left to the decision.
+// addInheritedValues sets the inherited value in each op that creates a record; see [derive.Inherited]. If the
+// caller may not set the field, the op is left unchanged and the value is derived when the mutation is
+// evaluated.
 func addInheritedValues(rd, unscoped *store.Reader, ops []crm.Op) error {
 	for i, op := range ops {
 		in, err := derive.Inherited(unscoped, ops, i)

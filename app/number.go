@@ -13,7 +13,7 @@ import (
 // offline and issue the same number, and the masters would then reject its document. An edit that is
 // applied from the review queue keeps the number that its replica issued.
 //
-// The check is not part of the decision, which cannot distinguish a manually entered number from an issued
+// The check runs here because package crm/decide cannot distinguish a manually entered number from an issued
 // one.
 func (a *App) checkDocumentNumbers(unscoped *store.Reader, req crm.Request) error {
 	reviewed, err := reviewedOps(unscoped, req)
@@ -36,8 +36,8 @@ func (a *App) checkDocumentNumbers(unscoped *store.Reader, req crm.Request) erro
 	return nil
 }
 
-// reviewedOps returns, by record ID, the ops that create records in the open review items that the edit
-// resolves. Such an edit has a guard on the item.
+// reviewedOps finds the open review items that req resolves, which are those that it has a guard on. It returns
+// the items' ops that create records, keyed by record ID.
 func reviewedOps(unscoped *store.Reader, req crm.Request) (map[string]crm.OpJSON, error) {
 	out := map[string]crm.OpJSON{}
 	for _, g := range req.Guards {

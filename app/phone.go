@@ -23,8 +23,8 @@ func NormalizePhones(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	return nil
 }
 
-// SitePhones returns a function that converts a phone number to international format as a number in the
-// country of the node's site. A number that is not valid there is returned unchanged.
+// SitePhones returns a function that converts a phone number to international format, assuming the country of
+// the node's site. A number that is not valid there is returned unchanged.
 func SitePhones(rd *store.Reader) func(crm.Value) (crm.Value, error) {
 	return func(v crm.Value) (crm.Value, error) {
 		country, err := rd.SiteCountry("")
@@ -32,10 +32,10 @@ func SitePhones(rd *store.Reader) func(crm.Value) (crm.Value, error) {
 	}
 }
 
-// A PhoneNormalizer converts phone numbers to international format. A national number belongs to the country
-// of its record's first address that has one. Failing that, it belongs to the country of the record's
-// parent, such as the account of a contact, and then to that of the site. A number that is not valid in that
-// country is kept as entered.
+// A PhoneNormalizer converts phone numbers to international format. For a number in national format, it takes
+// the country from the record's first address that has a country. It falls back to the country of the record's
+// parent, such as the account of a contact, and then to the country of the site. A number that is not valid in
+// that country is kept as entered.
 type PhoneNormalizer struct {
 	Reader *store.Reader
 	Ops    []crm.Op // uncommitted ops that may create or change a record or its parent

@@ -72,10 +72,10 @@ func UnknownField(e *crm.Entity, name string) error {
 	return &crm.Error{Code: crm.CodeUnknownField, Item: Truncate(name), Message: e.Name + " has no such field" + query.Suggest(name, known)}
 }
 
-// EditedRecords yields the records of e that ops write, as each op would leave them. If fields are given,
-// it skips ops that write none of them. If an op leaves one of these fields empty although it is required,
-// it yields a crm.CodeRequired error, so that a validator does not report a misleading error about the
-// empty value.
+// EditedRecords yields the records of e that ops write, as each op would leave them. If fields are given, it
+// skips ops that write none of them. If an op leaves one of these fields empty and the field is required,
+// EditedRecords yields a crm.CodeRequired error, so that a validator does not report a misleading error about
+// the empty value.
 func EditedRecords(rd *store.Reader, e *crm.Entity, ops []crm.Op, fields ...string) iter.Seq2[*crm.Record, error] {
 	isRelevantField := func(c crm.Input) bool {
 		f := e.FieldByID(c.Field)

@@ -26,8 +26,8 @@ func (a *App) Fleet(ctx context.Context, consistency crm.Consistency) (fleet dis
 	return fleet, f, err
 }
 
-// SignInSites returns the caller's own site and added sites, or nil if the caller is not a user. A caller
-// who has not signed in yet is assumed to be a user of clientSite.
+// SignInSites returns the caller's own site and additional sign-in sites, or nil if the caller is not a user. A
+// caller who has not signed in yet is assumed to be a user of clientSite.
 func (c *Call) SignInSites(ctx context.Context, clientSite string) (sites []string, err error) {
 	if c.Actor == "" {
 		return []string{clientSite}, nil
@@ -71,9 +71,9 @@ func (c *Call) roamingClient(ctx context.Context) (roamingClient, error) {
 	return roamingClient{site, fleet.Sites[site].Home, hasNode}, err
 }
 
-// orUsersSite returns rc, unless a branch user creates records at a master without naming a site. That user is
-// treated as a client of their own site, so that the site receives their new customers. Records that cannot name
-// a territory stay at head office.
+// orUsersSite normally returns rc unchanged. If a branch user creates records at a master and the request
+// specifies no site, it returns a client of the user's own site instead, so that the new customers replicate to
+// that site. Records without a territory field stay at head office.
 func (c *Call) orUsersSite(rc roamingClient, rd *store.Reader, ops []crm.Op) (roamingClient, error) {
 	createsRoot := func(op crm.Op) bool {
 		e := rd.Schema().EntityByID(op.Entity)

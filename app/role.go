@@ -11,8 +11,8 @@ import (
 // CodeNoRole means that the user has no role, and so no access.
 const CodeNoRole crm.Code = "no_role"
 
-// RequireRole returns an error with [CodeNoRole] if the actor is a user without a role. Such a user can read and
-// change nothing in any case; the error tells them why.
+// RequireRole returns an error with [CodeNoRole] if the actor is a user without a role. Such a user cannot read
+// or change anything even without this check; the error only tells them why.
 func (a *App) RequireRole(ctx context.Context, actor string) error {
 	if !access.NeedsAuthorization(actor) || access.IsCustomer(actor) || access.IsServiceAccount(actor) {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// loadedZones holds a *time.Location by name, because loading one reads a file.
+// loadedZones caches *time.Location values by name, because loading one reads a file.
 var loadedZones sync.Map
 
 // TimeZone returns the zone with an IANA name, UTC for "". It refuses "Local", which means
@@ -30,9 +30,9 @@ func TimeZone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// Zone returns the caller's time zone, which determines the date of every instant for that caller. It is
-// the first of these that is set: the zone of the request, of the user, of the user's site and of this
-// node's site. Otherwise it is UTC. Errors come from rd.
+// Zone returns the caller's time zone, which is used to convert instants to dates for that caller. It is the
+// first zone that is set in the request, the user, the user's site or this node's site, in that order. The
+// default is UTC. Errors come from rd.
 func (a *App) Zone(rd *store.Reader, c Caller) (*time.Location, error) {
 	if c.RequestZone != nil {
 		return c.RequestZone, nil
@@ -128,7 +128,8 @@ func (p profile) zone(c Caller) *time.Location {
 	}
 	for _, rec := range append([]*crm.Record{p.user}, p.sites...) {
 		name := p.text(rec, "time_zone")
-		// A name is validated by the node that stores it, so only a node with an older database can fail here.
+		// A name is validated by the node that stores it, so only a node with an older time zone database can
+		// fail here.
 		if zone, err := TimeZone(name); name != "" && err == nil {
 			return zone
 		}

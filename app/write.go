@@ -41,11 +41,11 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 // error is a [*Rejection]. After an error nothing has changed, except that after crm.CodeTimeout or
 // crm.CodeUnsynced the outcome is unknown.
 //
-// Build the response from the Receipt's Result. This is the Result that build set; if that lists no
-// records, it gets the records of the ops. If an earlier attempt with the caller's idempotency key
-// committed the edit, Write returns that attempt's Receipt or Rejection and does not call build. The nth
-// edit of a request is matched with the nth of the earlier attempt; see also [App.Replay]. If the key was
-// used for a different request, the error has crm.CodeKeyReused.
+// Build the response from the Receipt's Result. This is the Result that build set. If build listed no records in
+// it, Write adds the records that the ops change. If an earlier attempt with the caller's idempotency key
+// committed the edit, Write returns that attempt's Receipt or Rejection and does not call build. The nth edit of
+// a request is matched with the nth of the earlier attempt; see also [App.Replay]. If the key was used for a
+// different request, the error has crm.CodeKeyReused.
 func (a *App) Write(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Receipt, error) {
 	if c.IdempotencyKey != nil {
 		return a.writeIdempotent(ctx, c, consistency, build)
@@ -197,8 +197,8 @@ func authorize(rd *store.Reader, req crm.Request) error {
 	return checkFavorites(rd, req.Ops)
 }
 
-// checkFavorites refuses a new favorite unless rd shows its record or the edit creates it. A favorite names its
-// record in text fields, so CheckLinks does not cover it.
+// checkFavorites refuses a new favorite unless its target record is visible to rd or is created by the same
+// edit. A favorite refers to its target through text fields, so CheckLinks does not cover it.
 func checkFavorites(rd *store.Reader, ops []crm.Op) error {
 	for i := range ops {
 		if ops[i].Entity != catalog.Favorite || !ops[i].Kind.MayCreate() {
@@ -234,8 +234,9 @@ func (a *App) encrypt(rd *store.Reader, req *crm.Request) (err error) {
 	return err
 }
 
-// requireErasurePlan refuses an erasure that was written as an ordinary record. The decision erases whatever
-// the record lists, so only a plan, which leaves out the documents that must be retained, may create one.
+// requireErasurePlan refuses an erasure that was written as an ordinary record. Everything that an erasure
+// record lists gets erased, so the record must come from an erasure plan, which excludes the documents that must
+// be retained.
 func requireErasurePlan(c Caller, ops []crm.Op) error {
 	createsErasure := func(op crm.Op) bool { return op.Entity == crm.EntityErasure && op.Kind.MayCreate() }
 	if c.ErasurePlanned || c.Actor == ClusterActor || !slices.ContainsFunc(ops, createsErasure) {

@@ -66,7 +66,7 @@ func (s *Service) SetPassword(ctx context.Context, c *app.Call, in Input[api.Pas
 	return app.None{}, s.Authenticator.SetPassword(ctx, c.Actor, id, in.Body.Password)
 }
 
-// Invite creates a link with which a user can set a password once.
+// Invite creates a single-use link with which a user can set a password.
 func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRequest]) (out api.Invitation, err error) {
 	mailer := c.App.Env().Mail
 	id, recipient, err := s.loadUser(ctx, c, in.ID)

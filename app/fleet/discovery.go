@@ -24,8 +24,8 @@ type DiscoverInput struct {
 	After crm.Seq `query:"after" minimum:"0" doc:"Sequence number of an edit at this node that the session token in the response must cover"`
 }
 
-// Discover returns the nodes that serve a role, hold a site's territories and let the caller sign in, the
-// nearest healthy one first.
+// Discover returns the nodes that serve a role, hold a site's territories and let the caller sign in. The
+// nearest healthy node comes first.
 func (s Service) Discover(ctx context.Context, c *app.Call, in DiscoverInput) (out api.DiscoveryResponse, err error) {
 	role, ok := discovery.RoleOf(cmp.Or(in.Role, string(discovery.Platform)))
 	if !ok {

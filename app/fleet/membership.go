@@ -102,7 +102,7 @@ func RenameTerritory(ctx context.Context, c *app.Call, in RenameTerritoryInput) 
 }
 
 // RemoveReplica permanently removes a replica. The error has crm.CodeGuard if the node was already removed, or
-// is a master: those leave through Raft, which protects the quorum.
+// is a master. Masters must be removed through Raft, which protects the quorum.
 func RemoveReplica(ctx context.Context, c *app.Call, in Node) (app.Written, error) {
 	return changeMembership(ctx, c, "node.remove", func(rd *app.Reader) ([]crm.Op, error) {
 		node, err := find(rd, crm.EntityNode, crm.NodeNumber, crm.IntegerValue(int64(in.Node)), "no such node; run `tradepost node list` to see all nodes")
@@ -118,8 +118,8 @@ func RemoveReplica(ctx context.Context, c *app.Call, in Node) (app.Written, erro
 	})
 }
 
-// changeMembership commits the ops that build returns, which must all be on one record, and returns that
-// record. The decision refuses them unless this node is a master.
+// changeMembership commits the ops that build returns, which must all be on one record, and returns that record.
+// The edit is rejected unless this node is a master.
 func changeMembership(ctx context.Context, c *app.Call, intent string, build func(*app.Reader) ([]crm.Op, error)) (app.Written, error) {
 	c.MembershipOperation = true
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {

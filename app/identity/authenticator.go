@@ -357,9 +357,9 @@ func (a *Authenticator) LastAuthenticated(ctx context.Context, email string, sin
 	return last, nil
 }
 
-// TokenGeneration returns the value that a token of the user with that email address must carry to be valid.
-// It changes with every revocation, and when the address passes to another user. It is "" if no active user
-// has the address.
+// TokenGeneration returns the current token generation of the user with that email address. Only tokens of that
+// generation are valid. It changes with every revocation, and when the address is reassigned to another user. It
+// is "" if no active user has the address.
 func (a *Authenticator) TokenGeneration(ctx context.Context, email string) (string, error) {
 	var usr User
 	err := a.read(ctx, func(rd *store.Reader) (err error) { usr, err = userByEmail(rd, email); return err })

@@ -118,9 +118,10 @@ func (a *Authenticator) replaceOwnPassword(ctx context.Context, client Client, u
 	return a.startSession(ctx, client, current, method, a.cfg.Now())
 }
 
-// Invite returns a single-use secret with which a user can set a password, at their own site or a master, within
-// [InvitationTTL]. It revokes the previous invitation. If resetCredentials is set, it also deletes all
-// other credentials and signs out the user, for example because they have lost their second factor.
+// Invite returns a single-use secret with which a user can set a password at their own site or at a master. The
+// secret expires after [InvitationTTL]. Invite revokes the previous invitation. If resetCredentials is set, it
+// also deletes all other credentials and signs out the user, for example because they have lost their second
+// factor.
 func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.RecordID, resetCredentials bool) (secret string, expiresAt time.Time, err error) {
 	usr, err := a.requireUser(ctx, user)
 	if err != nil {
@@ -170,8 +171,8 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 	return result, a.explainBranchLimit(err, usr, "invitation", "this branch cannot accept your invitation, but it is still valid: open the link")
 }
 
-// findByCredential returns the user whose credential has that kind and key, including all their
-// credentials.
+// findByCredential returns the credential with that kind and key, and its user with all of the user's
+// credentials loaded.
 func (a *Authenticator) findByCredential(ctx context.Context, kind, key string) (usr User, found Credential, err error) {
 	err = a.read(ctx, func(rd *store.Reader) error {
 		entity := rd.Schema().EntityByID(crm.EntityCredential)

@@ -23,7 +23,7 @@ func (a *Authenticator) maySignIn(rd *store.Reader, user crm.RecordID) (bool, er
 	return crm.MaySignIn(rd, r, a.cfg.Branch)
 }
 
-// checkSite returns the error for wrong credentials unless the user may sign in at this node.
+// checkSite returns errBadCredentials unless the user may sign in at this node.
 func (a *Authenticator) checkSite(ctx context.Context, user crm.RecordID) error {
 	return a.read(ctx, func(rd *store.Reader) error {
 		ok, err := a.maySignIn(rd, user)
@@ -53,8 +53,9 @@ func (a *Authenticator) CheckTokenSite(ctx context.Context, actor string) error 
 	})
 }
 
-// explainBranchLimit replaces a branch's refusal to change the user's credentials with advice, to which it
-// appends where the change is possible. It returns any other err unchanged.
+// explainBranchLimit rewrites the error that a branch returns when it may not change the user's credentials. The
+// new message is advice, followed by the sites where the change is possible. Other errors are returned
+// unchanged.
 func (a *Authenticator) explainBranchLimit(err error, usr User, item, advice string) error {
 	if a.cfg.Branch == "" || crm.CodeOf(err) != crm.CodeForbidden {
 		return err
@@ -65,8 +66,8 @@ func (a *Authenticator) explainBranchLimit(err error, usr User, item, advice str
 	return &crm.Error{Code: crm.CodeForbidden, Item: item, Message: advice + " at head office"}
 }
 
-// withoutDuplicates returns one record of each credential, oldest first. A node can hold a credential and
-// any of its copies. The original is preferred, because only it can be deleted.
+// withoutDuplicates returns one record per credential, oldest first. A node can hold both the original record
+// and copies of it. The original is preferred, because copies cannot be deleted.
 func withoutDuplicates(list []Credential) []Credential {
 	slices.SortStableFunc(list, func(a, b Credential) int {
 		switch {

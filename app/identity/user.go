@@ -25,10 +25,10 @@ type Credential struct {
 	version     crm.Version
 
 	encryptedSecret crm.Value    // plaintext only in a credential that is being added; app.Write encrypts it
-	original        crm.RecordID // ID, unless the record is a copy
+	original        crm.RecordID // ID of the original record if this is a copy; otherwise equal to ID
 }
 
-// read calls fn with a reader that no permissions restrict, so that it can read credential records.
+// read calls fn with an unrestricted reader, so that it can read credential records.
 func (a *Authenticator) read(ctx context.Context, fn func(*store.Reader) error) error {
 	_, err := a.cfg.Node.Read(ctx, crm.Consistency{Level: crm.Local}, fn)
 	return err

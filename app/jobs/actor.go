@@ -13,7 +13,7 @@ import (
 type actorNode struct {
 	app   *app.App
 	actor string
-	zone  *time.Location // nil: the user's
+	zone  *time.Location // nil: the user's time zone
 }
 
 func (j *Jobs) nodeFor(actor string) actorNode { return actorNode{app: j.cfg.App, actor: actor} }

@@ -176,7 +176,7 @@ func (j *Jobs) create(op string, c app.Caller, job api.Job, writeFiles func(*api
 	job.ID, job.CreatedAt, job.UpdatedAt = id, now, now
 	entry := &jobEntry{Job: job}
 	err := os.MkdirAll(j.path(id, ""), 0o700)
-	for _, dir := range []string{filepath.Dir(j.cfg.Dir), j.cfg.Dir} { // either may contain a newly created directory
+	for _, dir := range []string{filepath.Dir(j.cfg.Dir), j.cfg.Dir} { // MkdirAll may have added an entry to either
 		if err == nil {
 			err = atomicfile.SyncDir(dir)
 		}

@@ -34,7 +34,7 @@ const (
 	fileHeaderSize = 16 // bytes
 )
 
-// openFile opens a job file like os.OpenFile. New files are encrypted if Config.SendKeys is set.
+// openFile opens a job file like os.OpenFile. New files are encrypted if Config.Keys is set.
 func (j *Jobs) openFile(path string, flag int) (*encryptedFile, error) {
 	f, err := os.OpenFile(path, flag, 0o600)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A usedKey is the idempotency key of a request that created or started a job. It is stored in
-// job.json, so it becomes durable together with the state that the request led to.
+// A usedKey is the idempotency key of a request that created or started a job. It is stored in job.json, so it
+// becomes durable together with the request's changes to the job.
 type usedKey struct {
 	crm.RequestKey
 	Expires time.Time

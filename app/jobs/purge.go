@@ -17,8 +17,8 @@ import (
 
 var errPausedForPurge = errors.New("paused for a purge")
 
-// Purge removes the data of records that the node no longer holds from all jobs. The running job is paused
-// meanwhile.
+// Purge goes through all jobs and removes the data of records that the node no longer holds. The running job is
+// paused meanwhile.
 func (j *Jobs) Purge(ctx context.Context) error {
 	j.mu.Lock()
 	j.activePurges++
@@ -89,8 +89,8 @@ func (j *Jobs) readLocal(ctx context.Context, fn func(*store.Reader) error) erro
 	return err
 }
 
-// holdsRecord reports whether the node has the record, or the one that it was merged into, and that record
-// was never erased. Only then may a job keep the record's previous values.
+// holdsRecord reports whether the record (or its survivor, after a merge) is on this node and was never erased.
+// Only then may a job keep the record's previous values.
 func holdsRecord(rd *store.Reader, e crm.EntityID, id crm.RecordID) (bool, error) {
 	rec, err := rd.Record(e, id)
 	if err == nil && (rec == nil || rec.Merged()) {

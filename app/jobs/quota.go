@@ -20,7 +20,7 @@ func (e *jobEntry) isOpen() bool {
 }
 
 // A reservation counts a job toward its actor's quota while its files are being written, so that concurrent
-// uploads cannot exceed the quota together.
+// uploads cannot jointly exceed the quota.
 type reservation struct {
 	actor string
 	bytes int64 // protected by Jobs.mu

@@ -79,8 +79,8 @@ func Count(targets []*Target) (n api.JobCounts, skippedValues int) {
 	return n, skippedValues
 }
 
-// Select validates a request against the data visible to rd, and selects its records. id is the id for a
-// new mass_update record, and zone is the caller's. The error is a *crm.Error for an unknown entity or
+// Select validates a request against the data visible to rd, and selects its records. id is the ID for a new
+// mass_update record, and zone is the caller's time zone. The error is a *crm.Error for an unknown entity or
 // field, a value that does not fit its field, or a filter that does not parse.
 func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Location) (*Plan, error) {
 	if req.Verb == api.MassUndo {

@@ -27,7 +27,7 @@ type Run struct {
 	// may not be allowed to see.
 	Unscoped importer.Node
 	NewID    func() crm.RecordID
-	// Progress is called with the counts of the targets that are already done, and then with those of
+	// Progress is called first with the counts of the targets that are already done, and then with the counts of
 	// each batch. Calls may be concurrent.
 	Progress func(api.JobCounts)
 }
@@ -168,9 +168,9 @@ func (r runner) applyOutcome(ctx context.Context, targets []*Target, o crm.Outco
 	return nil
 }
 
-// setStatusAfterApply sets the status of a target whose edit the masters applied, though perhaps not to
-// every record. The status is Failed if the change to this record awaits review or lost entirely to a
-// concurrent edit, and Changed otherwise.
+// setStatusAfterApply sets the status of a target whose edit the masters applied, though perhaps not to every
+// record. The status is Failed if the change to this record is parked or was entirely overridden by a concurrent
+// edit, and Changed otherwise.
 func (r runner) setStatusAfterApply(rd *store.Reader, t *Target) error {
 	e, err := app.EntityOf(rd.Schema(), r.Request.Entity)
 	if err != nil {

@@ -60,7 +60,7 @@ func FindPerson(rd *app.Reader, in FindPersonInput) (api.PersonList, error) {
 	}
 	found, err := privacy.Find(recordsOf(rd), in.Text)
 	if number := phone.Normalize(in.Text, phone.Region(country)); len(found) == 0 && err == nil && number != in.Text {
-		found, err = privacy.Find(recordsOf(rd), number) // a trunk or exit prefix hid the number
+		found, err = privacy.Find(recordsOf(rd), number) // a trunk or exit prefix may have prevented a match
 	}
 	for _, rec := range found {
 		out.Items = append(out.Items, personSummary(rd, rd.Schema().EntityByID(rec.Entity), rec))

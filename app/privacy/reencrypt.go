@@ -156,7 +156,7 @@ func (re *Reencryptor) reencrypt(ctx context.Context, read func(*store.Reader) (
 		}
 		encryptor := re.Keys.Encryptor(r, re.Site)
 		for _, rec := range records {
-			if crm.IsCredentialCopy(rec) { // it changes with its original
+			if crm.IsCredentialCopy(rec) { // a copy is updated together with the original credential
 				continue
 			}
 			op := crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, BaseVersion: r.Version(rec)}

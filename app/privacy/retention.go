@@ -115,8 +115,8 @@ func allRecords(rd *store.Reader) privacy.Records {
 	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan}
 }
 
-// ApplyRules processes one batch for each retention rule and for each hold that has ended. A rule erases
-// only what its author may.
+// ApplyRules processes one batch for each retention rule and for each hold that has ended. A rule erases only
+// the records that its author is allowed to erase.
 func (ret *Retention) ApplyRules(ctx context.Context, now time.Time) error {
 	var edits []crm.Request
 	_, err := ret.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {

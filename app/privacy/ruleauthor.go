@@ -37,7 +37,8 @@ func erasableBy(rd *store.Reader, rule privacy.Rule) (privacy.Records, error) {
 		return records, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rule.Name,
 			Message: "its last editor, " + author.Actor + ", has no permission to erase personal data; have a user with that permission deactivate the rule and activate it again"}))
 	}
-	// The records stay unfiltered, because the rules that retain them may depend on hidden fields.
+	// Yield the records with all their fields, because the rules that retain them may depend on fields that are
+	// hidden from the author.
 	records.Scan = func(e *crm.Entity) iter.Seq2[*crm.Record, error] {
 		return func(yield func(*crm.Record, error) bool) {
 			for r, err := range rd.Scan(e) {
@@ -54,7 +55,8 @@ func erasableBy(rd *store.Reader, rule privacy.Rule) (privacy.Records, error) {
 	return records, nil
 }
 
-// whyStopped returns why a rule that is active and erases records does not run, or "" if it does.
+// whyStopped returns the reason why an active rule that erases records is prevented from running, or "" if there
+// is none.
 func whyStopped(rd *app.Reader, rule privacy.Rule) (string, error) {
 	if !rule.Active || rule.Action == privacy.Ask {
 		return "", nil

@@ -143,9 +143,9 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// writePage writes the next page into buf. The export permission selects the records, and they are written
-// as the caller reads them. The export scope would drop links to entities that the caller may read but not
-// export, and an import of the file would then clear those links.
+// writePage writes the next page into buf. The export permission determines which records are included, but
+// their values are read with the caller's read permission. Reading them in the export scope would drop links to
+// entities that the caller may read but not export, and an import of the file would then clear those links.
 func (x *Export) writePage(rd *app.Reader) (store.Page, error) {
 	x.rd = rd
 	exportable, err := app.ExportReader(rd.Reader, x.list.Entity)
@@ -154,7 +154,7 @@ func (x *Export) writePage(rd *app.Reader) (store.Page, error) {
 	}
 	e := rd.Schema().EntityByID(x.list.Entity.ID)
 	for _, f := range x.list.Entity.Fields {
-		if e.FieldByID(f.ID) == nil { // its remaining cells would be empty
+		if e.FieldByID(f.ID) == nil { // the column would be empty in the remaining rows
 			return store.Page{}, &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "you lost access to the field during the export; start the export again"}
 		}
 	}

@@ -327,8 +327,8 @@ var containerTypes = map[string][2]string{
 	".eml":  {"text/plain", "message/rfc822"},
 }
 
-// readContent returns the content of a fully uploaded file. It is buffered in memory before it is sent, so
-// that a slow client does not hold a read transaction open and prevent the store from reusing pages.
+// readContent returns the content of a fully uploaded file. The content is buffered in memory before it is sent,
+// so that a slow client does not hold a read transaction open and prevent the store from reusing pages.
 func readContent(ctx context.Context, c *app.Call, f file) (content []byte, err error) {
 	err = c.Read(ctx, func(rd *app.Reader) error {
 		e, err := app.EntityOf(rd.Schema(), "file_part")
@@ -344,7 +344,7 @@ func readContent(ctx context.Context, c *app.Call, f file) (content []byte, err 
 			if p == nil || p.Deleted {
 				return &crm.Error{Code: crm.CodeUnavailable, Op: "read file", Item: f.value("name").Str(), Message: "part of the file has not synced to this node yet; try again in a moment"}
 			}
-			if p.Value(catalog.PartFile).Link() != f.ID { // the IDs of parts are predictable
+			if p.Value(catalog.PartFile).Link() != f.ID { // part IDs are predictable, so another file may use this one
 				return &crm.Error{Code: crm.CodeExists, Op: "read file", Item: f.value("name").Str(), Message: "the ID of one of its parts is in use by another file; attach the file again"}
 			}
 			content = append(content, p.Value(catalog.PartContent).File()...)

@@ -95,8 +95,8 @@ func addMerges(h *api.RecordHistory, rd *app.Reader, entity *crm.Entity, rec *cr
 	return nil
 }
 
-// titleOf returns the title of a record. For a record that was merged away, it uses the title saved in the
-// merge record.
+// titleOf returns the title of a record. For a record that was merged into another, it uses the title saved in
+// the merge record.
 func titleOf(e *crm.Entity, rec, merge *crm.Record) string {
 	if merge != nil && (rec == nil || rec.Merged()) {
 		return merge.Value(crm.MergeTitle).Str()

@@ -14,18 +14,19 @@ import (
 const intentApply = "review.apply"
 
 // A reapplication applies the edit of a review item and then, in their original order, the edits that were
-// rejected because of it. Each stays a mutation of its own that also closes its item, so there can be any
-// number of them. If one fails, it and the rest stay open, and applying it later continues with the rest.
+// rejected because of it. Each edit is a separate mutation that also closes its review item, so the number of
+// edits is not limited. If an edit fails, its item and the remaining items stay open. Applying the failed item
+// later also applies the remaining ones.
 type reapplication struct {
-	id      crm.RecordID                                     // the item that the caller named
+	id      crm.RecordID                                     // the review item in the request
 	resolve func(*app.Reader, crm.RecordID, *app.Edit) error // builds the edit that applies and closes one item
 	owners  ownerKeeper
 
 	planned   bool
 	items     []*crm.Record             // the items left to apply
 	current   *crm.Record               // the item of the last edit
-	closing   []crm.Op                  // the ops that close current and assign owners, if they did not fit into its edit
-	startRevs map[crm.RecordRef]crm.Rev // for each record of the items so far, its revision before the first edit; 0 if it was missing
+	closing   []crm.Op                  // ops left over from the last edit: they close current and assign owners
+	startRevs map[crm.RecordRef]crm.Rev // each affected record's revision before the first edit; 0 if missing
 }
 
 // next is the [app.Filler] that builds the edits one at a time.
@@ -45,7 +46,8 @@ func (r *reapplication) next(rd *app.Reader, ed *app.Edit) error {
 		return err
 	}
 	ed.Result.HasMoreEdits = len(r.items) > 0 || len(r.closing) > 0
-	if ed.Result.HasMoreEdits || r.current.ID != r.id || len(ed.Result.Records) == 0 { // the response is that of the last edit
+	// The response is built from the last edit's result.
+	if ed.Result.HasMoreEdits || r.current.ID != r.id || len(ed.Result.Records) == 0 {
 		ed.Result.Records = nil
 		if e, id := subjectOf(rd, named); e != nil {
 			ed.AddToResult(e, id)
@@ -105,16 +107,16 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 	return nil
 }
 
-// maxClosingOps is a number of closing ops that fits into one mutation.
+// maxClosingOps limits the closing ops in one edit, so that they fit into a mutation.
 const maxClosingOps = crm.MaxOps / 4
 
 // maxMutationOverhead bounds the bytes of a mutation apart from its ops: the names, a guard, and an
 // idempotency key with a result of crm.MaxOps records.
 const maxMutationOverhead = 3 << 10
 
-// keepConflicts gives the ops of an edit that was rejected for its territory their original base versions,
-// where another site has changed the same values since. The edit then meets those changes as a conflict, as
-// it would have without the move, instead of overwriting them.
+// keepConflicts applies to an edit that was rejected because its record had moved to another territory. If
+// another site has since changed the same values as an op, the op gets its original base version back. The edit
+// then conflicts with those changes, as it would have without the move, instead of overwriting them.
 func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 	item := r.current
 	if item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) {
@@ -147,7 +149,8 @@ func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 	return nil
 }
 
-// explain adds to the error of a dependent edit which item failed and what was done.
+// explain extends the error of a dependent edit to say which item failed and that the requested item was
+// applied.
 func (r *reapplication) explain(err error) error {
 	e := app.ErrorOf(err)
 	if err == nil || r.current == nil || r.current.ID == r.id || e.Code == crm.CodeInternal {
@@ -157,8 +160,8 @@ func (r *reapplication) explain(err error) error {
 	return &e
 }
 
-// checkAccountHeld refuses to apply an edit at a branch that its account has left. The branch would accept a
-// new record without seeing the account, and the masters would reject it again.
+// checkAccountHeld refuses to apply an edit at a branch that no longer holds the edit's account. The branch
+// would accept a new record without seeing the account, and the masters would reject it again.
 func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 	root := item.Value(crm.ReviewAccount).Link()
 	if rd.App.Env().Master || root.IsZero() || root.String() == item.Value(crm.ReviewRecord).Str() || item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) {
@@ -172,9 +175,9 @@ func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 	return &crm.Error{Code: crm.CodeTerritory, Item: item.ID.String(), Message: "the account of this edit is not in this site's territories; apply the review item at head office"}
 }
 
-// dependentsOf returns the open review items that are applied together with item, oldest first. These are
-// the items that depend on it, directly or not. If item itself depends on one that is closed, they also
-// include the later items that depend on that one. Edits that the caller may not make are left to others.
+// dependentsOf returns the open review items that are applied together with item, oldest first. These are the
+// items that depend on it, directly or not. If item itself depends on a closed item, the result also includes
+// the later items that depend on the closed one. Items whose edits the caller has no permission for are omitted.
 func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err error) {
 	e := rd.Schema().EntityByID(crm.EntityReview)
 	queue, visited := []*crm.Record{item}, map[crm.RecordID]bool{item.ID: true}
@@ -196,7 +199,7 @@ func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err erro
 			if err != nil {
 				return nil, err
 			}
-			if isRetry(other) && !isRetry(queue[0]) { // its edit is also in the item that it failed to close
+			if isRetry(other) && !isRetry(queue[0]) { // skip a failed retry: the original item holds the same edit
 				continue
 			}
 			applies := isOpen(other) && !other.Value(crm.ReviewOps).IsNull() && compareAge(item, other) < 0 &&
@@ -229,7 +232,7 @@ func compareAge(a, b *crm.Record) int {
 	return cmp.Compare(a.Cell(crm.FieldCreatedAt).Stamp.Rev, b.Cell(crm.FieldCreatedAt).Stamp.Rev)
 }
 
-// isRetry reports whether the review item holds a rejected attempt to apply another one.
+// isRetry reports whether the review item holds a rejected attempt to apply another review item.
 func isRetry(item *crm.Record) bool { return item.Value(crm.ReviewIntent).Str() == intentApply }
 
 func isOpen(item *crm.Record) bool { return item.Value(crm.ReviewStatus).Str() == "open" }

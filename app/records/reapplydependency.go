@@ -9,10 +9,10 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// checkDependencies refuses to apply a review item if its ops need a record whose creation is held by another
-// item. A branch would accept the edit, because it cannot distinguish that record from one in another
-// territory, and the masters would then reject it with a second item. The caller may be unable to read the
-// record or the other item, so both are looked up with unscoped.
+// checkDependencies refuses to apply a review item if its ops need a record that does not exist because the edit
+// that creates it is in another review item. A branch would accept the edit, because it cannot distinguish that
+// record from one in another territory, and the masters would then reject it with a second item. The caller may
+// be unable to read the record or the other item, so both are looked up with unscoped.
 func checkDependencies(rd *app.Reader, unscoped *store.Reader, item *crm.Record, ops []crm.Op) error {
 	for _, ref := range neededRecords(unscoped.Schema(), ops) {
 		e := unscoped.Schema().EntityByID(ref.Entity)
@@ -60,9 +60,10 @@ func neededRecords(schema *crm.Schema, ops []crm.Op) (out []crm.RecordRef) {
 	return out
 }
 
-// refusedCreation returns the node's review item that holds the creation of a record, and the op that creates
-// it. The item is the earliest open one, or else a dismissed one, or else nil. Only the node that created the
-// record can have edits that need it.
+// refusedCreation returns the review item whose rejected or parked edit creates the record, and the op that
+// creates it. It prefers the earliest open item, falls back to a dismissed one, and returns nil if there is
+// neither. It searches only the given node's items, because only the node that created the record can have edits
+// that need it.
 func refusedCreation(unscoped *store.Reader, node crm.Value, ref crm.RecordRef) (item *crm.Record, creation crm.OpJSON, err error) {
 	reviews, entity, record := unscoped.Schema().EntityByID(crm.EntityReview), unscoped.Schema().EntityByID(ref.Entity).Name, ref.ID.String()
 	for other, err := range unscoped.Having(reviews, reviews.FieldByID(crm.ReviewNode), node) {
@@ -86,8 +87,9 @@ func refusedCreation(unscoped *store.Reader, node crm.Value, ref crm.RecordRef) 
 
 func isDismissed(item *crm.Record) bool { return item.Value(crm.ReviewStatus).Str() == "dismissed" }
 
-// dependencyError says what to do about the review item cause, which holds the creation of a needed record of
-// e. It gives the record's title only if the caller can read that item.
+// dependencyError returns the error for an edit that needs a missing record of entity e. cause is the review
+// item whose edit would create that record. The error includes the record's title only if the caller can read
+// cause.
 func dependencyError(rd *app.Reader, e *crm.Entity, cause *crm.Record, creation crm.OpJSON) error {
 	visible, err := rd.Record(crm.EntityReview, cause.ID)
 	if err != nil {

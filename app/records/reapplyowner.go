@@ -10,11 +10,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// An ownerKeeper gives the records that a reapplication creates to the authors of the original edits. Without
-// it, the decision would make the caller their owner.
+// An ownerKeeper makes the authors of the original edits the owners of the records that a reapplication creates.
+// Otherwise the caller would become the owner by default.
 type ownerKeeper struct {
-	// The ops that assign the records that the caller can edit only as their owner. They come after the last
-	// item, because the items before may edit those records.
+	// deferred holds the ownership changes that would take away the caller's permission to edit a record. They
+	// are applied after the last review item, because the items may still need to edit those records.
 	deferred []crm.Op
 }
 
@@ -70,7 +70,7 @@ func (k *ownerKeeper) assign(rd *app.Reader, op *crm.Op, territory crm.Territory
 	return err
 }
 
-// takeDeferred returns the deferred ops, based on the current record versions, and forgets them.
+// takeDeferred returns the deferred ops, based on the current record versions, and clears the list.
 func (k *ownerKeeper) takeDeferred(rd *app.Reader) (out []crm.Op, err error) {
 	for _, op := range k.deferred {
 		rec, err := rd.Record(op.Entity, op.Record)
@@ -88,7 +88,7 @@ func (k *ownerKeeper) takeDeferred(rd *app.Reader) (out []crm.Op, err error) {
 	return out, nil
 }
 
-// belongsToCreator reports whether the decision gives the record that op creates to its creator.
+// belongsToCreator reports whether the record that op creates would be owned by its creator by default.
 func belongsToCreator(rules []*crm.Rule, e *crm.Entity, op *crm.Op) bool {
 	return derive.NeedsOwner(e, op.Draft()) && !slices.ContainsFunc(rules, func(r *crm.Rule) bool {
 		assigns := r.Kind == crm.RuleDefault || r.Kind == crm.RuleComputed
@@ -101,7 +101,7 @@ func setsOwner(e *crm.Entity, op *crm.Op) bool {
 	return f != nil && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
 }
 
-// userID returns the ID of the actor's user record, or zero if the caller can read none.
+// userID returns the ID of the actor's user record, or zero if there is none that the caller can read.
 func userID(rd *app.Reader, actor string) (crm.RecordID, error) {
 	users := rd.Schema().Entity("user")
 	if users == nil || users.Field("email") == nil || !users.Field("email").Unique || !strings.Contains(actor, "@") {

@@ -116,8 +116,8 @@ func toDeletedRecord(rd *app.Reader, rec *crm.Record) (api.DeletedRecord, error)
 	return d, err
 }
 
-// countDeletedWith counts the descendants that would be restored together with the record. top is the
-// record at which the count began, to which a cycle of parent links would lead back.
+// countDeletedWith counts the descendants that would be restored together with the record. top is the record at
+// which the count began. It is skipped, so that a cycle of parent links cannot cause infinite recursion.
 func countDeletedWith(rd *app.Reader, e *crm.Entity, rec *crm.Record, top crm.RecordRef) (int, error) {
 	n := 0
 	for _, c := range rd.Schema().OwnedChildren(e) {

@@ -35,7 +35,7 @@ func addCollision(item *api.ReviewItem, rd *app.Reader, rec *crm.Record) error {
 			return err
 		}
 		for i := range remedy.Ops {
-			remedy.Ops[i].ETag = "" // a remedy is based on the record versions at the time when it is applied
+			remedy.Ops[i].ETag = "" // a remedy uses the record versions that are current when it is applied
 		}
 		ops, err := crm.ParseOps(rd.Schema(), remedy.Ops)
 		if !ok || err != nil {

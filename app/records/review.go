@@ -74,7 +74,7 @@ func reviewQuery(rd *app.Reader, in ReviewsInput) (l query.List, err error) {
 
 // subjectFilter returns the filter for the items that have a record as their subject or as a related record.
 // Without an entity, it matches every record with the ID. Without an ID, it matches every subject of the entity.
-// It has no alternatives where possible, because an alternative cannot use the index.
+// The filter avoids the OR operator where possible, because such a condition cannot use the index.
 func subjectFilter(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
 	filter, entities := `record == "`+id.String()+`"`, rd.Schema().Entities
 	if entity != "" {
@@ -288,7 +288,7 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 		return &crm.Error{Code: crm.CodeGuard, Item: item.ID, Message: "the review item is already " + item.Status}
 	}
 	if len(item.Actions) == 0 {
-		return rd.PrecheckOps([]crm.Op{closingOp(rd, rec, "dismiss")}) // the reason why there are none
+		return rd.PrecheckOps([]crm.Op{closingOp(rd, rec, "dismiss")}) // the error explains why there are no actions
 	}
 	isRemedy := slices.ContainsFunc(item.Remedies, func(r api.Remedy) bool { return r.Action == action })
 	if isRemedy {

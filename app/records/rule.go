@@ -58,7 +58,7 @@ func countViolations(ctx context.Context, in api.TestRuleRequest, rd *app.Reader
 	return out, nil
 }
 
-// newPreview returns a preview that evaluates the rule as for an edit that the caller makes now.
+// newPreview returns a preview that evaluates the rule as if the caller were making an edit now.
 func newPreview(rd *app.Reader, r *crm.Rule) (*rule.Preview, error) {
 	preview, err := rule.NewPreview(rd.Schema(), r)
 	if err != nil {
@@ -116,8 +116,8 @@ func ApplyRule(ctx context.Context, c *app.Call, in api.ApplyRuleRequest) (out a
 		return out, err
 	}
 	ed, err := c.Plan(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
-		// Always set More, so that a retry with the same idempotency key is never treated as complete and
-		// recomputes whatever is still out of date.
+		// Always set HasMoreEdits, so that a retry with the same idempotency key is never treated as complete
+		// and recomputes whatever is still out of date.
 		ed.Intent, ed.Result.HasMoreEdits = "rule.apply", true
 		ed.Ops, out, err = recomputeOps(rd, in.Name, in.Cursor)
 		return err

@@ -12,9 +12,9 @@ import (
 // it is set by the masters.
 func creationStamp(r *crm.Record) crm.Stamp { return r.Cell(crm.FieldCreatedBy).Stamp }
 
-// checkEditors returns an error if another user, or a branch other than the author's node, has changed what
-// the schedule sends or to whom since it was created. That editor would otherwise receive data with the
-// author's authority. sources are the records that define the document.
+// checkEditors returns an error if, since the schedule was created, its content or recipients were changed by
+// another user or at a branch other than the author's node. That editor could otherwise use the author's
+// permissions to obtain data. sources are the records that define the document.
 func (sched schedule) checkEditors(rd *app.Reader, sources []*crm.Record) error {
 	all, err := rd.As(mailerActor, access.Read, rd.App.Now()) // the author may not be allowed to read nodes and schedules
 	if err != nil {
@@ -27,8 +27,9 @@ func (sched schedule) checkEditors(rd *app.Reader, sources []*crm.Record) error 
 				return err
 			}
 		}
-		// Times alone are not enough, because an offline branch can backdate an edit. Revisions alone would miss an
-		// edit that was decided while the schedule was pending.
+		// Compare both timestamps and revisions. Timestamps alone are not enough, because an offline branch can
+		// backdate an edit. Revisions alone would miss an edit that the masters committed while the schedule was
+		// pending.
 		edits := slices.DeleteFunc(contentEdits(all.Schema().EntityByID(r.Entity), r), func(s crm.Stamp) bool {
 			return s.Derived() || s.Rev <= created.Rev && s.HLC <= created.HLC
 		})
@@ -43,8 +44,8 @@ func (sched schedule) checkEditors(rd *app.Reader, sources []*crm.Record) error 
 	return nil
 }
 
-// contentEdits returns the stamps of the edits of r that determine what an email contains and who receives
-// it. It reads the stamp of each field, because a later edit replaces the record's own.
+// contentEdits returns the stamps of the edits of r that determine what an email contains and who receives it.
+// It reads the stamp of each field, because any later edit replaces the record's stamp.
 func contentEdits(e *crm.Entity, r *crm.Record) (edits []crm.Stamp) {
 	isSchedule := e.Name == "report_schedule"
 	if !isSchedule {

@@ -44,7 +44,7 @@ type schedule struct {
 	createdAt  time.Time
 }
 
-// scheduleOf reads a schedule. If it has no time zone, its author's applies.
+// scheduleOf reads a schedule. If the schedule has no time zone, the author's time zone is used.
 func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record) (schedule, error) {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
 	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), record: r, author: access.AuthorOf(creationStamp(r)), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
@@ -78,7 +78,8 @@ func (sched schedule) latestRunDate(now time.Time) (crm.Value, bool) {
 	return date, !sched.runTime(day).Before(sched.createdAt) && (sched.lastRun.IsNull() || crm.Compare(sched.lastRun, date) < 0)
 }
 
-// runTime returns when the run of a day is due. It is on that day even if a clock change skips midnight.
+// runTime returns the scheduled time on the given day. The result falls on that day even if a clock change skips
+// midnight.
 func (sched schedule) runTime(day time.Time) time.Time {
 	if sched.hour == 0 {
 		return crm.StartOfDay(crm.DateValue(day), sched.zone)
@@ -144,8 +145,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// mailerActor is the actor that reads the schedules. Each report is run with the authority of its
-// schedule's author.
+// mailerActor is the actor that reads the schedules. Each report is run with the permissions of its schedule's
+// author.
 const mailerActor = "report mailer"
 
 // SendDue sends the reports that are due. lastFailure holds when each schedule last failed; a failed
@@ -205,7 +206,8 @@ func (s *Service) mailReport(ctx context.Context, sched schedule, lastFailure ma
 	return s.recordRun(context.WithoutCancel(ctx), sched, date, lastError)
 }
 
-// loadDocument loads the document to send, and checks that only its author has defined it.
+// loadDocument loads the document to send, and checks that only the schedule's author has changed it since the
+// schedule was created.
 func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (document, error) {
 	load, id := reportDocument, sched.report
 	if id.IsZero() {

@@ -92,8 +92,8 @@ func (a *agenda) restrictTo(user, queue string) error {
 	return nil
 }
 
-// useZoneOf switches to the time zone of another user who has one, because their tasks are due at the end
-// of their day.
+// useZoneOf switches to the user's time zone if the user has one and is not the caller, because tasks are due at
+// the end of the day in their owner's time zone.
 func (a *agenda) useZoneOf(user *crm.Record) {
 	e := a.rd.Schema().EntityByID(user.Entity)
 	email, name := e.Field("email"), e.Field("time_zone")

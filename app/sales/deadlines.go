@@ -21,8 +21,8 @@ const (
 	deadlineBatchSize = 250
 )
 
-// Deadlines is the background task of a master that keeps the open deadlines of cases in line with the
-// calendars and service levels. It completes what the edit of a calendar leaves undone; see
+// Deadlines is the background task of a master that recomputes the open deadlines of cases when a calendar or
+// service level changes. It updates the cases that the edit of a calendar did not update itself; see
 // [derive.MaxDeadlineCases]. All fields are required.
 type Deadlines struct {
 	Node     app.Node // from [app.App.TrustedNode]
@@ -30,8 +30,8 @@ type Deadlines struct {
 	Logger   *slog.Logger
 }
 
-// Run updates the deadlines after each change, and whenever this master becomes the leader, because its
-// predecessor may not have finished. It returns nil when ctx ends. A pass that fails is logged and retried.
+// Run updates the deadlines after each change, and whenever this master becomes the leader, because the previous
+// leader may not have finished. It returns nil when ctx ends. A pass that fails is logged and retried.
 func (dl *Deadlines) Run(ctx context.Context) error {
 	tick := time.NewTicker(deadlineInterval)
 	defer tick.Stop()
@@ -79,7 +79,7 @@ func (dl *Deadlines) settingRevs(ctx context.Context) (map[crm.RecordID]crm.Rev,
 	return revs, err
 }
 
-// updateAll updates all open cases. A batch that fails does not hold up the others.
+// updateAll updates all open cases. A batch that fails does not block the others.
 func (dl *Deadlines) updateAll(ctx context.Context) error {
 	var patches []crm.Op
 	_, err := dl.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
@@ -107,7 +107,8 @@ func (dl *Deadlines) updateAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// updateBatch commits those patches that move a deadline in a trial, so that other cases are not rewritten.
+// updateBatch evaluates the patches in a dry run and commits only those that change a deadline, so that other
+// cases are not rewritten.
 func (dl *Deadlines) updateBatch(ctx context.Context, patches []crm.Op) error {
 	req := crm.Request{Actor: app.ClusterActor, Intent: derive.IntentUpdateDeadlines, Ops: patches}
 	trial, err := dl.Node.Try(ctx, req)

@@ -10,9 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// maxRates is the maximum number of exchange rates that are read with a given currency as the base, and
-// again with it as the quoted currency. It covers about a year of daily rates for one pair, or a week of
-// rates for all currencies.
+// maxRates limits the exchange rates read by one query. Each currency is queried twice: as the base and as the
+// quoted currency. The limit covers about a year of daily rates for one pair, or a week of rates for all
+// currencies.
 const maxRates = 250
 
 // latestRates returns the latest exchange rates for the currencies as of day, and the number of records

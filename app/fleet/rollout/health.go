@@ -19,7 +19,7 @@ const (
 	maxClockSkew = time.Minute
 )
 
-// nodeProblem returns why the site's node must not be given work, or "" if it is healthy.
+// nodeProblem returns why the site's node must not be assigned work, or "" if it is healthy.
 func (ev stepEval) nodeProblem(site string) string {
 	n := ev.nodes[site].Node
 	switch status, reachable := ev.health.NodeStatus[n]; {

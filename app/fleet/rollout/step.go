@@ -45,7 +45,7 @@ type stepResult struct {
 	newLeader     crm.NodeID  // transfer leadership to this node
 	compareHashes bool        // have the masters compare their state hashes
 	reason        string      // what the step waits for; keep the text stable, since each change is replicated
-	unsafe        bool        // the wait is caused by a problem and pauses the rollout
+	unsafe        bool        // the step is blocked by a problem, so the rollout pauses
 }
 
 func wait(format string, args ...any) stepResult {
@@ -155,8 +155,8 @@ func (ev stepEval) revoke() stepResult {
 	return ev.withDrainGuards(ev.setTerritories(name, remaining))
 }
 
-// setTerritories sets the territories of a site. It also sets the home territory explicitly, which would
-// otherwise default to the first in sort order.
+// setTerritories sets the territories of a site. It also sets the home territory, which would otherwise default
+// to the first territory in sort order.
 func (ev stepEval) setTerritories(site string, territories []string) stepResult {
 	home := ev.fleet.Sites[site].Home
 	if !slices.Contains(territories, home) {

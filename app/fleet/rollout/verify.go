@@ -49,8 +49,8 @@ func (s *State) Verify(links []wan.Link, hints Hints) api.RolloutReport {
 	return out
 }
 
-// addMeasurement fills in the measured round-trip time and the finding of l from the latest probe taken at
-// the client's location.
+// addMeasurement sets l's measured round-trip time from the latest probe taken at the client's location, and
+// sets l.Finding by comparing that time with the prediction.
 func addMeasurement(l *api.RolloutRoute, r planfile.Route, links []wan.Link) {
 	clientLocations := []string{wan.Key(r.Client), wan.Key(r.City), wan.Key(r.Office)}
 	for _, link := range links {

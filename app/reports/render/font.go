@@ -15,7 +15,7 @@ import (
 // concurrent use.
 type Fonts []*font.Font
 
-// LoadFonts reads TrueType or OpenType files. Of a collection, it takes the first font.
+// LoadFonts reads TrueType or OpenType files. If a file is a font collection, it uses the first font.
 func LoadFonts(paths []string) (Fonts, error) {
 	var fonts Fonts
 	for _, path := range paths {

@@ -63,7 +63,7 @@ func newDocument(orientation string, fallbacks Fonts) (*document, error) {
 	return d, nil
 }
 
-// lineOf returns text as one line of composed characters.
+// lineOf returns text as a single line in Unicode Normalization Form C.
 func lineOf(text string) []rune {
 	return []rune(norm.NFC.String(strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) {
@@ -124,7 +124,7 @@ func (d *document) shape(line []rune, w weight) (runs []shaping.Output) {
 	for _, run := range d.segmenter.Split(in, fontChooser{d, w}) {
 		runs = append(runs, d.shaper.Shape(run))
 	}
-	for start, i := 0, 0; i <= len(runs); i++ { // reverse each sequence of runs that go against the line
+	for start, i := 0, 0; i <= len(runs); i++ { // reverse consecutive runs opposite to the line's direction
 		if i == len(runs) || runs[i].Direction == in.Direction {
 			slices.Reverse(runs[start:i])
 			start = i + 1
@@ -149,8 +149,8 @@ func directionOf(line []rune) di.Direction {
 	return di.DirectionLTR
 }
 
-// advances returns the width of each character in millimeters. Characters that share a glyph count toward
-// the first of them.
+// advances returns the width of each character in millimeters. If several characters share a glyph, its width is
+// assigned to the first of them.
 func (d *document) advances(line []rune, s style) []float64 {
 	out := make([]float64, len(line))
 	if face := d.builtin[s.weight]; d.allPlain(line, s.weight) {
@@ -226,8 +226,8 @@ const (
 	outlineMillimeters = 30.0
 )
 
-// outline returns the template that draws a glyph, or nil if the glyph is blank or a bitmap. A file holds each
-// template once.
+// outline returns the template that draws a glyph, or nil if the glyph is blank or a bitmap. Templates are
+// cached, so the PDF contains each only once.
 func (d *document) outline(g glyph) fpdf.Template {
 	template, ok := d.outlines[g]
 	if ok {
