@@ -134,8 +134,8 @@ func (c *committer) outcomes(ctx context.Context, b *batch, r syncserver.Reply) 
 }
 
 // decidedOutcome returns the outcome of an applied mutation. Accepted outcomes are not stored, so their
-// revision is taken from a value that the mutation set. If all such values have been overwritten, it is
-// the current revision, which is an upper bound.
+// revision is read from the stamp of a value that the mutation set. If all such values have been overwritten,
+// the current revision is used as an upper bound.
 func decidedOutcome(tx *store.Tx, node crm.NodeID, seq crm.Seq, ops []crm.Op) (crm.Outcome, error) {
 	o, stored, err := tx.Outcome(node, seq)
 	if stored || err != nil {

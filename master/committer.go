@@ -144,7 +144,8 @@ func (c *committer) commit(ctx context.Context, req crm.Request) (crm.Receipt, e
 	unavailable := func(cause error) (crm.Receipt, error) {
 		return crm.Receipt{}, &crm.Error{Code: crm.CodeUnavailable, Op: req.Intent, Message: "nothing was changed", Err: cause}
 	}
-	if err := ctx.Err(); err != nil { // the select below would choose at random between the queue and ctx
+	// check ctx first, because the select below picks at random if both the queue and ctx are ready
+	if err := ctx.Err(); err != nil {
 		return unavailable(err)
 	}
 	select {
@@ -307,9 +308,9 @@ func (c *committer) submit(ctx context.Context, b *batch) {
 	}
 }
 
-// fail returns one error to all callers of a batch. If no master has seen the batch, its sequence numbers
-// are reused. Otherwise, and after a rejection, the committer must be admitted again to learn the leader's
-// last sequence number.
+// fail returns one error to all callers of a batch. If no master has seen the batch, its sequence numbers are
+// reused. If the batch may be in a Raft log or was rejected, the committer must be admitted again to learn
+// its last sequence number from the leader.
 func (c *committer) fail(b *batch, err error, maybeLogged bool) {
 	if maybeLogged || !syncserver.IsTransient(err) {
 		c.admitted = false

@@ -99,8 +99,8 @@ type NodeReport struct {
 	SeenMillis        int64
 }
 
-// A TrimEntry drops the tombstones, and the feed's markers for records that left a territory, at or below
-// Rev.
+// A TrimEntry drops the tombstones and move-out markers at or below Rev. A move-out marker is the feed entry
+// for a record that left a territory.
 type TrimEntry struct{ Rev crm.Rev }
 
 // A FreezeEntry blocks a node's mutations, or unblocks them if Reason is "".

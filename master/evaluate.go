@@ -152,9 +152,9 @@ func (f *FSM) checkAndDecide(n *store.NodeState, e PushEntry, m *mutation, sende
 	return f.decideNext(n, e, m, sender)
 }
 
-// checkDuplicate distinguishes a resent mutation from a different one with the same sequence number, as
-// far back as chain hashes are kept. Older mutations are assumed to be duplicates: if the history forked
-// there, that is detected once the node pushes a sequence number at or above n.LastSeq.
+// checkDuplicate distinguishes a resent mutation from a different one with the same sequence number by
+// comparing chain hashes. A mutation whose chain hash is no longer stored is assumed to be a duplicate. If it
+// was actually a fork, the fork is detected once the node pushes a sequence number at or above n.LastSeq.
 func (f *FSM) checkDuplicate(n *store.NodeState, m *mutation, atMillis int64) (MutationResult, error) {
 	hash, known := n.LastHash, true
 	if m.Seq < n.LastSeq {

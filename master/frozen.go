@@ -31,8 +31,8 @@ func (f *FSM) reportFrozen(n crm.NodeID, reason string) {
 	}
 }
 
-// freeze blocks a node's mutations. With an empty reason, it unblocks them and, unlike thaw, keeps the
-// node's current disk instead of admitting the next one that connects.
+// freeze blocks a node's mutations. If the reason is empty, it unblocks them instead. The node then continues
+// with its current disk, whereas thaw admits the next disk that connects.
 func (f *FSM) freeze(e FreezeEntry) (ApplyResult, error) {
 	if e.Reason == "" {
 		f.cfg.Logger.Warn("node unfrozen; its edits are accepted again", "node", e.Node)

@@ -37,9 +37,9 @@ var errLogReadOnly = errors.New("the raft log is read-only after a failed write"
 // StoreLog appends an entry.
 func (g *guardedLog) StoreLog(log *raft.Log) error { return g.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs appends entries. A write failure is permanent. An entry that is already corrupt is rejected.
-// On the leader that is fatal, because this process's memory cannot be trusted; on a follower the fault is
-// the leader's.
+// StoreLogs appends entries. A write failure is permanent. An entry with an invalid checksum is rejected. On
+// the leader this is fatal, because the entry was corrupted in this process's memory. On a follower it is not
+// fatal, because the corrupt entry came from the leader.
 func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	for _, log := range logs {
 		if log.Type == raft.LogCommand && !checksumValid(log.Data) {

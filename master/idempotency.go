@@ -40,9 +40,9 @@ func (m *Master) Recall(ctx context.Context, id crm.KeyID, latest bool) (record 
 // decideIdempotent is safeDecide with idempotency key handling. Keys expire by the leader's receive time,
 // which is in the log, so all masters agree.
 //
-// If the key is already in use, a master's edit is rejected without a review item: it was never
-// acknowledged, and its caller gets the first edit's outcome. A replica has already acknowledged its edit,
-// so that edit is applied as usual and the key keeps pointing to the first one.
+// If the key is already in use, a master's edit is rejected without a review item: it was never acknowledged,
+// and its caller gets the first edit's outcome. A replica has already acknowledged its edit, so that edit is
+// applied as usual and the key still refers to the first edit.
 func (f *FSM) decideIdempotent(m *mutation, env decide.Env, sender *member, receivedMillis int64) (crm.Decision, error) {
 	if m.Key == nil {
 		return f.safeDecide(m, env)

@@ -14,10 +14,10 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// Installing a database file takes two steps that cannot be atomic: replacing the file, and dropping the
-// Raft log that belongs to the old one. A marker file next to the log records that an install is in
-// progress, so that it can be completed after a crash. Without the marker, a log that does not match the
-// database has lost entries.
+// Installing a database file takes two steps that cannot be atomic: replacing the file, and dropping the Raft
+// log that belongs to the old one. A marker file next to the log records that an install is in progress, so
+// that it can be completed after a crash. If there is no marker, a mismatch between the log and the database
+// means that log entries were lost.
 
 // keyCurrentTerm is the key under which hashicorp/raft stores its term.
 const keyCurrentTerm = "CurrentTerm"

@@ -26,9 +26,10 @@ const (
 // an old disk. Raft obeys any RPC with a higher term, so each master must reject removed masters itself,
 // based on the committed node records.
 //
-// There are two exceptions. A leader that is removed must transfer leadership first, so a master is
-// rejected only once it has also left the Raft configuration. And a lagging master must accept masters
-// that joined since, so unknown nodes are accepted. That is safe because node IDs are never reused.
+// There are two exceptions. First, a removed master is accepted until it has also left the Raft
+// configuration, because a removed leader still has to transfer leadership. Second, unknown nodes are
+// accepted, because a lagging master may not know the masters that joined recently. That is safe because node
+// IDs are never reused.
 
 // checkRemoved returns an error with code node_removed if this master's committed state shows that the
 // node was removed.

@@ -110,10 +110,10 @@ func (l *raftNode) propose(ctx context.Context, e Entry) ([]MutationResult, uint
 // awaitReadIndex returns nil if this master was the leader at some point during the call and everything
 // committed before the call is in its database. A read that follows is linearizable.
 //
-// It reads the commit index, confirms leadership with a quorum, and waits for that index. Two cases need
-// care. A new leader does not know its predecessor's commit index until an entry of its own term commits,
-// so commitIndex uses a barrier. And if this master is elected between the first two steps, the index may
-// be stale, so both steps must happen in the same term.
+// It reads the commit index, confirms leadership with a quorum, and waits for that index. There are two
+// special cases. A new leader does not know its predecessor's commit index until an entry of its own term
+// commits, so commitIndex uses a barrier. And if this master is elected between the first two steps, the
+// index may be stale, so both steps must happen in the same term.
 func (l *raftNode) awaitReadIndex(ctx context.Context) error {
 	term, at, err := l.commitIndex(ctx)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// CheckQuorumWithoutSelf returns nil if the other voters form a quorum without this master, and otherwise
-// an error with code guard_failed. It contacts each voter, because the recorded health of a voter that has
-// just failed is still good.
+// CheckQuorumWithoutSelf returns nil if the other voters form a quorum without this master, and otherwise an
+// error with code guard_failed. It contacts each voter, because a voter that has just failed would still be
+// recorded as healthy.
 func (m *Master) CheckQuorumWithoutSelf(ctx context.Context) error {
 	voters, healthy, err := m.healthyVoters(ctx)
 	if quorum := len(voters)/2 + 1; err == nil && slices.Contains(voters, m.node) && len(healthy) < quorum {

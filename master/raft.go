@@ -261,8 +261,8 @@ func (l *raftNode) open() error {
 }
 
 // isCheckpoint reports whether the log verifier should treat an entry as a checkpoint. Only the leader may
-// add the checksum, so a follower ignores a checkpoint without one, which comes from a version that had no
-// verifier.
+// add the checksum, so a follower ignores a checkpoint that has no checksum. Such a checkpoint was written by
+// a release without the verifier.
 func (l *raftNode) isCheckpoint(log *raft.Log) (bool, error) {
 	isState := log.Type == raft.LogCommand && len(log.Data) > 1 && log.Data[0] == kindState && log.Data[1] == 0
 	return isState && (len(log.Extensions) > 0 || l.transport.isLeader()), nil

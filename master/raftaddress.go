@@ -24,9 +24,9 @@ func (m *Master) checkRaftAddress() error {
 			"To change the address, run `tradepost operator raft remove-peer %[3]s` and join again with a new data directory", addr, m.cfg.RaftAddress, serverID(m.node))}
 }
 
-// knownRaftAddress returns the address that a leader dials to reach self. That is joinedAddr until self is
-// in the Raft configuration. It returns "" if self is the only voter, which may use any address because it
-// elects itself and then announces the new one.
+// knownRaftAddress returns the address that a leader dials to reach self. That is joinedAddr until self is in
+// the Raft configuration. It returns "" if self is the only voter. A sole voter may use any address, because
+// it elects itself and then announces its new address.
 func knownRaftAddress(servers []raft.Server, self crm.NodeID, joinedAddr string) string {
 	addr, isVoter, voters := joinedAddr, false, 0
 	for _, s := range servers {

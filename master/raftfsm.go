@@ -131,9 +131,9 @@ func (f *fsm) commitPause(took time.Duration, decided crm.Rev) time.Duration {
 }
 
 // waitToCommit blocks until the next commit is due: when the pause is over and no batch has arrived for
-// idleWait. It waits at most f.commitEvery or the pause, whichever is longer. Commits block evaluation, so
-// back-to-back commits would take most of the time. A waiting writer ends the wait immediately. During a
-// backlog, a waiting reader or writer ends it after f.commitEvery.
+// idleWait. It waits at most f.commitEvery or the pause, whichever is longer. The pause is needed because
+// commits block evaluation, and back-to-back commits would leave little time for it. A waiting writer ends
+// the wait immediately. During a backlog, a waiting reader or writer ends it after f.commitEvery.
 func (f *fsm) waitToCommit(ctx context.Context, pause time.Duration) {
 	deadline := time.After(max(f.commitEvery, pause))
 	writerSignal := f.writerWaiting

@@ -21,7 +21,7 @@ const (
 	// so they may be lost.
 	reportInterval = 30 * time.Second
 	// maxReportAge is the age above which a report is discarded, because another master may have a newer one.
-	// It leaves time for a report to pass through relays and a follower.
+	// It is long enough for a report to pass through relays and a follower.
 	maxReportAge = 2 * time.Minute
 	// trimInterval is how often the leader checks for tombstones to trim.
 	trimInterval = time.Hour
@@ -196,10 +196,10 @@ func (m *Master) trim(ctx context.Context) error {
 	return err
 }
 
-// Watermark returns the highest revision up to which no replica needs tombstones or move-out markers. That
-// is the lowest revision that any active, admitted replica has applied or may still refer to. The result
-// is 0 while a replica is bootstrapping, because records that it has staged may be deleted meanwhile.
-// Replicas that have been offline for longer than maxOfflineForTrim are ignored.
+// Watermark returns the highest revision up to which no replica needs tombstones or move-out markers. That is
+// the lowest revision that any active, admitted replica has applied or may still refer to. The result is 0
+// while a replica is bootstrapping, because records that the replica has received but not yet applied may be
+// deleted in the meantime. Replicas that have been offline for longer than maxOfflineForTrim are ignored.
 func Watermark(tx *store.Tx, membership *syncserver.Membership, now time.Time) (crm.Rev, error) {
 	trimRev, err := tx.Rev()
 	if err != nil {

@@ -140,8 +140,8 @@ func (o Restoration) checkNode(tx *store.Tx) error {
 		Message: fmt.Sprintf("the node is not a master in this database, because it joined later or was already removed; restore in the data directory of one of these masters: %v", masters)}
 }
 
-// forkLineage returns the lineage with a new random timeline. It draws again if the new timeline could be
-// confused with an earlier one.
+// forkLineage returns the lineage with a new random timeline. It retries with another random value if the new
+// timeline could be confused with an earlier one.
 func (o Restoration) forkLineage(lineage crm.Lineage, rev crm.Rev) (next crm.Lineage, err error) {
 	const maxAttempts = 64
 	for range maxAttempts {
@@ -195,13 +195,14 @@ func (o Restoration) setBackup(tx *store.Tx, rev crm.Rev) error {
 // series; see skipNumbers. The value is 8 bytes, big-endian.
 const metaSkippedNumbers = "skipped"
 
-// minSkippedNumbers is how many numbers a restore skips at least, in each series.
+// minSkippedNumbers is the minimum count of numbers that a restore skips in each series.
 const minSkippedNumbers = 10_000
 
 // skipNumbers skips the document, node and territory numbers that the masters may have issued after the
-// restored data ends, because those appear on documents, in certificates and in replicas' data. The real
-// count is unknown, so it assumes at most minSkippedNumbers plus one per second. A second restore from the
-// same data happens later and skips more, which also covers the numbers issued between the two.
+// restored data ends. Those numbers must not be reused, because they appear on documents, in certificates and
+// in replicas' data. Their count is unknown, so skipNumbers skips minSkippedNumbers plus one for each second
+// since the data ends. A later restore from the same data therefore skips more, which also covers the numbers
+// issued between the two restores.
 //
 // It also skips this node's sequence numbers, because they identify review items that a branch may be
 // about to dismiss. Other masters rejoin with new node IDs, so their sequence numbers are never reused.

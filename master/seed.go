@@ -47,7 +47,7 @@ const (
 	seedChunkTimeout      = 30 * time.Second // timeout for one chunk
 	seedCopyTimeout       = 10 * time.Minute // timeout for the first response byte; the sender may have to make a copy first
 	maxSeedAttempts       = 6                // maximum consecutive retries that receive no new bytes
-	maxSeedResumeAttempts = 3                // how many of those retries accept only the copy that is partly downloaded
+	maxSeedResumeAttempts = 3                // how many of those retries only try to resume the partial download
 )
 
 // A seeder fetches the database of a running cluster into dir.

@@ -209,9 +209,9 @@ type localSnapshot struct{}
 func (localSnapshot) Persist(raft.SnapshotSink) error { return nil }
 func (localSnapshot) Release()                        {}
 
-// recordSnapshot advances the applied position to the snapshot's index. The last entries may be Raft's
-// internal ones, which the FSM never sees. Without this, a restart would look for them in a log that has
-// since been truncated.
+// recordSnapshot advances the applied position to the snapshot's index. The snapshot may end with Raft's
+// internal entries, which the FSM never sees. If the position did not cover them, a restarted master would
+// look for them in a log that has since been truncated.
 func (f *fsm) recordSnapshot(m raft.SnapshotMeta) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

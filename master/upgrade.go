@@ -16,8 +16,8 @@ import (
 )
 
 // HoldFile is the name of a file in a master's directory that prevents upgrades from being finalized
-// automatically. It is a file rather than a setting or a log entry, because an older binary would reject
-// both.
+// automatically. It is a file rather than a setting or a log entry, because an older binary would reject an
+// unknown setting or entry.
 const HoldFile = "upgrade.hold"
 
 // versionTimeout limits how long a master may take to report its supported version.

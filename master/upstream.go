@@ -42,9 +42,9 @@ func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncp
 	}
 	if result.AdmitReason != "" {
 		chainHistory := s.ChainHistory
-		// A restore may have lost some of the node's admissions. Repeat them, so that the disk gets at least the
-		// incarnation that it had before. Otherwise an older copy that was fenced could have a higher incarnation
-		// than this disk.
+		// A restore may have lost some of the node's admissions. Repeat those admissions, so that the disk's
+		// new incarnation is at least as high as its previous one. Otherwise an older copy that was fenced
+		// could have a higher incarnation than this disk.
 		for n := 1; n < maxReadmissions && s.State.Incarnation+1 < h.Incarnation; n++ {
 			if s, err = l.m.admit(ctx, h.Node, result.AdmitReason, syncserver.Admission{}); err != nil {
 				return nil, err
@@ -197,9 +197,9 @@ func (m *Master) incarnation(n crm.NodeID) crm.Incarnation {
 	return s.State.Incarnation
 }
 
-// admit assigns the next incarnation to a node's disk and returns the node's new state. An admission with
-// an unknown outcome is not proposed again, because it could land after another disk's admission and fence
-// that disk. Instead the disk sends another Hello, which identifies it.
+// admit assigns the next incarnation to a node's disk and returns the node's new state. An admission with an
+// unknown outcome is not proposed again, because the retry could be committed after another disk's admission
+// and fence that disk. Instead the disk sends another Hello, which identifies it.
 func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, admission syncserver.Admission) (s syncserver.NodeStatus, err error) {
 	e := AdmitEntry{Node: n, Nonce: admission, Reason: reason}
 	if admission == (syncserver.Admission{}) {

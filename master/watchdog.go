@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A watchdog ends the process when the disk stalls. Returning an error instead would be unsafe: the late
-// write could still land after Raft has written other entries at the same indexes. Waiting is no better,
+// A watchdog ends the process when the disk stalls. Returning an error instead would be unsafe: the stalled
+// write could still complete after Raft has written other entries at the same indexes. Waiting is no better,
 // because heartbeats continue and no other master would replace a leader that cannot write.
 type watchdog struct {
 	timeout time.Duration

@@ -13,8 +13,8 @@ import (
 // baselineWindow is how much of the audit log is read to establish usual read volumes.
 const baselineWindow = 28 * 24 * time.Hour
 
-// loadAccessHistory replays earlier reads from the audit log into the anomaly detector, which keeps
-// counting new reads in the meantime. If the audit log is unreadable, the detector has to relearn its
+// loadAccessHistory loads earlier reads from the audit log into the anomaly detector. The detector keeps
+// counting new reads during the load. If the audit log is unreadable, the detector has to relearn its
 // baselines.
 func (n *Node) loadAccessHistory(ctx context.Context) error {
 	history := anomaly.New(n.settings.ReadQuota)

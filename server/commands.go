@@ -40,13 +40,16 @@ type commandRunner struct {
 	drainBlocker atomic.Pointer[string] // what a drain is waiting for
 
 	// Owned by the goroutine that calls Run:
-	changes             <-chan crm.Change // nil if not subscribed
-	restarting          bool              // Run has returned ErrRestart
-	ownRecord           discovery.Node
-	recordVersion       crm.Version
-	restartRevAtStartup crm.Rev            // revision of the restart command that was in the record when this process first read it
-	restartRefusals     map[crm.Rev]string // refusal reasons by command revision; avoids redirecting clients again while the refusal cannot be saved
-	acked               map[crm.Rev]bool   // by command revision; avoids endlessly resending an acknowledgment that the masters reject
+	changes       <-chan crm.Change // nil if not subscribed
+	restarting    bool              // Run has returned ErrRestart
+	ownRecord     discovery.Node
+	recordVersion crm.Version
+	// revision of the restart command in the node's record when this process first read that record
+	restartRevAtStartup crm.Rev
+	// why each restart was refused, by command revision, so that a failure to save the refusal does not
+	// redirect clients again
+	restartRefusals map[crm.Rev]string
+	acked           map[crm.Rev]bool // by command revision, so that a rejected acknowledgment is not resent forever
 }
 
 // refresh reads the node's record and applies its serving state to the HTTP server.
@@ -69,9 +72,9 @@ func (cr *commandRunner) refresh(ctx context.Context) error {
 	return err
 }
 
-// prepare reads the node's record for the first time, and must run before the node serves or pulls
-// anything. That keeps a drained node drained across a restart, and identifies a restart command that is
-// already on disk as the one that started this process.
+// prepare reads the node's record for the first time, and must run before the node serves or pulls anything.
+// This ensures that a drained node stays drained after a restart. It also ensures that a restart command that
+// is already on disk is treated as completed, instead of causing another restart.
 func (cr *commandRunner) prepare(ctx context.Context, n *Node) {
 	cr.node, cr.restartRefusals = n, map[crm.Rev]string{}
 	if err := cr.refresh(ctx); err != nil {
@@ -217,8 +220,8 @@ func (cr *commandRunner) readFleet(ctx context.Context) (fleet discovery.Fleet, 
 	return fleet, err
 }
 
-// restart either returns ErrRestart or acknowledges the restart command, as completed or with the reason
-// why it was refused.
+// restart handles a pending restart command. It returns ErrRestart if the process must restart now. Otherwise
+// it acknowledges the command, either as completed or as refused with a reason.
 func (cr *commandRunner) restart(ctx context.Context) error {
 	requested := cr.ownRecord
 	if rev := requested.Restart.Rev; rev != cr.restartRevAtStartup && cr.restartRefusals[rev] == "" {

@@ -35,9 +35,9 @@ func replaceFile(path string, b []byte) error { return atomicfile.Write(path, b,
 
 // newDiskKey returns the ID and value of the node's disk key for the given generation.
 //
-// It ignores root keys that cover only some territories. Those are created after a node is stolen, and a
-// stolen node has no other node's disk key. The other nodes therefore keep their disk keys, so that
-// previously exported keys can still unlock them.
+// It ignores root keys that cover only some territories. Such root keys are created after a node is stolen. A
+// stolen node does not have the disk keys of other nodes, so those keys need no rotation, and an earlier key
+// export can still unlock those nodes.
 func newDiskKey(ring *fieldcrypt.Ring, n crm.NodeID, generation uint32, now time.Time) (fscrypt.KeyID, fscrypt.Key, error) {
 	if root := ring.ActiveGlobalRoot(now); root != nil {
 		if key, ok := ring.DiskKey(n, root.ID, generation); ok {
@@ -210,8 +210,8 @@ func findEncryptedDir(op, dir string) (*fscrypt.Dir, error) {
 	return encDir, err
 }
 
-// lockDisk removes the key from the kernel after the node has closed its files. It skips this for a
-// restart, because only masters provide the key and a replica behind a relay may not reach any.
+// lockDisk removes the key from the kernel after the node has closed its files. It keeps the key during a
+// restart, because only masters provide it and a replica behind a relay may be unable to reach a master.
 func (n *Node) lockDisk() {
 	if n.commands.restarting {
 		return

@@ -30,8 +30,8 @@ import (
 const (
 	// leasePollInterval is the interval between checks for new leases from the masters.
 	leasePollInterval = 10 * time.Second
-	// leaseSaveInterval is how often the age of the lease is saved. It bounds the time that an attacker gains
-	// by killing the process and setting the clock back.
+	// leaseSaveInterval is how often the age of the lease is saved. It limits how far an attacker can extend
+	// the lease by killing the process and setting the clock back.
 	leaseSaveInterval = 5 * time.Minute
 )
 

@@ -66,7 +66,9 @@ func (r *certRenewer) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := auth.WriteNodeCert(r.dir, renewed); err != nil { // save it before using it, because once it is in use, renewal is no longer due and would not be retried
+	// save before use: once the new certificate is in use, renewal is no longer due, so a failed save would
+	// not be retried
+	if err := auth.WriteNodeCert(r.dir, renewed); err != nil {
 		return err
 	}
 	r.env.Logger.Info("renewed the node certificate", "expires_at", renewed.ExpiresAt())

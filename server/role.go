@@ -109,8 +109,8 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 }
 
 // purgeOutsideStore removes the data of purged or erased records that is kept outside the store: job files
-// and field encryption keys. A node that is not ready yet skips the keys. That is safe, because it
-// acknowledges an erasure only once it is ready, and removes the keys before it does.
+// and field encryption keys. A node that is not ready yet skips the keys. That is safe, because only a ready
+// node acknowledges an erasure, and it removes the keys first.
 func (n *Node) purgeOutsideStore(ctx context.Context) error {
 	if n.replica != nil && n.keys.Ring().Empty() { // the replica has just started, and needs the keys to decrypt job files
 		if err := n.keySync.fetch(ctx, n.upstreamAddr()); err != nil { // not fatal: the node may have no job files

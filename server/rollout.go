@@ -121,8 +121,8 @@ func (r *rolloutAgent) poll(ctx context.Context) (time.Duration, error) {
 	return rolloutPollInterval, err
 }
 
-// updateMetrics updates the rollout metrics if the rollout or its state has changed, or rolloutReportTTL
-// has passed. It skips the other polls, because an update has to evaluate every link.
+// updateMetrics updates the rollout metrics if the rollout or its state has changed, or rolloutReportTTL has
+// passed. It does not update them on every poll, because an update has to evaluate every link.
 func (r *rolloutAgent) updateMetrics(s *rollout.State) {
 	now := r.node.env.Now()
 	if r.metrics != nil && (s.Serial != r.progress.Serial || s.State != r.progress.State || now.Sub(r.metricsUpdatedAt).Abs() >= rolloutReportTTL) {

@@ -48,8 +48,9 @@ func (s *scrubber) Run(ctx context.Context) error {
 		s.log.Warn("failed to read the scrub position; starting a new round", "file", s.fileName, "error", err)
 	}
 	savedAt, findings, stepsPerRound, stepsTaken := time.Now(), 0, 0, 0
-	s.roundEndGauge.Set(float64(savedAt.Unix())) // start at the current time, so that the metric's age shows if the first round never finishes
-	ranFromStart := len(position) == 0           // this process has run the round from its start
+	// initialize to the start time, so that a first round that never finishes shows up as an old timestamp
+	s.roundEndGauge.Set(float64(savedAt.Unix()))
+	ranFromStart := len(position) == 0 // this process has run the round from its start
 	for s.wait(ctx, s.stepInterval(stepsPerRound)) {
 		next, n, err := s.step(ctx, position, scrubEntriesPerStep)
 		if err != nil {

@@ -52,8 +52,9 @@ func (n *Node) checkTokenSite(t auth.TokenEntry) error {
 	return err
 }
 
-// checkNotRevoked returns an error if a user's token was created without knowledge of the user's last
-// revocation. The token of a deactivated or deleted user passes, because that user has no permissions.
+// checkNotRevoked returns an error if a user's token does not have the user's current token generation, which
+// changes with every revocation. The token of a deactivated or deleted user passes the check, because that
+// user has no permissions.
 func (n *Node) checkNotRevoked(t auth.TokenEntry) error {
 	if n.authenticator == nil || !access.NeedsAuthorization(t.Actor) || access.IsCustomer(t.Actor) {
 		return nil

@@ -95,9 +95,9 @@ func (p *Proof) parseConsistency(text string) error {
 	return nil
 }
 
-// relevantHeads returns, sorted by size, the reported tree heads that a checkpoint of the given size must
-// be checked against: all smaller ones, and the first one that is at least as large. That one stands in
-// for all later ones.
+// relevantHeads returns, sorted by size, the reported tree heads that a checkpoint of the given size must be
+// checked against: all smaller ones, and the first one that is at least as large. Larger tree heads need no
+// separate check.
 func relevantHeads(size int64, reported []Head) []Head {
 	reported = slices.SortedFunc(slices.Values(reported), func(a, b Head) int { return cmp.Compare(a.Size, b.Size) })
 	reported = slices.DeleteFunc(reported, func(h Head) bool { return h.Size < 1 })

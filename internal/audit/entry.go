@@ -19,7 +19,7 @@ type Entry struct {
 	Kind    string    // category for readers of the log, such as "read" or "edit"; "" for routine entries
 	Action  string    // such as "list" or "account.patch"
 	Route   string    // the route or command used
-	Entity  string    // the entity in the request; Records may be of others
+	Entity  string    // the entity named in the request; Records may belong to other entities
 	Records []Record  // the records returned or changed, in response order
 	Rows    int       // number of rows returned, if they are not listed in Records
 	Request string    // request ID, as in the response
@@ -27,8 +27,8 @@ type Entry struct {
 	Reason  string    // as given by the actor
 }
 
-// A Record identifies a record, like [crm.RecordRef]. It has the entity's name, so that the log can be read
-// without the schema.
+// A Record identifies a record, like [crm.RecordRef]. It holds the entity's name instead of its ID, so that
+// the log can be read without the schema.
 type Record struct {
 	Entity string // "" if unknown, as for an op on an entity that does not exist
 	ID     crm.RecordID
@@ -91,7 +91,7 @@ func appendMember(dst []byte, key, s string) []byte {
 	return append(appendEscaped(dst, s), '"')
 }
 
-// appendEscaped appends the content of a JSON string. It does its own escaping, because that of
+// appendEscaped appends the content of a JSON string. It does its own escaping, because the escaping in
 // encoding/json has changed between Go releases.
 func appendEscaped(dst []byte, s string) []byte {
 	for _, c := range s { // invalid UTF-8 becomes U+FFFD

@@ -31,8 +31,8 @@ func (k *entryTemplate) fields() [7]*string {
 const fingerprintSize = 4
 
 // fingerprintOf computes the fingerprint stored after an entry from its leaf hash and number. A reader can
-// use it to recover the entry's original number or to detect an edit. The fingerprint only locates a
-// change; the Merkle tree proves it.
+// use it to recover the entry's original number or to detect an edit. The fingerprint only helps to find the
+// changed entry; the proof of tampering comes from the Merkle tree.
 func fingerprintOf(h tlog.Hash, number int64) uint32 {
 	return binary.BigEndian.Uint32(h[:]) + uint32(number)
 }

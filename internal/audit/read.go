@@ -17,11 +17,13 @@ import (
 type Query struct {
 	From, To time.Time // From is inclusive, To is exclusive
 	Actor    string
-	Action   string            // exact, or a prefix up to a dot: "account" also matches "account.patch"
-	Entity   string            // without Record, matches Entry.Entity or, if that is empty, the prefix of Entry.Action, such as "account" in "account.patch"
-	Record   crm.RecordID      // matches a listed record of Entity, or of any entity if Entity is empty
-	Outcome  string            // exact, or "any" to match every entry that has an outcome, that is, every denied request
-	Filter   func(*Entry) bool // optional additional filter
+	Action   string // exact, or a prefix up to a dot: "account" also matches "account.patch"
+	// if Record is zero, matches Entry.Entity; for an entry without an entity, matches the prefix of
+	// Entry.Action, such as "account" in "account.patch"
+	Entity  string
+	Record  crm.RecordID      // matches a listed record of Entity, or of any entity if Entity is empty
+	Outcome string            // exact, or "any" to match every entry that has an outcome, that is, every denied request
+	Filter  func(*Entry) bool // optional additional filter
 }
 
 func (q *Query) matches(e *Entry) bool {

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 )
 
-// A segment is a file of entries, named after the number of its first entry. Its first batch holds no
-// entries but the state of the Merkle tree so far, so that tree heads can still be verified after earlier
-// segments are deleted.
+// A segment is a file of entries, named after the number of its first entry. Instead of entries, its first
+// batch holds the Merkle tree state of all earlier entries, so that tree heads can still be verified after
+// earlier segments are deleted.
 const (
 	segmentMagic    = "TPAUDT\x00\x03"
 	segmentSuffix   = ".log"
@@ -71,9 +71,10 @@ type batchError struct {
 
 func (e *batchError) Error() string { return e.reason }
 
-// nextBatch returns the payload of the first batch in b, and the batch's size including the header. If
-// only the payload checksum is wrong, it returns the payload along with the error. A batch counts as torn
-// by a crash if it is cut short by the end of the file or ends in zeros, which a valid entry rarely does.
+// nextBatch returns the payload of the first batch in b, and the batch's size including the header. If only
+// the payload checksum is wrong, it returns the payload along with the error. An unreadable batch is treated
+// as a torn write if it is truncated by the end of the file or ends in zeros. A valid entry rarely ends in
+// zeros.
 func nextBatch(b []byte) (batch []byte, size int, err error) {
 	errIncomplete := &batchError{true, "incomplete batch"}
 	endsInZeros := bytes.HasSuffix(b, make([]byte, fingerprintSize))

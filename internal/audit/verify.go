@@ -97,8 +97,8 @@ func Verify(dir string, known VerifyOptions) (VerifyResult, error) {
 	return v.VerifyResult, nil
 }
 
-// A trustedHead is a tree head that the node has signed or reported, and so cannot retract. Its origin,
-// such as "reported to the masters", is quoted in findings.
+// A trustedHead is a tree head that the node has signed or reported, so the log must match it. The origin
+// field, such as "reported to the masters", is quoted in findings.
 type trustedHead struct {
 	Head
 	origin string

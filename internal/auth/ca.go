@@ -263,8 +263,9 @@ func caFileError(path string, err error) error {
 	return wrapError(CodeCAInvalid, err, "%s is not usable as the cluster's CA: restore your saved copy; data backups do not include keys", path)
 }
 
-// checkCA checks that cert has the form that NewCA produces. The self-signature matters when cert comes
-// from a peer: a pinned key authenticates the other fields only if it signed them.
+// checkCA checks that cert has the form that NewCA produces. It verifies the self-signature because cert may
+// come from a peer. The pin covers only the public key, so the other fields can be trusted only if that key
+// signed them.
 func checkCA(cert *x509.Certificate) error {
 	if public, ok := cert.PublicKey.(*ecdsa.PublicKey); !ok || public.Curve != elliptic.P256() {
 		return errors.New("not an ECDSA P-256 certificate")

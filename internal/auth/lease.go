@@ -19,8 +19,8 @@ const (
 )
 
 // A Lease is a master's signed statement that replicas may rely on the permissions committed before it.
-// Leases are replicated in order with permission changes, so a node that has a lease also has those
-// changes, whichever relay delivered them.
+// Leases are replicated in order with permission changes, so a node that has a lease also has all earlier
+// permission changes, even if it syncs through a relay.
 type Lease struct {
 	Number      int64          // see [Lease.NextNumber]
 	SignedAt    time.Time      // when it was signed, UTC, in whole seconds
@@ -117,9 +117,9 @@ type LeaseTimer struct {
 	UpdatedAt time.Time     // when Age was last updated, on the node's clock
 }
 
-// Advance updates the lease's age to now, on the node's clock. While the node is connected, masterTime is
-// the upstream node's current time. It caps the age, in case the local clock ran ahead. While the node is
-// offline, masterTime is zero.
+// Advance updates the lease's age to now, on the node's clock. While the node is connected, masterTime is the
+// upstream node's current time. The age is then capped at the time from signing to masterTime, in case the
+// local clock ran ahead. While the node is offline, masterTime is zero.
 func (t *LeaseTimer) Advance(now, masterTime time.Time) {
 	if t.SignedAt.IsZero() {
 		return

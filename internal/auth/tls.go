@@ -44,8 +44,8 @@ func serverTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, clientAu
 		ClientCAs:      roots,
 		NextProtos:     protos,
 		Time:           now,
-		// Connections last for days, so resumption saves nothing, and it would admit a peer based on an old
-		// handshake.
+		// Disable session resumption. Connections last for days, so it would save nothing, and it would admit
+		// a peer based on an old handshake.
 		SessionTicketsDisabled: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if len(state.PeerCertificates) == 0 {
@@ -115,10 +115,10 @@ func PinnedCA(state tls.ConnectionState, pin [sha256.Size]byte) (*x509.Certifica
 	return ca, nil
 }
 
-// baseClientTLS returns the base client configuration. It disables the standard verification, which needs
-// the server's name in advance: a client knows at most an address, any master is acceptable, and a node
-// keeps its name when it moves. verify replaces it and must check the whole chain. crypto/tls calls verify
-// in every handshake, with at least one server certificate.
+// baseClientTLS returns the base client configuration. It disables the standard verification, which needs the
+// server's name in advance: a client knows at most an address, any master is acceptable, and a node keeps its
+// name when it moves. The verify callback replaces the standard verification and must check the whole chain.
+// crypto/tls calls verify in every handshake, with at least one server certificate.
 func baseClientTLS(now func() time.Time, alpn string, verify func(tls.ConnectionState) error) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,

@@ -24,8 +24,8 @@ type TokenEntry struct {
 	Name    string    // display name, such as "nightly export"; unique, 1 to 100 bytes
 	Actor   string    // the actor that requests run as; 1 to 100 bytes
 	Created time.Time // UTC, to the millisecond
-	// Generation identifies the user and their revocations when the token was issued. It is "" unless the
-	// actor is a user.
+	// Generation is the user's token generation when the token was issued. The generation changes with every
+	// revocation, which invalidates earlier tokens. It is "" unless the actor is a user.
 	Generation string
 
 	hash [sha256.Size]byte

@@ -29,7 +29,7 @@ import (
 //     minimum and maximum;
 //   - Body, which is decoded from JSON unless it is an io.Reader.
 //
-// A struct that has only other fields is itself the body.
+// If the struct has fields but neither parameters nor Body, the JSON body is decoded into the struct itself.
 type binder struct {
 	params     []param
 	queryNames []string     // names of the query parameters

@@ -12,15 +12,15 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 )
 
-// queueTimeout is how long a request waits for its turn. It must leave time to serve the request within
-// readTimeout.
+// queueTimeout is how long a request waits for a free slot under a concurrency limit. It must leave time to
+// serve the request within readTimeout.
 const queueTimeout = 20 * time.Second
 
-// A concurrencyLimit limits the requests of one kind that are in progress. The rate limiter cannot do that,
+// A concurrencyLimit limits the number of concurrent requests of one kind. The rate limiter cannot do that,
 // because it learns the cost of a request only afterward.
 type concurrencyLimit struct {
 	concurrency.Limiter
-	requests string // names the kind in the error
+	requests string // the kind of request, for the error message
 	perNode  bool   // all callers share the limit
 }
 
@@ -66,7 +66,7 @@ func (l concurrencyLimits) forRoute(r *route) []*concurrencyLimit {
 	return nil
 }
 
-// serveWithin serves an authenticated request once it has a turn under each of the limits.
+// serveWithin serves an authenticated request once it has acquired a slot from each of the limits.
 func (s *Server) serveWithin(limits []*concurrencyLimit, x *exchange) error {
 	if len(limits) == 0 {
 		return s.serveClient(x)
@@ -80,6 +80,6 @@ func (s *Server) serveWithin(limits []*concurrencyLimit, x *exchange) error {
 		return err
 	}
 	s.limiter.rejections.WithLabelValues("actor").Inc()
-	x.call.SkipAudit() // a flood must not fill the audit log
+	x.call.SkipAudit() // a flood of rejected requests must not fill the audit log
 	return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("%s %d %s in progress, which is the limit; try again when one has ended", holder, l.Running, l.requests)}
 }

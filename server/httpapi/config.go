@@ -95,8 +95,8 @@ type WAN struct {
 	Heal  func(ctx context.Context, site string) error // restores a site's links; an empty site restores all links
 }
 
-// Masters manages voters, cluster versions and the gossip key. Every master offers these operations, not
-// only the leader. Package master defines their errors.
+// Masters manages voters, cluster versions and the gossip key. These operations work on any master, not only
+// on the leader. Package master defines their errors.
 type Masters interface {
 	Promote(ctx context.Context, actor string, n crm.NodeID) error
 	Demote(ctx context.Context, actor string, n crm.NodeID) error

@@ -13,8 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
-// maxHold is the longest time for which a rollout may monitor one step of a traffic shift before it takes
-// the next.
+// maxHold is the upper limit of a rollout's hold time: how long it monitors each step of a traffic shift
+// before it starts the next step.
 const maxHold = 24 * time.Hour
 
 func (s *Server) placementRoutes() []route {

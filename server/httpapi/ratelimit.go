@@ -31,7 +31,8 @@ const burstWindow = time.Minute
 // request is known only after it is served, so a client that exceeds its budget must wait before the next
 // request.
 type rateLimiter struct {
-	actors, anonymous auth.Throttle // separate, so that a flood of anonymous addresses cannot force users to share token buckets
+	// separate, so that many anonymous addresses cannot use up the token buckets and force users to share one
+	actors, anonymous auth.Throttle
 	rejections        *prometheus.CounterVec
 }
 
@@ -59,7 +60,7 @@ func (l *rateLimiter) admit(x *exchange) error {
 	}
 	if wait := bucket.RetryAfter(name, x.server.now()); wait > 0 {
 		l.rejections.WithLabelValues(label).Inc()
-		x.call.SkipAudit() // a flood must not fill the audit log
+		x.call.SkipAudit() // a flood of rejected requests must not fill the audit log
 		seconds := int(wait/time.Second) + 1
 		x.Header().Set("Retry-After", strconv.Itoa(seconds))
 		return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("rate limit exceeded; try again in %d seconds", seconds)}

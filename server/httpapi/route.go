@@ -42,21 +42,24 @@ const (
 type routeOption int
 
 const (
-	created            routeOption = 1 << iota // success is 201
-	mayCreate                                  // success is 200, or 201 if the edit creates a record
-	accepted                                   // success is 202
-	supportsRanges                             // supports Range requests: 206, or 416 without a problem body
-	noDeadline                                 // no read or write deadline
-	supportsWait                               // accepts the wait and timeout parameters; app.AuditEdit implies it
-	idempotent                                 // supports the Idempotency-Key header; app.AuditEdit implies it
-	hashesPassword                             // hashes a password, so the rate limiter charges more
-	needsRecentLogin                           // grants access or discloses keys, so it requires a recent sign-in even with a token
-	whileLocked                                // returns no customer data, so it is served while the node is locked (see Config.CheckUnlocked) or drained
-	whileDrained                               // served while drained, because no other node could serve it
-	editsCustomerData                          // an admin route that is nevertheless rejected while drained, because a drained node's outbox must stay empty
-	excludedFromDemand                         // not counted in the request rates that the placement planner uses
-	parsesUpload                               // reads an import file; see concurrencyLimits
-	scansEntity                                // may examine every record of an entity, so it is limited like a report
+	created        routeOption = 1 << iota // success is 201
+	mayCreate                              // success is 200, or 201 if the edit creates a record
+	accepted                               // success is 202
+	supportsRanges                         // supports Range requests: 206, or 416 without a problem body
+	noDeadline                             // no read or write deadline
+	supportsWait                           // accepts the wait and timeout parameters; app.AuditEdit implies it
+	idempotent                             // supports the Idempotency-Key header; app.AuditEdit implies it
+	hashesPassword                         // hashes a password, so the rate limiter charges more
+	// grants access or discloses keys, so even a caller with a token must have signed in recently
+	needsRecentLogin
+	whileLocked  // returns no customer data, so it is served while drained or locked (see Config.CheckUnlocked)
+	whileDrained // served while drained, because no other node could serve it
+	// an admin route that edits customer data; unlike other admin routes, it is rejected while the node is
+	// drained, to keep the outbox empty
+	editsCustomerData
+	excludedFromDemand // not counted in the request rates that the placement planner uses
+	parsesUpload       // reads an import file; see concurrencyLimits
+	scansEntity        // may examine every record of an entity, so it is limited like a report
 )
 
 func (r *route) has(o routeOption) bool { return r.options&o != 0 }
@@ -197,11 +200,11 @@ func (h handler) onlyIf(supported bool, operation, supportedBy string) handler {
 	return h
 }
 
-// entityBySegment has the entities of the path segments that are not themselves an entity's name.
+// entityBySegment maps a path segment to its entity, for the segments that differ from the entity's name.
 var entityBySegment = map[string]string{"reviews": "review", "dashboards": "dashboard", "credentials": "credential", "tokens": "join_token", "break-glass": "break_glass", "sessions": "session"}
 
-// recordEntity returns the entity of the record that {id} in the path names, or "" if that is a parameter too
-// or the path has no {id}.
+// recordEntity returns the entity of the record that the path's {id} refers to. It returns "" if the path has
+// no {id}, or if the entity is itself a path parameter.
 func (r *route) recordEntity() string {
 	segments := strings.Split(r.path, "/")
 	i := slices.Index(segments, "{id}")

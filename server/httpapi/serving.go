@@ -60,8 +60,8 @@ func (v *Serving) ApplyNodeRecord(self discovery.Node) {
 // SetRestarting sets whether clients are rejected because the process is about to exit.
 func (v *Serving) SetRestarting(restarting bool) { v.restarting.Store(restarting) }
 
-// WritesInProgress returns the number of client requests in progress that may write. Once clients are
-// being rejected and it returns 0, no client can write at this node.
+// WritesInProgress returns the number of client requests in progress that may write. If it returns 0 while
+// the node is rejecting clients, no further client write can occur at this node.
 func (v *Serving) WritesInProgress() int { return int(v.writesInProgress.Load()) }
 
 // checkServing returns an error if this node cannot serve the actor in the given discovery role. The
@@ -108,8 +108,8 @@ func (s *Server) serveClient(x *exchange) error {
 	return rt.serve(x)
 }
 
-// isSystemEntityRequest reports whether a request is for the records of a system entity, which a drained
-// node still serves. At a branch only reads qualify, so that its outbox stays empty.
+// isSystemEntityRequest reports whether a request is for the records of a system entity, which a drained node
+// still serves. On a replica it returns true only for reads, so that the outbox stays empty.
 func (s *Server) isSystemEntityRequest(x *exchange) (isSystem bool) {
 	name := x.r.PathValue("entity")
 	if name == "" || x.route.method != http.MethodGet && !s.cfg.App.Env().Master {

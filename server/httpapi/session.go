@@ -99,7 +99,8 @@ func (s *Server) reauthenticate(x *exchange, in api.Authentication) (api.Session
 func (s *Server) authorizeCredentialChange(x *exchange) (auth.Session, crm.RecordID, error) {
 	session, user, err := s.cfg.Accounts.CallerSession(&x.call)
 	if err == nil {
-		err = x.call.CheckAccess() // the client may have delayed the request's body until after a revocation
+		// check again: the client may have delayed sending the body until after its access was revoked
+		err = x.call.CheckAccess()
 	}
 	if err == nil {
 		err = x.call.RequireRecentSession(s.now())

@@ -13,8 +13,8 @@ import (
 // slowRequestThreshold is the duration above which a request is traced even if it was not sampled.
 const slowRequestThreshold = time.Second
 
-// beginSpan starts a span and returns the request with it. Health checks, metrics requests and static
-// files are not traced.
+// beginSpan starts a span and returns a copy of the request whose context carries the span. Health checks,
+// metrics requests and static files are not traced.
 func (s *Server) beginSpan(rt *route, r *http.Request) (*http.Request, *tracing.Request) {
 	if s.cfg.Tracer == nil || !strings.HasPrefix(rt.path, "/api/") {
 		return r, nil

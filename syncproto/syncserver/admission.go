@@ -27,12 +27,13 @@ func SetAdmission(tx *store.Tx, n crm.NodeID, a Admission) error {
 	return tx.SetMeta(admissionKey(n), a[:])
 }
 
-// computeAdmission computes the Admission for a Hello. The first half hashes the disk's edit history, and
-// the second half the replication position of its base. Both also cover the disk's incarnation and the
-// masters' LastSeq. There are two halves because a disk can make more edits before it learns of its
-// admission, which changes the first half but not the second. New disks are indistinguishable, so their
-// Admission is zero. After a thaw only the first half is set, because the competing disks may have the
-// same base.
+// computeAdmission computes the Admission for a Hello. The first half hashes the disk's edit history, and the
+// second half the replication position of its base. Both halves also cover the disk's incarnation and the
+// masters' LastSeq.
+//
+// There are two halves because a disk can make more edits before it learns of its admission. Those edits
+// change the first half but not the second. New disks are indistinguishable, so their Admission is zero.
+// After a thaw only the first half is set, because the node's disks may all have the same base.
 func (s NodeStatus) computeAdmission(h *syncproto.Hello) (a Admission) {
 	if h.Incarnation == 0 {
 		return a
@@ -49,9 +50,10 @@ func (s NodeStatus) computeAdmission(h *syncproto.Hello) (a Admission) {
 const admissionHalfLen = len(Admission{}) / 2
 
 // missedWelcome reports whether the disk was given the current incarnation but never received the Welcome.
-// That is the case if its Hello matches the last Admission and the masters' LastSeq has not moved, so the
-// incarnation is unused. A match of only the base half does not count if the disk's chain hash equals the
-// masters', because that identifies the disk that was in use before the admission.
+// That is the case if its Hello matches either half of the last Admission. A match implies that the masters'
+// LastSeq is unchanged, so the incarnation is still unused. The exception is a Hello that matches only the
+// second (base) half and has the same chain hash as the masters: it comes from the disk that was in use
+// before the admission.
 func (s NodeStatus) missedWelcome(h *syncproto.Hello) bool {
 	if h.Incarnation == 0 || h.Incarnation >= s.State.Incarnation {
 		return false

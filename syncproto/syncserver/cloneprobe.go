@@ -11,9 +11,9 @@ import (
 
 // The clone probe detects two disks running with the same node ID. A node has one session at a time: it
 // closes or loses the old one before it sends a new Hello. A replaced session is therefore sent one last
-// heartbeat. If it replies and the newer session is also active, there are two disks. With a flapping
-// connection, one of the two sessions is dead: the older one, or the newer one if its Hello was delayed in
-// transit.
+// heartbeat. If it replies and the newer session is also active, there are two disks. A single disk with a
+// flapping connection is not mistaken for a clone, because one of its two sessions is dead: the older one, or
+// the newer one if its Hello was delayed in transit.
 
 const (
 	// cloneProbeTimeout is how long to wait for both sessions to show activity. Sessions younger than this are

@@ -8,9 +8,9 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A downstreamSet tracks what a replica was sent, in one session, about itself and the nodes that it may
-// serve. A replica that is not a relay receives only its own state, which lets it distinguish its edits
-// from those of a clone of its disk. The zero value is ready.
+// A downstreamSet tracks which node states and outcomes a replica has been sent in one session, both its own
+// and those of the nodes that it may serve as a relay. A replica that is not a relay receives only its own
+// state, which lets it distinguish its edits from those of a clone of its disk. The zero value is ready.
 //
 // Invariant: after applying a final batch, the replica knows which mutations of each node were decided up
 // to the batch's To, and every outcome other than plain acceptance.
@@ -28,7 +28,9 @@ func (c *downstreamSet) update(r *Membership, n crm.NodeID) {
 		return
 	}
 	isRelay := r.Nodes[n].isRelay()
-	if c.sentStates == nil || isRelay != c.isRelay { // when the replica becomes a relay, resend its own state too, which marks where the downstream states start
+	// start over if the relay role changed; a new relay gets its own state again, which marks where the
+	// downstream states start
+	if c.sentStates == nil || isRelay != c.isRelay {
 		c.sentStates, c.sentOutcomeSeqs = map[crm.NodeID]syncproto.NodeState{}, map[crm.NodeID]crm.Seq{}
 	}
 	c.membership, c.isRelay, c.nodes = r, isRelay, []crm.NodeID{n}

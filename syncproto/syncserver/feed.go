@@ -46,7 +46,7 @@ type Feed struct {
 
 	cursor         crm.Rev // the replica's cursor after it applies everything sent
 	territories    map[crm.TerritoryID]*territoryFeed
-	hasStaged      bool // the replica holds parts of a catch-up
+	hasStaged      bool // the replica has staged parts of a catch-up: it has received them but not applied them yet
 	resumeRev      crm.Rev
 	upto           crm.Rev // Batch.Upto of the last part sent, or the revision at which the first part starts
 	resend         map[crm.TerritoryID]bool
@@ -219,9 +219,9 @@ func (f *Feed) syncGrants(grants []Grant, head crm.Rev, retained retention) {
 // newTerritoryFeed returns the starting state for a territory. This node has the territory's tombstones
 // and move-out markers for all revisions after retained.
 func (f *Feed) newTerritoryFeed(t crm.TerritoryID, granted, head, retained crm.Rev) *territoryFeed {
-	// The replica may have received its staged parts from another node. Assume that they belong to a full copy
-	// of the territory only in the cases where every node sends one: the replica has no data, the territory was
-	// granted after its cursor, or its Hello requests a full copy.
+	// The replica's staged parts may come from another node. Treat them as part of a full copy of the
+	// territory only if any node would have sent a full copy. That is the case if the replica has no data,
+	// the territory was granted after its cursor, or its Hello requests a full copy.
 	full := f.cursor == 0 || granted > f.cursor || f.resend[t]
 	w := &territoryFeed{grantRev: granted, sendInFull: full || f.cursor < retained}
 	// The records in the staged parts are up to date as of this revision.

@@ -13,8 +13,8 @@ import (
 // A node whose clock and disk were both rolled back has to wait this long to be admitted.
 const staleHelloWindow = 5 * time.Minute
 
-// minHelloRetryInterval is the minimum time between a Hello and one that counts as its retry. It excludes
-// Hellos that were queued on a stalled node, which arrive together.
+// minHelloRetryInterval is the minimum time between two Hellos for the second to count as a retry. Hellos
+// that were queued on a stalled node arrive together, so they do not count as retries.
 const minHelloRetryInterval = time.Second
 
 // A helloCache holds the newest Hello evaluated here for each node, to detect delayed ones. The zero value
@@ -44,18 +44,18 @@ func (c *helloCache) isStale(h *syncproto.Hello, s NodeStatus, now time.Time) bo
 	}
 	c.newest[h.Node] = helloEntry{h.Sent, now}
 
-	// A new leader has not seen the node's later Hello, but it knows the time of the node's last edit, so a
-	// Hello sent before that edit counts as stale. A Hello from a node with a slow clock looks the same, so a
-	// retry is accepted.
+	// A new leader may not have seen the node's newer Hello, but it knows the time of the node's last edit.
+	// It therefore treats a Hello sent before that edit as stale. A node with a slow clock also sends such
+	// Hellos, so a retried Hello is accepted.
 	lastEdit := s.State.LastHLC.Time()
 	retry := previous.receivedAt.After(lastEdit) && h.Sent > previous.sent && now.Sub(previous.receivedAt) >= minHelloRetryInterval
 	return !s.ThawPending() && h.Sent < lastEdit.UnixMilli() && now.Sub(lastEdit).Abs() < staleHelloWindow && !retry
 }
 
-// Evaluate evaluates a Hello against this node's state, which must be the latest; see
-// [NodeStatus.Evaluate]. A delayed Hello that a later Hello or edit has superseded looks like a stale copy
-// of the disk, and admitting it would fence the running node. Evaluate therefore returns an error with
-// code stale instead of admitting or freezing. This does not apply to a disk that was never admitted.
+// Evaluate evaluates a Hello against this node's state, which must be the latest; see [NodeStatus.Evaluate].
+// A delayed Hello that a later Hello or edit has superseded looks like a stale copy of the disk, and
+// admitting it would fence the running node. For such a Hello, Evaluate returns an error with code stale
+// instead of admitting the disk or freezing the node. This does not apply to a disk that was never admitted.
 func (s *Server) Evaluate(h *syncproto.Hello) (NodeStatus, HelloResult, error) {
 	st, err := s.NodeStatusFor(h)
 	if err != nil {

@@ -136,10 +136,10 @@ func (s NodeStatus) Evaluate(h *syncproto.Hello) HelloResult {
 	return HelloResult{Answer: s.Welcome()}
 }
 
-// EvaluateLocally is like Evaluate, for use with possibly stale state while there is no leader. The error
-// has code no_leader if only a leader can decide. That includes a timeline mismatch, because a replica
-// must never return to an abandoned timeline. The error has code stale if the replica is ahead of s,
-// because a Welcome would then request edits that it has already seen decided.
+// EvaluateLocally is like Evaluate, for use with possibly stale state while there is no leader. The error has
+// code no_leader if only a leader can decide. That includes a timeline mismatch, because a replica must never
+// return to an abandoned timeline. The error has code stale if the replica is ahead of s, because a Welcome
+// would then ask the replica to resend edits whose outcomes it already knows.
 func (s NodeStatus) EvaluateLocally(h *syncproto.Hello) (syncproto.Frame, error) {
 	if f := s.frozenOrFenced(h); f != nil {
 		return f, nil

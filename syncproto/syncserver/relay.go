@@ -33,8 +33,8 @@ func (m *Membership) MayServe(relay, n crm.NodeID) bool {
 	return !downstream.isRelay() || relay < n || len(missingTerritories(needed, held)) > 0
 }
 
-// SitesNeedingCredentials returns the sorted names of the sites with an active replica of which the relay
-// holds all territories except a credential territory.
+// SitesNeedingCredentials returns the sorted names of the sites for which the relay lacks only credential
+// territories. Sites without an active replica are omitted.
 func (m *Membership) SitesNeedingCredentials(relay crm.NodeID) (sites []string) {
 	held := m.Sites[m.Nodes[relay].Site].Grants
 	for _, n := range m.Nodes {
@@ -123,10 +123,10 @@ type restrictedUpstream struct {
 	authorize func(crm.NodeID) error
 }
 
-// AuthorizeRelay checks that a relay may act for a node. The error has code not_served if the relay may
-// not serve the node, stale if the node is not known here yet, or unavailable if the relay is not a
-// cluster member. It never returns the relay's own membership error, because the downstream node would
-// conclude that it had been removed itself.
+// AuthorizeRelay checks that a relay may act for a node. The error has code not_served if the relay may not
+// serve the node, stale if the node is not known here yet, or unavailable if the relay is not a cluster
+// member. It never returns the relay's own membership error, because the downstream node would take the error
+// to be about its own membership.
 func (s *Server) AuthorizeRelay(relay auth.Identity, n crm.NodeID) error {
 	st, err := s.NodeStatus(crm.NodeID(relay.Node))
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// repairBurst is how many Repairs of a session are answered without delay. It is more than a replica needs
-	// to recover or give up.
+	// repairBurst is how many Repairs of a session are answered without delay. A replica recovers or gives up
+	// after fewer Repairs than this.
 	repairBurst = 8
 	// repairInterval is the time between answered Repairs once the burst is used up. The limit is needed
 	// because an answer can be as large as all of the replica's data.

@@ -189,11 +189,11 @@ func (s *Server) handshake(ctx context.Context, h *syncproto.Hello, id auth.Iden
 	return s.CompleteWelcome(h, w, id, received)
 }
 
-// verifyIdentity returns the frame that rejects a certificate that does not match the node's record in the
-// latest committed state, or nil if it matches. The check is made here because the node that evaluates the
-// Hello does not see the certificate. After a restore, a node ID may have been reassigned, and a Hello
-// from its former owner would freeze the new one. A removed node passes this check, and is rejected when
-// its Hello is evaluated.
+// verifyIdentity checks the certificate against the node's record in the latest committed state. It returns
+// nil if they match, and otherwise the frame that rejects the Hello. The check is made here because the node
+// that evaluates the Hello does not see the certificate. After a restore, a node ID may have been reassigned,
+// and a Hello from its former owner would freeze the new one. A removed node passes this check, and is
+// rejected when its Hello is evaluated.
 func (s *Server) verifyIdentity(ctx context.Context, n crm.NodeID, id auth.Identity) syncproto.Frame {
 	st, err := s.NodeStatus(n)
 	if err != nil {
@@ -221,9 +221,9 @@ func (s *Server) verifyIdentity(ctx context.Context, n crm.NodeID, id auth.Ident
 	return nil
 }
 
-// RequiredRev is like the function [RequiredRev], except that a relay need not reach the leader's
-// revision. It passes on the leader's state for the node immediately, and sends the outcomes once it has
-// caught up.
+// RequiredRev is like the function [RequiredRev], except that a relay need not reach the leader's revision.
+// The relay immediately forwards the node's state as the leader reported it, and sends the outcomes after it
+// has caught up.
 func (s *Server) RequiredRev(h *syncproto.Hello, w *syncproto.Welcome) crm.Rev {
 	if s.cfg.Relay == 0 {
 		return RequiredRev(h, w)
@@ -277,9 +277,9 @@ func (s *Server) EvaluateLocally(h *syncproto.Hello) (syncproto.Frame, error) {
 }
 
 // RequiredRev returns the revision that a serving node must reach before it sends the Welcome. This is the
-// later of the evaluating node's revision and the replica's, because a replica never moves backward. If
-// the replica has staged data, the result is at least h.Staged+1, because that data may include part of
-// that revision.
+// later of the evaluating node's revision and the replica's, because a replica never moves backward. If the
+// replica has staged data, the result is at least h.Staged+1, because the staged data may include some
+// changes of revision h.Staged+1.
 func RequiredRev(h *syncproto.Hello, w *syncproto.Welcome) crm.Rev {
 	required := w.Head
 	if h.Timeline == w.Timeline {

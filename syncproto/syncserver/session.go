@@ -245,9 +245,9 @@ func (sess *session) handleAsk(ctx context.Context, q *syncproto.Ask) {
 	sess.conn.Send(AnswerTo(q, a, err)) // if this fails, receive fails too
 }
 
-// watchTimeouts ends the session when it reaches its maximum age or is idle. It is idle if the replica
-// neither sends anything nor reads from a Batch in transit. If a newer session replaces this one,
-// watchTimeouts sends the clone probe.
+// watchTimeouts ends the session when it reaches its maximum age or is idle. A session is idle if the replica
+// is not sending anything and is not reading a Batch that is being sent to it. If a newer session replaces
+// this one, watchTimeouts sends the clone probe.
 func (sess *session) watchTimeouts(ctx context.Context) error {
 	tick := time.NewTicker(idleTimeout / 4)
 	defer tick.Stop()

@@ -21,7 +21,7 @@ type sentBatch struct {
 	size int
 }
 
-// atLimit reports whether the feed must pause: the limit is reached, and at least one batch is queued
+// atLimit reports whether the feed must pause: maxUnapplied is reached, and at least one batch is queued
 // behind the one being applied.
 func (u *unappliedBatches) atLimit() bool { return u.size >= maxUnapplied && len(u.batches) >= 2 }
 

@@ -43,8 +43,8 @@ type Reply struct {
 	Fenced      crm.Incarnation // if not 0: the disk is fenced, and this is the node's current incarnation
 }
 
-// Logged reports whether the leader wrote the mutations up to LastSeq to its log. It may have logged only
-// a prefix of the Submission, in which case it will reject the next mutation when that is resubmitted.
+// Logged reports whether the leader wrote the mutations up to LastSeq to its log. These may be only a prefix
+// of the Submission. In that case, the leader rejects the first remaining mutation when it is resubmitted.
 func (r Reply) Logged() bool { return r.ExpectedSeq == 0 && !r.Frozen && r.Fenced == 0 }
 
 // MaxSubmissionBytes is the space for a Submission's mutations in one log entry. Each mutation takes at
