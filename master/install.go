@@ -124,7 +124,7 @@ func checkLog(log raftlog.Store, at position) error {
 	}
 	switch {
 	case term < at.term:
-		return fmt.Errorf("%w: the raft log is at term %d but the database is at term %d: this master's votes are lost", raftlog.ErrCorrupt, term, at.term)
+		return fmt.Errorf("%w: the raft log is at term %d but the database is at term %d: this master's Raft election state is lost", raftlog.ErrCorrupt, term, at.term)
 	case last == 0:
 		return nil
 	case first > at.index+1:

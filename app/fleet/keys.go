@@ -91,7 +91,7 @@ func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.Re
 	}
 	key, ok := ring.DiskKey(out.Node, fieldcrypt.RootID(lock.Root), lock.Generation)
 	if !ok {
-		return out, &crm.Error{Code: crm.CodeNotFound, Op: op, Item: out.Lock, Message: "no such lock: ask the branch to confirm the two numbers of its lock"}
+		return out, &crm.Error{Code: crm.CodeNotFound, Op: op, Item: out.Lock, Message: "unknown lock ID: ask the branch to confirm both of its numbers"}
 	}
 	out.Key = fscrypt.Key(key).String()
 	return out, nil

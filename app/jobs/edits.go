@@ -53,7 +53,7 @@ func writeBlockHeader(block []byte) {
 	binary.BigEndian.PutUint32(block[4:], crc32.Checksum(body, castagnoli))
 }
 
-var errTornBlock = errors.New("a block is torn")
+var errTornBlock = errors.New("incomplete or corrupt block")
 
 // readBlock reads the next block. It returns io.EOF after the last one, and errTornBlock for a block that
 // a crash left incomplete. None of a torn block's edits were applied.

@@ -87,7 +87,7 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Lo
 		return selectUndo(rd, req)
 	}
 	if req.ID != "" {
-		return nil, app.Invalid("id", "only an undo names a mass update")
+		return nil, app.Invalid("id", "id is allowed only with the verb undo")
 	}
 	c, err := parseChange(rd.Schema(), req, zone.String(), app.SitePhones(rd))
 	if err != nil {

@@ -34,7 +34,7 @@ const costPerExportedRecord = 5
 type ExportInput struct {
 	Entity string `query:"entity" required:"true"`
 	Format string `query:"format" doc:"csv (the default), xlsx, jsonl, vcard, vcard3 or ical"`
-	Fields string `query:"fields" doc:"Columns; by default the id and all that an import may write"`
+	Fields string `query:"fields" doc:"Columns to export; by default, the ID and all importable fields"`
 	Selection
 	Titles bool `query:"titles" doc:"In csv and xlsx, add a column with the title next to each link"`
 	Raw    bool `query:"raw" doc:"In csv, do not escape text that a spreadsheet would run as formulas"`

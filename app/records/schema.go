@@ -124,7 +124,7 @@ func checkPrecondition(rd *app.Reader, precondition schemadiff.Precondition) err
 	if precondition.Field == nil {
 		n, err := rd.Count(precondition.Entity.ID)
 		if err == nil && n > 0 {
-			err = app.Invalid(precondition.Entity.Name, "%s, and there are %d", precondition.Reason, n)
+			err = app.Invalid(precondition.Entity.Name, "%s, but the entity has %d records", precondition.Reason, n)
 		}
 		return err
 	}

@@ -22,7 +22,7 @@ type ConvertDocumentInput struct {
 func ConvertDocument(from, to string) func(context.Context, *app.Call, ConvertDocumentInput) (app.Written, error) {
 	return func(ctx context.Context, c *app.Call, in ConvertDocumentInput) (out app.Written, err error) {
 		if in.Body.Shipped && to != "invoice" {
-			return out, &crm.Error{Code: crm.CodeUnknownField, Item: "shipped", Message: "no such member: only an invoice can be limited to what has shipped"}
+			return out, &crm.Error{Code: crm.CodeUnknownField, Item: "shipped", Message: "only an invoice can be limited to the shipped quantities"}
 		}
 		conv := sales.DocumentConversion{Target: to, ShippedOnly: in.Body.Shipped, Requester: fmt.Sprintf("%s at %d", c.Actor, c.App.Env().Self)}
 		return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {

@@ -58,7 +58,7 @@ var table = []invariant{
 	// Package decide uses the same name for other changes to the children of a deleted record, so that each
 	// deletion gets only one review item.
 	{name: "deleted_parent", subjects: []string{"account"}, find: deletedWithBilling, ofDeleted: true,
-		refusal: "%s cannot be deleted and have issued invoices, credit notes or payments; keep or restore it, or merge it into another account",
+		refusal: "%s cannot have issued invoices, credit notes or payments while it is deleted; keep or restore it, or merge it into another account",
 		message: "One site deleted %s while another recorded an invoice, credit note or payment for it"},
 	{name: "fulfilled_order_kept", subjects: orders, find: deletedAfterFulfillment, ofDeleted: true,
 		refusal: "%s or one of its lines cannot be both deleted and shipped or invoiced; keep or restore it, or first cancel its shipments and void its invoices",
@@ -73,10 +73,10 @@ var table = []invariant{
 		refusal: "more of %s would be returned than was shipped; correct the return, or enter the shipped quantity on the order",
 		message: "After edits at two sites, the returned quantity of %s exceeds the shipped quantity"},
 	{name: "settled_invoice_kept", subjects: invoices, find: deletedWithSettlements, ofDeleted: true,
-		refusal: "%s cannot be deleted and have payments or credit notes; keep or restore it, or first remove its payments and void its credit notes",
+		refusal: "%s cannot have payments or credit notes while it is deleted; keep or restore it, or first remove its payments and void its credit notes",
 		message: "One site deleted %s while another recorded a payment or credit note for it"},
 	{name: "void_invoice_unsettled", subjects: invoices, find: voidWithSettlements,
-		refusal: "%s cannot be void and have payments or credit notes; use an issued invoice, or before you void one, refund or remove its payments and void its credit notes",
+		refusal: "%s cannot have payments or credit notes while it is void; use an issued invoice, or before you void one, refund or remove its payments and void its credit notes",
 		message: "One site voided %s while another recorded a payment or credit note for it"},
 	{name: "credit_within_invoice", subjects: invoices, find: creditedBeyondInvoice,
 		refusal: "more of %s would be credited than was invoiced; reduce the credit note, or void an earlier one",

@@ -142,7 +142,7 @@ func unwrapJoin(text string) (version uint64, payload []byte, err error) {
 			return version, payload, nil
 		}
 	}
-	return 0, nil, newError(CodeJoinStringChecksum, "join token is damaged (checksum): copy and paste the entire token instead of typing it")
+	return 0, nil, newError(CodeJoinStringChecksum, "invalid join token (checksum mismatch): copy and paste the entire token instead of typing it")
 }
 
 func joinChecksum(prefix string, payload []byte) []byte {

@@ -131,7 +131,7 @@ func TestParseJoinString_Errors(t *testing.T) {
 		})
 	}
 	_, err := ParseJoinString("tpj1.")
-	if !strings.Contains(err.Error(), "join token is damaged (checksum)") {
+	if !strings.Contains(err.Error(), "invalid join token (checksum mismatch)") {
 		t.Errorf("damage is reported as %q", err)
 	}
 }

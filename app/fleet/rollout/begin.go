@@ -33,7 +33,7 @@ func planError(code crm.Code, format string, args ...any) error {
 // plan_unsafe or invalid.
 func ValidatePlan(p *planfile.Plan) error {
 	if p.Move == nil {
-		return planError(crm.CodeInvalid, "the plan was made for the fleet in a file, not for a running cluster: plan again with --fleet cluster")
+		return planError(crm.CodeInvalid, "the plan was generated from a fleet file, not from a running cluster: plan again with --fleet cluster")
 	}
 	if edited := p.EditedMembers(); len(edited) > 0 {
 		return planError(CodeEdited, "the plan was modified after it was generated, in: %s. Edit the placement spec instead (must, never) and plan again", strings.Join(edited, ", "))
