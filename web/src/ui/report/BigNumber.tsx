@@ -3,19 +3,23 @@ import { Text } from "@mantine/core";
 import { formatRounded } from "./chart";
 import { DrillDownLink } from "./ReportTable";
 import classes from "./report.module.css";
-import { numberOf, type Shape } from "./shape";
+import { firstMeasureOf, numberOf, type Shape } from "./shape";
 
 // BigNumber shows the first measure in large text, once per currency, with the other measures in small
 // text below it.
 export function BigNumber({ entity, shape }: { entity: string; shape: Shape }) {
-  const rows = shape.rows.filter((r) => !shape.currency || r.currency);
-  const headline = rows.length > 0 ? rows.map((r) => formatRounded(r.values[0])).join(" · ") : "0";
-  const otherMeasures = shape.measures.slice(1).map((m, i) => `${m.label}: ${formatRounded(shape.totals[i + 1])}`);
+  const headline = perCurrency(firstMeasureOf(shape), 0);
+  // Amounts in several currencies have no total.
+  const totalOf = (i: number) =>
+    shape.totals[i] === null && shape.currency
+      ? perCurrency(shape, i).join(", ") || "–"
+      : formatRounded(shape.totals[i]);
+  const otherMeasures = shape.measures.slice(1).map((m, i) => `${m.label}: ${totalOf(i + 1)}`);
   return (
     <div>
-      <div className={classes.big}>
+      <div className={classes.big} data-lines={headline.length > 1 || undefined}>
         <DrillDownLink entity={entity} filter={shape.filter}>
-          {headline}
+          {headline.join("\n") || "0"}
         </DrillDownLink>
       </div>
       {otherMeasures.length > 0 && (
@@ -27,6 +31,10 @@ export function BigNumber({ entity, shape }: { entity: string; shape: Shape }) {
     </div>
   );
 }
+
+// perCurrency formats a measure of a report without groups, once for each currency.
+const perCurrency = (shape: Shape, measure: number): string[] =>
+  shape.rows.filter((r) => !shape.currency || r.currency).map((r) => formatRounded(r.values[measure]));
 
 // comparisonText compares a value with that of the previous period.
 function comparisonText(current: unknown, before: unknown): string {

@@ -99,6 +99,7 @@ function chartOptions(kind: ChartKind, chart: Chart, scheme: "light" | "dark") {
       data: s.values,
       barMaxWidth: 28,
       symbolSize: 7,
+      connectNulls: true,
       lineStyle: { width: 2.5 },
       itemStyle: kind === "line" ? {} : { borderRadius: chart.timeSeries ? [3, 3, 0, 0] : [0, 3, 3, 0] },
     })),

@@ -10,7 +10,7 @@ import { chartOf } from "./chart";
 import { Pivot } from "./Pivot";
 import { ReportTable } from "./ReportTable";
 import classes from "./report.module.css";
-import { type Row, type Shape, shapeOf } from "./shape";
+import { firstMeasureOf, type Row, type Shape, shapeOf } from "./shape";
 
 // Charts are loaded on demand, because most pages have none.
 const ChartCanvas = lazy(() => import("./ChartCanvas"));
@@ -66,12 +66,14 @@ function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType;
   if (chartType === "number") return <BigNumber entity={entity} shape={shape} />;
   if (chartType === "pivot") return <Pivot entity={entity} shape={shape} label={name} />;
   const table = <ReportTable entity={entity} shape={shape} label={name} />;
-  if (chartType === "table" || !chart) return table;
+  const mixesCurrencies = new Set(firstMeasureOf(shape).rows.flatMap((row) => row.currency || [])).size > 1;
+  const showsOneSeries = chartType === "funnel" || chartType === "map";
+  if (chartType === "table" || !chart || (showsOneSeries && mixesCurrencies)) return table;
   return (
     <>
       <Suspense fallback={<Skeleton height={height} />}>
         {chartType === "map" ? (
-          <CountryMap shape={shape} onOpen={openRecords} />
+          <CountryMap shape={firstMeasureOf(shape)} onOpen={openRecords} />
         ) : (
           <ChartCanvas kind={chartType} chart={chart} height={height} onOpen={openRecords} />
         )}

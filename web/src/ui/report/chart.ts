@@ -1,12 +1,12 @@
 import type { Money } from "../../api/types";
 import { numberFormat } from "../format";
 import { fillBuckets } from "./buckets";
-import { groupLabel, type Header, numberOf, type Row, type Shape } from "./shape";
+import { firstMeasureOf, groupLabel, type Header, numberOf, type Row, type Shape } from "./shape";
 
 export type ChartKind = "bars" | "line" | "funnel";
 
 // A Series is one line or set of bars in a chart. There is one for each combination of a currency and a
-// value of the second group-by field, so that currencies are never added together.
+// value of the second group-by field, so that currencies are never added together. Counts have no currency.
 export interface Series {
   name: string;
   values: (number | null)[];
@@ -21,7 +21,9 @@ export interface Chart {
 
 // chartOf returns the chart data for a report: the first group provides the labels, and the first measure
 // the values.
-export function chartOf(shape: Shape): Chart {
+export function chartOf(report: Shape): Chart {
+  const shape = firstMeasureOf(report);
+  const missingValue = shape.groups[0]?.bucket && shape.measures[0]?.adds ? 0 : null; // an empty period has no average
   const [firstGroup, secondGroup] = shape.groups as [Header, Header?];
   const key = (row: Row) => JSON.stringify(row.groups[0] ?? null);
   const keys = firstGroup.bucket
@@ -39,7 +41,7 @@ export function chartOf(shape: Shape): Chart {
     const seriesKey = JSON.stringify([row.groups[1], row.currency]); // names may not be unique
     let entry = series.get(seriesKey);
     if (!entry) {
-      entry = { name, values: keys.map(() => (firstGroup.bucket ? 0 : null)), rows: keys.map(() => undefined) };
+      entry = { name, values: keys.map(() => missingValue), rows: keys.map(() => undefined) };
       series.set(seriesKey, entry);
     }
     const index = keys.indexOf(key(row));

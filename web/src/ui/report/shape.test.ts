@@ -52,3 +52,29 @@ test("two customers with the same name keep separate values", () => {
   expect(cells(byColumn)).toEqual([[1, 2]]);
   expect(chartOf(byColumn).series.map((s) => s.values)).toEqual([[1], [2]]);
 });
+
+test("a chart of counts includes the records of every currency", () => {
+  const chart = chartOf(
+    shape("stage", "count, sum(amount)", [
+      ["new", "EUR", 2, 10],
+      ["new", "USD", 3, 20],
+      ["new", null, 1, null],
+      ["won", "USD", 4, 30],
+    ]),
+  );
+  expect(chart.series.map((s) => s.values)).toEqual([[6, 4]]);
+  expect(chart.series[0]?.rows[0]?.filter).toBe('stage == "new"');
+});
+
+test("a month without records has a count of 0 and no average", () => {
+  const valuesOf = (measure: string) => {
+    const report = shape("stage", measure, [
+      ["2026-01-01", 4],
+      ["2026-03-01", 5],
+    ]);
+    report.groups = report.groups.map((g) => ({ ...g, bucket: "month" }));
+    return chartOf(report).series[0]?.values;
+  };
+  expect(valuesOf("count")).toEqual([4, 0, 5]);
+  expect(valuesOf("avg(amount)")).toEqual([4, null, 5]);
+});

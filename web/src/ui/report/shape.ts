@@ -24,6 +24,7 @@ export interface Header {
   bucket?: Bucket;
   fiscalYearStart?: number; // for a fiscal bucket: the first month, from 1 to 12
   adds?: boolean; // the values can be summed
+  counts?: boolean; // the values are numbers of records
 }
 
 export interface Row {
@@ -31,6 +32,7 @@ export interface Row {
   currency: string;
   values: unknown[];
   filter: string; // selects the records of this row
+  groupFilter: string; // selects the records of this row's groups, in all currencies
 }
 
 export function shapeOf(schema: Schema, query: ReportParams, result: ReportResult): Shape | undefined {
@@ -63,24 +65,38 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
         label: measureLabel(m, paths),
         field: syntheticField(column.name, column),
         adds: m.fn === "count" || m.fn === "sum",
+        counts: m.fn === "count",
       };
     }),
-    rows: result.rows.map((row) => ({
-      groups: row.slice(0, groups.length),
-      currency: currencyOf(row),
-      values: row.slice(firstMeasureIndex),
-      filter: allOf(
-        filter,
-        ...headers.map((h, i) => groupFilter(h, groups[i]?.path ?? "", row[i])),
-        filterForCurrency(currencyOf(row)),
-      ),
-    })),
+    rows: result.rows.map((row) => {
+      const conditions = [filter, ...headers.map((h, i) => groupFilter(h, groups[i]?.path ?? "", row[i]))];
+      return {
+        groups: row.slice(0, groups.length),
+        currency: currencyOf(row),
+        values: row.slice(firstMeasureIndex),
+        filter: allOf(...conditions, filterForCurrency(currencyOf(row))),
+        groupFilter: allOf(...conditions),
+      };
+    }),
     totals: result.totals.slice(firstMeasureIndex),
     previousTotals: result.previous_totals?.slice(firstMeasureIndex),
     filter,
   };
   if (!query.sort) sortByOptions(shape);
   return shape;
+}
+
+// firstMeasureOf returns the shape for a view that shows only the first measure. If that is a count, and another
+// measure has split the rows by currency, it adds those rows up again.
+export function firstMeasureOf(shape: Shape): Shape {
+  if (!shape.currency || !shape.measures[0]?.counts) return shape;
+  const rows = new Map<string, Row>();
+  for (const row of shape.rows) {
+    const key = JSON.stringify(row.groups);
+    const count = numberOf(rows.get(key)?.values[0]) + numberOf(row.values[0]);
+    rows.set(key, { ...row, currency: "", values: [count], filter: row.groupFilter });
+  }
+  return { ...shape, currency: undefined, measures: shape.measures.slice(0, 1), rows: [...rows.values()] };
 }
 
 // moneyFieldsOf returns the money fields that the measures use.
