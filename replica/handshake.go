@@ -156,9 +156,9 @@ func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) err
 }
 
 // compareHistory compares this node's edits with the masters' record of them. If the local history
-// continues theirs, it does nothing. If the disk is an old copy, or an admin chose it with `tradepost node
-// thaw`, it renumbers the unsent edits and returns the renumbering. A fork is reported to the masters in the
-// next Hello.
+// continues theirs, it does nothing. If the disk is an old copy, or an admin chose it with
+// `tradepost node thaw`, it renumbers the unsent edits and returns the renumbering. A fork is reported to the
+// masters in the next Hello.
 func (r *Replica) compareHistory(j *store.JournalTx, id *store.Identity, h *syncproto.Hello, w *syncproto.Welcome) (*renumbering, error) {
 	if w.LastSeq >= id.NextSeq || r.isJournalRolledBack() {
 		return renumber(j, id, w, r.position())

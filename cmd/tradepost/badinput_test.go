@@ -196,6 +196,7 @@ var validFieldValues = map[string]inputRow{
 	"credit_limit":    {"site": "hq", "account": "+account"},
 	"stage_change":    {"external_id": "v#"},
 	"payment":         {"account": "@account"},
+	"favorite":        {"entity": "account", "record": "+account"},
 	"saved_view":      {"entity": "account"},
 	"saved_report":    {"entity": "account", "measure": "count"},
 	"exchange_rate":   {"base": "EUR", "currency": "USD"},

@@ -45,7 +45,7 @@ func TestSchemaChange(t *testing.T) {
 		{name: "retired field is not in OpenAPI", method: "GET", path: "/openapi.json", status: 200, notWant: []string{`"run_hours":{`}},
 		{name: "restore", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","retired":false}]}]}`, status: 200, want: []string{`"action":"restore"`}},
 		{name: "restored field is visible", method: "GET", path: "/api/v1/machine", status: 200, want: []string{`"run_hours":12`}},
-		{name: "cannot change home with records", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","home":"shared"}]}`, status: 400, code: "invalid", want: []string{"there are 2"}},
+		{name: "cannot change home with records", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","home":"shared"}]}`, status: 400, code: "invalid", want: []string{"the entity has 2 records"}},
 		{name: "create another", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-9","run_hours":12}`, status: 201},
 		{name: "dry run counts affected records", method: "POST", path: "/api/v1/schema?dry_run=true", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","indexed":true}]}]}`, status: 200, want: []string{`"details":["indexed: true"],"records":3`}},
 		{name: "not unique", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","unique":true}]}]}`, status: 409, code: "duplicate_key", want: []string{`more than one record has \"12\"`}},

@@ -39,6 +39,9 @@ func (g *generator) attempts(includes func(*crm.Entity, plan) bool) iter.Seq[att
 	return func(yield func(attempt) bool) {
 		entities := slices.Clone(g.w.schema.Entities)
 		g.Shuffle(len(entities), func(i, j int) { entities[i], entities[j] = entities[j], entities[i] })
+		// The fixture gives the attacker no mass update, so its parts can be tried only after the attacker's own.
+		parts := g.w.schema.Entity("mass_update_part")
+		entities = append(slices.DeleteFunc(entities, func(e *crm.Entity) bool { return e == parts }), parts)
 		for _, e := range entities {
 			for _, p := range slices.Concat(g.honestPlans(e), g.hostilePlans(e)) {
 				if !includes(e, p) {
