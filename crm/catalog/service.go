@@ -5,6 +5,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // calendar defines business hours. Head office can set up one for each site.
 func calendar() *crm.Entity {
 	return &crm.Entity{ID: Calendar, Name: "calendar", Label: "Calendar", Plural: "Calendars", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
+		Layout: &crm.Layout{List: []string{"name", "hours", "holidays", "time_zone"}, Hidden: []string{"clock_changes"}},
 		Fields: []*crm.Field{
 			externalID("BusinessHoursId", "Legacy ID"),
 			owner("Calendar owner"),
