@@ -35,6 +35,13 @@ func TestPlacement_SharedTerritoryNeedsCompanyWideRole(t *testing.T) {
 	}
 	fx.assertAccepted(fx.editAs("admin", "patch", "account", "acme", fields{"territory": "shared"}))
 	fx.assertRefused(fx.editAs("manager", "patch", "account", "acme", fields{"territory": "lisbon"}), "rejected forbidden", denied)
+	fx.assertRefused(fx.editAs("manager", "patch", "account", "acme", fields{"territory": nil}), "rejected forbidden", denied)
+	fx.create("account", "local", fields{"name": "Local"})
+	account := fx.op("delete", "account", "acme", nil).Entity
+	for merged, survivor := range map[string]string{"acme": "local", "local": "acme"} {
+		merge := crm.MergeOp(account, recordID(merged), recordID(survivor), crm.Version{Rev: crm.Pending})
+		fx.assertRefused(fx.decide("manager@example.com", 0, merge), "rejected forbidden", denied)
+	}
 	fx.assertAccepted(fx.editAs("manager", "patch", "account", "acme", fields{"name": "Acme Ltd"}))
 	fx.assertAccepted(fx.editAs("sales", "create", "contact", "ana", fields{"last_name": "Lopes", "account": link("acme")}))
 }

@@ -10,8 +10,11 @@ import (
 // holds them all. It returns the record and the error to show, or a nil error if the op is allowed.
 func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.Error, error) {
 	e := d.Schema().EntityByID(op.Entity)
-	if e.System || e.IsSettings() && e.Home != crm.HomeRoot || e.Home == crm.HomeShared || s.customerIdentity != nil || actionOf(op) == Delete {
+	if e.System || e.IsSettings() && e.Home != crm.HomeRoot || e.Home == crm.HomeShared || s.customerIdentity != nil {
 		return nil, nil, nil
+	}
+	if actionOf(op) == Delete {
+		return s.checkMergePlacement(e, op)
 	}
 	before, err := s.targetRecord(op)
 	if err != nil {
@@ -22,11 +25,14 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 		a, id = Edit, before.ID
 	}
 	after, err := d.Record(e.ID, id)
-	if after == nil || err != nil || after.Deleted || before != nil && before.Territory == after.Territory || s.level(a, e.ID) == All {
+	if after == nil || err != nil || after.Deleted || s.level(a, e.ID) == All {
 		return nil, nil, err
 	}
 	if changesSharing(e, before, after) {
-		return after, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you move a record into or out of the shared territory, which every branch receives; ask an administrator"}, nil
+		return after, sharingDenial(e), nil
+	}
+	if before != nil && before.Territory == after.Territory {
+		return nil, nil, nil
 	}
 	if ok, err := s.mayPlace(e, after); ok || err != nil {
 		return nil, nil, err
@@ -34,14 +40,38 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 	return after, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you put a record in a territory that your site does not hold; choose one of your site's territories, or ask an administrator"}, nil
 }
 
-// changesSharing reports whether a record with its own territory field moves into or out of the shared territory.
-// before is nil for a new record.
+// checkMergePlacement is checkPlacement for a merge, which moves values and children to the survivor's territory.
+// It allows any other op.
+func (s *Scope) checkMergePlacement(e *crm.Entity, op *crm.Op) (*crm.Record, *crm.Error, error) {
+	if op.MergeSurvivorID().IsZero() || s.level(Edit, e.ID) == All {
+		return nil, nil, nil
+	}
+	merged, err := s.targetRecord(op)
+	if merged == nil || err != nil {
+		return nil, nil, err
+	}
+	survivor, err := s.targetRecord(&crm.Op{Entity: op.Entity, Record: op.MergeSurvivorID()})
+	if err != nil || (merged.Territory == crm.Shared) == (survivor != nil && survivor.Territory == crm.Shared) {
+		return nil, nil, err
+	}
+	return merged, sharingDenial(e), nil
+}
+
+// changesSharing reports whether an edit sets a record's territory field to the shared territory, or changes that
+// field of a shared record. before is nil for a new record.
 func changesSharing(e *crm.Entity, before, after *crm.Record) bool {
 	f := e.Field("territory")
-	if f == nil || e.Parent != "" {
+	switch {
+	case f == nil || e.Parent != "":
 		return false
+	case before == nil:
+		return after.Territory == crm.Shared && !after.Value(f.ID).IsNull()
 	}
-	return after.Territory == crm.Shared && !after.Value(f.ID).IsNull() || before != nil && before.Territory == crm.Shared
+	return (before.Territory == crm.Shared || after.Territory == crm.Shared) && !before.Value(f.ID).Equal(after.Value(f.ID))
+}
+
+func sharingDenial(e *crm.Entity) *crm.Error {
+	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you move a record into or out of the shared territory, which every branch receives; ask an administrator"}
 }
 
 // mayPlace reports whether the actor may put r in its territory.
