@@ -27,15 +27,16 @@ type Config struct {
 	Master bool       // the node is a master, and so holds all records
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
 	// It is nil if the node needs no lease.
-	CheckLease func() error
-	Validators []Validator       // run in order on every edit
-	Keys       *keyring.Keeper   // encrypts the values of encrypted fields; nil: values pass unchanged
-	Audit      *audit.Log        // nil: nothing is logged
-	Anomalies  *anomaly.Detector // enforces the hourly read quota of each user; nil: no quota
-	Mail       Mailer
-	Logger     *slog.Logger     // nil: slog.Default
-	Now        func() time.Time // nil: time.Now
-	Rand       io.Reader        // for record ids and tokens; nil: crypto/rand.Reader
+	CheckLease   func() error
+	MaxFileBytes int64             // size limit of an attachment, in bytes; 0 means DefaultMaxFile
+	Validators   []Validator       // run in order on every edit
+	Keys         *keyring.Keeper   // encrypts the values of encrypted fields; nil: values pass unchanged
+	Audit        *audit.Log        // nil: nothing is logged
+	Anomalies    *anomaly.Detector // enforces the hourly read quota of each user; nil: no quota
+	Mail         Mailer
+	Logger       *slog.Logger     // nil: slog.Default
+	Now          func() time.Time // nil: time.Now
+	Rand         io.Reader        // for record ids and tokens; nil: crypto/rand.Reader
 }
 
 // An App reads and writes the records of one node. It is safe for concurrent use.

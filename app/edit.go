@@ -173,11 +173,7 @@ func (c *Call) builder(ctx context.Context, ed *Edit, fill Filler) (Builder, err
 		if err := fill(c.reader(rd), ed); err != nil {
 			return err
 		}
-		client, err := c.orUsersSite(roaming, rd, ed.Ops)
-		if err != nil {
-			return err
-		}
-		if err := client.assignTerritory(rd.Schema(), ed.Ops); err != nil {
+		if err := roaming.assignTerritory(rd.Schema(), ed.Ops); err != nil {
 			return err
 		}
 		c.AddCost(costPerOp * len(ed.Ops))

@@ -11,16 +11,20 @@ import (
 // CodeFileQuota means that a user's attachments take too much space.
 const CodeFileQuota crm.Code = "file_quota_exceeded"
 
+// DefaultMaxFile is the default size limit of an attachment, in bytes.
+const DefaultMaxFile = 10 << 20
+
 // fileQuota is the space that the attachments of one actor may take on a node, in bytes.
 const fileQuota = 8 << 30
 
 // PartCount returns the number of parts of a file that has size bytes. size must be positive.
 func PartCount(size int64) int { return int((size-1)/catalog.PartSize + 1) }
 
-// checkFileQuota refuses an edit that would make an actor's attachments exceed the quota. A file's declared size
-// counts toward the quota as soon as its upload starts, so the edit is also refused if it adds more parts than
-// that size needs. rd must be unscoped, because files count even if their creator can no longer see them.
-func checkFileQuota(rd *store.Reader, req crm.Request) error {
+// checkFileLimits refuses an edit that creates a file of more than maxSize bytes, makes an actor's attachments
+// exceed the quota, or adds a part to someone else's upload. A file's declared size counts toward the quota as soon
+// as its upload starts, so the edit is also refused if it adds more parts than that size needs. rd must be unscoped,
+// because files count even if their creator can no longer see them.
+func checkFileLimits(rd *store.Reader, req crm.Request, maxSize int64) error {
 	e := rd.Schema().EntityByID(catalog.File)
 	if e == nil {
 		return nil
@@ -38,9 +42,16 @@ func checkFileQuota(rd *store.Reader, req crm.Request) error {
 			return err
 		case rec == nil:
 		case op.Entity == catalog.FilePart:
-			partsByFile[rec.Value(catalog.PartFile).Link()]++
+			id := rec.Value(catalog.PartFile).Link()
+			if err := checkUploader(rd, id, creator); err != nil {
+				return err
+			}
+			partsByFile[id]++
 		case fileSize(e, rec) < 1:
 			return Invalid("size", "the file must not be empty")
+		case fileSize(e, rec) > maxSize && op.Kind != crm.OpRestore:
+			return &crm.Error{Code: crm.CodeTooLarge, Item: rec.Value(e.Field("name").ID).Str(),
+				Message: fmt.Sprintf("the maximum file size is %d bytes, but this file has %d: reduce its size, or store it elsewhere and add a note with a link", maxSize, fileSize(e, rec))}
 		default:
 			sizes[rec.ID] = fileSize(e, rec)
 			partsByActor[creator] += PartCount(sizes[rec.ID])
@@ -72,6 +83,15 @@ func addedRecord(rd *store.Reader, op *crm.Op, actor string) (rec *crm.Record, c
 		return old, old.Value(crm.FieldCreatedBy).Str(), nil
 	}
 	return nil, "", nil
+}
+
+// checkUploader refuses a part whose creator did not start the upload of the file.
+func checkUploader(rd *store.Reader, id crm.RecordID, creator string) error {
+	file, err := rd.Record(catalog.File, id)
+	if file == nil || err != nil || file.Value(crm.FieldCreatedBy).Str() == creator {
+		return err
+	}
+	return &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "this upload was started by another user; start your own upload"}
 }
 
 func fileSize(e *crm.Entity, file *crm.Record) int64 { return file.Value(e.Field("size").ID).Int() }

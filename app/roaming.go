@@ -71,22 +71,29 @@ func (c *Call) roamingClient(ctx context.Context) (roamingClient, error) {
 	return roamingClient{site, fleet.Sites[site].Home, hasNode}, err
 }
 
-// orUsersSite normally returns rc unchanged. If a branch user creates records at a master and the request
-// specifies no site, it returns a client of the user's own site instead, so that the new customers replicate to
-// that site. Records without a territory field stay at head office.
-func (c *Call) orUsersSite(rc roamingClient, rd *store.Reader, ops []crm.Op) (roamingClient, error) {
+// useHomeTerritory puts the accounts and leads that a branch user creates at a master into the default territory
+// of the user's site, so that the site receives them. It skips records that name a territory or have no territory
+// field, and all records if the user may not set that field. rd is scoped to the actor.
+func (a *App) useHomeTerritory(rd *store.Reader, req *crm.Request) error {
 	createsRoot := func(op crm.Op) bool {
 		e := rd.Schema().EntityByID(op.Entity)
-		return op.Kind == crm.OpCreate && e.Home == crm.HomeRoot && e.Parent == ""
+		return op.Kind == crm.OpCreate && e != nil && e.Home == crm.HomeRoot && e.Parent == ""
 	}
-	if rc.site != "" || !c.App.cfg.Master || !access.NeedsAuthorization(c.Actor) || !slices.ContainsFunc(ops, createsRoot) {
-		return rc, nil
+	if !a.cfg.Master || !access.NeedsAuthorization(req.Actor) || !slices.ContainsFunc(req.Ops, createsRoot) {
+		return nil
 	}
-	p, err := c.App.profileOf(rd, c.Actor)
-	if err != nil || len(p.sites) == 0 || strings.EqualFold(p.text(p.sites[0], "name"), c.App.cfg.Site) {
-		return rc, err
+	p, err := a.profileOf(rd, req.Actor)
+	if err != nil || len(p.sites) == 0 || strings.EqualFold(p.text(p.sites[0], "name"), a.cfg.Site) {
+		return err
 	}
-	return roamingClient{homeTerritory: discovery.HomeOf(p.sites[0])}, nil
+	ops := slices.Clone(req.Ops)
+	if err := (roamingClient{homeTerritory: discovery.HomeOf(p.sites[0])}).assignTerritory(p.rd.Schema(), ops); err != nil {
+		return err
+	}
+	if rd.PrecheckOps(ops) == nil {
+		req.Ops = ops
+	}
+	return nil
 }
 
 // assignTerritory puts new records into the territory that the client's own node would choose. Otherwise
@@ -98,7 +105,7 @@ func (rc roamingClient) assignTerritory(schema *crm.Schema, ops []crm.Op) error 
 	}
 	for i, op := range ops {
 		e := schema.EntityByID(op.Entity)
-		if op.Kind != crm.OpCreate || e.Home != crm.HomeRoot || e.System {
+		if op.Kind != crm.OpCreate || e == nil || e.Home != crm.HomeRoot || e.System {
 			continue
 		}
 		f := e.Field(cmp.Or(e.Parent, "territory"))
@@ -108,7 +115,7 @@ func (rc roamingClient) assignTerritory(schema *crm.Schema, ops []crm.Op) error 
 		switch {
 		case isSet(f) || slices.ContainsFunc(derive.ParentLinks(e), isSet):
 		case f != nil && e.Parent == "":
-			cells := slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
+			cells := slices.DeleteFunc(slices.Clone(op.Cells), func(c crm.Input) bool { return c.Field == f.ID })
 			ops[i].Cells = append(cells, crm.Input{Field: f.ID, Value: crm.TextValue(rc.homeTerritory)})
 			SortInputs(ops[i].Cells)
 		case rc.hasNode && (f == nil || !f.Required):

@@ -30,8 +30,8 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 //  1. lease: an offline branch accepts edits only for a limited time;
 //  2. permissions, before any value is examined, so that an error reveals no hidden data;
 //  3. step-up authentication, if the edit changes privileges;
-//  4. inherited values, validators and normalizers, the check of entered document numbers, and the
-//     attachment quota;
+//  4. the default territory, inherited values, validators and normalizers, the check of entered document
+//     numbers, and the limits on attachments;
 //  5. field encryption, so that no plaintext reaches a disk or the network;
 //  6. audit: the entry is durable before the edit is;
 //  7. commit.
@@ -155,6 +155,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			return err
 		}
 		limit = rd.TerritoryLimit()
+		if err := a.useHomeTerritory(rd, &req); err != nil {
+			return err
+		}
 		if err := addInheritedValues(rd, unscoped, req.Ops); err != nil {
 			return err
 		}
@@ -171,7 +174,7 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if err := a.checkDocumentNumbers(unscoped, req); err != nil {
 			return err
 		}
-		if err := checkFileQuota(unscoped, req); err != nil {
+		if err := checkFileLimits(unscoped, req, cmp.Or(a.cfg.MaxFileBytes, DefaultMaxFile)); err != nil {
 			return err
 		}
 		return a.encrypt(unscoped, &req)
@@ -194,12 +197,12 @@ func authorize(rd *store.Reader, req crm.Request) error {
 	if err := rd.CheckLinks(req.Ops); err != nil {
 		return err
 	}
-	return checkFavorites(rd, req.Ops)
+	return checkFavorites(rd, req.Actor, req.Ops)
 }
 
-// checkFavorites refuses a new favorite unless its target record is visible to rd or is created by the same
-// edit. A favorite refers to its target through text fields, so CheckLinks does not cover it.
-func checkFavorites(rd *store.Reader, ops []crm.Op) error {
+// checkFavorites refuses a new favorite unless it is the actor's own, and its target record is visible to rd or
+// is created by the same edit. A favorite refers to its target through text fields, so CheckLinks does not cover it.
+func checkFavorites(rd *store.Reader, actor string, ops []crm.Op) error {
 	for i := range ops {
 		if ops[i].Entity != catalog.Favorite || !ops[i].Kind.MayCreate() {
 			continue
@@ -209,6 +212,9 @@ func checkFavorites(rd *store.Reader, ops []crm.Op) error {
 			return err
 		}
 		draft := ops[i].Draft()
+		if user := draft.Value(favorite.Field("user").ID).Str(); access.NeedsAuthorization(actor) && crm.FoldCase(user) != crm.FoldCase(actor) {
+			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: "you can add favorites only for yourself; set user to " + actor}
+		}
 		id, err := ParseID("record", draft.Value(favorite.Field("record").ID).Str())
 		if err != nil {
 			return err

@@ -19,9 +19,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// DefaultMaxFile is the default size limit of an attachment, in bytes.
-const DefaultMaxFile = 10 << 20
-
 const (
 	resumeWindow    = 24 * time.Hour   // how long a partial upload can be resumed
 	maxPendingParts = 4                // unconfirmed parts allowed in the outbox, which limits the delay for other edits
@@ -30,7 +27,6 @@ const (
 
 // Files attaches files to records. A file is stored and replicated in parts.
 type Files struct {
-	MaxSize int64 // maximum file size in bytes; 0 means DefaultMaxFile
 	// DetectType detects the media type of content from its first bytes.
 	DetectType func(content []byte) string
 }
@@ -121,9 +117,6 @@ type Upload struct {
 func (fs Files) Attach(ctx context.Context, c *app.Call, in Input[api.AttachRequest]) (Upload, error) {
 	if in.Body.Size < 1 {
 		return Upload{}, app.Invalid("size", "the file must not be empty")
-	}
-	if maxSize := cmp.Or(fs.MaxSize, DefaultMaxFile); in.Body.Size > maxSize {
-		return Upload{}, &crm.Error{Code: crm.CodeTooLarge, Item: in.Body.Name, Message: fmt.Sprintf("the maximum file size is %d bytes, but this file has %d: reduce its size, or store it elsewhere and add a note with a link", maxSize, in.Body.Size)}
 	}
 	if receipts, err := c.Replay(ctx); err != nil {
 		return Upload{}, err

@@ -213,5 +213,10 @@ func TestCreate_BranchUserAtMasterUsesOwnSite(t *testing.T) {
 	m.create(t, "system", "user", `{"name":"Ola","email":"ola@example.com","roles":["billing"],"site":"oslo"}`)
 	account := m.create(t, "kari@example.com", "account", `{"name":"Fjord"}`)
 	m.do(t, "ola@example.com", "GET", "/api/v1/account/"+account, "", 200)
+	imported := crm.RecordID{}.Derive("imported") // an import commits its edits without an HTTP call
+	_, err := m.server.cfg.App.Commit(t.Context(), app.Caller{Actor: "kari@example.com", Channel: app.Job}, crm.Request{Intent: "account" + crm.IntentImportSuffix,
+		Ops: (&twoTerritories{permissionMatrix: m, t: t}).ops("create", "account", imported.String(), api.Fields{"name": "Imported"})})
+	must(t, err)
+	m.do(t, "ola@example.com", "GET", "/api/v1/account/"+imported.String(), "", 200)
 	m.create(t, "kari@example.com", "activity", `{"kind":"task","subject":"No customer","at":"2026-03-02T09:00:00Z"}`)
 }

@@ -65,7 +65,6 @@ type Config struct {
 	Registry          *prometheus.Registry // the node's metrics registry; New adds the metrics of the server and of App
 	Tracer            *tracing.Tracer      // nil: tracing is disabled
 	RateLimit         int                  // rate limit per user, service account or address, in records scanned per second; 0: no limit
-	MaxFileBytes      int64                // size limit of an attachment, in bytes; 0: records.DefaultMaxFile
 	TrustedProxies    []netip.Prefix       // networks of trusted proxies, in addition to loopback
 	PublicMetrics     bool                 // whether /metrics is served without a token
 	HeartbeatInterval time.Duration        // interval of keepalive comments on an idle change stream; 0: 15 s

@@ -27,6 +27,15 @@ func TestFavorites_HiddenRecordIsLikeMissing(t *testing.T) {
 	}
 }
 
+func TestFavorites_OnlyForOneself(t *testing.T) {
+	m := newRBACServer(t)
+	m.create(t, "system", "user", `{"name":"Ana","email":"ana@example.com","roles":["sales"],"site":"lisbon"}`)
+	account := m.create(t, "ana@example.com", "account", `{"name":"Acme"}`)
+	for user, want := range map[string]int{"ana@example.com": 201, "rui@example.com": 403} {
+		m.do(t, "ana@example.com", "POST", "/api/v1/favorite", fmt.Sprintf(`{"entity":"account","record":%q,"user":%q}`, account, user), want)
+	}
+}
+
 func TestReusedID_RemoveFavorite(t *testing.T) {
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive("same")

@@ -10,7 +10,7 @@ import (
 
 func TestFiles_QuotaPerCaller(t *testing.T) {
 	m := newRBACServer(t)
-	m.restart(func(c *setup) { c.MaxFileBytes = 4 << 30 })
+	m.restart(func(c *setup) { c.Core.MaxFileBytes = 4 << 30 })
 	id := crm.RecordID{}.Derive
 	m.createAs(t, "system", "user", id("rui"), `"name":"Rui","email":"rui@example.com","roles":["admin"],"site":"lisbon"`)
 	account := m.createAs(t, "system", "account", id("account"), `"name":"Acme"`)
@@ -29,7 +29,7 @@ func TestFiles_QuotaPerCaller(t *testing.T) {
 	m.do(t, "rui@example.com", "POST", attach, large, 201)
 	wantError(attach, large, "file_quota_exceeded")
 	wantError("/api/v1/file", file(3<<30), "file_quota_exceeded")
-	wantError("/api/v1/file", file(1<<63-1), "file_quota_exceeded")
+	wantError("/api/v1/file", file(4<<30+1), "too_large")
 	wantError("/api/v1/file", file(-3<<30), "invalid")
 	m.do(t, "system", "POST", attach, large, 201)
 
@@ -38,6 +38,7 @@ func TestFiles_QuotaPerCaller(t *testing.T) {
 	wantError("/api/v1/file/"+first+"/restore", "", "file_quota_exceeded")
 
 	part := fmt.Sprintf(`{"file":%q,"number":0,"content":"eA=="}`, createdID(t, m.do(t, "rui@example.com", "POST", "/api/v1/file", file(1), 201)))
+	m.do(t, "system", "POST", "/api/v1/file_part", part, 403)
 	m.do(t, "rui@example.com", "POST", "/api/v1/file_part", part, 201)
 	wantError("/api/v1/file_part", part, "too_large")
 }

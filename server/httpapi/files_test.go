@@ -17,7 +17,7 @@ import (
 // An upload is chunked and resumable, the file is listed only when it is complete, and a browser cannot
 // execute it.
 func TestFiles(t *testing.T) {
-	s := newTestServer(t, func(c *setup) { c.MaxFileBytes = 1 << 20 })
+	s := newTestServer(t, func(c *setup) { c.Core.MaxFileBytes = 1 << 20 })
 	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
 	content := []byte("<script>alert(1)</script>" + strings.Repeat("tide ", 30_000))
 	info := client.FileInfo{Name: "Größe \"1\".html", Size: int64(len(content)), ModifiedAt: noon}

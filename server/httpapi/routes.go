@@ -28,7 +28,7 @@ func (s *Server) routes() []route {
 // entity's label.
 func (s *Server) recordRoutes() []route {
 	const recordPath = "/api/v1/{entity}/{id}"
-	files := records.Files{MaxSize: s.cfg.MaxFileBytes, DetectType: http.DetectContentType}
+	files := records.Files{DetectType: http.DetectContentType}
 	return withTag("records",
 		newRoute("GET /api/v1/{entity}", "list", staffAndCustomers, app.AuditRead, handleRead("list", records.List), "List {entity} records"),
 		newRoute("POST /api/v1/{entity}", "create", staffAndCustomers, app.AuditEdit, handleCall(records.Create), "Create one {entity}", created),
