@@ -47,6 +47,7 @@ func checkFileLimits(rd *store.Reader, req crm.Request, maxSize int64) error {
 				return err
 			}
 			partsByFile[id]++
+		case rec.Value(e.Field("size").ID).IsNull(): // the decision reports required fields
 		case fileSize(e, rec) < 1:
 			return Invalid("size", "the file must not be empty")
 		case fileSize(e, rec) > maxSize && op.Kind != crm.OpRestore:

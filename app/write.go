@@ -212,14 +212,18 @@ func checkFavorites(rd *store.Reader, actor string, ops []crm.Op) error {
 			return err
 		}
 		draft := ops[i].Draft()
-		if user := draft.Value(favorite.Field("user").ID).Str(); access.NeedsAuthorization(actor) && crm.FoldCase(user) != crm.FoldCase(actor) {
+		text := func(field string) string { return draft.Value(favorite.Field(field).ID).Str() }
+		if text("user") == "" || text("entity") == "" || text("record") == "" { // the decision reports required fields
+			continue
+		}
+		if access.NeedsAuthorization(actor) && crm.FoldCase(text("user")) != crm.FoldCase(actor) {
 			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: "you can add favorites only for yourself; set user to " + actor}
 		}
-		id, err := ParseID("record", draft.Value(favorite.Field("record").ID).Str())
+		id, err := ParseID("record", text("record"))
 		if err != nil {
 			return err
 		}
-		e, _, err := LiveRecord(rd, draft.Value(favorite.Field("entity").ID).Str(), id)
+		e, _, err := LiveRecord(rd, text("entity"), id)
 		createsRecord := func(op crm.Op) bool { return op.Kind.MayCreate() && op.Ref() == e.Ref(id) }
 		if err != nil && (e == nil || !slices.ContainsFunc(ops, createsRecord)) {
 			return err
