@@ -93,8 +93,8 @@ func TestBackPressure(t *testing.T) {
 				s.must(r.Close())
 			}
 		}()
-		s.await("all sessions", func() bool {
-			return all(open, func(r *replica.Replica) bool { return r.Status().Connected })
+		s.await("all replicas to have their data", func() bool {
+			return all(open, func(r *replica.Replica) bool { return r.Ready() == nil })
 		})
 
 		s.offline.Store(true)
