@@ -18,7 +18,7 @@ const maxListed = 50
 // [decide.Draft.Collide], and closes the collisions that the mutation repairs. It reads
 // nothing unless the mutation changes a sales document, or deletes or restores an account.
 func Check(d *decide.Draft) error {
-	c := &checker{Draft: d, before: &state{source: d.Before()}, after: &state{source: d}}
+	c := &checker{Draft: d, before: newState(d.Before()), after: newState(d)}
 	err := c.run()
 	return cmp.Or(c.before.err, c.after.err, err)
 }
@@ -60,7 +60,7 @@ func (c *checker) run() error {
 		if _, isDocument := inputs[e.Name]; !isDocument {
 			continue
 		}
-		was, now := record{old, e}, record{changed, e}
+		was, now := record{Record: old, e: e}, record{Record: changed, e: e}
 		if err := c.checkIssued(was, now); err != nil {
 			return err
 		}

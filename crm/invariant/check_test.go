@@ -278,6 +278,12 @@ func TestCheck_RepairLeavesUnrelatedCollisionsOpen(t *testing.T) {
 		{"hold and two invoices", edits{hold, bill("i", 2), bill("j", 2)}, "edit order/o status=confirmed", "recorded_once"},
 		{"hold, reprice and invoice", edits{hold, reprice, bill("i", 2)}, "edit order/o status=confirmed", "fulfilled_at_order_price"},
 		{"cancel, reprice and invoice", edits{cancel, reprice, bill("i", 2)}, "edit order/o status=confirmed", "fulfilled_at_order_price"},
+		{"delete the line, reprice and invoice", edits{reprice, "delete order_line/1", bill("i", 2)}, "restore order_line/1", "fulfilled_at_order_price"},
+		{"reprice, ship and delete the line", edits{reprice, ship("s", 2), "delete order_line/1"}, "restore order_line/1", "fulfilled_at_order_price"},
+		{"reprice, ship and delete the order", edits{reprice, ship("s", 2), "delete order/o"}, "restore order/o", "fulfilled_at_order_price"},
+		{"delete the order, reprice and invoice", edits{reprice, "delete order/o", bill("i", 2)}, "restore order/o", "fulfilled_at_order_price"},
+		{"delete the order, hold and invoice", edits{hold, "delete order/o", bill("i", 2)}, "restore order/o", "held_order_unfulfilled"},
+		{"hold, ship and delete the order", edits{hold, ship("s", 2), "delete order/o"}, "restore order/o", "held_order_unfulfilled"},
 		{"cancel and two invoices", edits{cancel, bill("i", 2), bill("j", 2)}, "edit order/o status=confirmed", "recorded_once"},
 		{"delete the account, cancel and ship", edits{cancel + "; delete account/acme", ship("s", 4)}, "edit order/o status=confirmed", "deleted_parent"},
 	} {

@@ -48,7 +48,7 @@ func Locked(find func(crm.EntityID, crm.RecordID) (*crm.Record, error), s *crm.S
 	if r == nil {
 		return false, nil
 	}
-	doc := record{r, s.EntityByID(r.Entity)}
+	doc := record{Record: r, e: s.EntityByID(r.Entity)}
 	name, ok := billingDocumentOf(doc.e)
 	if !ok || s.Entity(name) == nil || f.Name != "status" && !slices.Contains(contentFields, f.Name) {
 		return false, nil
@@ -57,7 +57,7 @@ func Locked(find func(crm.EntityID, crm.RecordID) (*crm.Record, error), s *crm.S
 		return isLocked(doc), nil
 	}
 	parent, err := find(s.Entity(name).ID, doc.value(name).Link())
-	return isLocked(record{parent, s.Entity(name)}), err
+	return isLocked(record{Record: parent, e: s.Entity(name)}), err
 }
 
 // MarkImported sets the imported flag on each issued or void document that an import creates, and stores its
@@ -67,7 +67,7 @@ func MarkImported(d *decide.Draft) error {
 		return nil
 	}
 	for was, now := range d.Changes() {
-		doc := record{now, d.Schema().EntityByID(now.Entity)}
+		doc := record{Record: now, e: d.Schema().EntityByID(now.Entity)}
 		if was != nil || !slices.Contains(billingDocuments, doc.e.Name) || !isLocked(doc) {
 			continue
 		}

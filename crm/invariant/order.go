@@ -21,7 +21,7 @@ var (
 //     That edit is applied, as it would have been if it had arrived first.
 //   - A canceled order that was shipped or invoiced is confirmed again, which resolves its collision.
 func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value) bool {
-	order := record{r, d.Schema().EntityByID(r.Entity)}
+	order := record{Record: r, e: d.Schema().EntityByID(r.Entity)}
 	if order.e.Name != "order" || f.Name != "status" {
 		return false
 	}
@@ -54,12 +54,18 @@ func isInForce(invoice record) bool {
 // FullyCredited reports whether r, a record of e, is an issued invoice whose credit notes cover its total.
 // Like a void invoice, it allows its order lines to be invoiced again.
 func FullyCredited(e *crm.Entity, r *crm.Record) bool {
-	invoice := record{r, e}
+	invoice := record{Record: r, e: e}
 	return e.Name == "invoice" && isIssued(invoice) && !isInForce(invoice)
 }
 
 // isBilled reports whether the invoice counts toward the invoiced quantities of its order lines.
 func isBilled(invoice record) bool { return invoice.hasStatus("draft") || isInForce(invoice) }
+
+// mayHave reports whether the line's shipped or invoiced quantity may differ from 0. A tombstone's quantities are
+// not kept up to date.
+func mayHave(line record, quantity string) bool {
+	return line.Deleted || line.number(quantity).Sign() != 0
+}
 
 // documentsOf returns the live shipments or invoices that have a line for the order line and satisfy keep.
 func (s *state) documentsOf(line record, entity string, keep func(record) bool) (out []record) {
@@ -76,7 +82,7 @@ func (s *state) documentsOf(line record, entity string, keep func(record) bool) 
 func (s *state) fulfillments(order record) []record {
 	docs := slices.Concat(filter(s.children(order, "shipment"), hasShipped), filter(s.children(order, "invoice"), isInForce))
 	for _, line := range s.lines(order) {
-		if line.number("invoiced").Sign() != 0 { // an invoice for several orders links only to their lines
+		if mayHave(line, "invoiced") { // an invoice for several orders links only to their lines
 			docs = append(docs, s.documentsOf(line, "invoice", isInForce)...)
 		}
 	}
@@ -238,7 +244,7 @@ func returnedBeyondShipped(s *state, order record) []breach {
 // has shipped. On the order, a user may not change a price that was invoiced or a product that was shipped.
 func repricedAfterFulfillment(s *state, order record) (out []breach) {
 	for _, line := range s.lines(order) {
-		if line.number("invoiced").Sign() != 0 {
+		if mayHave(line, "invoiced") {
 			fields := linePriceFields
 			if !line.value("unit_price").IsNull() {
 				fields = fields[:len(fields)-1] // the amount is derived
@@ -250,7 +256,7 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 				}
 			}
 		}
-		if line.number("shipped").Sign() == 0 {
+		if !mayHave(line, "shipped") {
 			continue
 		}
 		for _, l := range s.children(line, "shipment_line") {

@@ -14,7 +14,7 @@ func CompleteRemedy(v crm.View, action string, ops []crm.Op) ([]crm.Op, error) {
 	if action != "void" || len(ops) != 1 {
 		return ops, nil
 	}
-	s := &state{source: v}
+	s := newState(v)
 	doc := s.get(v.Schema().EntityByID(ops[0].Entity), ops[0].Record)
 	if !doc.live() {
 		return ops, s.err

@@ -22,9 +22,27 @@ type source interface {
 // A state reads records from a source by entity and field name. It stores the first read error in err. If err is
 // set, all results are invalid.
 type state struct {
+	*reader
+	restored record // an order; see withRestored
+}
+
+type reader struct {
 	source
 	lists map[listKey][]record
 	err   error
+}
+
+func newState(src source) *state { return &state{reader: &reader{source: src}} }
+
+// withRestored returns a state in which the order, its lines and the records that were deleted with it are live.
+func (s *state) withRestored(order record) *state { return &state{s.reader, order} }
+
+// restore marks the tombstone r as live if withRestored applies to it.
+func (s *state) restore(r record) record {
+	if order := s.restored; order.exists() && r.exists() && r.Deleted && !r.Merged() && !r.Erased() {
+		r.restored = r.e.Name == "order_line" || order.Deleted && r.Stamp == order.Stamp
+	}
+	return r
 }
 
 type listKey struct {
@@ -40,7 +58,7 @@ func (s *state) get(e *crm.Entity, id crm.RecordID) record {
 	}
 	r, err := s.Record(e.ID, id)
 	s.err = cmp.Or(s.err, err)
-	return record{r, e}
+	return s.restore(record{Record: r, e: e})
 }
 
 // linked returns the record of the named entity that r links to. A link field between documents has the same name
@@ -53,7 +71,18 @@ func (s *state) linked(r record, entity string) record {
 }
 
 // children returns the live records of the entity that link to parent, sorted by ID.
-func (s *state) children(parent record, entity string) []record { return s.list(parent, entity, false) }
+func (s *state) children(parent record, entity string) []record {
+	out := s.list(parent, entity, false)
+	if !s.restored.exists() || !s.restored.Deleted && entity != "order_line" {
+		return out
+	}
+	for _, r := range s.deleted(parent, entity) {
+		if r = s.restore(r); r.live() {
+			out = append(out, r)
+		}
+	}
+	return distinct(out)
+}
 
 // deleted is like children, but returns tombstones.
 func (s *state) deleted(parent record, entity string) []record { return s.list(parent, entity, true) }
@@ -76,7 +105,7 @@ func (s *state) list(parent record, entity string, deleted bool) []record {
 			s.err = cmp.Or(s.err, err)
 			return nil
 		}
-		out = append(out, record{r, e})
+		out = append(out, record{Record: r, e: e})
 	}
 	if s.lists == nil {
 		s.lists = map[listKey][]record{}
@@ -100,12 +129,13 @@ func filter(records []record, keep func(record) bool) []record {
 // A record pairs a [crm.Record] with its entity. If Record is nil, all fields read as empty.
 type record struct {
 	*crm.Record
-	e *crm.Entity
+	e        *crm.Entity
+	restored bool // a tombstone that counts as live; see state.withRestored
 }
 
 func (r record) exists() bool { return r.Record != nil }
 
-func (r record) live() bool { return r.exists() && !r.Deleted }
+func (r record) live() bool { return r.exists() && (!r.Deleted || r.restored) }
 
 func (r record) field(name string) *crm.Field {
 	if !r.exists() {

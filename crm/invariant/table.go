@@ -113,7 +113,15 @@ var table = []invariant{
 
 // breaches returns the ways in which the subject breaks the invariant.
 func (inv *invariant) breaches(s *state, subject record) []breach {
-	if !subject.exists() || subject.Merged() || subject.Erased() || subject.Deleted && !inv.ofDeleted || !slices.Contains(inv.subjects, subject.e.Name) {
+	if !subject.exists() || subject.Merged() || subject.Erased() || !slices.Contains(inv.subjects, subject.e.Name) {
+		return nil
+	}
+	switch {
+	case inv.byEdits && subject.e.Name == "order":
+		// Only the decision in which the edits meet can tell that they were concurrent. A deletion by a third
+		// site must not hide them, because a later restore could not report them.
+		s = s.withRestored(subject)
+	case subject.Deleted && !inv.ofDeleted:
 		return nil
 	}
 	return inv.find(s, subject)
@@ -133,7 +141,7 @@ type Violation struct {
 // Only concurrent edits can cause a violation. When they do, the decision creates a review item of kind
 // [crm.KindCollision] with the same invariant and subject.
 func Violations(v crm.View, subject *crm.Record) ([]Violation, error) {
-	s, r := &state{source: v}, record{subject, v.Schema().EntityByID(subject.Entity)}
+	s, r := newState(v), record{Record: subject, e: v.Schema().EntityByID(subject.Entity)}
 	var out []Violation
 	for _, inv := range table {
 		if inv.byEdits || r.e == nil {
