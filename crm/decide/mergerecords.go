@@ -142,10 +142,15 @@ func (d *decider) newMergeRecord(e *crm.Entity, source, survivor *crm.Record) (*
 func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) error {
 	for _, f := range e.Fields {
 		sourceCell, survivorValue := source.Cell(f.ID), survivor.Value(f.ID)
-		if sourceCell == nil || sourceCell.Value.IsNull() || d.setsExplicitly(survivor, f) && !isMonotonic(e, f) || f.Series != "" || f.Name == territoryField && e.Parent == "" {
+		if sourceCell == nil || d.setsExplicitly(survivor, f) && !isMonotonic(e, f) || f.Series != "" || f.Name == territoryField && e.Parent == "" {
 			continue
 		}
 		switch {
+		case sourceCell.Value.IsNull():
+			// A clearing that the author had not seen is copied too, so that the author's next edit conflicts with it.
+			if nodeHad(d, sourceCell.Stamp) || !survivorValue.IsNull() || f.Kind == crm.Choices {
+				continue
+			}
 		case f.Kind == crm.Choices:
 			d.mergeSets(survivor, sourceCell)
 			continue

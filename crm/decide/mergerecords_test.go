@@ -187,6 +187,18 @@ func TestMerge_EditsOfTheOldID(t *testing.T) {
 	}
 }
 
+func TestMerge_KeepsAnUnseenClearing(t *testing.T) {
+	view := twoAccounts(t)
+	baseRev := view.rev
+	wantOutcome(t, view.decideIn(t, 3, envAt(300), patch(16, rid(2), baseRev, crm.Input{Field: 22})), crm.Accepted, "")
+	view.known = baseRev
+	wantOutcome(t, view.decideIn(t, 2, envAt(100), crm.MergeOp(16, rid(2), rid(1), crm.Version{Rev: baseRev})), crm.Accepted, "")
+	wantOutcome(t, view.decideIn(t, 2, envAt(150), patch(16, rid(1), baseRev, txt(22, "c3"))), crm.Merged, "")
+	if got := view.records[rid(1)].Value(22); !got.IsNull() || len(view.reviews("conflict")) != 1 {
+		t.Errorf("got code %q and %d conflicts, want no code and 1 conflict", got, len(view.reviews("conflict")))
+	}
+}
+
 func TestMerge_Chained(t *testing.T) {
 	view := twoAccounts(t)
 	view.decideIn(t, 1, envAt(10), create(16, rid(6), txt(16, "Third")))

@@ -85,7 +85,7 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			if i == 0 && (f.field == nil || !f.isStored(s)) {
 				return nil
 			}
-			if i > 0 && f.isSetAgainBy(s, d) {
+			if i > 0 && (f.isSetAgainBy(s, d) || f.isMergedAwayBy(s, d)) {
 				return nil
 			}
 			item = nil
@@ -117,6 +117,13 @@ func (f fact) isStored(s state) bool {
 // even if the value stays the same, as it does when a link to a merged record leads to the survivor.
 func (f fact) isSetAgainBy(s state, d *Decision) bool {
 	return f.field != nil && d.Mutation != nil && tookEffect(d) && isSetLater(d.Mutation.Ops, f.op, f.field.ID) && s.hadSeen(s.Edit(d.Edit), f.edit)
+}
+
+// isMergedAwayBy reports whether d merges the fact's record into one with the same value, for an author who had
+// seen the fact. From then on, the value is the survivor's own.
+func (f fact) isMergedAwayBy(s state, d *Decision) bool {
+	before, k := s.at(s.rev-1), recordOf(f.op)
+	return f.field != nil && !f.isStored(s) && before.resolve(k) != nil && before.resolve(k).ID != s.resolve(k).ID && s.hadSeen(s.Edit(d.Edit), f.edit)
 }
 
 // isRepeated reports whether the edit left a live record unchanged, because it already had the value.
