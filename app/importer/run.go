@@ -24,7 +24,7 @@ type Node interface {
 
 // Limits on a run. Memory use depends on these, not on the file size.
 const (
-	batchRows  = 2000     // rows that are looked up and committed together
+	batchRows  = 1700     // rows that are looked up and committed together; about two rounds of maxInFlight mutations
 	batchBytes = 16 << 20 // total cell size; may be exceeded by one row
 	maxCached  = 100_000  // entries in each of the caches runner.linkTargets and runner.lastRows
 
