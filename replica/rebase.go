@@ -55,7 +55,7 @@ func (f *rebaser) writeOverlay(seq crm.Seq, dec crm.Decision) error {
 		}
 		f.view.trackWrite(rec)
 	}
-	return f.j.Retouch(seq, f.view.dependencyKeys())
+	return f.j.Touch(seq, f.view.dependencyKeys())
 }
 
 // confirm removes the mutations up to seq from the outbox, marks them as decided at or before rev, and

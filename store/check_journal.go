@@ -1,10 +1,12 @@
 package store
 
 import (
-	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -70,15 +72,28 @@ func (c *journalCheck) checkOutbox() error {
 }
 
 func (c *journalCheck) checkTouchIndex() error {
-	checkReverseIndex := func(b, other bucket, splitAt int) error {
-		return c.forEachEntry(b, recordKeySize+8, func(k, _ []byte) error {
-			if !c.hasKey(other, bytes.Join([][]byte{k[splitAt:], k[:splitAt]}, nil)) {
-				return c.reportf(b, fmt.Sprintf("%x", k), "not in %s", other.name)
+	rows := map[crm.Seq]int{} // the number of rows in touch that touched does not list
+	err := c.forEachEntry(bucketTouch, recordKeySize+8, func(k, _ []byte) error {
+		rows[crm.Seq(binary.BigEndian.Uint64(k[recordKeySize:]))]++
+		return nil
+	})
+	err = errors.Join(err, c.forEachEntry(bucketTouched, 8, func(k, list []byte) error {
+		seq := crm.Seq(binary.BigEndian.Uint64(k))
+		for _, record := range decodeKeyList(list) {
+			if !c.hasKey(bucketTouch, touchKey(record, seq)) {
+				delete(rows, seq)
+				return c.reportf(bucketTouched, fmt.Sprintf("%x", k), "%s is not in %s", record, bucketTouch.name)
 			}
-			return nil
-		})
+			rows[seq]--
+		}
+		return nil
+	}))
+	for _, seq := range slices.Sorted(maps.Keys(rows)) {
+		if err == nil && rows[seq] != 0 {
+			err = c.reportf(bucketTouch, fmt.Sprintf("%x", seqKey(seq)), "%d rows are not in %s", rows[seq], bucketTouched.name)
+		}
 	}
-	return errors.Join(checkReverseIndex(bucketTouch, bucketTouched, recordKeySize), checkReverseIndex(bucketTouched, bucketTouch, 8))
+	return err
 }
 
 // checkOverlay compares the overlay's rows with its records. It skips rows built for another schema, which

@@ -95,7 +95,7 @@ func goldenJournal(s *crm.Schema) func(tx *JournalTx) error {
 		deleted := deal(5, edited, crm.Pending, "First", 1)
 		deleted.Deleted = true
 		_, err := tx.NextInSeries("INV")
-		err = errors.Join(err, tx.Append(entry(1)), tx.Append(entry(2)), tx.PutOverlay(s, edited), tx.PutOverlay(s, deleted), tx.Touch(k, 2),
+		err = errors.Join(err, tx.Append(entry(1)), tx.Append(entry(2)), tx.PutOverlay(s, edited), tx.PutOverlay(s, deleted), tx.Touch(2, keySet(k)),
 			tx.SetMeta("name", []byte("blob")),
 			tx.SetIdentity(Identity{Cluster: "acme", Site: "lisbon", Node: 3, Incarnation: 1, NextSeq: 3, Chain: crm.ChainHash{2}, HLC: 7, Timeline: 1}))
 		if err != nil {

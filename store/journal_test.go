@@ -166,11 +166,19 @@ func TestIdentityAndSeries(t *testing.T) {
 	})
 }
 
+func keySet(keys ...RecordKey) map[RecordKey]bool {
+	out := map[RecordKey]bool{}
+	for _, k := range keys {
+		out[k] = true
+	}
+	return out
+}
+
 func TestTouch(t *testing.T) {
 	db, j := openBaseWithSchema(t), openJournal(t)
 	a, b := RecordKey{entityAccount, recordID(1)}, RecordKey{entityDeal, recordID(2)}
 	updateJournal(t, j, func(tx *JournalTx) error {
-		return errors.Join(tx.Touch(a, 1), tx.Touch(b, 1), tx.Touch(a, 300), tx.Touch(a, 2), tx.Touch(a, 2))
+		return errors.Join(tx.Touch(1, keySet(a, b)), tx.Touch(300, keySet(a)), tx.Touch(2, keySet(a, b)), tx.Touch(2, keySet(a)))
 	})
 	checkJournal(t, db, j)
 	updateJournal(t, j, func(tx *JournalTx) error {
@@ -198,7 +206,7 @@ func TestTouch(t *testing.T) {
 	})
 	checkJournal(t, db, j)
 	updateJournal(t, j, func(tx *JournalTx) error {
-		return tx.delete(bucketTouch, append(a.bytes(), seqKey(300)...)) // corruption that the first Retouch repairs
+		return tx.delete(bucketTouch, append(a.bytes(), seqKey(300)...)) // corruption that the first Touch repairs
 	})
 	updateJournal(t, j, func(tx *JournalTx) error {
 		for _, want := range [][]RecordKey{{a}, {a, b}, {b}, {a}, nil} {
@@ -206,15 +214,15 @@ func TestTouch(t *testing.T) {
 			for _, k := range want {
 				keys[k] = true
 			}
-			if err := tx.Retouch(300, keys); err != nil {
+			if err := tx.Touch(300, keys); err != nil {
 				return err
 			}
 			if got, err := tx.Touched(300); !slices.Equal(got, want) || err != nil {
-				t.Errorf("Touched(300) after Retouch = %v, %v, want %v", got, err, want)
+				t.Errorf("Touched(300) after Touch = %v, %v, want %v", got, err, want)
 			}
 			for _, k := range []RecordKey{a, b} {
 				if got, want := pendingFor(t, tx, k, 2), slices.Contains(want, k); slices.Contains(got, 300) != want {
-					t.Errorf("PendingFor after Retouch = %v, want 300 in it: %v", got, want)
+					t.Errorf("PendingFor after Touch = %v, want 300 in it: %v", got, want)
 				}
 			}
 		}
@@ -289,7 +297,7 @@ func TestJournalCheckFinds(t *testing.T) {
 		"depth":   func(tx *JournalTx) error { return tx.addDepth(1, 0) },
 		"highest": func(tx *JournalTx) error { return tx.setNumber(bucketJournalState, "highest", 1) },
 		"touch": func(tx *JournalTx) error {
-			return tx.delete(bucketTouched, appendRecordKey(seqKey(1), RecordKey{entityAccount, recordID(1)}))
+			return tx.delete(bucketTouched, seqKey(1))
 		},
 		"touched": func(tx *JournalTx) error {
 			return tx.delete(bucketTouch, append(RecordKey{entityAccount, recordID(1)}.bytes(), seqKey(1)...))
@@ -305,7 +313,7 @@ func TestJournalCheckFinds(t *testing.T) {
 			var s *crm.Schema
 			view(t, db, func(tx *Tx) error { s = tx.Schema(); return nil })
 			updateJournal(t, j, func(tx *JournalTx) error {
-				return errors.Join(tx.Append(entry(1)), tx.Append(entry(2)), tx.Touch(RecordKey{entityAccount, recordID(1)}, 1), tx.SetSeries("INV", 4),
+				return errors.Join(tx.Append(entry(1)), tx.Append(entry(2)), tx.Touch(1, keySet(RecordKey{entityAccount, recordID(1)})), tx.SetSeries("INV", 4),
 					tx.PutOverlay(s, account(1, 16, crm.Pending, "Häusler")))
 			})
 			checkJournal(t, db, j)

@@ -10,7 +10,7 @@ import (
 
 // formatVersion is the version of the layout below, for both files. Files of any other version are
 // rejected.
-const formatVersion = 4
+const formatVersion = 5
 
 // fileKind is the type of a file: base or journal.
 type fileKind string
@@ -58,7 +58,7 @@ var (
 	bucketTail         = bucket{"tail", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 prev:16 mutation; a redacted entry has prev and no mutation"}
 	bucketOverlay      = bucket{"overlay", "entity:2 id:16", "crc:4 record"}
 	bucketTouch        = bucket{"touch", "entity:2 id:16 seq:8", "empty"}
-	bucketTouched      = bucket{"touched", "seq:8 entity:2 id:16", "empty"}
+	bucketTouched      = bucket{"touched", "seq:8", "entity:2 id:16 of each row of touch that has this seq, sorted"}
 	bucketSeries       = bucket{"series", "name", "crc:4 number:8"}
 )
 

@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -192,18 +191,9 @@ func (tx *JournalTx) overlayRecords(prefix []byte) iter.Seq2[*crm.Record, error]
 	}
 }
 
-// Touch records that the pending mutation seq affects the record.
-func (tx *JournalTx) Touch(k RecordKey, seq crm.Seq) error {
-	if err := tx.put(bucketTouch, append(k.bytes(), seqKey(seq)...), nil); err != nil {
-		return err
-	}
-	tx.topBucket(bucketTouched).FillPercent = sequentialFillPercent // new mutations have the highest seq
-	return tx.put(bucketTouched, appendRecordKey(seqKey(seq), k), nil)
-}
-
-// Retouch sets the records that the pending mutation seq affects to exactly keys. It writes only the
+// Touch sets the records that the pending mutation seq affects to exactly keys. It writes only the
 // difference, because a rebased mutation usually affects the same records.
-func (tx *JournalTx) Retouch(seq crm.Seq, keys map[RecordKey]bool) error {
+func (tx *JournalTx) Touch(seq crm.Seq, keys map[RecordKey]bool) error {
 	old, err := tx.Touched(seq)
 	if err != nil {
 		return err
@@ -212,24 +202,32 @@ func (tx *JournalTx) Retouch(seq crm.Seq, keys map[RecordKey]bool) error {
 		if keys[k] {
 			continue
 		}
-		if err := tx.untouch(k, seq); err != nil {
+		if err := tx.delete(bucketTouch, touchKey(k, seq)); err != nil {
 			return err
 		}
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(keys), compareRecordKeys) { // sorted keys make page lookups faster
-		if len(old) > 0 && tx.hasTouchRows(k, seq) {
-			continue
-		}
-		if err := tx.Touch(k, seq); err != nil {
-			return err
+	sorted := slices.SortedFunc(maps.Keys(keys), compareRecordKeys) // sorted keys make page lookups faster
+	list := make([]byte, 0, len(sorted)*recordKeySize)
+	for _, k := range sorted {
+		list = appendRecordKey(list, k)
+		if key := touchKey(k, seq); len(old) == 0 || !tx.topBucket(bucketTouch).has(key) {
+			if err := tx.put(bucketTouch, key, nil); err != nil {
+				return err
+			}
 		}
 	}
-	return nil
+	switch {
+	case slices.Equal(old, sorted):
+		return nil
+	case len(sorted) == 0:
+		return tx.delete(bucketTouched, seqKey(seq))
+	}
+	tx.topBucket(bucketTouched).FillPercent = sequentialFillPercent // new mutations have the highest seq
+	return tx.put(bucketTouched, seqKey(seq), list)
 }
 
-// hasTouchRows reports whether both rows written by Touch exist.
-func (tx *JournalTx) hasTouchRows(k RecordKey, seq crm.Seq) bool {
-	return tx.topBucket(bucketTouched).has(appendRecordKey(seqKey(seq), k)) && tx.topBucket(bucketTouch).has(append(k.bytes(), seqKey(seq)...))
+func touchKey(k RecordKey, seq crm.Seq) []byte {
+	return binary.BigEndian.AppendUint64(appendRecordKey(make([]byte, 0, recordKeySize+8), k), uint64(seq))
 }
 
 // PendingFor yields the pending mutations after since that affect the record, in Seq order. Do not write
@@ -250,40 +248,36 @@ func (tx *JournalTx) PendingFor(k RecordKey, since crm.Seq) iter.Seq2[crm.Seq, e
 	}
 }
 
-// Touched returns the records that the pending mutation seq affects.
+// Touched returns the records that the pending mutation seq affects, in key order.
 func (tx *JournalTx) Touched(seq crm.Seq) ([]RecordKey, error) {
-	var out []RecordKey
-	c := newRowCursor(rowSource{bucket: tx.topBucket(bucketTouched)}, prefixRange(seqKey(seq)), false)
-	for ; c.key != nil; c.next() {
-		if len(c.key) != 8+recordKeySize {
-			return nil, tx.f.corruptError("touched", errWrongLength)
-		}
-		out = append(out, recordKeyAt(c.key))
+	list := tx.get(bucketTouched, seqKey(seq))
+	if err := checkKeyList(nil, list); err != nil {
+		return nil, tx.f.corruptError("touched", err)
 	}
-	return out, nil
+	return decodeKeyList(list), nil
 }
 
-// Untouch reverses all Touch calls for the mutation seq and returns the records that the mutation
-// affected.
+func checkKeyList(_, list []byte) error {
+	if len(list)%recordKeySize != 0 {
+		return errWrongLength
+	}
+	return nil
+}
+
+// decodeKeyList ignores an incomplete key at the end of the list.
+func decodeKeyList(list []byte) []RecordKey {
+	out := make([]RecordKey, len(list)/recordKeySize)
+	for i := range out {
+		out[i] = recordKeyAt(list[:(i+1)*recordKeySize])
+	}
+	return out
+}
+
+// Untouch reverses Touch for the mutation seq and returns the records that the mutation affected.
 func (tx *JournalTx) Untouch(seq crm.Seq) ([]RecordKey, error) {
 	keys, err := tx.Touched(seq)
 	if err != nil {
 		return nil, err
 	}
-	for _, k := range keys {
-		if err := tx.untouch(k, seq); err != nil {
-			return nil, err
-		}
-	}
-	return keys, nil
-}
-
-func (tx *JournalTx) untouch(k RecordKey, seq crm.Seq) error {
-	if err := tx.delete(bucketTouch, append(k.bytes(), seqKey(seq)...)); err != nil {
-		return fmt.Errorf("untouch %d: %w", seq, err)
-	}
-	if err := tx.delete(bucketTouched, appendRecordKey(seqKey(seq), k)); err != nil {
-		return fmt.Errorf("untouch %d: %w", seq, err)
-	}
-	return nil
+	return keys, tx.Touch(seq, nil)
 }

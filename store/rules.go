@@ -49,7 +49,7 @@ var bucketRules = map[fileKind][]bucketRule{
 		{bucketTombstoneLinks, idSize + 2 + recordKeySize, false, requireEmptyBody},
 		{bucketWords, 0, false, requireSize(1)},
 		{bucketTouch, recordKeySize + 8, false, requireEmptyBody},
-		{bucketTouched, 8 + recordKeySize, false, requireEmptyBody},
+		{bucketTouched, 8, false, checkKeyList},
 		{bucketSeries, 0, true, requireSize(8)},
 		{bucketIdempotency, len(crm.KeyID{}), true, checkIdempotencyEntry},
 		{bucketExpiry, expiryKeySize, false, requireEmptyBody},
