@@ -128,6 +128,20 @@ func TestMerge_UndoLeavesWhatWasChangedSince(t *testing.T) {
 	}
 }
 
+// An unmerge cannot change a deleted survivor, which would keep the merged record's points when it is restored.
+func TestMerge_UndoNeedsTheSurvivorRestored(t *testing.T) {
+	view := twoAccounts(t)
+	before := view.snapshot(1, 2, 3, 4, 5)
+	wantOutcome(t, view.merge(t, 1, 2, 1), crm.Accepted, "")
+	wantOutcome(t, view.decideIn(t, 1, envAt(110), withBaseRev(crm.Op{Kind: crm.OpDelete, Entity: 16, Record: rid(1)}, view.rev)), crm.Accepted, "")
+	wantOutcome(t, view.unmerge(t, 2), crm.Rejected, crm.CodeDeleted)
+	wantOutcome(t, view.decideIn(t, 1, envAt(120), withBaseRev(crm.Op{Kind: crm.OpRestore, Entity: 16, Record: rid(1)}, view.rev)), crm.Accepted, "")
+	wantOutcome(t, view.unmerge(t, 2), crm.Accepted, "")
+	if after := view.snapshot(1, 2, 3, 4, 5); after != before {
+		t.Errorf("after the unmerge, got\n%s\nwant\n%s", after, before)
+	}
+}
+
 func TestMerge_AuthorChooses(t *testing.T) {
 	view := twoAccounts(t)
 	phone := view.records[rid(2)].Value(18)

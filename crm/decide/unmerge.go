@@ -9,7 +9,8 @@ import (
 
 // unmerge undoes the merge of a record. The record is restored to its earlier state, links that still
 // point to the survivor move back, and the survivor loses the values that it gained. Anything changed
-// since the merge is left alone.
+// since the merge is left alone. A survivor in the recycle bin must be restored first, because it and the records
+// that were deleted with it would keep the merged record's values.
 func (d *decider) unmerge(e *crm.Entity, id crm.RecordID) error {
 	merge, err := d.record(crm.EntityMerge, crm.MergeID(e.ID, id))
 	if err != nil {
@@ -34,6 +35,12 @@ func (d *decider) unmerge(e *crm.Entity, id crm.RecordID) error {
 			}
 			return reject(crm.CodeGuard, e.Name, "the record that it was merged into has been merged into %s since; undo that first", e.TitleOf(finalSurvivor))
 		}
+	}
+	if survivor != nil && isRestorable(survivor) {
+		if err := d.checkWritable(e, survivor.Territory); err != nil {
+			return err
+		}
+		return reject(crm.CodeDeleted, e.Name, "it was merged into %s, which is deleted; restore that first", e.TitleOf(survivor))
 	}
 	restored, err := d.rebuildMergedRecord(e, id, merge)
 	if err != nil {

@@ -103,7 +103,7 @@ func duplicateUndo(c *cli.Env) *cobra.Command {
 		Use: "undo ENTITY ID", Short: "Undo a merge", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost duplicate undo account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		Long: `Undo a merge. The merged record is restored with its original values and related records.
-Changes made since the merge are kept.`,
+Changes made since the merge are kept. If the surviving record is deleted, restore it first.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.Restore(ctx, args[0], args[1], w)
