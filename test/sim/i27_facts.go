@@ -94,7 +94,7 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			return nil
 		case item != nil && s.record(keyOf(item)) == item:
 			continue
-		case i > 0 && s.hadSeen(s.Edit(d.Edit), f.edit):
+		case i > 0 && (s.hadSeen(s.Edit(d.Edit), f.edit) || f.wasOnScreenOf(s.Edit(d.Edit))):
 			return nil
 		}
 		items := s.all(crm.EntityReview)
@@ -105,6 +105,12 @@ func (f fact) follow(final state, decisions []*Decision) error {
 		item = items[n]
 	}
 	return nil
+}
+
+// wasOnScreenOf reports whether the page on which e was made showed the fact. The node may lack it all the same,
+// if its disk was rolled back while the page was open.
+func (f fact) wasOnScreenOf(e *Edit) bool {
+	return f.field != nil && e.Screens[recordOf(f.op)].Stamps[f.field.ID].Actor == f.edit.ID.Actor()
 }
 
 // isStored reports whether the edit stored the value. If it did not, it repeated the fact of another edit,
