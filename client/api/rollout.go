@@ -98,6 +98,12 @@ const DefaultShiftHold = 30 * time.Second
 
 // A RollbackRequest returns the fleet to its state before the last rollout.
 type RollbackRequest struct {
+	Rollout int `json:"rollout" doc:"Serial number of the rollout to roll back. The request fails with plan_stale if another rollout has started since."`
+	RolloutSettings
+}
+
+// RolloutSettings are the settings of a request that starts a rollout.
+type RolloutSettings struct {
 	Hold   *Duration `json:"hold,omitempty" doc:"How long each step of a traffic shift is monitored; 30s by default, at most 24h"`
 	DryRun bool      `json:"dry_run,omitempty" doc:"Validate without changing anything"`
 }
@@ -105,5 +111,5 @@ type RollbackRequest struct {
 // A RolloutRequest applies a plan.
 type RolloutRequest struct {
 	Plan json.RawMessage `json:"plan"` // a planfile.Plan
-	RollbackRequest
+	RolloutSettings
 }

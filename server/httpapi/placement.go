@@ -36,7 +36,7 @@ func (s *Server) placement(rd *app.Reader, in app.None) (api.Placement, error) {
 	return out, err
 }
 
-func rolloutOptions(in api.RollbackRequest) (api.RolloutOptions, error) {
+func rolloutOptions(in api.RolloutSettings) (api.RolloutOptions, error) {
 	o := api.RolloutOptions{Hold: time.Duration(*cmp.Or(in.Hold, new(api.Duration(api.DefaultShiftHold)))), DryRun: in.DryRun}
 	if o.Hold < 0 || o.Hold > maxHold {
 		return o, app.Invalid("hold", "%q is not valid; use a duration such as 30s, from 0s to %s", o.Hold, maxHold)
@@ -45,7 +45,7 @@ func rolloutOptions(in api.RollbackRequest) (api.RolloutOptions, error) {
 }
 
 func (s *Server) applyPlan(ctx context.Context, c *app.Call, in api.RolloutRequest) (out api.Placement, err error) {
-	o, err := rolloutOptions(in.RollbackRequest)
+	o, err := rolloutOptions(in.RolloutSettings)
 	if err != nil {
 		return out, err
 	}
@@ -60,11 +60,11 @@ func (s *Server) applyPlan(ctx context.Context, c *app.Call, in api.RolloutReque
 }
 
 func (r *Rollouts) serveRollback(ctx context.Context, c *app.Call, in api.RollbackRequest) (*planfile.Plan, error) {
-	o, err := rolloutOptions(in)
+	o, err := rolloutOptions(in.RolloutSettings)
 	if err != nil {
 		return nil, err
 	}
-	return r.Rollback(ctx, c.Actor, o)
+	return r.Rollback(ctx, c.Actor, in.Rollout, o)
 }
 
 func (r *Rollouts) verifyLastPlan(ctx context.Context) (out api.RolloutReport, err error) {

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -92,14 +93,17 @@ func (r *Runner) Apply(ctx context.Context, actor string, p *planfile.Plan, o ap
 	return r.begin(ctx, s, p, api.RolloutProgress{By: actor}, o)
 }
 
-// Rollback stops the latest rollout and starts one that returns the fleet to its previous layout. It
-// returns the reverse plan. It does nothing if a rollback is already running.
-func (r *Runner) Rollback(ctx context.Context, actor string, o api.RolloutOptions) (reversePlan *planfile.Plan, err error) {
+// Rollback stops the rollout with the given serial number and starts one that returns the fleet to its
+// previous layout. It returns the reverse plan. It does nothing if that rollback is already running. The
+// error has code plan_stale if another rollout has started since.
+func (r *Runner) Rollback(ctx context.Context, actor string, serial int, o api.RolloutOptions) (reversePlan *planfile.Plan, err error) {
 	err = retryIfBusy(func() error {
 		s, h, err := r.poll(ctx)
 		switch {
 		case err != nil:
 			return err
+		case s.Plan != nil && serial != cmp.Or(s.Reverses, s.Serial):
+			return planError(CodeStale, "rollout %d was not rolled back, because the latest is rollout %d by %s; check `tradepost plan history`", serial, s.Serial, s.By)
 		case s.Reverses != 0 && s.State.Active():
 			reversePlan = s.Plan
 			return nil

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -118,7 +119,10 @@ func placementRollback(c *cli.Env) *cobra.Command {
 		Short: "Roll back the last rollout",
 		Long: `Stop the last rollout if it is still running, and return the cluster to its previous
 placement with the same safety checks. A node that was removed must rejoin; the command
-writes an install bundle for it.`,
+writes an install bundle for it.
+
+The command acts only on the rollout that it shows. If another rollout starts before you
+confirm, it fails and changes nothing.`,
 		Example: `  tradepost plan rollback --dry-run
   tradepost plan rollback`,
 		Args: cli.WantArgs(),
@@ -129,12 +133,18 @@ writes an install bundle for it.`,
 		if err != nil {
 			return err
 		}
-		plan, err := cl.RollBack(cmd.Context(), api.RolloutOptions{Hold: flags.Hold, DryRun: true})
+		latest, err := cl.Placement(cmd.Context(), crm.Consistency{Level: crm.Leader})
 		if err != nil {
 			return err
 		}
+		serial := cmp.Or(latest.Reverses, latest.Serial) // a rollback that is already running is followed
+		plan, err := cl.RollBack(cmd.Context(), serial, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
+		if err != nil {
+			return err
+		}
+		c.Note("Rollback of rollout %d:", serial)
 		return beginRollout(cmd.Context(), c, cl, plan, flags, func() error {
-			_, err := cl.RollBack(cmd.Context(), flags.RolloutOptions)
+			_, err := cl.RollBack(cmd.Context(), serial, flags.RolloutOptions)
 			return err
 		})
 	}
