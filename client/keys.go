@@ -27,6 +27,13 @@ func (c *Client) RotateKeys(ctx context.Context, replica crm.NodeID) (out api.Ke
 	return out, err
 }
 
+// ReplaceLostKeys is like RotateKeys for all keys, but also works on a master that has none. Values under
+// the lost keys stay unreadable.
+func (c *Client) ReplaceLostKeys(ctx context.Context) (out api.KeyringStatus, err error) {
+	_, err = c.do(ctx, request{method: "POST", path: path("keys"), query: url.Values{"keys_lost": {"true"}}, body: struct{}{}}, &out)
+	return out, err
+}
+
 // ExportKeys returns all keys, encrypted for an age recipient.
 func (c *Client) ExportKeys(ctx context.Context, recipient string) (out api.KeyExport, err error) {
 	_, err = c.do(ctx, request{method: "POST", path: path("keys", "export"), body: map[string]string{"recipient": recipient}}, &out)

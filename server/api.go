@@ -177,7 +177,17 @@ func (n *Node) connectedMembers(ctx context.Context) (out []appfleet.Member, err
 	return out, err
 }
 
+// check verifies the store and, if that is intact, the encrypted values in it.
 func (n *Node) check(ctx context.Context) ([]api.Finding, error) {
+	findings, err := n.checkStore(ctx)
+	if err != nil || len(findings) > 0 {
+		return findings, err
+	}
+	unreadable, err := n.keyChecker.findings(ctx)
+	return append(findings, unreadable...), err
+}
+
+func (n *Node) checkStore(ctx context.Context) ([]api.Finding, error) {
 	if n.master != nil {
 		findings, err := n.master.Check(ctx)
 		return masterFindings(findings), err

@@ -86,7 +86,10 @@ func checkMasterFile(ctx context.Context, path string) (out []api.Finding, err e
 		out = masterFindings(findings)
 		return err
 	})
-	return out, errors.Join(err, db.Close())
+	if err := errors.Join(err, db.Close()); err != nil || len(out) > 0 {
+		return out, err
+	}
+	return checkMasterKeys(ctx, filepath.Dir(path))
 }
 
 func masterFindings(findings []store.Finding) []api.Finding {

@@ -67,14 +67,14 @@ func withKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Iden
 		ctx, cancel := context.WithTimeout(ctx, diskKeyTimeout)
 		err = fetchKeys(ctx, addr, auth.ClientTLS(cert, ca, env.Now, auth.ExpectMaster, auth.ALPNKeys), env, keys)
 		cancel()
-		if err == nil && keys.Ring() != nil {
+		if err == nil && len(keys.Ring().Roots()) > 0 {
 			if err = use(keys.Ring()); err == nil {
 				return nil
 			}
 		}
 		switch {
 		case err == nil:
-			err = errors.New("the master has no keys yet; they are created when the cluster first starts")
+			err = errors.New("the master has no keys; they are created when the cluster first starts, and after a restore they must be imported")
 		case errors.Is(err, io.EOF):
 			err = errors.New("the master is reachable but sent no keys; if this node was removed, its data stays locked")
 		}

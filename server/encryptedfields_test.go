@@ -11,12 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
@@ -160,10 +159,7 @@ func testEncryptedFields(t *testing.T) {
 		t.Errorf("Reveal after moving the account: got %q, %v", got, err)
 	}
 
-	identity, err := age.GenerateX25519Identity()
-	must(t, err)
-	escrow, err := master.api.ExportKeys(ctx, identity.Recipient().String())
-	must(t, err)
+	exported := master.exportKeys(t)
 	backup := filepath.Join(t.TempDir(), "backup")
 	f, err := os.Create(backup)
 	must(t, err)
@@ -192,10 +188,10 @@ func testEncryptedFields(t *testing.T) {
 		t.Error("the erased record still has the encrypted value")
 	}
 	master.stop()
-	must(t, ImportKeys(master.settings.Dir, strings.NewReader(escrow.Keys), strings.NewReader(identity.String())))
-	importedKeys, err := openMasterKeys(master.settings.Dir, fieldKeyringFile, time.Now)
+	must(t, ImportKeys(master.settings.Dir, exported))
+	importedKeys, err := datadir.ReadKeyring(master.settings.Dir)
 	must(t, err)
-	for holder, ring := range map[string]*fieldcrypt.Ring{"master": master.keys.Ring(), "branch": branch.keys.Ring(), "escrow": importedKeys.Ring()} {
+	for holder, ring := range map[string]*fieldcrypt.Ring{"master": master.keys.Ring(), "branch": branch.keys.Ring(), "escrow": importedKeys} {
 		for _, v := range []crm.Value{originalValue, mergedValue} { // the original value, under the key of the merged record, and the value after the merge
 			if got, err := ring.Decrypt(17, 42, v); crm.CodeOf(err) != fieldcrypt.CodeKeyDestroyed {
 				t.Errorf("the %s keyring decrypted %q from an erased record: %v", holder, got, err)

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	appprivacy "github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -30,6 +30,7 @@ type keySync struct {
 	node      *Node
 	clientTLS *tls.Config // used to request keys from other nodes
 	erasedMu  sync.Mutex  // held while the list of erased persons is updated
+	lost      bool        // keysLost has returned true; used only by Run
 }
 
 // openKeys opens the keyrings. A master stores them in files. A replica fetches them from its upstream
@@ -40,11 +41,11 @@ func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
 	}
 	if n.id.Role == auth.RoleMaster {
 		n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
-		n.keys, err = openMasterKeys(n.settings.Dir, fieldKeyringFile, n.env.Now)
+		n.keys, err = openMasterKeys(n.settings.Dir, datadir.KeyringFile, n.env.Now)
 		return err
 	}
 	n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNKeys)
-	n.keys, err = keyring.Open(keyring.Config{Now: n.env.Now})
+	n.keys, err = keyring.Open(keyring.Config{Now: n.env.Now, KeepOrphans: true})
 	return err
 }
 
@@ -52,7 +53,12 @@ func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
 // sends all keys.
 func (k *keySync) serve(c net.Conn, peerID crm.NodeID, territories []crm.TerritoryID) error {
 	err := k.node.keys.Serve(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
-		if territories == nil {
+		switch {
+		case r.Empty() && k.node.master == nil:
+			return nil // a relay that restarted offline knows nothing about the masters' keys
+		case r == nil:
+			return &fieldcrypt.Ring{} // tells replicas to stop encrypting with keys that the masters lack
+		case territories == nil:
 			return r
 		}
 		return r.Restrict(peerID, territories)
@@ -93,7 +99,7 @@ func (k *keySync) Run(ctx context.Context) error {
 				erasuresPending = false
 			}
 		}
-		if upstream := n.upstreamAddr(); upstream != lastUpstream || n.keys.Ring().Empty() || n.env.Now().Sub(fetchedAt) >= keyFetchInterval {
+		if upstream := n.upstreamAddr(); upstream != lastUpstream || n.keys.CheckCanEncrypt() != nil || n.env.Now().Sub(fetchedAt) >= keyFetchInterval {
 			if err := k.fetch(ctx, upstream); err != nil {
 				n.log().Debug("failed to fetch field encryption keys", "error", err)
 			} else {
@@ -130,7 +136,7 @@ func (n *Node) upstreamAddr() string {
 }
 
 // fetch requests keys from the upstream node or, on a master, from the other masters. The leader creates
-// the first root key if no master has one.
+// the first root key if no master has one and the cluster is new.
 func (k *keySync) fetch(ctx context.Context, upstream string) error {
 	n := k.node
 	if n.master == nil {
@@ -153,8 +159,33 @@ func (k *keySync) fetch(ctx context.Context, upstream string) error {
 	if !n.keys.Ring().Empty() || fetchErr != nil || !n.master.Status().IsLeader || n.master.Ready() != nil {
 		return fetchErr
 	}
+	if lost, err := k.keysLost(ctx); lost || err != nil {
+		return err
+	}
 	n.log().Info("creating the first field encryption keys")
 	return n.keys.AddRoot()
+}
+
+// keysLost reports whether a cluster whose masters have no keys may have had some: it was restored, or it has
+// encrypted values. A restore counts even without such values, because replicas may hold newer ones.
+func (k *keySync) keysLost(ctx context.Context) (bool, error) {
+	if k.lost {
+		return true, nil
+	}
+	n := k.node
+	var lineage crm.Lineage
+	_, err := n.master.Read(ctx, crm.Consistency{Level: crm.Leader}, func(r *store.Reader) (err error) {
+		lineage, err = r.Lineage()
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	report, err := appprivacy.VerifyEncrypted(ctx, n.master.Read, nil)
+	if k.lost = len(lineage.Forks) > 0 || report.Unreadable() > 0; k.lost {
+		n.log().Error("the field encryption keys are missing, so encrypted fields cannot be read or written; stop this master and run `tradepost operator key import`")
+	}
+	return k.lost, err
 }
 
 func (n *Node) otherMasterAddrs(ctx context.Context) (out []string) {
@@ -254,9 +285,9 @@ func (k *keySync) recordErased(persons []string) error {
 	return atomicfile.Write(k.node.settings.Path(datadir.ErasedFile), []byte(strings.Join(all, "\n")+"\n"), 0o600)
 }
 
-// ImportKeys imports exported keys into the master in dir, which must be stopped. It omits the keys of
-// records that the master's database lists as erased. See [keyring.Keeper.ImportEscrow].
-func ImportKeys(dir string, escrow, identity io.Reader) error {
+// ImportKeys imports keys from [keyring.ReadEscrow] into the master in dir, which must be stopped. It omits
+// the keys of records that the master's database lists as erased.
+func ImportKeys(dir string, exported *fieldcrypt.Ring) error {
 	const op = "import keys"
 	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
@@ -289,15 +320,13 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 			return err
 		}
 	}
-	k, err := openMasterKeys(dir, fieldKeyringFile, time.Now)
+	k, err := openMasterKeys(dir, datadir.KeyringFile, time.Now)
 	if err != nil {
 		return err
 	}
-	return errors.Join(k.ImportEscrow(escrow, identity, erased), datadir.ChownExisting(dir, fieldKeyringFile, keyring.KeyFile))
+	err = k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Import(exported).Puncture(erased...), nil })
+	return errors.Join(err, datadir.ChownExisting(dir, datadir.KeyringFile, keyring.KeyFile))
 }
-
-// fieldKeyringFile is the file that holds the field encryption keys.
-const fieldKeyringFile = "keyring"
 
 func openMasterKeys(dir, name string, now func() time.Time) (*keyring.Keeper, error) {
 	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}

@@ -69,6 +69,7 @@ type Node struct {
 	portal             *identity.Portal        // nil without HTTP
 	keys               *keyring.Keeper
 	keySync            keySync
+	keyChecker         keyChecker
 	gossipKeys         gossipKeyring
 	backups            *backup.Scheduler
 	rollouts           rolloutAgent
@@ -96,7 +97,7 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 		s.City, s.Country = id.City, cmp.Or(s.Country, id.Country)
 	}
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
-	n.keySync.node, n.gossipKeys.node, n.fleetSync.node = n, n, n
+	n.keySync.node, n.keyChecker.node, n.gossipKeys.node, n.fleetSync.node = n, n, n, n
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	build := meter.Gauges("build_info", "Build information; always 1.", "version", "goversion")
@@ -227,7 +228,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run)
 	}
-	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.gossipKeys.Run)
+	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run)
 	loops = append(loops, n.scrubbers()...)
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)

@@ -15,6 +15,7 @@ func (n *Node) Status(context.Context) (api.Status, error) {
 	s := api.Status{Role: string(n.id.Role), Node: n.id.Node, Site: n.id.Site, City: n.settings.City, Cluster: n.id.Cluster, Version: n.env.Version}
 	if n.master != nil {
 		fillMasterStatus(&s, n.master.Status())
+		s.UnexportedKeys = n.keys.Ring().Unexported()
 	} else {
 		r := n.replica.Status()
 		fillReplicaStatus(&s, r)
@@ -31,6 +32,7 @@ func (n *Node) Status(context.Context) (api.Status, error) {
 	}
 	s.Ready = s.NotReady == ""
 	s.FieldEncryption = n.keys.Ring().ActiveRoot(n.env.Now()) != nil
+	n.keyChecker.fillStatus(&s)
 	s.GossipKey = n.gossipKeys.activeSince()
 	if !s.AsOf.IsZero() {
 		s.LagSeconds = max(0, n.env.Now().Sub(s.AsOf).Seconds())

@@ -17,10 +17,10 @@ import (
 func KeyringStatusOf(r *fieldcrypt.Ring, now time.Time) api.KeyringStatus {
 	out := api.KeyringStatus{Ready: r.ActiveRoot(now) != nil, Destroyed: r.DestroyedCount()}
 	for i, root := range r.Roots() {
-		current := !root.Dropped() && root.ActiveFrom <= now.UnixMilli() && !slices.ContainsFunc(r.Roots()[i+1:], func(newer *fieldcrypt.Root) bool {
-			return newer.OnlyTerritories == nil && newer.ActiveFrom <= now.UnixMilli()
+		current := !root.Dropped() && !root.Orphaned && root.ActiveFrom <= now.UnixMilli() && !slices.ContainsFunc(r.Roots()[i+1:], func(newer *fieldcrypt.Root) bool {
+			return newer.OnlyTerritories == nil && !newer.Orphaned && newer.ActiveFrom <= now.UnixMilli()
 		})
-		out.Roots = append(out.Roots, api.RootKey{ID: uint32(root.ID), From: time.UnixMilli(root.ActiveFrom).UTC(), Current: current, Territories: len(root.OnlyTerritories), Dropped: root.Dropped()})
+		out.Roots = append(out.Roots, api.RootKey{ID: uint32(root.ID), From: time.UnixMilli(root.ActiveFrom).UTC(), Current: current, Territories: len(root.OnlyTerritories), Dropped: root.Dropped(), Exported: root.Exported, Orphaned: root.Orphaned})
 	}
 	return out
 }
@@ -32,14 +32,22 @@ func Keys(_ context.Context, c *app.Call, _ app.None) (api.KeyringStatus, error)
 
 // RotateInput is the input of RotateKeys.
 type RotateInput struct {
-	Node crm.NodeID `query:"node" minimum:"1" doc:"Rotate only the keys held by the replica with this node number"`
+	Node     crm.NodeID `query:"node" minimum:"1" doc:"Rotate only the keys held by the replica with this node number"`
+	KeysLost bool       `query:"keys_lost" doc:"Create keys although the master has none, because they are permanently lost"`
 }
 
-// RotateKeys creates new keys on a master. Values are then re-encrypted in the background.
+// RotateKeys creates new keys on a master. Values are then re-encrypted in the background. A master
+// without keys refuses with code keys_missing, unless the caller confirms that they are lost.
 func RotateKeys(ctx context.Context, c *app.Call, in RotateInput) (out api.KeyringStatus, err error) {
 	keys := c.App.Env().Keys
-	if !keys.Ring().HasAllKeys() {
+	switch {
+	case !c.App.Env().Master:
 		return out, app.NotSupported("rotate keys", "a master")
+	case in.KeysLost && in.Node != 0:
+		return out, app.Invalid("keys_lost", "cannot be combined with node")
+	case keys.Ring().Empty() && !in.KeysLost:
+		return out, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "rotate keys",
+			Message: "this master has no keys to rotate; import them with `tradepost operator key import` or, if they are permanently lost, run `tradepost operator key rotate --keys-lost`"}
 	}
 	var territories []crm.TerritoryID
 	if in.Node != 0 {

@@ -17,6 +17,8 @@ type RootKey struct {
 	Current     bool      `json:"current"`               // true until a newer generation replaces it
 	Territories int       `json:"territories,omitempty"` // number of territories that it covers; omitted if it covers all
 	Dropped     bool      `json:"dropped,omitempty"`
+	Exported    bool      `json:"exported,omitempty"` // a key export contains it; reported by masters only
+	Orphaned    bool      `json:"orphaned,omitempty"` // the masters lack it, so this replica uses it only to decrypt
 }
 
 // A KeyExport is the keyring, encrypted for one recipient.

@@ -24,6 +24,10 @@ type Status struct {
 	AsOf            time.Time  `json:"as_of,omitzero"` // the node has everything committed up to this time
 	LagSeconds      float64    `json:"lag_seconds"`    // time since AsOf
 	Seq             crm.Seq    `json:"seq"`            // sequence number of this node's newest edit; at a master, its newest committed edit
+
+	UnreadableValues int `json:"unreadable_values,omitempty"` // encrypted values that the node cannot decrypt, as of its last background check
+	OrphanedValues   int `json:"orphaned_values,omitempty"`   // encrypted values whose key the masters lack and this replica has only in memory
+
 	*MasterStatus
 	*ReplicaStatus
 }
@@ -37,6 +41,7 @@ type MasterStatus struct {
 	Frozen         []FrozenNode `json:"frozen,omitempty"`
 	Backup         crm.Rev      `json:"backup"` // revision of the last announced backup; 0 if there is none
 	BackupAt       time.Time    `json:"backup_at,omitzero"`
+	UnexportedKeys int          `json:"unexported_keys,omitempty"` // field encryption keys that no key export contains
 	Store          StoreStatus  `json:"store"`
 	Raft           RaftStatus   `json:"raft"`
 }

@@ -211,6 +211,8 @@ var Catalog = []Group{
 			"Use the identity file for one of the public keys that the message lists."},
 		{"masters_live", 0, ExitFailed, "Other masters are still running, and a restore would abandon them.",
 			"If a majority can run, no restore is needed. Otherwise stop them permanently and retry."},
+		{"backup_keys_missing", 0, ExitFailed, "The field encryption keys for the backup are not available.",
+			"Pass a key export with `--keys` and `--keys-identity`. If the keys are permanently lost, restore with `--keys-lost`."},
 		{"newer_data", 0, ExitFailed, "The master has newer records than the backup.",
 			"Follow the message to keep them, or pass `--discard-newer-records`."},
 		{"mail_refused", 502, ExitFailed, "The mail server rejected the email.",

@@ -19,15 +19,15 @@ func TestKeys(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
 	out := mustRun(t, d, "operator", "key", "export", "--to", identity.Recipient().String())
-	ring, err := keyring.Open(keyring.Config{Now: d.clock})
+	wantContains(t, mustRun(t, d, "operator", "key", "status"), "active, exported", "pending, exported")
+	ring, err := keyring.ReadEscrow(strings.NewReader(out), strings.NewReader(identity.String()))
 	must(t, err)
-	must(t, ring.ImportEscrow(strings.NewReader(out), strings.NewReader(identity.String()), nil))
-	if n := len(ring.Ring().Roots()); n != 2 {
+	if n := len(ring.Roots()); n != 2 {
 		t.Errorf("export contains %d keys, want 2", n)
 	}
 	other, err := age.GenerateX25519Identity()
 	must(t, err)
-	if err := ring.ImportEscrow(strings.NewReader(out), strings.NewReader(other.String()), nil); err == nil {
+	if _, err := keyring.ReadEscrow(strings.NewReader(out), strings.NewReader(other.String())); err == nil {
 		t.Error("a different identity decrypted the export")
 	}
 	if r := tradepost(t, d, "", "operator", "key", "export", "--to", "age1nobody"); r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {

@@ -348,3 +348,54 @@ func TestAddRoot_SomeTerritories(t *testing.T) {
 		t.Error("DropSuperseded kept roots that were superseded in all territories")
 	}
 }
+
+func TestAdopt(t *testing.T) {
+	older := withNewRoot(t, nil, noon.Add(-time.Hour))
+	newer := withNewRoot(t, older, noon)
+	both := []crm.TerritoryID{iberia, nordic}
+	replica := newer.Restrict(7, both)
+	oldValue, newValue := mustEncrypt(t, older, locationOf(1, nordic), "a"), mustEncrypt(t, newer, locationOf(2, iberia), "a")
+	for name, c := range map[string]struct {
+		upstream *Ring
+		value    crm.Value
+		want     crm.Code
+	}{
+		"masters have no keys":   {&Ring{}, newValue, ""},
+		"masters lack a root":    {older.Restrict(7, both), newValue, ""},
+		"root retired":           {newer.Drop(older.Roots()[0].ID).Restrict(7, both), oldValue, CodeNoKeys},
+		"territory revoked":      {newer.Restrict(7, both[:1]), oldValue, CodeNoKeys},
+		"erased under an orphan": {older.Puncture(refOf(2)).Restrict(7, both), newValue, CodeKeyDestroyed},
+	} {
+		if _, code := tryDecrypt(replica.Adopt(c.upstream), c.value); code != c.want {
+			t.Errorf("%s: got code %q, want %q", name, code, c.want)
+		}
+	}
+	relayed, err := Decode(replica.Adopt(older.Restrict(7, both)).Restrict(8, both).Encode())
+	if err != nil || relayed.ActiveRoot(noon).ID != older.Roots()[0].ID {
+		t.Errorf("a node behind a relay encrypts with an orphaned root: %v", err)
+	}
+	if relayed.Adopt(replica).ActiveRoot(noon).ID != newer.Roots()[1].ID {
+		t.Error("the root is still orphaned after the masters got it back")
+	}
+}
+
+func TestImport_KeepsRootsInEitherOrder(t *testing.T) {
+	older := withNewRoot(t, nil, noon.Add(-time.Hour))
+	newer := withNewRoot(t, older, noon).Drop(older.Roots()[0].ID)
+	v := mustEncrypt(t, older, locationOf(1, iberia), "a")
+	for _, r := range []*Ring{older.Import(newer), newer.Import(older)} {
+		if _, code := tryDecrypt(r, v); code != "" {
+			t.Errorf("got code %q, want the value", code)
+		}
+	}
+}
+
+func TestJoin_SharesExportedRoots(t *testing.T) {
+	first := withNewRoot(t, nil, noon)
+	rotated := withNewRoot(t, first, noon.Add(time.Hour))
+	for _, r := range []*Ring{rotated.Join(first.MarkExported()), first.MarkExported().Join(rotated)} {
+		if got := r.Unexported(); got != 1 {
+			t.Errorf("got %d unexported roots, want 1", got)
+		}
+	}
+}

@@ -21,6 +21,9 @@ import (
 // A RootID identifies a root key. It is random and never 0.
 type RootID uint32
 
+// String returns the ID as 8 hexadecimal digits.
+func (id RootID) String() string { return fmt.Sprintf("%08x", uint32(id)) }
+
 // A Root is a root key: one generation of encryption keys. Values are encrypted under the newest active
 // root.
 type Root struct {
@@ -28,6 +31,8 @@ type Root struct {
 	ActiveFrom      int64             // activation time in Unix milliseconds; all masters have the root by then
 	StateVersion    uint32            // incremented each time the root is dropped or reinstated, so an odd value means dropped; Join keeps the root with the higher value
 	OnlyTerritories []crm.TerritoryID // the territories that use this root; nil means all
+	Exported        bool              // a key export contains the root; masters only
+	Orphaned        bool              // the masters do not have the root, so it only decrypts; replicas only, see Ring.Adopt
 
 	seed          []byte    // masters only; territory keys are derived from it
 	keyCache      *sync.Map // cache of territory keys (by territory) and blind index keys (by indexedField)
@@ -135,7 +140,7 @@ func (r *Ring) ActiveGlobalRoot(now time.Time) *Root {
 
 func (r *Ring) newestActive(now time.Time, match func(*Root) bool) *Root {
 	for _, root := range slices.Backward(r.Roots()) {
-		if !root.Dropped() && root.ActiveFrom <= now.UnixMilli() && match(root) {
+		if !root.Dropped() && !root.Orphaned && root.ActiveFrom <= now.UnixMilli() && match(root) {
 			return root
 		}
 	}
@@ -176,9 +181,14 @@ func (r *Ring) DropSuperseded(before time.Time) *Ring {
 	return out
 }
 
-// ReinstateDropped prepares r, a ring restored from escrow, to be joined with the node's current ring,
-// known. It raises the StateVersion of each root that r has and known has dropped, so that Join reinstates
-// it.
+// Import returns the union of r and an exported ring. Unlike Join, it keeps a root that only one of them has
+// dropped, because restored data may still need it.
+func (r *Ring) Import(exported *Ring) *Ring {
+	return r.ReinstateDropped(exported).Join(exported.ReinstateDropped(r))
+}
+
+// ReinstateDropped prepares r to be joined with known. It raises the StateVersion of each root that r has
+// and known has dropped, so that Join reinstates it.
 func (r *Ring) ReinstateDropped(known *Ring) *Ring {
 	return r.mapRoots(func(root *Root) *Root {
 		old := known.Root(root.ID)
@@ -191,7 +201,51 @@ func (r *Ring) ReinstateDropped(known *Ring) *Ring {
 	})
 }
 
+// MarkExported returns the ring with all roots marked as exported.
+func (r *Ring) MarkExported() *Ring {
+	return r.mapRoots(func(root *Root) *Root { return root.withExported(true) })
+}
+
+// withExported returns a marked copy of r if exported is true, and otherwise r itself.
+func (r *Root) withExported(exported bool) *Root {
+	if !exported {
+		return r
+	}
+	y := *r
+	y.Exported = true
+	return &y
+}
+
+// Unexported returns the number of usable roots that no key export contains.
+func (r *Ring) Unexported() (n int) {
+	for _, root := range r.Roots() {
+		if !root.Dropped() && !root.Exported {
+			n++
+		}
+	}
+	return n
+}
+
+// Adopt returns the ring of a replica that has r and receives upstream. The upstream ring decides about
+// every root that it lists, so retired roots and the keys of revoked territories are discarded. A root that
+// it does not list was lost by the masters, and r may be the last copy, so it is kept as an orphan.
+// Destroyed record keys stay destroyed.
+func (r *Ring) Adopt(upstream *Ring) *Ring {
+	kept := &Ring{destroyed: r.destroyedLeaves()}
+	for _, root := range r.Roots() {
+		if upstream.Root(root.ID) == nil && !root.Dropped() {
+			orphan := *root
+			orphan.Orphaned = true
+			kept.roots = append(kept.roots, &orphan)
+		}
+	}
+	return upstream.Join(kept)
+}
+
 func (r *Ring) mapRoots(transform func(*Root) *Root) *Ring {
+	if r == nil {
+		return nil
+	}
 	out := &Ring{destroyed: r.destroyed, master: r.master}
 	for _, root := range r.roots {
 		out.roots = append(out.roots, transform(root))
@@ -202,11 +256,11 @@ func (r *Ring) mapRoots(transform func(*Root) *Root) *Ring {
 // Join returns the union of two rings. A record key that is destroyed in either is destroyed in the
 // result.
 func (r *Ring) Join(other *Ring) *Ring {
-	switch {
-	case r == nil:
-		r = &Ring{}
-	case other == nil:
+	if other == nil {
 		return r
+	}
+	if r == nil {
+		r = &Ring{}
 	}
 	out := &Ring{roots: slices.Clone(r.roots), destroyed: maps.Clone(r.destroyed), master: r.master || other.master}
 	for _, root := range other.Roots() {
@@ -215,9 +269,9 @@ func (r *Ring) Join(other *Ring) *Ring {
 		case i < 0:
 			out.roots = append(out.roots, root)
 		case out.roots[i].StateVersion < root.StateVersion || out.roots[i].StateVersion == root.StateVersion && out.roots[i].seed == nil && root.seed != nil:
-			out.roots[i] = root.withDiskSeed(out.roots[i].diskSeed)
+			out.roots[i] = root.withDiskSeed(out.roots[i].diskSeed).withExported(out.roots[i].Exported)
 		default:
-			out.roots[i] = out.roots[i].withDiskSeed(root.diskSeed)
+			out.roots[i] = out.roots[i].withDiskSeed(root.diskSeed).withExported(root.Exported)
 		}
 	}
 	slices.SortFunc(out.roots, func(a, b *Root) int { return cmp.Or(cmp.Compare(a.ActiveFrom, b.ActiveFrom), cmp.Compare(a.ID, b.ID)) })
@@ -282,7 +336,7 @@ func (r *Ring) Restrict(n crm.NodeID, territories []crm.TerritoryID) *Ring {
 	out := r.mapRoots(func(root *Root) *Root {
 		y := *root
 		y.diskSeed = r.nodeDiskSeed(root, n)
-		y.seed, y.territoryKeys = nil, map[crm.TerritoryID][keySize]byte{}
+		y.seed, y.territoryKeys, y.Exported = nil, map[crm.TerritoryID][keySize]byte{}, false
 		for _, t := range territories {
 			if k, ok := root.territoryKey(t); ok && !root.Dropped() {
 				y.territoryKeys[t] = k
@@ -322,6 +376,8 @@ type rootJSON struct {
 	From         int64                      `json:"from"`
 	StateVersion uint32                     `json:"life,omitempty"`
 	Only         []crm.TerritoryID          `json:"only,omitempty"`
+	Exported     bool                       `json:"exported,omitempty"`
+	Orphaned     bool                       `json:"orphaned,omitempty"`
 	Seed         []byte                     `json:"seed,omitempty"`
 	Territories  map[crm.TerritoryID][]byte `json:"territories,omitempty"`
 	Tree         []byte                     `json:"tree,omitempty"`
@@ -332,7 +388,7 @@ type rootJSON struct {
 func (r *Ring) Encode() []byte {
 	out := ringJSON{Format: ringFormat}
 	for _, root := range r.Roots() {
-		j := rootJSON{ID: root.ID, From: root.ActiveFrom, StateVersion: root.StateVersion, Only: root.OnlyTerritories, Seed: root.seed, Tree: root.tree.encode(), DiskSeed: root.diskSeed, Territories: map[crm.TerritoryID][]byte{}}
+		j := rootJSON{ID: root.ID, From: root.ActiveFrom, StateVersion: root.StateVersion, Only: root.OnlyTerritories, Exported: root.Exported, Orphaned: root.Orphaned, Seed: root.seed, Tree: root.tree.encode(), DiskSeed: root.diskSeed, Territories: map[crm.TerritoryID][]byte{}}
 		for t, k := range root.territoryKeys {
 			j.Territories[t] = k[:]
 		}
@@ -362,7 +418,7 @@ func Decode(b []byte) (*Ring, error) {
 	}
 	out := &Ring{destroyed: map[leaf]bool{}}
 	for _, j := range in.Roots {
-		root := &Root{ID: j.ID, ActiveFrom: j.From, StateVersion: j.StateVersion, OnlyTerritories: j.Only, seed: j.Seed, diskSeed: j.DiskSeed, keyCache: &sync.Map{}, territoryKeys: map[crm.TerritoryID][keySize]byte{}}
+		root := &Root{ID: j.ID, ActiveFrom: j.From, StateVersion: j.StateVersion, OnlyTerritories: j.Only, Exported: j.Exported, Orphaned: j.Orphaned, seed: j.Seed, diskSeed: j.DiskSeed, keyCache: &sync.Map{}, territoryKeys: map[crm.TerritoryID][keySize]byte{}}
 		t, ok := decodeTree(j.Tree)
 		root.tree = t
 		if !ok || j.ID == 0 || out.Root(j.ID) != nil || len(j.Seed) != 0 && len(j.Seed) != keySize || len(j.DiskSeed) != 0 && len(j.DiskSeed) != keySize || root.Dropped() && len(j.Seed)+len(j.Tree)+len(j.Territories) > 0 {

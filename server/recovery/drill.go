@@ -12,8 +12,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -30,35 +32,62 @@ type DrillRow struct {
 	RestoredDigest string `json:"restored"`
 }
 
+// A DrillResult is the result of a drill that passed.
+type DrillResult struct {
+	Territories     []DrillRow `json:"territories"`
+	DecryptedValues int        `json:"decrypted_values"`
+}
+
 // Drill restores the backup into a scratch cluster of one master, waits for it to become the leader and
-// commit an edit, and compares every territory. The master has no network access, because a replica that
-// connected to it would treat it as the restored cluster and switch to its timeline. Drill returns the
-// errors of [Restore], and an error with code corrupt if a digest differs.
-func (u *UnpackedBackup) Drill(ctx context.Context, env config.Env) (rows []DrillRow, err error) {
+// commit an edit, compares every territory, and decrypts every encrypted value with the exported keys, which
+// may be nil. The master has no network access, because a replica that connected to it would treat it as the
+// restored cluster and switch to its timeline.
+//
+// Errors: those of [Restore], corrupt if a digest differs, and backup_keys_missing or decryption_failed if a
+// value cannot be decrypted.
+func (u *UnpackedBackup) Drill(ctx context.Context, exported *fieldcrypt.Ring, env config.Env) (result DrillResult, err error) {
 	env = env.WithDefaults()
 	s := config.Default()
 	s.Dir = u.Dir
 	id, err := datadir.ReadIdentity(s.Dir)
 	if err != nil {
-		return nil, err
+		return result, err
 	}
 	if err := datadir.RemoveIfExists(s.Path(datadir.ErasedFile)); err != nil { // reapplying erasures could change the digests; skipping them is safe because this master serves no users
-		return nil, err
+		return result, err
 	}
 	if _, err := Restore(ctx, s, u.Snapshot, env); err != nil {
-		return nil, err
+		return result, err
 	}
 	err = runIsolated(ctx, s, id, s.Dir, env, func(m *master.Master) error {
 		if _, err := m.CreateToken(ctx, "admin", id.Site, auth.RoleMaster, time.Minute); err != nil {
 			return fmt.Errorf("drill: the restored master failed to commit an edit: %w", err)
 		}
 		_, err := m.Read(ctx, crm.Consistency{Level: crm.Leader}, func(r *store.Reader) (err error) {
-			rows, err = CompareSnapshot(u.Snapshot, r)
+			result.Territories, err = CompareSnapshot(u.Snapshot, r)
 			return err
 		})
+		if err == nil {
+			result.DecryptedValues, err = decryptAll(ctx, m, exported)
+		}
 		return err
 	})
-	return rows, err
+	return result, err
+}
+
+// decryptAll decrypts all of the master's encrypted values, and returns their number.
+func decryptAll(ctx context.Context, m *master.Master, ring *fieldcrypt.Ring) (int, error) {
+	report, err := privacy.VerifyEncrypted(ctx, m.Read, ring)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(report.Missing) > 0:
+		return 0, missingKeysError("drill", report)
+	case report.Corrupt > 0:
+		return 0, &crm.Error{Code: fieldcrypt.CodeDecryptionFailed, Op: "drill", Item: report.FirstCorrupt,
+			Message: fmt.Sprintf("the encrypted value is corrupt (%d in total); run `tradepost node check` on a master, enter the values again, and create a new backup", report.Corrupt)}
+	}
+	return report.Decrypted, nil
 }
 
 // CompareSnapshot compares the records of a snapshot file with those of a reader.

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"filippo.io/age"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tradepost-crm/tradepost/client"
@@ -24,6 +26,7 @@ type Drill struct {
 	*CrashRun
 	BackupPath string // path of the backup that SaveBackup writes
 	keysDir    string // directory with a copy of a master's identity files
+	keyExport  keyExport
 	steps      []step
 }
 
@@ -115,7 +118,7 @@ func (d *Drill) AwaitCommitted(ctx context.Context, targets ...*Target) error {
 // identityFiles lists the files of a master that docs/operations/backup.md says to keep with the backups.
 var identityFiles = []string{"node.json", "ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token"}
 
-// SaveBackup takes a backup at a follower and copies the first master's identity files.
+// SaveBackup takes a backup at a follower, copies the first master's identity files, and exports its keys.
 func (d *Drill) SaveBackup(ctx context.Context) error {
 	_, followers, err := d.leader(ctx)
 	if err != nil {
@@ -127,7 +130,32 @@ func (d *Drill) SaveBackup(ctx context.Context) error {
 	if _, err := followers[0].run(ctx, "operator snapshot inspect", d.BackupPath); err != nil {
 		return err
 	}
-	return copyIdentity(d.Masters[0].Dir, d.keysDir)
+	if err := copyIdentity(d.Masters[0].Dir, d.keysDir); err != nil {
+		return err
+	}
+	d.keyExport, err = d.Masters[0].exportKeys(ctx, d.keysDir)
+	return err
+}
+
+// A keyExport holds the paths of a key export and of the age identity that decrypts it.
+type keyExport struct{ keys, identity string }
+
+// flags returns the flags that pass the export to a restore or a drill.
+func (e keyExport) flags() []string { return []string{"--keys", e.keys, "--keys-identity", e.identity} }
+
+// exportKeys exports a master's field encryption keys to dir, as soon as it has any.
+func (p *Process) exportKeys(ctx context.Context, dir string) (e keyExport, err error) {
+	ageKey, err := age.GenerateX25519Identity()
+	if err != nil {
+		return e, err
+	}
+	var text string
+	err = Await(ctx, p.Name+" to export its keys", func() (bool, error) {
+		text, err = p.run(ctx, "operator key export", adminArgs(p, "--to", ageKey.Recipient().String())...)
+		return err == nil, err
+	})
+	e = keyExport{filepath.Join(dir, "tradepost-keys.age"), filepath.Join(dir, "escrow.txt")}
+	return e, errors.Join(err, os.WriteFile(e.keys, []byte(text+"\n"), 0o600), os.WriteFile(e.identity, []byte(ageKey.String()), 0o600))
 }
 
 func copyIdentity(from, to string) error {
@@ -158,7 +186,7 @@ func (d *Drill) Restore(ctx context.Context) error {
 	if err := copyIdentity(d.keysDir, m.Dir); err != nil {
 		return err
 	}
-	if _, err := m.run(ctx, "operator snapshot", append([]string{"restore", d.BackupPath, "--yes"}, m.args...)...); err != nil {
+	if _, err := m.run(ctx, "operator snapshot", slices.Concat([]string{"restore", d.BackupPath, "--yes"}, d.keyExport.flags(), m.args)...); err != nil {
 		return err
 	}
 	d.Masters, d.Cluster.Masters = d.Masters[:1], d.Cluster.Masters[:1]

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -52,7 +50,8 @@ func TestEncryptedFields_NoPlaintextOnDisk(t *testing.T) {
 	backup := filepath.Join(dir, "backup.db")
 	_, err := c.Masters[1].run(ctx, "operator snapshot", adminArgs(c.Masters[1], "save", backup, "--announce")...)
 	must(t, err)
-	escrow, identity := exportKeys(ctx, t, c.Masters[0], dir)
+	export, err := c.Masters[0].exportKeys(ctx, dir)
+	must(t, err)
 	must(t, c.Stop())
 	for _, m := range c.Masters { // master.db is also the Raft snapshot
 		index, rev := readSnapshotPosition(t, filepath.Join(m.Dir, "master.db"))
@@ -75,7 +74,7 @@ func TestEncryptedFields_NoPlaintextOnDisk(t *testing.T) {
 	}
 	erasePerson(ctx, t, c, subject, lisbon)
 	must(t, c.Stop())
-	_, err = c.Masters[0].run(ctx, "operator key import", escrow, "--dir", c.Masters[0].Dir, "--identity", identity)
+	_, err = c.Masters[0].run(ctx, "operator key import", export.keys, "--dir", c.Masters[0].Dir, "--identity", export.identity)
 	must(t, err)
 	for _, m := range c.Masters {
 		_, err := decryptNationalID(t, m, ciphertext)
@@ -91,17 +90,64 @@ func TestEncryptedFields_NoPlaintextOnDisk(t *testing.T) {
 	}
 }
 
-// exportKeys exports the field encryption keys to dir. It returns the paths of the export and of the age
-// identity that decrypts it.
-func exportKeys(ctx context.Context, t *testing.T, m *Process, dir string) (keys, identity string) {
-	t.Helper()
-	ageKey, err := age.GenerateX25519Identity()
+// TestEncryptedFields_Restore loses the only master, and restores it on an empty disk as
+// docs/operations/backup.md describes. Without the keys, the restore is refused. With them, every value from
+// before the backup, and every value that the branch entered later, can be revealed.
+func TestEncryptedFields_Restore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: runs real processes")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	dir, saved := t.TempDir(), t.TempDir()
+	c := startCluster(ctx, t, dir, 1, map[string][]string{"lisbon": {"iberia"}})
+	hq, lisbon := c.Masters[0], c.Replicas[0]
+	w := &piiWorkload{t: t, ctx: ctx, random: rand.New(rand.NewPCG(7, 7))}
+	w.work(hq)
+	atHeadOffice := len(w.people)
+	w.work(lisbon)
+	c.awaitConverged(ctx, t)
+	backup := filepath.Join(saved, "backup.db")
+	_, err := hq.run(ctx, "operator snapshot", adminArgs(hq, "save", backup, "--announce")...)
 	must(t, err)
-	text, err := m.run(ctx, "operator key export", adminArgs(m, "--to", ageKey.Recipient().String())...)
+	must(t, copyIdentity(hq.Dir, saved))
+	export, err := hq.exportKeys(ctx, saved)
 	must(t, err)
-	keys, identity = filepath.Join(dir, "tradepost-keys.age"), filepath.Join(t.TempDir(), "escrow.txt")
-	must(t, errors.Join(os.WriteFile(keys, []byte(text+"\n"), 0o600), os.WriteFile(identity, []byte(ageKey.String()), 0o600)))
-	return keys, identity
+	w.work(lisbon)
+	c.awaitConverged(ctx, t)
+	must(t, errors.Join(hq.Kill(), os.RemoveAll(hq.Dir), copyIdentity(saved, hq.Dir)))
+	w.work(lisbon)
+
+	restore := slices.Concat([]string{backup, "--yes"}, hq.args)
+	_, err = hq.run(ctx, "operator snapshot restore", restore...)
+	if err == nil || !strings.Contains(err.Error(), "(encrypted values: 48)") || !strings.Contains(err.Error(), "[backup_keys_missing]") {
+		t.Fatalf("restore without keys: got %v, want backup_keys_missing for 48 values", err)
+	}
+	t.Logf("refusal        %v", err)
+	files, err := os.ReadDir(hq.Dir)
+	must(t, err)
+	for _, f := range files {
+		if !slices.Contains(identityFiles, f.Name()) {
+			t.Errorf("the refused restore left %s", f.Name())
+		}
+	}
+
+	_, err = hq.run(ctx, "operator snapshot restore", append(restore, export.flags()...)...)
+	must(t, errors.Join(err, hq.Start(), hq.AwaitReady(ctx)))
+	for p, people := range map[*Process][]person{hq: w.people, lisbon: w.people[atHeadOffice:]} {
+		conn, err := p.Client()
+		must(t, err)
+		for _, person := range people {
+			must(t, Await(ctx, p.Name+" to reveal the national ID of "+person.name, func() (bool, error) {
+				text, err := conn.Reveal(ctx, "contact", person.id, "national_id", auditReason)
+				return text == person.number, err
+			}))
+		}
+		if findings, err := conn.Check(ctx); err != nil || len(findings) > 0 {
+			t.Errorf("check of %s: got %v, %v, want no findings", p.Name, findings, err)
+		}
+		t.Logf("restored       %s reveals all %d national IDs", p.Name, len(people))
+	}
 }
 
 // decryptNationalID decrypts a national ID with the keys on a master's disk.

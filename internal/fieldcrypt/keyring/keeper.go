@@ -3,6 +3,7 @@ package keyring
 import (
 	"cmp"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"io/fs"
@@ -22,6 +23,9 @@ type Config struct {
 	// WriteFileAtomic replaces a file atomically and durably.
 	WriteFileAtomic func(path string, content []byte) error
 	Now             func() time.Time
+	// KeepOrphans makes an in-memory keyring keep the roots that its upstream node does not have; see
+	// [fieldcrypt.Ring.Adopt].
+	KeepOrphans bool
 }
 
 // A Keeper holds a node's keyring. It is safe for concurrent use. The zero Keeper has no keyring and is
@@ -30,6 +34,8 @@ type Keeper struct {
 	cfg  Config
 	ring atomic.Pointer[fieldcrypt.Ring]
 	mu   sync.Mutex // serializes changes to the ring
+
+	upstreamDigest [sha256.Size]byte // of the last ring that an in-memory keyring received; guarded by mu
 
 	ephemeralOnce sync.Once
 	ephemeralID   fieldcrypt.RootID // ID of ephemeralKey

@@ -12,9 +12,10 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 )
 
-// The auth.ALPNKeys protocol: the client sends the SHA-256 of its encoded keyring, or zeros if it has
-// none. The server replies with a 4-byte length and the ring that the client is entitled to. The length is
-// 0 if that ring is unchanged or the server has none. The gossip keys follow in the same format.
+// The auth.ALPNKeys protocol: a master sends the SHA-256 of its encoded keyring, and a replica that of the
+// last keyring that it received, or zeros if there is none. The server replies with a 4-byte length and the
+// ring that the client is entitled to. The length is 0 if that ring is unchanged or the server has nothing
+// to send. The gossip keys follow in the same format.
 
 const (
 	// exchangeTimeout limits the duration of one key exchange.
@@ -23,7 +24,8 @@ const (
 	maxRingSize = 1 << 30
 )
 
-// Serve answers a key request on c. restrict selects the keys that the client is entitled to.
+// Serve answers a key request on c. restrict receives the ring, which may be nil, and returns the keys
+// that the client is entitled to, or nil to leave the client's keys unchanged.
 func (k *Keeper) Serve(c net.Conn, restrict func(*fieldcrypt.Ring) *fieldcrypt.Ring) error {
 	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
@@ -33,8 +35,8 @@ func (k *Keeper) Serve(c net.Conn, restrict func(*fieldcrypt.Ring) *fieldcrypt.R
 		return fmt.Errorf("serve keys: %w", err)
 	}
 	var ring []byte
-	if r := k.Ring(); r != nil {
-		ring = restrict(r).Encode()
+	if r := restrict(k.Ring()); r != nil {
+		ring = r.Encode()
 	}
 	if sha256.Sum256(ring) == clientDigest {
 		ring = nil
@@ -44,15 +46,13 @@ func (k *Keeper) Serve(c net.Conn, restrict func(*fieldcrypt.Ring) *fieldcrypt.R
 }
 
 // Fetch requests keys from the node at the other end of c. A master merges them with its own, and a
-// replica replaces its own with them. Destroyed record keys stay destroyed in both cases.
+// replica replaces its own with them, except for orphans (see [Config]). Destroyed record keys stay
+// destroyed in both cases.
 func (k *Keeper) Fetch(c net.Conn) error {
 	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
-	var clientDigest [sha256.Size]byte
-	if r := k.Ring(); r != nil {
-		clientDigest = sha256.Sum256(r.Encode())
-	}
+	clientDigest := k.digest()
 	if _, err := c.Write(clientDigest[:]); err != nil {
 		return fmt.Errorf("request keys: %w", err)
 	}
@@ -80,6 +80,10 @@ func (k *Keeper) Fetch(c net.Conn) error {
 	}
 	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		if k.cfg.Path == "" {
+			k.upstreamDigest = sha256.Sum256(b)
+			if k.cfg.KeepOrphans {
+				return r.Adopt(received), nil
+			}
 			return received.PunctureFrom(r), nil
 		}
 		if joined := r.Join(received); r == nil || string(joined.Encode()) != string(r.Encode()) {
@@ -87,4 +91,14 @@ func (k *Keeper) Fetch(c net.Conn) error {
 		}
 		return r, nil
 	})
+}
+
+// digest returns the digest of the ring that the server need not send again.
+func (k *Keeper) digest() [sha256.Size]byte {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if r := k.Ring(); r != nil && k.cfg.Path != "" {
+		return sha256.Sum256(r.Encode())
+	}
+	return k.upstreamDigest
 }

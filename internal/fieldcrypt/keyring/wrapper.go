@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 )
 
 // A Wrapper encrypts the keyring at rest. It can be implemented with a KMS or a PKCS #11 token, which
@@ -31,7 +32,7 @@ type fileKey []byte
 
 // LoadWrapper returns a Wrapper that uses the cluster key. It reads the key from credentialsDir, the
 // systemd credentials directory, if it is there. Otherwise it reads the key from dir, and generates it
-// there if it is missing.
+// there if it is missing. If writeFileAtomic is nil, a missing key is an error with code keys_missing.
 func LoadWrapper(dir, credentialsDir string, writeFileAtomic func(path string, content []byte) error) (Wrapper, error) {
 	const op = "read cluster key"
 	path := filepath.Join(dir, KeyFile)
@@ -39,6 +40,10 @@ func LoadWrapper(dir, credentialsDir string, writeFileAtomic func(path string, c
 		path = credentialPath
 	}
 	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) && writeFileAtomic == nil {
+		return nil, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: op, Item: path,
+			Message: "the file is missing, so the keyring cannot be read; set CREDENTIALS_DIRECTORY to the directory that contains it or, if it is lost, move the keyring file away"}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		key := make(fileKey, 32)
 		rand.Read(key)

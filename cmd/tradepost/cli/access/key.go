@@ -1,12 +1,13 @@
 package access
 
 import (
-	"bytes"
+	"context"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
@@ -24,7 +25,7 @@ type keysOutput struct {
 func printKeys(c *cli.Env, k api.KeyringStatus) error {
 	return c.Print(keysOutput{cli.SchemaVersion, k}, func(w io.Writer) {
 		if !k.Ready {
-			fmt.Fprintln(w, "This node has no keys, so it cannot write or reveal encrypted fields.")
+			fmt.Fprintln(w, "This node has no active keys, so it cannot write encrypted fields.")
 		}
 		if len(k.Roots) > 0 {
 			g := cli.NewGrid("key", "active from", "state")
@@ -37,8 +38,13 @@ func printKeys(c *cli.Env, k api.KeyringStatus) error {
 					state = "active"
 				case r.Dropped:
 					state = "dropped"
+				case r.Orphaned:
+					state = "decrypt only; the masters lack it"
 				case r.From.After(c.Now()):
 					state = "pending"
+				}
+				if r.Exported && !r.Dropped {
+					state += ", exported"
 				}
 				g.Add(fmt.Sprintf("%08x", r.ID), r.From.UTC().Format("2006-01-02 15:04 UTC"), state)
 			}
@@ -65,24 +71,37 @@ func keyStatus(c *cli.Env) *cobra.Command {
 }
 
 func keyRotate(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "rotate", Short: "Rotate the keys and re-encrypt all values",
+	var keysLost bool
+	cmd := &cobra.Command{Use: "rotate", Short: "Rotate the keys and re-encrypt all values",
 		Example: `  tradepost operator key rotate`,
 		Long: `Generate new field encryption keys on a master. They become active after two minutes, when
 all masters have them. The leader then re-encrypts all values in the background. The old
 keys are dropped 90 days later.
 
-Run "tradepost operator key export" again after each rotation.`,
+Run "tradepost operator key export" again after each rotation.
+
+A master that was restored without its keys refuses to rotate. If the keys are permanently
+lost, pass --keys-lost to create new ones. Values under the lost keys stay unreadable.`,
 		Args: cli.WantArgs(), RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
 				return err
 			}
-			k, err := api.RotateKeys(cmd.Context(), 0)
+			k, err := rotateKeys(cmd.Context(), api, keysLost)
 			if err != nil {
 				return err
 			}
 			return printKeys(c, k)
 		}}
+	cmd.Flags().BoolVar(&keysLost, cli.KeysLostFlag, false, "create keys although the master has none, because they are permanently lost")
+	return cmd
+}
+
+func rotateKeys(ctx context.Context, cl *client.Client, keysLost bool) (api.KeyringStatus, error) {
+	if keysLost {
+		return cl.ReplaceLostKeys(ctx)
+	}
+	return cl.RotateKeys(ctx, 0)
 }
 
 func keyExport(c *cli.Env) *cobra.Command {
@@ -131,19 +150,15 @@ Start the master afterward. The other nodes get the keys from it.`,
 		panic(err)
 	}
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		escrow, err := c.ReadFile(args[0])
+		exported, err := cli.ReadKeyExports(c, args, "--identity", identity)
 		if err != nil {
-			return cli.UsageError(args[0], "%s", cli.ErrorCause(err))
-		}
-		identityText, err := c.ReadFile(identity)
-		if err != nil {
-			return cli.UsageError("--identity", "%s", cli.ErrorCause(err))
+			return err
 		}
 		dir, err := c.DataDir(dir)
 		if err != nil {
 			return err
 		}
-		if err := server.ImportKeys(dir, bytes.NewReader(escrow), bytes.NewReader(identityText)); err != nil {
+		if err := server.ImportKeys(dir, exported); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "imported", args[0])

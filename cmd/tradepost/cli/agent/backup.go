@@ -280,44 +280,51 @@ func backupVerify(c *cli.Env) *cobra.Command {
 
 type drillOutput struct {
 	backupset.Manifest
-	Territories []recovery.DrillRow `json:"territories"`
-	Seconds     float64             `json:"seconds"`
+	recovery.DrillResult
+	Seconds float64 `json:"seconds"`
 }
 
 func backupDrill(c *cli.Env) *cobra.Command {
 	var bf backupFlags
+	var kf keyExportFlags
 	cmd := &cobra.Command{
 		Use:   "drill [NAME] --identity FILE",
 		Short: "Test a backup by restoring it to a temporary cluster",
 		Long: `Run a drill: a test restore that shows whether a backup is usable. NAME defaults to the
 latest backup. The backup is restored to a temporary single-master cluster, which must
 elect a leader, commit an edit, and report the same digest (checksum of the data) as the
-backup for every territory.
+backup for every territory. Every encrypted value must decrypt with the key export in
+--keys, because backups do not contain the field encryption keys.
 
 The temporary master has no network access and is deleted afterward, so a drill is safe
 to run next to the real cluster. It needs free disk space of twice the database size. A
 successful drill is recorded in the target, and the masters report it in their metrics.`,
-		Example: `  tradepost backup drill --from /var/backups/tradepost --identity backup.key`,
+		Example: `  tradepost backup drill --from /var/backups/tradepost --identity backup.key --keys tradepost-keys.age --keys-identity escrow.txt`,
 		Args:    cli.WantArgs("[NAME]"),
 	}
+	kf.register(cmd)
 	bf.register(cmd)
 	cmd.Flags().StringVar(&bf.identityFile, "identity", "", backupIdentityHelp)
 	cmd.Flags().StringVar(&bf.scratchDir, "scratch", "", backupScratchHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, start := cmd.Context(), c.Now()
+		keys, err := kf.readKeys(c)
+		if err != nil {
+			return err
+		}
 		t, m, err := findBackup(ctx, c, &bf, args)
 		if err != nil {
 			return err
 		}
 		return withUnpackedBackup(ctx, c, &bf, t, m, func(u *recovery.UnpackedBackup) error {
-			rows, err := u.Drill(ctx, config.Env{Now: c.Now})
+			result, err := u.Drill(ctx, keys, config.Env{Now: c.Now})
 			if err != nil {
 				return err
 			}
 			if err := t.RecordDrill(ctx, m, c.Now()); err != nil {
 				c.Note("The drill passed, but the result could not be recorded in the target: %v", err)
 			}
-			d := drillOutput{m, rows, c.Now().Sub(start).Seconds()}
+			d := drillOutput{m, result, c.Now().Sub(start).Seconds()}
 			return c.Print(cli.NewDetail(d), d.render)
 		})
 	}
@@ -332,6 +339,11 @@ func (d drillOutput) render(w io.Writer) {
 	}
 	g.Render(w)
 	fmt.Fprintf(w, "\nDrill passed in %.1f s: restored rev %d, committed a test edit, and all %d digests match.\n", d.Seconds, d.Rev, len(d.Territories))
+	if d.DecryptedValues == 0 {
+		fmt.Fprintln(w, "The backup has no encrypted values, so no keys were tested. A restore on a new machine still needs a key export.")
+	} else {
+		fmt.Fprintf(w, "Encrypted values decrypted with the key export: %d\n", d.DecryptedValues)
+	}
 }
 
 func backupRestore(c *cli.Env) *cobra.Command {
@@ -346,7 +358,7 @@ that created the backup. It must then be reachable at the address of one of the 
 masters.
 
 ` + restoreHelp,
-		Example: `  tradepost backup restore --config /etc/tradepost/tradepost.yaml --identity backup.key`,
+		Example: `  tradepost backup restore --config /etc/tradepost/tradepost.yaml --identity backup.key --keys tradepost-keys.age --keys-identity escrow.txt`,
 		Args:    cli.WantArgs("[NAME]"),
 	}
 	rf.register(cmd)
@@ -357,6 +369,10 @@ masters.
 		if err != nil {
 			return err
 		}
+		keys, err := rf.readKeys(c)
+		if err != nil {
+			return err
+		}
 		bf.config, bf.scratchDir = rf.config, s.Dir
 		t, m, err := findBackup(cmd.Context(), c, &bf, args)
 		if err != nil {
@@ -364,20 +380,19 @@ masters.
 		}
 		return withUnpackedBackup(cmd.Context(), c, &bf, t, m, func(u *recovery.UnpackedBackup) error {
 			if datadir.HasNode(s.Dir) {
-				return confirmAndRestore(c, cmd, &rf, s, u.Snapshot)
+				return confirmAndRestore(c, cmd, &rf, s, u.Snapshot, keys)
 			}
 			// Run the checks before copying the node identity into s.Dir. Otherwise a refused restore would leave a
 			// startable copy of a master that may still be running.
 			unpacked := s
 			unpacked.Dir = u.Dir
-			if err := checkAndConfirmRestore(cmd.Context(), c, &rf, unpacked, u.Snapshot, s.Dir); err != nil {
+			if err := checkAndConfirmRestore(cmd.Context(), c, &rf, unpacked, u.Snapshot, keys, s.Dir); err != nil {
 				return err
 			}
 			if err := u.InstallIdentity(s.Dir); err != nil {
 				return err
 			}
-			c.Note("Backups do not contain field encryption keys. Restore them with `tradepost operator key import` before you start the master.")
-			return restoreSnapshot(c, cmd, &rf, s, u.Snapshot)
+			return restoreSnapshot(c, cmd, &rf, s, u.Snapshot, keys)
 		})
 	}
 	return cmd

@@ -30,6 +30,9 @@ func checkCommand(c *cli.Env) *cobra.Command {
 node instead. This skips the checks that need a running node, such as the check that a
 read never returns older data than an earlier read.
 
+The checks include decrypting every encrypted value, except on a replica that is stopped
+or has been offline since it started, because it has no keys.
+
 The command does not modify any files. A replica's files are first copied to the
 temporary directory, or within its encrypted directory if disk encryption is enabled, so
 there must be enough free space.
@@ -39,8 +42,8 @@ scripts can distinguish a problem from a check that could not run.
 
 A finding with a territory and a bucket means that the checksum of that group of the
 territory's records is wrong. A running replica detects such corruption and repairs the
-bucket from the masters automatically (see "tradepost status"). If a master has findings,
-replace it.`,
+bucket from the masters automatically (see "tradepost status"). If a master has findings
+of any kind other than "encryption", replace it.`,
 		Example: `  tradepost node check
   tradepost node check --dir /var/lib/tradepost --detailed-exitcode`,
 		Args: cli.WantArgs(),

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -9,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -27,6 +31,9 @@ files are moved aside, not deleted. The data directory stores address flags such
 --sync; for a new directory, pass them to this command. If a restore is interrupted, run
 the same command again.
 
+Backups and snapshots do not contain the field encryption keys. Unless the data directory
+still has them, pass a key export with --keys. The restore is refused if keys are missing.
+
 The masters lose everything committed after the snapshot was taken. Replicas detect this
 automatically: they keep serving, fetch the differences, and resend their own edits that
 the snapshot lacks. Edits made directly on the masters since then are lost; each replica
@@ -35,11 +42,33 @@ logs the ones that it had received. See docs/operations/backup.md for the proced
 // restoreFlags are the flags shared by backup restore and snapshot restore.
 type restoreFlags struct {
 	settingsFlags
-	ignoreRunningMasters, discardNewer bool
+	keyExportFlags
+	ignoreRunningMasters, discardNewer, keysLost bool
+}
+
+// keyExportFlags locate the key exports for a restore or a drill.
+type keyExportFlags struct {
+	exportFiles  []string
+	identityFile string
+}
+
+func (kf *keyExportFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&kf.exportFiles, "keys", nil, `key export file from "tradepost operator key export" (repeatable)`)
+	cmd.Flags().StringVar(&kf.identityFile, "keys-identity", "", "age private key file that decrypts the key export")
+}
+
+// readKeys returns the exported keys, or nil if there are none.
+func (kf *keyExportFlags) readKeys(c *cli.Env) (*fieldcrypt.Ring, error) {
+	if (len(kf.exportFiles) == 0) != (kf.identityFile == "") {
+		return nil, cli.UsageError("--keys", "pass both --keys and --keys-identity")
+	}
+	return cli.ReadKeyExports(c, kf.exportFiles, "--keys-identity", kf.identityFile)
 }
 
 func (rf *restoreFlags) register(cmd *cobra.Command) {
 	rf.settingsFlags.register(cmd)
+	rf.keyExportFlags.register(cmd)
+	cmd.Flags().BoolVar(&rf.keysLost, cli.KeysLostFlag, false, "restore although field encryption keys are missing; their values stay unreadable")
 	cmd.Flags().BoolVar(&rf.ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.Flags().BoolVar(&rf.discardNewer, cli.DiscardNewerFlag, false, cli.DiscardNewerHelp)
 }
@@ -63,22 +92,26 @@ master's machine.
 		if err != nil {
 			return err
 		}
-		return confirmAndRestore(c, cmd, &rf, s, args[0])
+		keys, err := rf.readKeys(c)
+		if err != nil {
+			return err
+		}
+		return confirmAndRestore(c, cmd, &rf, s, args[0], keys)
 	}
 	return cmd
 }
 
-func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string) error {
-	if err := checkAndConfirmRestore(cmd.Context(), c, rf, s, snapshot, s.Dir); err != nil {
+func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string, keys *fieldcrypt.Ring) error {
+	if err := checkAndConfirmRestore(cmd.Context(), c, rf, s, snapshot, keys, s.Dir); err != nil {
 		return err
 	}
-	return restoreSnapshot(c, cmd, rf, s, snapshot)
+	return restoreSnapshot(c, cmd, rf, s, snapshot, keys)
 }
 
-// checkAndConfirmRestore checks that no other master is running and that s.Dir has no newer records than
-// the snapshot, unless flags skip these checks. It then prompts the user to confirm a restore into
-// targetDir.
-func checkAndConfirmRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s config.Settings, snapshot, targetDir string) error {
+// checkAndConfirmRestore checks that no other master is running, that s.Dir has no newer records than the
+// snapshot, and that no keys are missing, unless flags skip these checks. It then prompts the user to
+// confirm a restore into targetDir.
+func checkAndConfirmRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s config.Settings, snapshot string, keys *fieldcrypt.Ring, targetDir string) error {
 	if !rf.ignoreRunningMasters {
 		if err := recovery.CheckNoLiveMasters(ctx, s, snapshot, config.Env{Now: c.Now}); err != nil {
 			return err
@@ -89,13 +122,27 @@ func checkAndConfirmRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s
 			return err
 		}
 	}
+	switch err := recovery.CheckKeys(ctx, s, snapshot, keys); {
+	case crm.CodeOf(err) == recovery.CodeBackupKeysMissing && rf.keysLost:
+		c.Note("Warning: field encryption keys are missing. Do not restart any branch: it may have the last copy. See \"If the keys are lost\" in docs/operations/backup.md.")
+	case crm.CodeOf(err) == recovery.CodeBackupKeysMissing:
+		c.Note("Nothing was restored. If the keys are permanently lost, pass --%s to restore without the encrypted values.", cli.KeysLostFlag)
+		return err
+	case err != nil:
+		return err
+	}
 	return c.Confirm("restore the snapshot into " + targetDir + " and make that node the only master")
 }
 
-func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string) error {
+func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string, keys *fieldcrypt.Ring) error {
 	result, err := recovery.Restore(cmd.Context(), s, snapshot, config.Env{Now: c.Now})
 	if err != nil {
 		return err
+	}
+	if keys != nil { // imported last, so that the keys of records that the restore erased again are never written
+		if err := server.ImportKeys(s.Dir, keys); err != nil {
+			return errors.Join(fmt.Errorf("the data was restored without its keys; run `tradepost operator key import` before you start the master: %w", err), datadir.SaveNetwork(s))
+		}
 	}
 	return finishRestore(c, s, result, rf.serveCommandLine(c, s.Dir, cmd.Flags()))
 }

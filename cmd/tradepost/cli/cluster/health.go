@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
@@ -74,7 +75,10 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	} else {
 		add(preflight.Failure, "node", "Check the node's log and see docs/operations/runbooks.md.", "not ready: %s", s.NotReady)
 	}
-	if s.Ready && !s.FieldEncryption {
+	switch problem := encryptionProblem(s); {
+	case problem != "":
+		add(preflight.Failure, "encrypted fields", "Run tradepost node check for details. If a key is missing, stop a master and run tradepost operator key import. See docs/operations/backup.md.", "%s", problem)
+	case s.Ready && !s.FieldEncryption:
 		add(preflight.Warning, "encrypted fields", "Nodes get the keys from a master. On a restored master, run tradepost operator key import.", "no encryption keys, so values cannot be entered or revealed")
 	}
 	if r := s.ReplicaStatus; r != nil {
@@ -101,6 +105,9 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 		}
 	}
 	if m := s.MasterStatus; m != nil {
+		if m.UnexportedKeys > 0 {
+			add(preflight.Warning, "key export", "Run tradepost operator key export, and store the file separately from the backups.", "no export has the newest field encryption key, so encrypted values would be lost with the masters")
+		}
 		for _, f := range m.Frozen {
 			add(preflight.Warning, fmt.Sprintf("node %d", f.Node), "Run tradepost node thaw --help for instructions.", "frozen; its edits are pending at %s", f.Site)
 		}
@@ -112,4 +119,17 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 		}
 	}
 	return out
+}
+
+// encryptionProblem describes the encrypted values that are unreadable or about to become so. It returns ""
+// if there are none.
+func encryptionProblem(s api.Status) string {
+	var problems []string
+	if s.UnreadableValues > 0 {
+		problems = append(problems, fmt.Sprintf("values that cannot be decrypted: %d", s.UnreadableValues))
+	}
+	if s.OrphanedValues > 0 {
+		problems = append(problems, fmt.Sprintf("values whose key the masters lack: %d; do not restart this node, which has the key only in memory", s.OrphanedValues))
+	}
+	return strings.Join(problems, "; ")
 }

@@ -26,7 +26,7 @@ progress.`,
   tradepost status --addr https://lisbon.example.com -o json`,
 		Args: cli.WantArgs(),
 	}
-	cli.AddDetailedExitCodeFlag(cmd, &detailed, "the node is not ready")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "the node is not ready or has unreadable encrypted values")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
@@ -39,7 +39,7 @@ progress.`,
 		if err := c.Print(cli.NewDetail(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
 			return err
 		}
-		return cli.NeedsReviewIf(detailed && !s.Ready)
+		return cli.NeedsReviewIf(detailed && (!s.Ready || encryptionProblem(s) != ""))
 	}
 	return cmd
 }
@@ -60,7 +60,9 @@ func statusGrid(s api.Status, now time.Time) *cli.Grid {
 		ready = "no: " + s.NotReady
 	}
 	g.Add("ready", ready)
-	if !s.FieldEncryption {
+	if problem := encryptionProblem(s); problem != "" {
+		g.Add("encrypted fields", problem+" (run tradepost doctor)")
+	} else if !s.FieldEncryption {
 		g.Add("encrypted fields", "no keys yet: values cannot be entered or revealed until this node creates the keys (new cluster) or receives them")
 	}
 	if !s.GossipKey.IsZero() {

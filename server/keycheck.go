@@ -1,0 +1,131 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+)
+
+const (
+	// minKeyCheckPause is the shortest pause between two checks with the same keys.
+	minKeyCheckPause = 10 * time.Second
+	// keyCheckPauseFactor is the ratio of that pause to the duration of a check. It limits the checks to 1% of
+	// a core.
+	keyCheckPauseFactor = 100
+)
+
+// A keyChecker verifies in the background that the node can decrypt its encrypted values.
+type keyChecker struct {
+	node   *Node
+	report atomic.Pointer[fieldcrypt.Report] // of the last check; nil before the first
+}
+
+// Run repeats the check until ctx ends: at once if the keys have changed, and after a pause if the data has.
+func (k *keyChecker) Run(ctx context.Context) error {
+	n := k.node
+	var checkedRing *fieldcrypt.Ring
+	var checkedAt dataPosition
+	var next time.Time
+	for ok := true; ok; ok = sleep(ctx, keyPollInterval) {
+		ring, start := n.keys.Ring(), time.Now()
+		if ring == checkedRing && start.Before(next) {
+			continue
+		}
+		if at := n.dataPosition(); ring != checkedRing || at != checkedAt {
+			report, err := k.verify(ctx, ring)
+			if err != nil {
+				n.log().Debug("failed to verify encrypted values; will retry", "error", err)
+				at = dataPosition{}
+			} else {
+				k.report.Store(&report)
+			}
+			checkedRing, checkedAt = ring, at
+		}
+		next = time.Now().Add(max(minKeyCheckPause, keyCheckPauseFactor*time.Since(start)))
+	}
+	return nil
+}
+
+// A dataPosition changes whenever a node's committed data does.
+type dataPosition struct {
+	timeline uint64
+	rev      crm.Rev
+}
+
+func (n *Node) dataPosition() dataPosition {
+	if n.master != nil {
+		s := n.master.Status()
+		return dataPosition{s.Timeline, s.Revision}
+	}
+	s := n.replica.Status()
+	return dataPosition{s.Timeline, s.Cursor}
+}
+
+// verify decrypts the node's values. A replica that has not received any keys since it started has nothing
+// to verify; its status reports that state separately.
+func (k *keyChecker) verify(ctx context.Context, ring *fieldcrypt.Ring) (fieldcrypt.Report, error) {
+	n := k.node
+	if n.replica != nil && ring.Empty() && n.upstreamAddr() == "" {
+		return fieldcrypt.Report{}, nil
+	}
+	return privacy.VerifyEncrypted(ctx, n.backend().Read, ring)
+}
+
+// fillStatus adds the result of the last check to s.
+func (k *keyChecker) fillStatus(s *api.Status) {
+	if report := k.report.Load(); report != nil {
+		s.UnreadableValues, s.OrphanedValues = report.Unreadable(), report.Orphaned
+	}
+}
+
+// findings runs the check now.
+func (k *keyChecker) findings(ctx context.Context) ([]api.Finding, error) {
+	n := k.node
+	if upstream := n.upstreamAddr(); upstream != "" { // a replica that has just connected may not have asked yet
+		if err := n.keySync.fetchFrom(ctx, upstream); err != nil {
+			n.log().Debug("failed to fetch field encryption keys", "error", err)
+		}
+	}
+	report, err := k.verify(ctx, n.keys.Ring())
+	if crm.CodeOf(err) == crm.CodeUnavailable {
+		return nil, nil // the node has no data yet
+	}
+	return encryptionFindings(report), err
+}
+
+// checkMasterKeys verifies that the stopped master in dir can decrypt its encrypted values.
+func checkMasterKeys(ctx context.Context, dir string) ([]api.Finding, error) {
+	ring, ringErr := datadir.ReadKeyring(dir)
+	report, err := recovery.VerifyEncryptedFile(ctx, filepath.Join(dir, "master.db"), ring)
+	if err == nil && report.Unreadable() > 0 {
+		err = ringErr
+	}
+	if err != nil {
+		return nil, err
+	}
+	return encryptionFindings(report), nil
+}
+
+func encryptionFindings(r fieldcrypt.Report) (out []api.Finding) {
+	const kind = "encryption"
+	for _, key := range r.MissingKeys() {
+		out = append(out, api.Finding{Kind: kind, Item: key, Message: "the key is missing; stop a master and run `tradepost operator key import`"})
+	}
+	if r.Corrupt > 0 {
+		out = append(out, api.Finding{Kind: kind, Item: r.FirstCorrupt, Message: fmt.Sprintf("the encrypted value is corrupt (%d in total); enter it again", r.Corrupt)})
+	}
+	if r.Orphaned > 0 {
+		out = append(out, api.Finding{Kind: kind, Item: fmt.Sprintf("encrypted values: %d", r.Orphaned),
+			Message: "the masters lack their key, which this node has only in memory; do not restart this node, and run `tradepost operator key import` on a master"})
+	}
+	return out
+}
