@@ -112,6 +112,17 @@ func (c *Call) AuditReveal(field, reason string) error {
 	return err
 }
 
+// AuditDetail durably logs an additional entry that says what the call is about to grant. The entry's reason
+// is the detail, followed by the caller's reason.
+func (c *Call) AuditDetail(action, detail string) error {
+	if c.auditState.policy == 0 {
+		return nil
+	}
+	e := c.auditEntry()
+	e.Action, e.Reason = action, strings.TrimSuffix(detail+": "+e.Reason, ": ")
+	return c.App.cfg.Audit.Write(e)
+}
+
 // AuditExport durably logs that the entity's records are about to be exported, together with the records disclosed
 // since the previous AuditExport. It fails if the caller has exceeded the export quota.
 func (c *Call) AuditExport(entity string, records []*crm.Record) error {

@@ -33,6 +33,7 @@ type Metrics struct {
 	lagSeconds, lagEntries, appliedIndex                 prometheus.Gauge
 	sessions                                             prometheus.Gauge
 	peerLag, peerAge, peerFrozen                         *prometheus.GaugeVec
+	leaseRemaining, leaseTerm                            *prometheus.GaugeVec
 	syncBytes, itemsSent, refused                        *prometheus.CounterVec
 	ackDuration, rtt                                     *prometheus.HistogramVec
 	handshakes, conflicts                                *prometheus.CounterVec
@@ -71,6 +72,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		peerLag:              meter.Gauges("replication_peer_lag_entries", "Revisions by which a site's replica lags this master, according to its last report to any master or relay.", "peer_site"),
 		peerAge:              meter.Gauges("replication_peer_age_seconds", "Time since any master last had contact with a site's replica, directly or through a relay; +Inf if never.", "peer_site"),
 		peerFrozen:           meter.Gauges("node_frozen", "1 while a site's replica is frozen because its history forked.", "peer_site"),
+		leaseRemaining:       meter.Gauges("site_lease_seconds", "Time until a site's replica becomes read-only, estimated from its last contact and ignoring extension codes; negative afterward.", "peer_site"),
+		leaseTerm:            meter.Gauges("site_lease_term_seconds", "Length of the offline lease that a site's replica last received.", "peer_site"),
 		syncBytes:            meter.Counters("replication_bytes_total", "Compressed bytes transferred in sync sessions, excluding TLS overhead.", "peer_site", "dir"),
 		itemsSent:            meter.Counters("replication_items_total", "Records sent to replicas.", "kind"),
 		refused:              meter.InitSeries(meter.Counters("replication_refused_total", "Rejected replica connections and frames, by error code.", "reason"), refusalReasons...),
@@ -90,7 +93,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 	m.scrape = meter.NewScrape(attempts, m.raft.collector(), m.fsyncDuration, m.timeline, m.protocol, m.clusterVersion, m.auditInconsistencies, m.isLeader, m.hasLeader, m.term, m.leaderChanges, m.proposeDuration, m.applyDuration, m.appendDuration, m.commitDuration, m.batchSize,
 		m.lagSeconds, m.lagEntries, m.appliedIndex, m.sessions, m.peerLag, m.syncBytes, m.itemsSent, m.refused, m.ackDuration, m.rtt,
-		m.conflicts, m.openReviews, m.stateHashMismatches, m.frozen, m.panicked, m.backupTimestamp, m.repairs, m.verifiedLogRanges, m.quarantines, m.peerAge, m.peerFrozen)
+		m.conflicts, m.openReviews, m.stateHashMismatches, m.frozen, m.panicked, m.backupTimestamp, m.repairs, m.verifiedLogRanges, m.quarantines, m.peerAge, m.peerFrozen,
+		m.leaseRemaining, m.leaseTerm)
 	if reg != nil {
 		reg.MustRegister(m.scrape)
 	}
@@ -196,7 +200,7 @@ func (m *Master) updateReplicaGauges() error {
 		metrics.peerAge.WithLabelValues(r.Site).Set(secondsSince(r.LastSeen, m.now()))
 		metrics.peerFrozen.WithLabelValues(r.Site).Set(meter.BoolValue(r.Frozen != ""))
 	}
-	return err
+	return errors.Join(err, m.updateLeaseGauges(list))
 }
 
 // updateClusterGauges sets the cluster-wide gauges from the committed state.

@@ -27,7 +27,7 @@ const (
 	trimInterval = time.Hour
 	// maxOfflineForTrim is how long a replica may be offline before trimming stops waiting for it. When it
 	// reconnects it receives a full copy of its data, and its edits are accepted as usual.
-	maxOfflineForTrim = 90 * 24 * time.Hour
+	maxOfflineForTrim = auth.MaxOfflineDays * 24 * time.Hour
 	// reportsPerEntry keeps a ReportsEntry well below MaxEntry.
 	reportsPerEntry = 4096
 )

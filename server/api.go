@@ -47,8 +47,10 @@ func (n *Node) apiConfig() httpapi.Config {
 	}
 	if n.replica != nil {
 		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }
+		c.Fleet.Lease = n.lease
 		return c
 	}
+	c.Fleet.CA = n.master.CA()
 	c.Masters = operator{n.master, n}
 	c.CreateJoinToken, c.Thaw = n.createToken, n.master.Thaw
 	c.Backups = &httpapi.Backups{Write: n.writeBackup, Announce: n.announceBackup, Scheduler: n.backups}

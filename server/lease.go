@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/audit"
@@ -37,9 +38,10 @@ const (
 
 // A lease tracks a replica's offline lease: a statement, signed by a master, that lets the replica rely on
 // its copy of the permissions for a limited time. It is stored in lease.json in the data directory:
-// {"lease": the signed text, "age_ms": …, "at": RFC 3339}.
+// {"lease": the signed text, "age_ms": …, "at": RFC 3339, "extension": the last extension code}.
 type lease struct {
 	path           string
+	node           crm.NodeID
 	site           string
 	ca             *x509.Certificate
 	replica        *replica.Replica
@@ -53,6 +55,7 @@ type lease struct {
 	mu                sync.Mutex // protects the fields below
 	timer             auth.LeaseTimer
 	signedText        string                // the current lease, as the master signed it
+	extensionCode     string                // the code that extended the current lease; "" if none
 	savedAt           time.Time             // when the file was last written
 	lastLeaseByMaster map[crm.NodeID]string // the last lease seen in each master's record
 }
@@ -61,10 +64,11 @@ type leaseFile struct {
 	Lease     string    `json:"lease"`
 	AgeMillis int64     `json:"age_ms"`
 	At        time.Time `json:"at"`
+	Extension string    `json:"extension,omitempty"`
 }
 
 func (n *Node) openLease(ca *x509.Certificate) error {
-	l := &lease{path: n.settings.DataPath("lease.json"), site: n.id.Site, ca: ca, replica: n.replica, auditLog: n.audit, now: n.env.Now, log: n.log(), lastLeaseByMaster: map[crm.NodeID]string{},
+	l := &lease{path: n.settings.DataPath("lease.json"), node: n.id.Node, site: n.id.Site, ca: ca, replica: n.replica, auditLog: n.audit, now: n.env.Now, log: n.log(), lastLeaseByMaster: map[crm.NodeID]string{},
 		rejectedLeases: meter.InitSeries(meter.Counters("leases_refused_total", "Leases that this node rejected as forged, replayed or expired.", "code"), auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired)}
 	if err := l.load(); err != nil {
 		return err
@@ -101,6 +105,13 @@ func (l *lease) load() error {
 	}
 	if err != nil {
 		l.log.Warn("the lease file is corrupt; using the lease from the masters' node records", "file", l.path, "error", err)
+		return nil
+	}
+	if f.Extension != "" {
+		l.extensionCode = f.Extension
+		if l.timer.Extended, err = l.timer.VerifyExtension(l.node, f.Extension); err != nil {
+			l.log.Warn("ignoring the invalid extension code in the lease file", "file", l.path, "error", err)
+		}
 	}
 	return nil
 }
@@ -125,6 +136,8 @@ type leaseStatus struct {
 	hasLease  bool          // the node has received a lease, which may have expired
 	remaining time.Duration // time until expiry; negative after expiry
 	age       time.Duration // time since the lease was signed
+	term      time.Duration // how long the node stays readable after expiry
+	id        auth.LeaseID
 }
 
 // refresh updates the age of the current lease and adopts the newest lease that the masters have signed.
@@ -142,10 +155,12 @@ func (l *lease) refresh() leaseStatus {
 			l.recordRejection(update.masterID, now, err)
 			continue
 		}
-		l.signedText = update.signedText
+		l.signedText, l.extensionCode = update.signedText, ""
 	}
 	if l.timer.Number != 0 && (l.timer.Number != previousNumber || now.Sub(l.savedAt).Abs() >= leaseSaveInterval) {
-		l.save(now)
+		if err := l.save(l.timer, l.extensionCode); err != nil {
+			l.log.Warn("failed to save the lease", "error", err)
+		}
 	}
 	return l.statusLocked()
 }
@@ -211,22 +226,67 @@ func (l *lease) recordRejection(masterID crm.NodeID, now time.Time, reason error
 	}
 }
 
-func (l *lease) save(now time.Time) {
-	b, err := json.Marshal(leaseFile{l.signedText, l.timer.Age.Milliseconds(), now.UTC().Round(0)})
+// save writes the lease file. The caller must hold mu.
+func (l *lease) save(t auth.LeaseTimer, extensionCode string) error {
+	b, err := json.Marshal(leaseFile{l.signedText, t.Age.Milliseconds(), t.UpdatedAt.UTC().Round(0), extensionCode})
 	if err == nil {
 		err = atomicfile.Write(l.path, append(b, '\n'), 0o600)
 	}
-	if err != nil {
-		l.log.Warn("failed to save the lease", "error", err)
-		return
+	if err == nil {
+		l.savedAt = t.UpdatedAt
 	}
-	l.savedAt = now
+	return err
+}
+
+// Extend implements fleet.Lease.
+func (l *lease) Extend(code string, record func(auth.LeaseID, time.Time) error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.timer.Advance(l.localAndMasterTime())
+	s, extended := l.statusLocked(), l.timer
+	if !s.hasLease {
+		return &crm.Error{Code: auth.CodeExtensionInvalid, Item: "code", Message: "this node has not received a lease yet and needs no extension"}
+	}
+	if err := extended.Extend(l.node, l.site, code); err != nil {
+		return err
+	}
+	if err := record(s.id, extended.SignedAt.Add(extended.Extended)); err != nil {
+		return err
+	}
+	if err := l.save(extended, code); err != nil {
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "extend lease", Item: "lease.json", Message: "the extension could not be saved: check the node's disk and enter the code again", Err: err}
+	}
+	l.timer, l.extensionCode = extended, code
+	return nil
+}
+
+// Status implements fleet.Lease.
+func (l *lease) Status() *api.LeaseStatus {
+	s := l.status()
+	if !s.hasLease {
+		return nil
+	}
+	return &api.LeaseStatus{ID: s.id.String(), State: s.String(), RemainingSeconds: s.remaining.Seconds(), ReadRemainingSeconds: (s.remaining + s.term).Seconds(), Warning: s.warning()}
+}
+
+// warning explains every state except auth.LeaseOpen.
+func (s leaseStatus) warning() string {
+	const remedy = "; reconnect it or ask head office for an extension code"
+	switch s.LeaseState {
+	case auth.LeaseExpiring:
+		return "the offline lease expires in " + formatPeriod(s.remaining) + ", and the branch then becomes read-only" + remedy
+	case auth.LeaseReadOnly:
+		return "the offline lease has expired: the branch is read-only, and locks in " + formatPeriod(s.remaining+s.term) + remedy
+	case auth.LeaseLocked:
+		return "the offline lease has expired: the branch is locked" + remedy
+	}
+	return ""
 }
 
 // statusLocked returns the status without advancing the lease's age, and logs a change of state. The
 // caller must hold mu.
 func (l *lease) statusLocked() leaseStatus {
-	s := leaseStatus{hasLease: l.timer.Number != 0, age: l.timer.Age}
+	s := leaseStatus{hasLease: l.timer.Number != 0, age: l.timer.Age, term: l.timer.Term(l.site), id: auth.LeaseID{Node: l.node, SignedAt: l.timer.SignedAt}}
 	s.LeaseState, s.remaining = l.timer.State(l.site)
 	if previous := auth.LeaseState(l.lastState.Swap(uint32(s.LeaseState))); previous != s.LeaseState {
 		l.log.Warn("lease state changed", "state", s.LeaseState, "previous", previous)
@@ -252,16 +312,24 @@ func (l *lease) checkAccess(deniedState auth.LeaseState) error {
 	if s.LeaseState < deniedState {
 		return nil
 	}
-	reason := fmt.Sprintf("this branch has had no contact with head office for over %s", formatHours(s.age))
+	reason := fmt.Sprintf("this branch has had no contact with head office for over %s", formatPeriod(s.age))
 	if s.LeaseState == auth.LeaseLocked {
-		return &crm.Error{Code: crm.CodeLeaseLocked, Item: l.site, Message: reason + " and cannot verify your permissions: records are hidden until it is back online, and no saved changes are lost"}
+		return &crm.Error{Code: crm.CodeLeaseLocked, Item: l.site, Message: reason + " and cannot verify your permissions: records are hidden until it is back online or an extension code is entered, and no saved changes are lost"}
 	}
-	return &crm.Error{Code: crm.CodeLeaseExpired, Item: l.site, Message: reason + " and cannot verify your permissions: records are read-only until it is back online; changes saved earlier are kept and will be synced"}
+	return &crm.Error{Code: crm.CodeLeaseExpired, Item: l.site, Message: reason + " and cannot verify your permissions: records are read-only until it is back online or an extension code is entered; changes saved earlier are kept and will be synced"}
 }
 
-func formatHours(d time.Duration) string {
-	if n := int(d.Hours()); n != 1 {
-		return fmt.Sprintf("%d hours", n)
+// formatPeriod formats d in days, hours or minutes, rounded down.
+func formatPeriod(d time.Duration) string {
+	switch hours := int(d.Hours()); {
+	case hours >= 48:
+		return fmt.Sprintf("%d days", hours/24)
+	case hours >= 2:
+		return fmt.Sprintf("%d hours", hours)
+	case hours == 1:
+		return "an hour"
+	case d >= 2*time.Minute:
+		return fmt.Sprintf("%d minutes", int(d.Minutes()))
 	}
-	return "an hour"
+	return "a minute"
 }

@@ -24,8 +24,8 @@ func TestLease(t *testing.T) { inVirtualTime(t, testLease) }
 func testLease(t *testing.T) {
 	master, replica := newPair(t)
 	checkOpen := func(l *lease) error {
-		if s := l.refresh(); !s.hasLease || s.LeaseState != auth.LeaseOpen || s.remaining.Hours() < 23 {
-			return fmt.Errorf("got lease %+v, want an open one with at least 23 hours remaining", s)
+		if s := l.refresh(); !s.hasLease || s.LeaseState != auth.LeaseOpen || s.remaining.Hours() < 719 {
+			return fmt.Errorf("got lease %+v, want an open one with at least 719 hours remaining", s)
 		}
 		return nil
 	}
@@ -131,7 +131,7 @@ func testLeaseExpired(t *testing.T) {
 	operator, ana := &http.Client{}, &http.Client{Jar: jar}
 	account := "/api/v1/account/" + saved.Item.ID
 
-	ageLease(25 * time.Hour)
+	ageLease(31 * 24 * time.Hour)
 	request(ana, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"gravel umbrella sonata"}`, 201, "ana")
 	for _, browser := range []*http.Client{operator, ana} {
 		for _, call := range [][3]string{
@@ -152,7 +152,7 @@ func testLeaseExpired(t *testing.T) {
 		{Field: crm.ReviewKind, Value: crm.ChoiceValue(crm.KindAlert)}, {Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")}, {Field: crm.ReviewNode, Value: crm.IntegerValue(int64(lisbon.id.Node))}}}}})
 	must(t, err)
 
-	ageLease(24 * time.Hour)
+	ageLease(30 * 24 * time.Hour)
 	request(ana, "GET", account, "", 503, "lease_locked")
 	request(ana, "DELETE", "/api/v1/session", "", 204, "")
 	var status api.Status

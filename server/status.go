@@ -23,9 +23,7 @@ func (n *Node) Status(context.Context) (api.Status, error) {
 		if encDir, err := fscrypt.Find(n.settings.Dir, nil); encDir != nil && err == nil {
 			s.DiskEncryption = encDir.KeyID().String()
 		}
-		if l := n.lease.status(); l.hasLease {
-			s.Lease = &api.LeaseStatus{State: l.String(), RemainingSeconds: l.remaining.Seconds()}
-		}
+		s.Lease = n.lease.Status()
 	}
 	if err := n.backend().Ready(); err != nil {
 		s.NotReady = err.Error()

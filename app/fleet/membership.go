@@ -105,7 +105,7 @@ func RenameTerritory(ctx context.Context, c *app.Call, in RenameTerritoryInput) 
 // is a master. Masters must be removed through Raft, which protects the quorum.
 func RemoveReplica(ctx context.Context, c *app.Call, in Node) (app.Written, error) {
 	return changeMembership(ctx, c, "node.remove", func(rd *app.Reader) ([]crm.Op, error) {
-		node, err := find(rd, crm.EntityNode, crm.NodeNumber, crm.IntegerValue(int64(in.Node)), "no such node; run `tradepost node list` to see all nodes")
+		node, err := findNode(rd, in.Node)
 		switch {
 		case err != nil:
 			return nil, err
@@ -169,6 +169,10 @@ func siteCells(rd *app.Reader, s api.SiteSettings, granted []string) (cells []cr
 		cells = append(cells, crm.Input{Field: crm.SiteLeaseHours, Value: crm.IntegerValue(int64(*s.LeaseHours))})
 	}
 	return cells, nil
+}
+
+func findNode(rd *app.Reader, n crm.NodeID) (*crm.Record, error) {
+	return find(rd, crm.EntityNode, crm.NodeNumber, crm.IntegerValue(int64(n)), "no such node; run `tradepost node list` to see all nodes")
 }
 
 func findSite(rd *app.Reader, name string) (*crm.Record, error) {

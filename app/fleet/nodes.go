@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 // A Member is the runtime state of another node, as observed by this one. Zero values mean unknown.
@@ -37,6 +38,10 @@ type Service struct {
 	Members func(ctx context.Context) ([]Member, error)
 	// Hints returns the health and distance of the nodes for a client at a site. It may be nil.
 	Hints func(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint
+	// CA issues extension codes. It is nil on a replica.
+	CA *auth.CA
+	// Lease is nil on a master.
+	Lease Lease
 }
 
 // A Node is the input of a use case about one node.

@@ -22,7 +22,7 @@ type NodeHealth struct {
 	Pending              int       `json:"pending,omitempty"`         // edits that the masters have not committed
 	OldestPending        time.Time `json:"oldest_pending,omitzero"`   // when the oldest pending edit was made
 	Diverged             bool      `json:"diverged,omitempty"`        // some records differ from the masters' and are being repaired
-	Lease                string    `json:"lease,omitempty" enum:"open,read_only,locked"`
+	Lease                string    `json:"lease,omitempty" enum:"open,expiring,read_only,locked"`
 	LeaseSeconds         float64   `json:"lease_seconds,omitempty"` // time until the node becomes read-only; negative once it is
 	Records              int       `json:"records,omitempty"`       // excluding the cluster's system records
 	DiskUsed             int64     `json:"disk_used,omitempty"`     // size of the data directory in bytes
@@ -112,7 +112,9 @@ type WriteResult struct {
 
 // Health is the response to a successful liveness or readiness check.
 type Health struct {
-	Status string `json:"status" enum:"live,ready"`
+	Status  string `json:"status" enum:"live,ready"`
+	Lease   string `json:"lease,omitempty" enum:"open,expiring,read_only,locked" doc:"State of a replica's offline lease"`
+	Warning string `json:"warning,omitempty" doc:"Set when the lease is about to expire or has expired"`
 }
 
 // A JoinTokenRequest asks for a token that lets one new node join.

@@ -8,7 +8,7 @@ type SiteSettings struct {
 	Language      *string   `json:"language,omitempty"`       // BCP 47 tag
 	TimeZone      *string   `json:"time_zone,omitempty"`      // IANA name
 	HomeTerritory *string   `json:"home_territory,omitempty"` // code of the territory for new records that belong to no account
-	LeaseHours    *int      `json:"lease_hours,omitempty"`    // 1 to 72
+	LeaseHours    *int      `json:"lease_hours,omitempty"`    // 1 to 1440
 	SignInFor     *[]string `json:"signin_for,omitempty"`     // names of the sites whose users may also sign in at this site
 }
 

@@ -90,12 +90,6 @@ type ReplicaStatus struct {
 	Target                  crm.Rev           `json:"target,omitempty"`             // the revision at which that catch-up or bootstrap will finish
 }
 
-// A LeaseStatus says what the lease signed by the masters currently allows at the node.
-type LeaseStatus struct {
-	State            string  `json:"state" enum:"open,read_only,locked"`
-	RemainingSeconds float64 `json:"remaining_seconds"` // time until the node becomes read-only; negative once it is
-}
-
 // A CandidateStatus is a possible upstream for this node.
 type CandidateStatus struct {
 	Address   string  `json:"address"`

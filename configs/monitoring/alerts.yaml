@@ -34,13 +34,13 @@ groups:
           impact: "After expiry, other nodes or browsers refuse to connect to this node."
           description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically. ca: every node depends on the CA, and it cannot be rotated; see docs/operations/cluster.md."
       - alert: LeaseExpiring
-        expr: tradepost_lease_seconds < 6 * 3600 and on (instance) tradepost_replication_lag_seconds > 900 or tradepost_lease_seconds < 600
+        expr: max by (job, peer_site) (tradepost_site_lease_seconds) < max by (job, peer_site) (tradepost_site_lease_term_seconds) / 4
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "The offline lease of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          impact: "The site is about to become read-only."
-          description: "A replica cannot confirm permissions without contact with the masters. When its lease expires it becomes read-only, and after another lease period it also refuses reads. Run `tradepost status` on the node to see the last error, and restore the connection. If the node is connected, no master is signing leases: check that the cluster has a leader."
+          summary: "The offline lease of {{ $labels.peer_site }} is about to expire or has expired"
+          impact: "When the lease expires the site becomes read-only, and after another lease period it also refuses reads."
+          description: "Less than a quarter of the lease is left. Restore the site's connection; `tradepost status` on its node shows the last error. If that takes longer, ask the site for its lease ID and read it a code from `tradepost node lease issue-code`. The masters cannot see whether a code was entered, so silence this alert until shortly before the extension ends. If the node is connected, no master is signing leases: check that the cluster has a leader."
       - record: instance_db:tradepost_store_fsync_seconds:p99_5m
         expr: histogram_quantile(0.99, sum by (job, instance, db, le) (rate(tradepost_store_fsync_duration_seconds_bucket[5m])))
       - alert: SlowFsync

@@ -569,6 +569,16 @@
   labels: [method, outcome]
   roles: [master, replica]
   help: Sign-in and reauthentication attempts.
+- name: tradepost_site_lease_seconds
+  type: gauge
+  labels: [peer_site]
+  roles: [master]
+  help: Time until a site's replica becomes read-only, estimated from its last contact and ignoring extension codes; negative afterward.
+- name: tradepost_site_lease_term_seconds
+  type: gauge
+  labels: [peer_site]
+  roles: [master]
+  help: Length of the offline lease that a site's replica last received.
 - name: tradepost_state_diverged_age_seconds
   type: gauge
   labels: []

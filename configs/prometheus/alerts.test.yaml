@@ -84,10 +84,10 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="CertExpiryImminent",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
-          values: 7200+0x6
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 1000+0x6
+        - series: tradepost_site_lease_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 640000+0x6
+        - series: tradepost_site_lease_term_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 2592000+0x6
       interval: 1m
       name: LeaseExpiring fires
       promql_expr_test:
@@ -96,10 +96,10 @@ tests:
             - value: 1
           expr: count(ALERTS{alertname="LeaseExpiring",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
-          values: 7200+0x6
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 5+0x6
+        - series: tradepost_site_lease_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 660000+0x6
+        - series: tradepost_site_lease_term_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 2592000+0x6
       interval: 1m
       name: LeaseExpiring is silent
       promql_expr_test:
@@ -108,8 +108,10 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="LeaseExpiring",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
-          values: 500+0x6
+        - series: tradepost_site_lease_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: -500+0x6
+        - series: tradepost_site_lease_term_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 3600+0x6
       interval: 1m
       name: LeaseExpiring fires
       promql_expr_test:
@@ -118,8 +120,10 @@ tests:
             - value: 1
           expr: count(ALERTS{alertname="LeaseExpiring",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
-          values: 700+0x6
+        - series: tradepost_site_lease_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 3150+0x6
+        - series: tradepost_site_lease_term_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 3600+0x6
       interval: 1m
       name: LeaseExpiring is silent
       promql_expr_test:

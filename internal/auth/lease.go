@@ -9,23 +9,26 @@ import (
 	"time"
 
 	"golang.org/x/mod/sumdb/note"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // Limits of a site's lease duration, in hours.
 const (
 	MinLeaseHours     = 1
-	DefaultLeaseHours = 24
-	MaxLeaseHours     = 72
+	DefaultLeaseHours = 30 * 24
+	MaxLeaseHours     = 60 * 24 // reads then end within the 121 days for which a node certificate is always still valid
 )
 
 // A Lease is a master's signed statement that replicas may rely on the permissions committed before it.
 // Leases are replicated in order with permission changes, so a node that has a lease also has all earlier
 // permission changes, even if it syncs through a relay.
 type Lease struct {
-	Number      int64          // see [Lease.NextNumber]
-	SignedAt    time.Time      // when it was signed, UTC, in whole seconds
-	HoursBySite map[string]int // duration by site; other sites get [DefaultLeaseHours]
-	Signer      Identity       // the signer; set by ReadLease
+	Number      int64                 // see [Lease.NextNumber]
+	SignedAt    time.Time             // when it was signed, UTC, in whole seconds
+	HoursBySite map[string]int        // duration by site; other sites get [DefaultLeaseHours]
+	Anchors     map[crm.NodeID][]byte // by replica; see [CA.LeaseAnchor]
+	Signer      Identity              // the signer; set by ReadLease
 }
 
 // NextNumber returns the number of the lease that follows l at the given time. Numbers always increase,
@@ -34,8 +37,10 @@ func (l Lease) NextNumber(at time.Time) int64 { return max(at.Unix(), l.Number+1
 
 // Term returns how long a site may rely on its permissions without a newer lease. After the first term the
 // site is read-only, and after a second term it is locked.
-func (l Lease) Term(site string) time.Duration {
-	hours := l.HoursBySite[site]
+func (l Lease) Term(site string) time.Duration { return LeaseTerm(l.HoursBySite[site]) }
+
+// LeaseTerm returns the term for a site's setting, where 0 means the default.
+func LeaseTerm(hours int) time.Duration {
 	if hours == 0 {
 		hours = DefaultLeaseHours
 	}
@@ -44,19 +49,20 @@ func (l Lease) Term(site string) time.Duration {
 
 // leaseJSON is the encoded form of a lease: one line of JSON, which a master signs as a note.
 type leaseJSON struct {
-	Version     int            `json:"lease"`
-	Cluster     string         `json:"cluster"`
-	Number      int64          `json:"number"`
-	From        time.Time      `json:"from"`
-	Hours       map[string]int `json:"hours,omitempty"`
-	Certificate []byte         `json:"certificate"` // the signer's certificate, DER
+	Version     int                   `json:"lease"`
+	Cluster     string                `json:"cluster"`
+	Number      int64                 `json:"number"`
+	From        time.Time             `json:"from"`
+	Hours       map[string]int        `json:"hours,omitempty"`
+	Anchors     map[crm.NodeID][]byte `json:"anchors,omitempty"`
+	Certificate []byte                `json:"certificate"` // the signer's certificate, DER
 }
 
 const leaseVersion = 1
 
 // SignLease returns the lease as text, signed by n.
 func (n *NodeCert) SignLease(l Lease) (string, error) {
-	line, err := json.Marshal(leaseJSON{leaseVersion, n.Identity.Cluster, l.Number, l.SignedAt.UTC().Truncate(time.Second), l.HoursBySite, n.CurrentCert().Raw})
+	line, err := json.Marshal(leaseJSON{leaseVersion, n.Identity.Cluster, l.Number, l.SignedAt.UTC().Truncate(time.Second), l.HoursBySite, l.Anchors, n.CurrentCert().Raw})
 	if err != nil {
 		return "", err
 	}
@@ -102,7 +108,7 @@ func ReadLease(signed string, ca *x509.Certificate) (Lease, error) {
 	if err != nil {
 		return Lease{}, invalidLeaseError(err)
 	}
-	return Lease{Number: payload.Number, SignedAt: payload.From.UTC(), HoursBySite: payload.Hours, Signer: signer}, nil
+	return Lease{Number: payload.Number, SignedAt: payload.From.UTC(), HoursBySite: payload.Hours, Anchors: payload.Anchors, Signer: signer}, nil
 }
 
 func invalidLeaseError(err error) error {
@@ -114,6 +120,7 @@ func invalidLeaseError(err error) error {
 type LeaseTimer struct {
 	Lease                   // SignedAt is zero until the first lease arrives
 	Age       time.Duration // time since the lease was signed
+	Extended  time.Duration // the age until which an extension code allows edits; 0 without one
 	UpdatedAt time.Time     // when Age was last updated, on the node's clock
 }
 
@@ -133,14 +140,15 @@ func (t *LeaseTimer) Advance(now, masterTime time.Time) {
 }
 
 // Renew replaces the lease with l. It returns [CodeLeaseReplayed] if l is not newer, and
-// [CodeLeaseExpired] if l is so old that the site would be locked. See Advance for now and masterTime.
+// [CodeLeaseExpired] if l is so old that the site would be locked. A node without a lease accepts such
+// a lease, or losing the lease file would unlock it. Renew ends any extension. See Advance for now and masterTime.
 func (t *LeaseTimer) Renew(l Lease, site string, now, masterTime time.Time) error {
 	if l.Number <= t.Number {
 		return newError(CodeLeaseReplayed, "the lease of %s is not newer than this node's lease of %s: an old record was replayed", formatTime(l.SignedAt), formatTime(t.SignedAt))
 	}
 	next := LeaseTimer{Lease: l, Age: max(0, now.Sub(l.SignedAt)), UpdatedAt: now}
 	next.Advance(now, masterTime)
-	if next.Age >= 2*l.Term(site) {
+	if t.Number != 0 && next.Age >= 2*l.Term(site) {
 		return newError(CodeLeaseExpired, "the lease of %s has expired: check that the masters are running and have a leader", formatTime(l.SignedAt))
 	}
 	*t = next
@@ -153,21 +161,24 @@ type LeaseState uint8
 // Lease states.
 const (
 	LeaseOpen     LeaseState = iota
+	LeaseExpiring            // less than a quarter of the term remains
 	LeaseReadOnly            // the lease has expired
 	LeaseLocked              // the lease expired at least one full term ago
 )
 
 // String returns the state's name in the API.
-func (s LeaseState) String() string { return [...]string{"open", "read_only", "locked"}[s] }
+func (s LeaseState) String() string { return [...]string{"open", "expiring", "read_only", "locked"}[s] }
 
 // State returns the site's lease state and the time remaining, which is negative after expiry. A node that
 // has never had a lease is in state LeaseOpen.
 func (t *LeaseTimer) State(site string) (LeaseState, time.Duration) {
 	term := t.Term(site)
-	remaining := term - t.Age
+	remaining := max(term, t.Extended) - t.Age
 	switch {
-	case t.SignedAt.IsZero() || remaining > 0:
+	case t.SignedAt.IsZero() || remaining >= term/4:
 		return LeaseOpen, remaining
+	case remaining > 0:
+		return LeaseExpiring, remaining
 	case remaining > -term:
 		return LeaseReadOnly, remaining
 	}

@@ -17,12 +17,12 @@ func mustLease(tb testing.TB, n *NodeCert, l Lease) string {
 
 func TestLease_RoundTrip(t *testing.T) {
 	ca := mustCA(t, cluster)
-	text := mustLease(t, mustNodeCert(t, ca, RoleMaster, 1), Lease{Number: 7, SignedAt: epoch, HoursBySite: map[string]int{"lisbon": 72, "porto": 1, "ship": 999}})
+	text := mustLease(t, mustNodeCert(t, ca, RoleMaster, 1), Lease{Number: 7, SignedAt: epoch, HoursBySite: map[string]int{"lisbon": 72, "porto": 1, "ship": 9999}})
 	l, err := ReadLease(text, ca.Cert)
 	if err != nil || !l.SignedAt.Equal(epoch.Truncate(time.Second)) || l.Signer.Node != 1 || l.Number != 7 {
 		t.Fatalf("got %+v, %v", l, err)
 	}
-	for site, want := range map[string]time.Duration{"lisbon": 72 * time.Hour, "porto": time.Hour, "madrid": 24 * time.Hour, "ship": 72 * time.Hour} {
+	for site, want := range map[string]time.Duration{"lisbon": 72 * time.Hour, "porto": time.Hour, "madrid": 30 * day, "ship": 60 * day} {
 		if got := l.Term(site); got != want {
 			t.Errorf("Term(%q) = %s, want %s", site, got, want)
 		}
@@ -67,9 +67,9 @@ func TestLeaseTimer_Degrades(t *testing.T) {
 	for _, step := range []struct {
 		after time.Duration
 		want  LeaseState
-	}{{0, LeaseOpen}, {24*time.Hour - time.Second, LeaseOpen}, {24 * time.Hour, LeaseReadOnly}, {48*time.Hour - time.Second, LeaseReadOnly}, {48 * time.Hour, LeaseLocked}, {9000 * time.Hour, LeaseLocked}} {
+	}{{0, LeaseOpen}, {22 * day, LeaseOpen}, {23 * day, LeaseExpiring}, {30*day - time.Second, LeaseExpiring}, {30 * day, LeaseReadOnly}, {60*day - time.Second, LeaseReadOnly}, {60 * day, LeaseLocked}, {9000 * time.Hour, LeaseLocked}} {
 		timer.Advance(epoch.Add(step.after), time.Time{})
-		if got, remaining := timer.State("lisbon"); got != step.want || remaining != 24*time.Hour-step.after {
+		if got, remaining := timer.State("lisbon"); got != step.want || remaining != 30*day-step.after {
 			t.Errorf("after %s the node is %s and has %s left, want %s", step.after, got, remaining, step.want)
 		}
 	}
@@ -84,7 +84,7 @@ func TestLeaseTimer_Degrades(t *testing.T) {
 // TestLeaseTimer_Clocks checks that setting the clock back does not extend a lease, and that a fast clock
 // does not shorten it while the node is connected.
 func TestLeaseTimer_Clocks(t *testing.T) {
-	timer := LeaseTimer{Lease: Lease{SignedAt: epoch}, UpdatedAt: epoch}
+	timer := LeaseTimer{Lease: Lease{SignedAt: epoch, HoursBySite: map[string]int{"lisbon": 24}}, UpdatedAt: epoch}
 	timer.Advance(epoch.Add(20*time.Hour), time.Time{})
 	for range 3 {
 		timer.Advance(epoch, time.Time{})
@@ -107,7 +107,7 @@ func TestLeaseTimer_Clocks(t *testing.T) {
 
 func TestLeaseTimer_RejectsOldLeases(t *testing.T) {
 	timer := LeaseTimer{Lease: Lease{Number: 5, SignedAt: epoch}, UpdatedAt: epoch, Age: time.Hour}
-	later := epoch.Add(100 * time.Hour)
+	later := epoch.Add(100 * day)
 	for name, c := range map[string]struct {
 		number int64
 		code   string

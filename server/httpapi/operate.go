@@ -32,6 +32,7 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("GET /readyz", "ready", anyone, app.AuditDenials, handleNoInput(s.ready), "Check that the node can serve"),
 		newRoute("GET /metrics", "metrics", metricsPermission, app.AuditDenials, metrics, "Get metrics for Prometheus", whileLocked),
 		newRoute("GET /api/v1/status", "get_status", staff, app.AuditDenials, handleNoInput(c.Status), "Get the status of this node", whileLocked),
+		newRoute("POST /api/v1/status/lease/extend", "extend_lease", staff, app.AuditAction, handleCall(c.Fleet.ExtendLease), "Extend this replica's offline lease with a code from head office", whileLocked),
 		newRoute("GET /api/v1/status/profile", "get_profile", admins, app.AuditRead, handleCall(captureProfile).withMediaTypes(mediaBytes), "Get a profile of the process, for go tool pprof", noDeadline),
 		newRoute("GET /api/v1/status/gossip", "get_gossip", admins, app.AuditRead, clusterOnly(handleNoInput(func(context.Context) (api.GossipStatus, error) { return c.Peering.Gossip(), nil })), "List the gossip members and keys"),
 		newRoute("GET /api/v1/status/certificates", "list_certificates", admins, app.AuditRead, clusterOnly(handleList(func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() })), "List the certificates of this node and of the cluster's CA"),
@@ -47,6 +48,7 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("GET /api/v1/nodes/{node}/holdings", "get_node_holdings", admins, app.AuditRead, handleRead("list", fleet.Holdings), "Count the records on the disk of a replica"),
 		newRoute("POST /api/v1/nodes/{node}/thaw", "thaw_node", admins, app.AuditAction, nodeCommand(c.Thaw).onlyIf(c.Thaw != nil, "thaw node", "the leader"), "Accept the next disk of a frozen node"),
 		newRoute("POST /api/v1/node/{id}/recovery", "create_recovery_key", admins, app.AuditAction, handleCall(fleet.RecoveryKey), "Get the key that unlocks an offline branch; requires the Tradepost-Reason header", needsRecentLogin),
+		newRoute("POST /api/v1/nodes/{node}/extension-code", "create_extension_code", admins, app.AuditAction, handleCall(c.Fleet.ExtensionCode), "Get a code that extends the lease of an offline replica, at a master; requires the Tradepost-Reason header", needsRecentLogin),
 		newRoute("POST /api/v1/tokens", "create_join_token", admins, app.AuditAction, handleCall(s.createJoinToken), "Create a join token for one new node", created, needsRecentLogin),
 		newRoute("GET /api/v1/tokens", "list_join_tokens", admins, app.AuditRead, handleCall(fleet.JoinTokens), "List the join tokens without their secrets, at a master"),
 		newRoute("DELETE /api/v1/tokens/{id}", "revoke_join_token", admins, app.AuditAction, handleCall(fleet.RevokeJoinToken), "Revoke a join token, at a master"),
@@ -58,11 +60,19 @@ func (s *Server) nodeRoutes() []route {
 
 func live(context.Context) (api.Health, error) { return api.Health{Status: "live"}, nil }
 
+// ready succeeds even if the lease has expired. Otherwise a load balancer would stop sending users to the
+// node, and they could not enter an extension code.
 func (s *Server) ready(context.Context) (api.Health, error) {
 	if err := s.cfg.App.Ready(); err != nil {
 		return api.Health{}, &crm.Error{Code: crm.CodeUnavailable, Op: "ready", Message: err.Error()}
 	}
-	return api.Health{Status: "ready"}, nil
+	health := api.Health{Status: "ready"}
+	if lease := s.cfg.Fleet.Lease; lease != nil {
+		if l := lease.Status(); l != nil {
+			health.Lease, health.Warning = l.State, l.Warning
+		}
+	}
+	return health, nil
 }
 
 func (s *Server) outbox(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.OutboxEntry], err error) {

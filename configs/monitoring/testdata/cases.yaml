@@ -20,12 +20,13 @@
 - alert: LeaseExpiring
   at: 6
   series:
-    - {name: 'tradepost_lease_seconds', firing: 7200+0x6}
-    - {name: 'tradepost_replication_lag_seconds', firing: 1000+0x6, silent: 5+0x6}
+    - {name: 'tradepost_site_lease_seconds{peer_site="lisbon"}', firing: 640000+0x6, silent: 660000+0x6}
+    - {name: 'tradepost_site_lease_term_seconds{peer_site="lisbon"}', firing: 2592000+0x6}
 - alert: LeaseExpiring
   at: 6
   series:
-    - {name: 'tradepost_lease_seconds', firing: 500+0x6, silent: 700+0x6}
+    - {name: 'tradepost_site_lease_seconds{peer_site="lisbon"}', firing: -500+0x6, silent: 3150+0x6}
+    - {name: 'tradepost_site_lease_term_seconds{peer_site="lisbon"}', firing: 3600+0x6}
 - alert: SlowFsync
   at: 12
   series:

@@ -28,6 +28,10 @@ export function errorSummary(code: string): string {
     case "lease_expired":
     case "lease_locked":
       return i18n.t("This branch has been offline for too long. Contact an administrator.");
+    case "extension_code_invalid":
+      return i18n.t("The code is mistyped or was not issued for this branch.");
+    case "extension_code_used":
+      return i18n.t("The code was already used or adds no time. Ask head office for a new one.");
     case "no_leader":
     case "stale":
     case "rate_limited":

@@ -6,7 +6,7 @@ import { Suspense, useEffect, useState } from "react";
 import { Problem } from "../api/client";
 import { useSession } from "../api/currentUser";
 import { useFavorites } from "../api/favorites";
-import { useSchema } from "../api/hooks";
+import { useSchema, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
 import { useUserName } from "../api/records";
 import { lazy } from "../ui/lazy";
@@ -26,6 +26,7 @@ import { UserMenu } from "./UserMenu";
 const Palette = lazy(() => import("./Palette").then((m) => ({ default: m.Palette })));
 const ShortcutsDialog = lazy(() => import("./ShortcutsDialog").then((m) => ({ default: m.ShortcutsDialog })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
+const LeaseBanner = lazy(() => import("./LeaseBanner").then((m) => ({ default: m.LeaseBanner })));
 const WanSwitch = lazy(() => import("./WanSwitch").then((m) => ({ default: m.WanSwitch })));
 
 // preloadDialogs loads the code of the dialogs 2 seconds after startup, so that they can open even if the
@@ -35,6 +36,12 @@ function preloadDialogs() {
     for (const dialog of [Help, Palette, ShortcutsDialog]) dialog.preload?.();
   }, 2_000);
   return () => window.clearTimeout(timer);
+}
+
+// LeaseWarning is a component of its own, so that polling the status does not rerender the shell.
+function LeaseWarning() {
+  const lease = useStatus().data?.lease;
+  return <Suspense>{lease && lease.state !== "open" && <LeaseBanner lease={lease} />}</Suspense>;
 }
 
 // Shell is the layout around every page.
@@ -114,6 +121,7 @@ export function Shell() {
       </AppShell.Navbar>
       <AppShell.Main id="main" tabIndex={-1}>
         <OutageBanner />
+        <LeaseWarning />
         <Suspense>
           {paletteOpenCount > 0 && (
             <Palette openCount={paletteOpenCount} onShowShortcuts={shortcutsDialog.open} onHelp={setHelpScreen} />

@@ -5,6 +5,8 @@ import { syncStatus } from "./syncStatus";
 
 beforeAll(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
 
+const lease = { id: "000044-299981-412335", remaining_seconds: 29.5 * 86_400, read_remaining_seconds: 59.5 * 86_400 };
+
 const branch: Status = {
   role: "replica",
   node: 4,
@@ -18,7 +20,7 @@ const branch: Status = {
   ready: true,
   connected: true,
   outbox: { entries: 0, bytes: 0 },
-  lease: { state: "open", remaining_seconds: 7_300 },
+  lease: { ...lease, state: "open" },
 };
 
 test("a branch with no pending changes only reports that it is synced", () => {
@@ -33,6 +35,7 @@ test("an offline branch reports how long it can keep working", () => {
   const offline = syncStatus({ ...branch, connected: false, outbox: { entries: 3, bytes: 900 } });
   expect(offline).toMatchObject({ online: false, pending: 3 });
   expect(offline.sentences).toHaveLength(2);
+  expect(offline.sentences[1]).toContain("29 more days");
 });
 
 test("the node's own entries do not count as pending changes", () => {
@@ -40,8 +43,22 @@ test("the node's own entries do not count as pending changes", () => {
 });
 
 test("a branch with an expired lease reports that it is read-only", () => {
-  const expired = syncStatus({ ...branch, connected: false, lease: { state: "read_only", remaining_seconds: -5 } });
+  const expired = syncStatus({
+    ...branch,
+    connected: false,
+    lease: { ...lease, state: "read_only", remaining_seconds: -5 },
+  });
   expect(expired.sentences.at(-1)).toContain("read-only");
+  expect(expired.sentences.join()).not.toContain("keep working");
+});
+
+test("a locked branch does not claim to be readable", () => {
+  const locked = syncStatus({
+    ...branch,
+    connected: false,
+    lease: { ...lease, state: "locked", remaining_seconds: -5 },
+  });
+  expect(locked.sentences).toEqual([expect.stringContaining("is locked")]);
 });
 
 test("an unreachable node is not reported as online", () => {

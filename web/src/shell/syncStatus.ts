@@ -39,28 +39,44 @@ export function syncStatus(status: Status, unreachable = false): SyncStatus {
         : i18n.t("Syncing {count, plural, one {# change} other {# changes}} with head office.", { count: pending }),
     );
   } else {
-    sentences.push(
-      i18n.t(
-        "Your branch is offline. You can keep working: changes are saved locally and sync when the connection is restored.",
-      ),
-    );
+    if (!status.lease || status.lease.remaining_seconds > 0) {
+      sentences.push(
+        i18n.t(
+          "Your branch is offline. You can keep working: changes are saved locally and sync when the connection is restored.",
+        ),
+      );
+    }
     if (status.as_of) {
       const when = formatRelativeTime(status.as_of);
       sentences.push(i18n.t("Changes from other branches were last received {when}.", { when }));
     }
   }
-  if (status.lease && status.lease.remaining_seconds <= 0) {
-    sentences.push(i18n.t("This branch has been offline for too long and is read-only until it reconnects."));
-  } else if (status.lease && !online) {
-    const hours = Math.floor(status.lease.remaining_seconds / 3600);
-    sentences.push(
-      i18n.t(
-        "You can keep working offline for {hours, plural, =0 {less than an hour} one {# more hour} other {# more hours}}.",
-        {
-          hours,
-        },
-      ),
+  if (status.lease && (!online || status.lease.state !== "open")) sentences.push(leaseSentence(status.lease));
+  return { online, pending, label: online ? i18n.t("Online") : i18n.t("Offline"), sentences };
+}
+
+export type Lease = NonNullable<Status["lease"]>;
+
+// leaseSentence says what the branch's offline lease still allows.
+export function leaseSentence(lease: Lease): string {
+  if (lease.state === "locked") {
+    return i18n.t(
+      "This branch has been offline for too long and is locked until it reconnects or you enter an extension code. Saved changes are kept.",
     );
   }
-  return { online, pending, label: online ? i18n.t("Online") : i18n.t("Offline"), sentences };
+  if (lease.state === "read_only") {
+    return i18n.t(
+      "This branch has been offline for too long and is read-only until it reconnects or you enter an extension code. Saved changes are kept.",
+    );
+  }
+  const hours = Math.floor(lease.remaining_seconds / 3600);
+  if (hours >= 48) {
+    return i18n.t("You can keep working offline for {days, plural, one {# more day} other {# more days}}.", {
+      days: Math.floor(hours / 24),
+    });
+  }
+  return i18n.t(
+    "You can keep working offline for {hours, plural, =0 {less than an hour} one {# more hour} other {# more hours}}.",
+    { hours },
+  );
 }

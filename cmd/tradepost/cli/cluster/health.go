@@ -90,7 +90,11 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 			add(preflight.Warning, "connection to masters", "Users can keep working until the lease expires. Check the WAN connection and the masters' firewall.", "offline: %s", r.LastError)
 		}
 		if r.Lease != nil && r.Lease.State != auth.LeaseOpen.String() {
-			add(preflight.Failure, "lease", "Restore the WAN connection. If the node is online, check that the cluster has a leader.", "%s", formatLease(r.Lease))
+			severity := preflight.Failure
+			if r.Lease.State == auth.LeaseExpiring.String() {
+				severity = preflight.Warning
+			}
+			add(severity, "lease", "Restore the WAN connection, or see tradepost node lease --help. If the node is online, check that the cluster has a leader.", "%s", formatLease(r.Lease))
 		}
 		if offset := time.Duration(r.OffsetMillis * float64(time.Millisecond)); offset.Abs() > clockOffsetWarnThreshold {
 			add(preflight.Warning, "clock", "Start chrony or systemd-timesyncd.", "offset from the masters is %v", offset.Round(time.Millisecond))

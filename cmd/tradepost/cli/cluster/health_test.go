@@ -23,6 +23,7 @@ func TestStatusFindings_ReadyNode(t *testing.T) {
 	}{
 		{"connection to masters", preflight.Warning, replicaStatus(api.ReplicaStatus{})},
 		{"connection to masters", preflight.Failure, replicaStatus(api.ReplicaStatus{Code: crm.CodeFrozen})},
+		{"lease", preflight.Warning, replicaStatus(api.ReplicaStatus{Connected: true, Lease: &api.LeaseStatus{State: "expiring"}})},
 		{"lease", preflight.Failure, replicaStatus(api.ReplicaStatus{Lease: &api.LeaseStatus{State: "read_only"}})},
 		{"data", preflight.Warning, replicaStatus(api.ReplicaStatus{Diverged: []crm.TerritoryID{3}})},
 		{"encrypted fields", preflight.Warning, api.Status{Ready: true}},

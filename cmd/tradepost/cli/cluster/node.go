@@ -44,7 +44,7 @@ func nodeCommand(c *cli.Env) *cobra.Command {
 		},
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"}, listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
-		nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeTop(c), nodeDecommission(c))
+		nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeLease(c), nodeTop(c), nodeDecommission(c))
 }
 
 // nodeGrid returns the node table, as seen by the node that served the request.

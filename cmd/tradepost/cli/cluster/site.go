@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -125,25 +126,38 @@ command against a master.`,
 func siteLease(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use:   "lease SITE HOURS",
+		Use:   "lease SITE DURATION",
 		Short: "Set how long a site can accept edits while offline",
-		Long: `Set a site's offline lease: the number of hours, from 1 to 72, for which its users can
-edit while the site is offline. The default is 24. After the lease expires, the site is
-read-only for the same number of hours, and then locked until it is back online. See
-docs/administration/permissions.md for the rationale.`,
-		Example:           `  tradepost site lease lisbon 72`,
-		Args:              cli.WantArgs("SITE", "HOURS"),
+		Long: `Set a site's offline lease: how long its users can edit while the site is offline, from
+1h to 60d. The default is 30d. After the lease expires, the site is read-only for the
+same time again, and then locked. Run this command against a master. A site that is
+already offline keeps its lease; see "tradepost node lease" to extend it. See
+docs/administration/security.md for the trade-off.`,
+		Example: `  tradepost site lease lisbon 45d
+  tradepost site lease kiosk 12h`,
+		Args:              cli.WantArgs("SITE", "DURATION"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		hours, err := strconv.Atoi(args[1])
-		if err != nil {
-			return cli.UsageError("site lease", "HOURS must be a whole number, such as 72")
+		hours, ok := parseHours(args[1])
+		if !ok {
+			return cli.UsageError("site lease", "DURATION must be a whole number of hours or days, such as 12h or 45d")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.ChangeSite(ctx, args[0], api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, w)
 		})
 	}
 	return cmd
+}
+
+// parseHours converts a duration such as 12h or 45d to hours.
+func parseHours(text string) (hours int, ok bool) {
+	for unit, factor := range map[string]int{"h": 1, "d": 24} {
+		if number, found := strings.CutSuffix(text, unit); found {
+			n, err := strconv.ParseUint(number, 10, 24)
+			return int(n) * factor, err == nil
+		}
+	}
+	return 0, false
 }

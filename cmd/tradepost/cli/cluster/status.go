@@ -12,7 +12,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 func statusCommand(c *cli.Env) *cobra.Command {
@@ -149,6 +148,9 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	}
 	if s.Lease != nil {
 		g.Add("lease", formatLease(s.Lease))
+		if !s.Connected || s.Lease.Warning != "" {
+			g.Add("lease ID", s.Lease.ID)
+		}
 	}
 	g.Add("position", formatPosition(s))
 	outbox := "empty (all edits are committed)"
@@ -166,17 +168,6 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	if s.Corruption != "" {
 		g.Add("corruption", s.Corruption)
 	}
-}
-
-// formatLease describes what users can do at a replica in the given lease state.
-func formatLease(l *api.LeaseStatus) string {
-	switch l.State {
-	case auth.LeaseReadOnly.String():
-		return "expired " + formatSeconds(-l.RemainingSeconds) + " ago: read-only until the node is back online"
-	case auth.LeaseLocked.String():
-		return "expired " + formatSeconds(-l.RemainingSeconds) + " ago: locked until the node is back online"
-	}
-	return "users can edit for " + formatSeconds(l.RemainingSeconds) + " without contact with the masters"
 }
 
 // formatDigestStatus describes whether the replica's data matches the masters' data.

@@ -32,7 +32,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
     ],
     [
       i18n.t("Offline editing time left"),
-      health.lease === "open"
+      health.lease === "open" || health.lease === "expiring"
         ? i18n.t("{n, plural, one {# hour} other {# hours}}", { n: Math.floor((health.lease_seconds ?? 0) / 3600) })
         : undefined,
     ],

@@ -20,7 +20,7 @@ import type { Site, Territory } from "../../api/sites";
 import type { User } from "../../api/users";
 import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
 
-const defaultLeaseHours = 24; // how long a site can work offline by default
+const defaultLeaseHours = 30 * 24; // how long a site can work offline by default
 
 // The languages offered for sorting. The API accepts any BCP 47 tag.
 const sortLanguages =
@@ -117,7 +117,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
             label={i18n.t("Offline time limit")}
             suffix={` ${i18n.t("hours")}`}
             min={1}
-            max={72}
+            max={60 * 24}
             value={leaseHours}
             onChange={setLeaseHours}
             readOnly={disabled}
