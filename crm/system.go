@@ -43,7 +43,7 @@ const (
 	SiteTerritories FieldID = 18 // codes of the granted territories
 	SiteHome        FieldID = 19 // code of the default territory, used for records that are created at this site and belong to no account
 	SiteCountry     FieldID = 20
-	SiteLeaseHours  FieldID = 21 // how many hours the site may rely on cached permissions while offline; empty: 24
+	SiteLeaseHours  FieldID = 21 // how many hours the site may rely on cached permissions while offline; empty: 720
 	SiteLanguage    FieldID = 22 // BCP 47 tag of the language by which the site's nodes sort lists; empty: no language
 	SiteTimeZone    FieldID = 23 // IANA name; applies to users who have no time zone of their own
 )
