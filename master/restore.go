@@ -290,14 +290,12 @@ func (o Restoration) updateSelf(rec *crm.Record, rev crm.Rev) (changed []*crm.Re
 	return []*crm.Record{updated}
 }
 
-// withField returns a copy of the record with one field changed.
+// withField returns a copy of the record with one field changed. A cleared field keeps its cell, because
+// replicas receive only changed cells and would not notice a missing one.
 func (o Restoration) withField(rec *crm.Record, rev crm.Rev, f crm.FieldID, v crm.Value) *crm.Record {
 	out := rec.Clone()
 	out.Stamp = crm.Stamp{Rev: rev, HLC: max(rec.Stamp.HLC+1, crm.NewHLC(o.Now.UnixMilli())), Node: o.Node, Actor: "restore"}
-	out.Cells = slices.DeleteFunc(out.Cells, func(c crm.Cell) bool { return c.Field == f })
-	if !v.IsNull() {
-		setCells(out, map[crm.FieldID]crm.Value{f: v})
-	}
+	out.SetCell(crm.Cell{Field: f, Value: v, Stamp: out.Stamp})
 	return out
 }
 

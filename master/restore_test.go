@@ -1,6 +1,7 @@
 package master
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // A master that is not in the backup would be the only member of a cluster that rejects its edits.
@@ -48,6 +50,19 @@ func TestRestoration_RejectsNodeMissingFromBackup(t *testing.T) {
 	}
 	if err := restore(1); err != nil {
 		t.Errorf("a master that the backup lists: %v", err)
+	}
+}
+
+// A replica that is not past the backup receives only the cells that the restore changed. If it cannot
+// rebuild the master's record from them, it reports a divergence.
+func TestRestoration_ClearedAuditHeadReachesReplicas(t *testing.T) {
+	const fork = 7
+	old := &crm.Record{Entity: crm.EntityNode, Stamp: crm.Stamp{Rev: fork}, Entered: 1}
+	setCells(old, map[crm.FieldID]crm.Value{crm.NodeSite: crm.TextValue("hq"), crm.NodeAuditHead: crm.TextValue("9:x")})
+	restored := Restoration{Node: 1, Now: time.Now()}.updateSelf(old, fork+1)[0]
+	delta, _ := syncproto.Delta(restored, fork)
+	if got := syncproto.MergePartial(old, delta); !got.Value(crm.NodeAuditHead).IsNull() || !bytes.Equal(crm.AppendRecord(nil, got), crm.AppendRecord(nil, restored)) {
+		t.Errorf("the replica has %+v, want %+v", got.Cells, restored.Cells)
 	}
 }
 
