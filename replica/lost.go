@@ -157,6 +157,10 @@ func resendingNodes(tx *store.Tx) (map[crm.NodeID]bool, error) {
 	return out, nil
 }
 
+// announcedFields are the fields that a node writes to its own record. It writes them again after a restore,
+// so they are not losses.
+var announcedFields = []crm.FieldID{crm.NodeAuditHead, crm.NodeLease, crm.NodeProtocol, crm.NodeSyncAddr, crm.NodeHTTPAddr, crm.NodeRaftAddr, crm.NodeCity}
+
 // recordLoss compares a record in the abandoned timeline (old) with the same record in the new one
 // (current, nil if absent). It adds a loss for changes that were decided after the fork, are missing from
 // current, and will not be resent.
@@ -180,7 +184,7 @@ func (l *lossReport) recordLoss(schema *crm.Schema, old, current *crm.Record, wi
 	var last crm.HLC
 	for _, c := range old.Cells {
 		f := e.FieldByID(c.Field)
-		reannounced := e.ID == crm.EntityNode && c.Field == crm.NodeAuditHead // the node announces it again
+		reannounced := e.ID == crm.EntityNode && slices.Contains(announcedFields, c.Field)
 		if f == nil || reannounced || c.Stamp.Derived() || !isLost(c.Stamp) || current != nil && current.Value(c.Field).Equal(c.Value) {
 			continue
 		}

@@ -35,6 +35,19 @@ func TestLoss_UsesCLIRecordID(t *testing.T) {
 	})
 }
 
+// The leader renews the lease regularly, so counting it would report a loss after almost every restore.
+func TestLoss_IgnoresRenewedLease(t *testing.T) {
+	newScriptedMaster(t).view(func(tx *store.Tx) {
+		stamp := crm.Stamp{Rev: 9, Node: 1, Actor: "cluster"}
+		old := &crm.Record{Entity: crm.EntityNode, Stamp: stamp, Cells: []crm.Cell{{Field: crm.NodeLease, Value: crm.TextValue("signed"), Stamp: stamp}}}
+		l := &lossReport{Fork: 5}
+		l.recordLoss(tx.Schema(), old, &crm.Record{Entity: crm.EntityNode}, func(crm.Stamp) bool { return false })
+		if l.Count != 0 {
+			t.Errorf("got losses %+v, want none", l.Losses)
+		}
+	})
+}
+
 // No matter at which point of a timeline switch a branch crashes, it lists exactly the edits that it
 // discarded, each once.
 func TestLost_IsListedAfterAnyCrash(t *testing.T) {
