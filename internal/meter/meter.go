@@ -3,6 +3,7 @@
 package meter
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -53,22 +54,27 @@ func Histograms(name, help string, labels ...string) *prometheus.HistogramVec {
 var (
 	// latencyBuckets are the default classic buckets, in seconds.
 	latencyBuckets = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
-	// ageBuckets are the buckets for durations that may include a WAN outage.
-	ageBuckets = []float64{.01, .05, .1, .25, .5, 1, 5, 10, 15, 60, 300, 900, 3600, 6 * 3600, 86400}
+	// ageBuckets are the buckets for durations that may include a WAN outage of up to 30 days.
+	ageBuckets = []float64{.01, .05, .1, .25, .5, 1, 5, 10, 15, 60, 300, 900, 3600, 6 * 3600, 86400, 7 * 86400, 30 * 86400}
+	// taskBuckets are the buckets for work whose duration grows with the amount of data.
+	taskBuckets = []float64{.01, .025, .1, .25, 1, 2.5, 10, 30, 60, 300, 900, 3600, 6 * 3600}
 
-	// bucketsByMetric overrides the default classic buckets. Each classic bucket is a separate series, so
-	// per-route and per-peer histograms have few of them. Their native buckets still provide full resolution.
+	// bucketsByMetric overrides the default classic buckets. A quantile is interpolated within its bucket
+	// and cannot exceed the last bound, so the buckets must cover the values that occur during a failure.
 	bucketsByMetric = map[string][]float64{
-		"http_request_duration_seconds": {.001, .005, .025, .1, .25, 1, 10},
-		"wan_rtt_seconds":               {}, // there are four of these histograms per site, and their classic buckets would be most of a master's series
-		"query_duration_seconds":        append([]float64{.00005, .00025}, latencyBuckets...),
-		"http_request_size_bytes":       prometheus.ExponentialBuckets(64, 4, 8),
-		"query_rows_scanned":            prometheus.ExponentialBuckets(1, 10, 7),
-		"store_write_batch_size":        prometheus.ExponentialBuckets(1, 2, 13),
-		"async_job_duration_seconds":    {1, 10, 60, 600, 3600},
-		"read_staleness_seconds":        ageBuckets,
-		"write_visible_seconds":         ageBuckets,
-		"outbox_ship_duration_seconds":  ageBuckets,
+		"http_request_duration_seconds":  slices.Concat([]float64{.00025, .0005}, latencyBuckets, []float64{30}),
+		"write_ack_duration_seconds":     slices.Concat(latencyBuckets, []float64{30}),
+		"query_duration_seconds":         slices.Concat([]float64{.00005, .00025}, latencyBuckets),
+		"wan_rtt_seconds":                {.002, .01, .025, .05, .1, .15, .2, .3, .6, 2}, // few, because a master has these for every site
+		"http_request_size_bytes":        prometheus.ExponentialBuckets(64, 4, 11),
+		"query_rows_scanned":             prometheus.ExponentialBuckets(1, 4, 12),
+		"store_write_batch_size":         prometheus.ExponentialBuckets(1, 2, 13),
+		"async_job_duration_seconds":     taskBuckets,
+		"raft_snapshot_duration_seconds": taskBuckets,
+		"report_duration_seconds":        slices.Concat(latencyBuckets, []float64{30, 60}),
+		"read_staleness_seconds":         ageBuckets,
+		"write_visible_seconds":          ageBuckets,
+		"outbox_ship_duration_seconds":   ageBuckets,
 	}
 )
 
