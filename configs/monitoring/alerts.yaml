@@ -1,4 +1,5 @@
 # All alerting rules except the SLO rules in objectives.go. Each alert has a firing and a non-firing case in testdata/cases.yaml.
+# Rules in rules.go extends each condition, so that a firing alert does not resolve when its series disappear.
 groups:
   - name: tradepost-nodes
     rules:
@@ -7,9 +8,9 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} is down"
-          impact: "Users of this node must work at another node over the WAN, or cannot work. If only Prometheus has lost its connection, they are not affected."
-          description: "Check the end of the node's log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost operator raft remove-peer`, and join a new one."
+          summary: "{{ $labels.instance }} is down or unreachable"
+          impact: "Users of this node must work at another node over the WAN, or cannot work. If the site has only lost its WAN connection, they keep working offline."
+          description: "For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node's log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost operator raft remove-peer`, and join a new one."
       - alert: CertRenewalFailing
         expr: tradepost_cert_expiry_timestamp_seconds{kind="node"} - time() < 60 * 86400
         labels: {severity: ticket}
@@ -60,13 +61,25 @@ groups:
           impact: "Users wait on every save. A master exits if a write takes 10 seconds."
           description: "Move clients to other nodes with `tradepost node drain`. If the node is the leader, run `tradepost operator raft transfer-leader`. Then reduce the load on the disk or replace it."
       - alert: StoreFull
-        expr: tradepost_disk_free_bytes < on (job, instance) 0.05 * sum by (job, instance) (tradepost_store_size_bytes) or on (job, instance) predict_linear(tradepost_disk_free_bytes[4h], 4 * 3600) < 0
+        # A trend alone does not page: one large file, or a few minutes of samples, extrapolates to a full disk.
+        expr: |-
+          tradepost_disk_free_bytes < on (job, instance) 0.05 * sum by (job, instance) (tradepost_store_size_bytes)
+          or tradepost_disk_free_bytes < on (job, instance) 10 * 2^30 + sum by (job, instance) (tradepost_store_size_bytes)
+            and predict_linear(tradepost_disk_free_bytes[4h], 4 * 3600) < 0 and predict_linear(tradepost_disk_free_bytes[30m], 4 * 3600) < 0
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is almost full or will be full within 4 hours"
+          summary: "The disk of {{ $labels.instance }} is almost full, or is low on space and will be full within 4 hours"
           impact: "When the disk is full, a replica refuses edits and a master stops."
           description: "Grow the volume, or remove the files of old imports (`tradepost job list`) and lower audit_mb. Never delete files from the data directory by hand."
+      - alert: DiskFilling
+        expr: predict_linear(tradepost_disk_free_bytes[4h], 86400) < 0 and predict_linear(tradepost_disk_free_bytes[30m], 86400) < 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has been filling for an hour and will be full within 24 hours"
+          impact: "None yet. StoreFull pages when the space is low."
+          description: "Find what is writing to the volume: an import (`tradepost job list`), backups, or another program. Stop it or grow the volume."
       - alert: LongReader
         expr: tradepost_store_oldest_read_tx_seconds > 1800
         for: 5m
@@ -109,11 +122,11 @@ groups:
   - name: tradepost-masters
     rules:
       - alert: NoLeader
-        expr: max(tradepost_raft_has_leader) == 0
+        expr: absent(tradepost_raft_has_leader == 1)
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "The cluster has no leader"
+          summary: "The cluster has no leader, or no master is reachable"
           impact: "Branches can still read and edit, and queue their edits. Nothing replicates between sites, and the masters accept no edits."
           description: "A majority of the masters must be running and able to reach each other. Bring them back online. If they are permanently lost, see docs/operations/backup.md."
       - alert: FailureToleranceZero
@@ -141,7 +154,7 @@ groups:
           impact: "Users of the masters wait on every save, and edits reach other sites later."
           description: "The masters dashboard breaks a commit down into the leader's log fsync, each follower's response, and evaluation. Reduce the load on the slow disk or link. Slow evaluation is caused by large imports or expensive rules."
       - alert: FollowerLagging
-        expr: tradepost_raft_peer_lag_entries > 1000
+        expr: max by (peer) (tradepost_raft_peer_lag_entries) > 1000
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -166,15 +179,18 @@ groups:
           impact: "The site neither sends nor receives changes, and its lease is not renewed."
           description: "Its edits stay in its outbox. Run `tradepost status` on the node for the reason. frozen or fenced: another copy of the node's disk has been in use; to keep this copy, stop the other and run `tradepost node thaw`. node_removed: rejoin with a new data directory, and keep the old one for its outbox."
       - alert: ReplicaStale
-        expr: tradepost_replication_lag_seconds > 30 and on (instance) tradepost_gossip_members{state="alive"} > 1 and on (instance) tradepost_outbox_depth
+        # Without a leader every replica is stale and NoLeader pages, so this alert then continues but does not start.
+        expr: |-
+          tradepost_replication_lag_seconds > 30 and on (instance) tradepost_gossip_members{state="alive"} > 1 and on (instance) tradepost_outbox_depth
+            and on (instance) (tradepost_node_info and on () tradepost_raft_is_leader == 1 or ALERTS{alertname="ReplicaStale",alertstate="firing"})
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} sees other nodes over gossip but is not up to date"
           impact: "Users of this node see stale records although the WAN appears to be up."
-          description: "Run `tradepost status` on the node to see the last error or the catch-up progress. Check whether a firewall allows gossip but blocks the sync port, and whether the cluster has a leader."
+          description: "Run `tradepost status` on the node to see the last error or the catch-up progress. Check whether a firewall allows gossip but blocks the sync port."
       - alert: ReplicaLagging
-        expr: tradepost_replication_lag_seconds > 900 unless on (instance) tradepost_raft_has_leader
+        expr: tradepost_replication_lag_seconds > 900 and on (instance) tradepost_node_info{role="replica"}
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -182,11 +198,11 @@ groups:
           impact: "Conflicts become more likely, and the lease is running out."
           description: "Users of this node see stale records; their edits are safely queued. The usual cause is a WAN outage. Run `tradepost status` on the node to see which upstream it tries and the last error."
       - alert: ReplicaUnreachable
-        expr: min by (peer_site) (tradepost_replication_peer_age_seconds) > 3600
+        expr: min by (peer_site) (tradepost_replication_peer_age_seconds) > 300 and on () tradepost_raft_is_leader == 1
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "No master has had contact with the replica of {{ $labels.peer_site }} for 1 hour"
+          summary: "No master has had contact with the replica of {{ $labels.peer_site }} for 15 minutes"
           impact: "Reports on the masters lack the site's changes since the last contact."
           description: "Check that the site is online and the node is running. After 90 days it must download its base again. If the node is permanently lost, remove it with `tradepost node remove` and join a new one for the site."
       - alert: OutboxStuck
@@ -212,7 +228,7 @@ groups:
           impact: "If the disk fails, the site loses a day of work."
           description: "The queued edits exist only on this node's disk. Restore the connection. Until then, once a day, stop the node and copy its data directory to another disk."
       - alert: OutboxFillingDisk
-        expr: predict_linear(tradepost_outbox_bytes[4h], 86400) - tradepost_outbox_bytes > tradepost_disk_free_bytes
+        expr: predict_linear(tradepost_outbox_bytes[4h], 86400) - tradepost_outbox_bytes > tradepost_disk_free_bytes and deriv(tradepost_outbox_bytes[15m]) * 86400 > tradepost_disk_free_bytes
         for: 30m
         labels: {severity: page}
         annotations:
@@ -247,14 +263,14 @@ groups:
   - name: tradepost-state
     rules:
       - alert: MastersDiverged
-        expr: increase(tradepost_state_hash_mismatch_total[10m]) > 0 and on (instance) tradepost_raft_has_leader
+        expr: increase(tradepost_state_hash_mismatch_total[10m]) > 0 and on (instance) last_over_time(tradepost_node_info{role="master"}[10m])
         labels: {severity: page}
         annotations:
           summary: "The masters' state hashes do not match"
           impact: "The cluster tolerates one failure fewer. Replicas that the diverged master served may need to repair themselves."
           description: "The diverged master stops and keeps its files (`quarantined`); the others continue. Find the cause: disk, memory or a bug. Remove the master with `tradepost operator raft remove-peer` and join a new one."
       - alert: StateDiverged
-        expr: increase(tradepost_state_hash_mismatch_total[10m]) > 0 unless on (instance) tradepost_raft_has_leader
+        expr: increase(tradepost_state_hash_mismatch_total[10m]) > 0 and on (instance) last_over_time(tradepost_node_info{role="replica"}[10m])
         labels: {severity: page}
         annotations:
           summary: "The data on {{ $labels.instance }} diverged from the masters"
@@ -308,7 +324,10 @@ groups:
           impact: "If all masters are lost, edits made on them since the last backup are lost too."
           description: "Replicas keep their committed edits for 14 days and can resend them to restored masters. Edits made directly on the masters exist only in the masters' files and backups. Run `tradepost backup run`, and set up a schedule if there is none: see docs/operations/backup.md."
       - alert: BackupMissed
-        expr: time() - max by (target) (tradepost_backup_last_success_timestamp_seconds) > 2 * max by (target) (tradepost_backup_interval_seconds)
+        # Only the masters that are configured with a target report it, so one that is down counts with its last values.
+        expr: |-
+          time() - max by (target) (tradepost_backup_last_success_timestamp_seconds or last_over_time(tradepost_backup_last_success_timestamp_seconds[7d]) and on (instance) up{job="tradepost"} == 0)
+            > 2 * max by (target) (tradepost_backup_interval_seconds or last_over_time(tradepost_backup_interval_seconds[7d]) and on (instance) up{job="tradepost"} == 0)
         for: 15m
         labels: {severity: page}
         annotations:
@@ -316,7 +335,7 @@ groups:
           impact: "Losing the masters would lose more data than planned."
           description: "Run `tradepost backup schedule` to see the last error. Check free space, credentials and connectivity to the target. Fix the cause, then run `tradepost backup run`."
       - alert: DrillOld
-        expr: time() - max by (target) (tradepost_backup_drill_last_success_timestamp_seconds) > 35 * 86400
+        expr: time() - max by (target) (tradepost_backup_drill_last_success_timestamp_seconds or last_over_time(tradepost_backup_drill_last_success_timestamp_seconds[7d]) and on (instance) up{job="tradepost"} == 0) > 35 * 86400
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -341,7 +360,10 @@ groups:
   - name: tradepost-relays
     rules:
       - alert: RelayLagging
-        expr: tradepost_replication_lag_seconds > 60 and on (instance) (tradepost_relay_sessions > 0 or tradepost_replication_sessions > 0)
+        # Like ReplicaStale, it does not start while there is no leader.
+        expr: |-
+          tradepost_replication_lag_seconds > 60 and on (instance) (tradepost_relay_sessions > 0 or tradepost_replication_sessions > 0)
+            and on (instance) (tradepost_node_info and on () tradepost_raft_is_leader == 1 or ALERTS{alertname="RelayLagging",alertstate="firing"})
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -407,6 +429,26 @@ groups:
           summary: "p95 latency for {{ $labels.role }} clients is 50% higher than the plan predicted"
           impact: "Some sites are slower than planned."
           description: "Run `tradepost plan verify` to list the affected sites. Check whether their nearest node is drained or down. If links or demand have changed, make a new plan."
+  - name: tradepost-user-wait
+    rules:
+      - record: instance_le:tradepost_user_requests:rate15m
+        expr: |-
+          sum by (job, instance, le) (rate(tradepost_http_request_duration_seconds_bucket{code_class="2xx",route=~"/api/v1/([{]entity[}]|search).*"}[15m]))
+            * on (job, instance) group_left (site) tradepost_node_info{role="replica"}
+      - record: instance:tradepost_user_wait_seconds:quantile15m
+        expr: histogram_quantile(0.5, instance_le:tradepost_user_requests:rate15m) >= 0
+        labels: {quantile: "0.5"}
+      - record: instance:tradepost_user_wait_seconds:quantile15m
+        expr: histogram_quantile(0.95, instance_le:tradepost_user_requests:rate15m) >= 0
+        labels: {quantile: "0.95"}
+      - record: instance:tradepost_upstream_rtt_seconds:mean15m
+        expr: sum by (job, instance) (rate(tradepost_wan_rtt_seconds_sum{peer_site="masters",proto="sync"}[15m]) / (rate(tradepost_wan_rtt_seconds_count[15m]) > 0))
+      - record: instance:tradepost_user_wait_at_masters_seconds:quantile15m
+        expr: instance:tradepost_user_wait_seconds:quantile15m{quantile="0.5"} + on (job, instance) group_left () instance:tradepost_upstream_rtt_seconds:mean15m
+        labels: {quantile: "0.5"}
+      - record: instance:tradepost_user_wait_at_masters_seconds:quantile15m
+        expr: instance:tradepost_user_wait_seconds:quantile15m{quantile="0.95"} + on (job, instance) group_left () instance:tradepost_upstream_rtt_seconds:mean15m
+        labels: {quantile: "0.95"}
   - name: tradepost-security
     rules:
       - alert: AuditBroken

@@ -47,7 +47,11 @@ func checkGolden(t *testing.T, path string, want []byte) {
 
 func TestFiles(t *testing.T) {
 	checkGolden(t, "../prometheus/alerts.yaml", Rules(Options{}).YAML())
-	checkGolden(t, "../prometheus/alerts.test.yaml", promtoolTestFile(t, "alerts.yaml", loadCases(t)))
+	var tests []object
+	for _, c := range loadCases(t) {
+		tests = append(tests, c.promtoolTest(true), c.promtoolTest(false))
+	}
+	checkGolden(t, "../prometheus/alerts.test.yaml", promtoolTestFile(t, "alerts.yaml", tests))
 	const marker = "<!-- Generated from package monitoring. Do not edit below this line. -->\n"
 	for path, generated := range map[string]string{"../../docs/operations/runbooks.md": renderRunbooks(), "../../docs/reference/metrics.md": renderCatalogTable()} {
 		handwritten, _, _ := strings.Cut(string(readFile(t, path)), marker)
@@ -67,7 +71,7 @@ func renderRunbooks() string {
 			}
 			text := func(name string) string { return placeholder.ReplaceAllString(r.Annotations[name], "*$1*") }
 			fmt.Fprintf(&b, "\n### %s\n**%s**, after %s: %s.\n```promql\n%s\n```\n**Impact.** %s\n\n**What to do.** %s\n",
-				r.Alert, r.Labels["severity"], cmp.Or(r.For, "0m"), text("summary"), r.Expr, text("impact"), text("description"))
+				r.Alert, r.Labels["severity"], cmp.Or(r.For, "0m"), text("summary"), strings.TrimSuffix(r.Expr, fmt.Sprintf(holdClause, r.Alert)), text("impact"), text("description"))
 		}
 	}
 	return b.String()

@@ -53,6 +53,7 @@ func TestLive(t *testing.T) {
 	eventually(t, func() error { return l.applyPlan(t) })
 	t.Run("Selectors", l.testSelectors)
 	t.Run("Catalog", l.testCatalog)
+	t.Run("Buckets", l.testBuckets)
 	t.Run("CheckMetrics", func(t *testing.T) {
 		for _, m := range l.Members() {
 			promtool(t, scrape(t, m), "check", "metrics")
@@ -213,6 +214,26 @@ func (l *liveCluster) testValues(t *testing.T) {
 	})
 }
 
+// testBuckets checks that every histogram has enough classic buckets for histogram_quantile.
+func (l *liveCluster) testBuckets(t *testing.T) {
+	const minBuckets = 10
+	counts := map[string]int{}
+	for _, m := range l.Members() {
+		families, err := nodeOf(t, m).Registry().Gather()
+		must(t, err)
+		for _, f := range families {
+			if h := f.GetMetric()[0].GetHistogram(); h != nil {
+				counts[f.GetName()] = len(h.GetBucket())
+			}
+		}
+	}
+	for _, m := range catalog() {
+		if m.Type == "histogram" && counts[m.Name] < minBuckets {
+			t.Errorf("%s has %d classic buckets, want at least %d", m.Name, counts[m.Name], minBuckets)
+		}
+	}
+}
+
 // descPattern parses the output of prometheus.Desc.String, because a Desc has no accessors.
 var descPattern = regexp.MustCompile(`fqName: "(tradepost_\w+)", help: ("(?:[^"\\]|\\.)*").*variableLabels: \{(.*?)\}`)
 
@@ -346,7 +367,9 @@ func (l *liveCluster) testSelectors(t *testing.T) {
 	eventually(t, func() (errs error) {
 		index := seriesIndex{}
 		index.add("up 1") // Prometheus itself generates up and ALERTS
-		index.add(`ALERTS{alertstate="firing"} 1`)
+		for _, r := range rules {
+			index.add(fmt.Sprintf(`ALERTS{alertname=%q,alertstate="firing"} 1`, r.Alert))
+		}
 		for _, m := range l.Members() {
 			for line := range strings.Lines(string(scrape(t, m))) {
 				index.add(line)

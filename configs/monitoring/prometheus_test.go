@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 // A prometheusURL is the base URL of a Prometheus server.
@@ -71,6 +73,13 @@ func (l *liveCluster) testPrometheus(t *testing.T) {
 		return s.queryContains("query", fmt.Sprint("count(count_over_time(tradepost_node_info[5m])) == ", len(l.Members())), `"value"`)
 	})
 	must(t, s.queryContains("query_exemplars", "tradepost_write_visible_seconds_bucket", `"trace_id"`))
+	eventually(t, func() error {
+		_, _, err := clientOf(t, l.Branches()[0]).Page(t.Context(), "account", client.Query{})
+		return errors.Join(err,
+			// The simulated round trip from Madrid to the nearest master takes more than 10 ms.
+			s.queryContains("query", "instance:tradepost_user_wait_at_masters_seconds:quantile15m - instance:tradepost_user_wait_seconds:quantile15m > 0.01", `"site":"madrid"`),
+			s.queryContains("query", "histogram_quantile(0.5, tradepost_wan_rtt_seconds_bucket) > 0.01", `"value"`))
+	})
 	queries := panelQueries(t)
 	for _, r := range allRules() {
 		queries = append(queries, query{expr: r.Expr})

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	_ "embed"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,13 +49,30 @@ type Options struct {
 //go:embed alerts.yaml
 var alertsFile []byte
 
-// Rules returns all recording and alerting rules. They assume that Prometheus scrapes a single cluster.
+// holdClause is appended to an alert's condition. A condition is false when its series are missing, so
+// without the clause an alert would resolve when the node that reports the problem dies. The clause keeps
+// an alert with an instance label firing while that instance cannot be scraped, and an alert without one
+// firing while no leader can be scraped. The alert's value is NaN during that time.
+//
+// The clause does not use a recording rule, which could lag behind the scrape that removed the series.
+const holdClause = `
+or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname=%q,alertstate="firing"})
+  and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))`
+
+// absenceAlerts fire because series are missing, so they need no holdClause.
+var absenceAlerts = []string{"NodeDown", "NoLeader"}
+
+// Rules returns all recording and alerting rules. They assume that Prometheus scrapes a single cluster,
+// including its masters.
 func Rules(o Options) RuleFile {
 	file := mustDecodeYAML[RuleFile](alertsFile)
 	file.Groups = append(file.Groups, objectiveRules())
 	for _, g := range file.Groups {
 		for i := range g.Rules {
 			r := &g.Rules[i]
+			if r.Alert != "" && !slices.Contains(absenceAlerts, r.Alert) {
+				r.Expr += fmt.Sprintf(holdClause, r.Alert)
+			}
 			r.Expr = strings.ReplaceAll(r.Expr, `job="`+DefaultJob+`"`, "job="+strconv.Quote(cmp.Or(o.Job, DefaultJob)))
 			if r.Alert != "" {
 				r.Annotations["runbook_url"] = cmp.Or(o.Runbooks, DefaultRunbooks) + "#" + strings.ToLower(r.Alert)

@@ -18,8 +18,10 @@ import (
 type ruleCase struct {
 	Alert  string
 	At     int
-	Series []struct{ Name, Firing, Silent string }
+	Series []caseSeries
 }
+
+type caseSeries struct{ Name, Firing, Silent string }
 
 func loadCases(t *testing.T) []ruleCase {
 	return mustDecodeYAML[[]ruleCase](readFile(t, "testdata/cases.yaml"))
@@ -32,13 +34,9 @@ func allRules() (list []Rule) {
 	return list
 }
 
-// promtoolTestFile returns the input for "promtool test rules" that runs the cases in list against the
-// rule file at rulesPath.
-func promtoolTestFile(t *testing.T, rulesPath string, list []ruleCase) []byte {
-	var tests []object
-	for _, c := range list {
-		tests = append(tests, c.promtoolTest(true), c.promtoolTest(false))
-	}
+// promtoolTestFile returns the input for "promtool test rules" that runs tests against the rule file at
+// rulesPath.
+func promtoolTestFile(t *testing.T, rulesPath string, tests []object) []byte {
 	b, err := yaml.Marshal(object{"rule_files": []string{rulesPath}, "evaluation_interval": "1m", "tests": tests})
 	must(t, err)
 	return append([]byte("# For promtool test rules. Generated from configs/monitoring/testdata/cases.yaml.\n"), b...)
@@ -112,25 +110,50 @@ func TestRules_Options(t *testing.T) {
 	}
 }
 
-// Each case gets only the rules that its alert needs. promtool is many times slower if it evaluates all
-// rules at every step, as it does for configs/prometheus/alerts.test.yaml.
+// TestRules_KeepFiringWithoutSeries makes each alert fire and then removes all series, as when every node
+// dies. No alert may resolve.
+func TestRules_KeepFiringWithoutSeries(t *testing.T) {
+	t.Parallel()
+	const outageMinutes = 70 // longer than the ranges over which alerts count events
+	dir, args, seen := t.TempDir(), []string{"test", "rules"}, map[string]bool{}
+	for _, c := range loadCases(t) {
+		if seen[c.Alert] || c.Alert == "NodeDown" { // its series, up, does not disappear
+			continue
+		}
+		seen[c.Alert] = true
+		for i := range c.Series {
+			c.Series[i].Firing += " stale"
+		}
+		c.Series = append(c.Series, caseSeries{Name: "up", Firing: fmt.Sprintf("1+0x%d 0+0x%d", c.At, outageMinutes)})
+		c.At += outageMinutes
+		args = append(args, c.writeTest(t, filepath.Join(dir, c.Alert), c.promtoolTest(true)))
+	}
+	promtool(t, nil, args...)
+}
+
 func TestRules_Promtool(t *testing.T) {
 	t.Parallel()
 	promtool(t, nil, "check", "rules", "--lint-fatal", "../prometheus/alerts.yaml")
 	promtool(t, nil, "check", "config", "--syntax-only", "../prometheus/prometheus.yaml")
-	dir, args, all := t.TempDir(), []string{"test", "rules"}, allRules()
+	dir, args := t.TempDir(), []string{"test", "rules"}
 	for i, c := range loadCases(t) {
-		var needed []Rule
-		for _, r := range slices.Backward(all) {
-			if r.Alert == c.Alert || r.Record != "" && slices.ContainsFunc(needed, func(n Rule) bool {
-				return strings.Contains(n.Expr, r.Record) && strings.Contains(n.Expr, r.Labels["slo"])
-			}) {
-				needed = slices.Insert(needed, 0, r)
-			}
-		}
-		name := filepath.Join(dir, fmt.Sprint(i, c.Alert))
-		rules := writeFile(t, name+".yaml", RuleFile{[]Group{{"needed", needed}}}.YAML())
-		args = append(args, writeFile(t, name+".test.yaml", promtoolTestFile(t, rules, []ruleCase{c})))
+		args = append(args, c.writeTest(t, filepath.Join(dir, fmt.Sprint(i, c.Alert)), c.promtoolTest(true), c.promtoolTest(false)))
 	}
 	promtool(t, nil, args...)
+}
+
+// writeTest writes a promtool test file and returns its path. The file loads only the rules that the alert
+// needs. promtool is many times slower if it evaluates all rules at every step, as it does for
+// configs/prometheus/alerts.test.yaml.
+func (c ruleCase) writeTest(t *testing.T, pathPrefix string, tests ...object) string {
+	var needed []Rule
+	for _, r := range slices.Backward(allRules()) {
+		if r.Alert == c.Alert || r.Record != "" && slices.ContainsFunc(needed, func(n Rule) bool {
+			return strings.Contains(n.Expr, r.Record) && strings.Contains(n.Expr, r.Labels["slo"])
+		}) {
+			needed = slices.Insert(needed, 0, r)
+		}
+	}
+	rules := writeFile(t, pathPrefix+".yaml", RuleFile{[]Group{{"needed", needed}}}.YAML())
+	return writeFile(t, pathPrefix+".test.yaml", promtoolTestFile(t, rules, tests))
 }

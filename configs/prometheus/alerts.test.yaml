@@ -214,6 +214,8 @@ tests:
     - input_series:
         - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
           values: 1000-5x12
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1000+0x12
       interval: 1m
       name: StoreFull fires
       promql_expr_test:
@@ -224,6 +226,8 @@ tests:
     - input_series:
         - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
           values: 1000-3x12
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1000+0x12
       interval: 1m
       name: StoreFull is silent
       promql_expr_test:
@@ -231,6 +235,74 @@ tests:
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 9e9-5e8x12
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1e8+0x12
+      interval: 1m
+      name: StoreFull fires
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 83e9-5e8x12
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1e8+0x12
+      interval: 1m
+      name: StoreFull is silent
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 59e9-5e8x110
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1e8+0x110
+      interval: 1m
+      name: StoreFull fires
+      promql_expr_test:
+        - eval_time: 110m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 59e9+0x69 9e9+0x40
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1e8+0x110
+      interval: 1m
+      name: StoreFull is silent
+      promql_expr_test:
+        - eval_time: 110m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 200e9-5e8x62
+      interval: 1m
+      name: DiskFilling fires
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="DiskFilling",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 200e9-3e9x10 170e9+0x51
+      interval: 1m
+      name: DiskFilling is silent
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="DiskFilling",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_store_oldest_read_tx_seconds{job="tradepost",instance="a",db="base"}
           values: 1900+0x6
@@ -356,6 +428,26 @@ tests:
       name: NoLeader is silent
       promql_expr_test:
         - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NoLeader",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: 0 0 0 stale
+      interval: 1m
+      name: NoLeader fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NoLeader",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: 0 0 0 1+0x7
+      interval: 1m
+      name: NoLeader is silent
+      promql_expr_test:
+        - eval_time: 10m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="NoLeader",alertstate="firing"}) or vector(0)
@@ -524,6 +616,34 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="FollowerLagging",alertstate="firing"}) or vector(0)
     - input_series:
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: 1100+0x11 stale
+        - series: up{job="tradepost",instance="a"}
+          values: 1+0x11 0+0x3
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 0+0x15
+      interval: 1m
+      name: FollowerLagging fires
+      promql_expr_test:
+        - eval_time: 15m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="FollowerLagging",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: 1100+0x11 stale
+        - series: up{job="tradepost",instance="a"}
+          values: 1+0x11 0+0x3
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 0+0x13 1 1
+      interval: 1m
+      name: FollowerLagging is silent
+      promql_expr_test:
+        - eval_time: 15m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="FollowerLagging",alertstate="firing"}) or vector(0)
+    - input_series:
         - series: tradepost_node_frozen{job="tradepost",instance="a",peer_site="lisbon"}
           values: 1+0x1
       interval: 1m
@@ -570,6 +690,10 @@ tests:
           values: 4+0x6
         - series: tradepost_outbox_depth{job="tradepost",instance="a"}
           values: 0+0x6
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x6
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 1+0x6
       interval: 1m
       name: ReplicaStale fires
       promql_expr_test:
@@ -584,6 +708,10 @@ tests:
           values: 1+0x6
         - series: tradepost_outbox_depth{job="tradepost",instance="a"}
           values: 0+0x6
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x6
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 1+0x6
       interval: 1m
       name: ReplicaStale is silent
       promql_expr_test:
@@ -593,9 +721,45 @@ tests:
           expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 40+0x10
+        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
+          values: 4+0x10
+        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
+          values: 0+0x10
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x10
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 1+0x6 0+0x3
+      interval: 1m
+      name: ReplicaStale fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 40+0x10
+        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
+          values: 4+0x10
+        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
+          values: 0+0x10
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x10
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 0+0x10
+      interval: 1m
+      name: ReplicaStale is silent
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
           values: 1000+0x11
-        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
-          values: _
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x11
       interval: 1m
       name: ReplicaLagging fires
       promql_expr_test:
@@ -606,8 +770,8 @@ tests:
     - input_series:
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
           values: 1000+0x11
-        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
-          values: 0+0x11
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: _
       interval: 1m
       name: ReplicaLagging is silent
       promql_expr_test:
@@ -617,9 +781,11 @@ tests:
           expr: count(ALERTS{alertname="ReplicaLagging",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
-          values: 4000+0x11
+          values: 400+0x11
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 1+0x11
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
-          values: 4000+0x11
+          values: 400+0x11
       interval: 1m
       name: ReplicaUnreachable fires
       promql_expr_test:
@@ -629,9 +795,35 @@ tests:
           expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
-          values: 4000+0x11
+          values: 400+0x11
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 1+0x11
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
-          values: 10+0x11
+          values: 200+0x11
+      interval: 1m
+      name: ReplicaUnreachable is silent
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 400+0x11
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 1+0x11
+      interval: 1m
+      name: ReplicaUnreachable fires
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 400+0x11
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 0+0x11
       interval: 1m
       name: ReplicaUnreachable is silent
       promql_expr_test:
@@ -704,6 +896,30 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="OutboxOld",alertstate="firing"}) or vector(0)
     - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 30000 30000 stale
+        - series: up{job="tradepost",instance="a"}
+          values: 1 1 0+0x8
+      interval: 1m
+      name: OutboxOld fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OutboxOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 30000 30000 stale _x6 0 0
+        - series: up{job="tradepost",instance="a"}
+          values: 1 1 0+0x6 1 1
+      interval: 1m
+      name: OutboxOld is silent
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OutboxOld",alertstate="firing"}) or vector(0)
+    - input_series:
         - series: tradepost_outbox_bytes{job="tradepost",instance="a"}
           values: 0+1000x32
         - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
@@ -724,6 +940,30 @@ tests:
       name: OutboxFillingDisk is silent
       promql_expr_test:
         - eval_time: 32m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OutboxFillingDisk",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_bytes{job="tradepost",instance="a"}
+          values: 0+1000x40
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 1000000+0x40
+      interval: 1m
+      name: OutboxFillingDisk fires
+      promql_expr_test:
+        - eval_time: 40m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OutboxFillingDisk",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_bytes{job="tradepost",instance="a"}
+          values: 0+20000x10 200000+0x29
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 1000000+0x40
+      interval: 1m
+      name: OutboxFillingDisk is silent
+      promql_expr_test:
+        - eval_time: 40m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="OutboxFillingDisk",alertstate="firing"}) or vector(0)
@@ -794,7 +1034,7 @@ tests:
     - input_series:
         - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
           values: 0 0 1 1
-        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+        - series: tradepost_node_info{job="tradepost",instance="a",role="master"}
           values: 1+0x3
       interval: 1m
       name: MastersDiverged fires
@@ -806,7 +1046,7 @@ tests:
     - input_series:
         - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
           values: 0 0 1 1
-        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+        - series: tradepost_node_info{job="tradepost",instance="a",role="master"}
           values: _
       interval: 1m
       name: MastersDiverged is silent
@@ -818,7 +1058,9 @@ tests:
     - input_series:
         - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
           values: 0 0 1 1
-        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x3
+        - series: tradepost_node_info{job="tradepost",instance="a",role="master"}
           values: _
       interval: 1m
       name: StateDiverged fires
@@ -830,8 +1072,10 @@ tests:
     - input_series:
         - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
           values: 0 0 1 1
-        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
-          values: 1+0x3
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: _
+        - series: tradepost_node_info{job="tradepost",instance="a",role="master"}
+          values: 1 1 1 stale
       interval: 1m
       name: StateDiverged is silent
       promql_expr_test:
@@ -1004,6 +1248,34 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="BackupMissed",alertstate="firing"}) or vector(0)
     - input_series:
+        - series: tradepost_backup_last_success_timestamp_seconds{job="tradepost",instance="a",target="s3"}
+          values: 0 0 stale
+        - series: tradepost_backup_interval_seconds{job="tradepost",instance="a",target="s3"}
+          values: 3600 3600 stale
+        - series: up{job="tradepost",instance="a"}
+          values: 1 1 0+0x138
+      interval: 1m
+      name: BackupMissed fires
+      promql_expr_test:
+        - eval_time: 140m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="BackupMissed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_backup_last_success_timestamp_seconds{job="tradepost",instance="a",target="s3"}
+          values: 0 0 stale
+        - series: tradepost_backup_interval_seconds{job="tradepost",instance="a",target="s3"}
+          values: 3600 3600 stale
+        - series: up{job="tradepost",instance="a"}
+          values: 1+0x140
+      interval: 1m
+      name: BackupMissed is silent
+      promql_expr_test:
+        - eval_time: 140m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="BackupMissed",alertstate="firing"}) or vector(0)
+    - input_series:
         - series: tradepost_backup_drill_last_success_timestamp_seconds{job="tradepost",instance="a",target="s3"}
           values: -3110400+0x61
       interval: 1m
@@ -1068,6 +1340,10 @@ tests:
           values: 70+0x6
         - series: tradepost_relay_sessions{job="tradepost",instance="a"}
           values: 2+0x6
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x6
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 1+0x6
       interval: 1m
       name: RelayLagging fires
       promql_expr_test:
@@ -1080,6 +1356,10 @@ tests:
           values: 70+0x6
         - series: tradepost_relay_sessions{job="tradepost",instance="a"}
           values: 0+0x6
+        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
+          values: 1+0x6
+        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
+          values: 1+0x6
       interval: 1m
       name: RelayLagging is silent
       promql_expr_test:

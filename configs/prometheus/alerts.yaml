@@ -7,12 +7,15 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          description: 'Check the end of the node''s log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost operator raft remove-peer`, and join a new one.'
-          impact: Users of this node must work at another node over the WAN, or cannot work. If only Prometheus has lost its connection, they are not affected.
+          description: 'For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node''s log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost operator raft remove-peer`, and join a new one.'
+          impact: Users of this node must work at another node over the WAN, or cannot work. If the site has only lost its WAN connection, they keep working offline.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#nodedown
-          summary: '{{ $labels.instance }} is down'
+          summary: '{{ $labels.instance }} is down or unreachable'
       - alert: CertRenewalFailing
-        expr: tradepost_cert_expiry_timestamp_seconds{kind="node"} - time() < 60 * 86400
+        expr: |-
+          tradepost_cert_expiry_timestamp_seconds{kind="node"} - time() < 60 * 86400
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="CertRenewalFailing",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
           description: A node starts to renew its certificate four months before expiry and retries hourly until a master signs it. Check its log for the error. To renew, a replica must reach a master directly; a relay is not enough. After expiry the node must rejoin the cluster.
@@ -20,7 +23,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certrenewalfailing
           summary: The node certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
       - alert: CertExpiry
-        expr: tradepost_cert_expiry_timestamp_seconds - time() < 7 * 86400
+        expr: |-
+          tradepost_cert_expiry_timestamp_seconds - time() < 7 * 86400
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="CertExpiry",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -29,7 +35,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiry
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 7 days
       - alert: CertExpiryImminent
-        expr: tradepost_cert_expiry_timestamp_seconds - time() < 86400
+        expr: |-
+          tradepost_cert_expiry_timestamp_seconds - time() < 86400
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="CertExpiryImminent",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: page}
         annotations:
@@ -38,18 +47,24 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiryimminent
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours
       - alert: LeaseExpiring
-        expr: max by (job, peer_site) (tradepost_site_lease_seconds) < max by (job, peer_site) (tradepost_site_lease_term_seconds) / 4
+        expr: |-
+          tradepost_lease_seconds < 6 * 3600 and on (instance) tradepost_replication_lag_seconds > 900 or tradepost_lease_seconds < 600
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LeaseExpiring",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: page}
         annotations:
-          description: 'Less than a quarter of the lease is left. Restore the site''s connection; `tradepost status` on its node shows the last error. If that takes longer, ask the site for its lease ID and read it a code from `tradepost node lease issue-code`. The masters cannot see whether a code was entered, so silence this alert until shortly before the extension ends. If the node is connected, no master is signing leases: check that the cluster has a leader.'
-          impact: When the lease expires the site becomes read-only, and after another lease period it also refuses reads.
+          description: 'A replica cannot confirm permissions without contact with the masters. When its lease expires it becomes read-only, and after another lease period it also refuses reads. Run `tradepost status` on the node to see the last error, and restore the connection. If the node is connected, no master is signing leases: check that the cluster has a leader.'
+          impact: The site is about to become read-only.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#leaseexpiring
-          summary: The offline lease of {{ $labels.peer_site }} is about to expire or has expired
+          summary: The offline lease of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
       - record: instance_db:tradepost_store_fsync_seconds:p99_5m
         expr: histogram_quantile(0.99, sum by (job, instance, db, le) (rate(tradepost_store_fsync_duration_seconds_bucket[5m])))
       - alert: SlowFsync
-        expr: instance_db:tradepost_store_fsync_seconds:p99_5m > 0.5
+        expr: |-
+          instance_db:tradepost_store_fsync_seconds:p99_5m > 0.5
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="SlowFsync",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -58,7 +73,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#slowfsync
           summary: p99 fsync latency on {{ $labels.instance }} is above 500 ms ({{ $labels.db }})
       - alert: VerySlowFsync
-        expr: instance_db:tradepost_store_fsync_seconds:p99_5m > 1
+        expr: |-
+          instance_db:tradepost_store_fsync_seconds:p99_5m > 1
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="VerySlowFsync",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: page}
         annotations:
@@ -67,16 +85,36 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#veryslowfsync
           summary: p99 fsync latency on {{ $labels.instance }} is above 1 s ({{ $labels.db }})
       - alert: StoreFull
-        expr: tradepost_disk_free_bytes < on (job, instance) 0.05 * sum by (job, instance) (tradepost_store_size_bytes) or on (job, instance) predict_linear(tradepost_disk_free_bytes[4h], 4 * 3600) < 0
+        expr: |-
+          tradepost_disk_free_bytes < on (job, instance) 0.05 * sum by (job, instance) (tradepost_store_size_bytes)
+          or tradepost_disk_free_bytes < on (job, instance) 10 * 2^30 + sum by (job, instance) (tradepost_store_size_bytes)
+            and predict_linear(tradepost_disk_free_bytes[4h], 4 * 3600) < 0 and predict_linear(tradepost_disk_free_bytes[30m], 4 * 3600) < 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="StoreFull",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: page}
         annotations:
           description: Grow the volume, or remove the files of old imports (`tradepost job list`) and lower audit_mb. Never delete files from the data directory by hand.
           impact: When the disk is full, a replica refuses edits and a master stops.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#storefull
-          summary: The disk of {{ $labels.instance }} is almost full or will be full within 4 hours
+          summary: The disk of {{ $labels.instance }} is almost full, or is low on space and will be full within 4 hours
+      - alert: DiskFilling
+        expr: |-
+          predict_linear(tradepost_disk_free_bytes[4h], 86400) < 0 and predict_linear(tradepost_disk_free_bytes[30m], 86400) < 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="DiskFilling",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          description: 'Find what is writing to the volume: an import (`tradepost job list`), backups, or another program. Stop it or grow the volume.'
+          impact: None yet. StoreFull pages when the space is low.
+          runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#diskfilling
+          summary: The disk of {{ $labels.instance }} has been filling for an hour and will be full within 24 hours
       - alert: LongReader
-        expr: tradepost_store_oldest_read_tx_seconds > 1800
+        expr: |-
+          tradepost_store_oldest_read_tx_seconds > 1800
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LongReader",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -85,7 +123,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#longreader
           summary: A read transaction on {{ $labels.db }} of {{ $labels.instance }} has been open for 30 minutes
       - alert: VersionSkew
-        expr: max(tradepost_protocol_version_active) != min(tradepost_protocol_version_active)
+        expr: |-
+          max(tradepost_protocol_version_active) != min(tradepost_protocol_version_active)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="VersionSkew",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 24h
         labels: {severity: ticket}
         annotations:
@@ -94,7 +135,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#versionskew
           summary: Nodes have used different cluster versions for 24 hours
       - alert: NodeDrainedTooLong
-        expr: tradepost_node_drained > 0
+        expr: |-
+          tradepost_node_drained > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="NodeDrainedTooLong",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 6h
         labels: {severity: ticket}
         annotations:
@@ -103,7 +147,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#nodedrainedtoolong
           summary: '{{ $labels.instance }} has been drained for 6 hours'
       - alert: ClockSkew
-        expr: abs(tradepost_clock_offset_seconds) > 5
+        expr: |-
+          abs(tradepost_clock_offset_seconds) > 5
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ClockSkew",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -112,7 +159,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#clockskew
           summary: The clock of {{ $labels.instance }} differs from the masters' by {{ $value }} s
       - alert: DecisionPanicked
-        expr: increase(tradepost_decisions_panicked_total[10m]) > 0
+        expr: |-
+          increase(tradepost_decisions_panicked_total[10m]) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="DecisionPanicked",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
           description: This is a bug. The edit is in the review queue (`tradepost review list --kind rejected`) and its content is preserved. Report it with the log of {{ $labels.instance }}.
@@ -122,16 +172,19 @@ groups:
   - name: tradepost-masters
     rules:
       - alert: NoLeader
-        expr: max(tradepost_raft_has_leader) == 0
+        expr: absent(tradepost_raft_has_leader == 1)
         for: 1m
         labels: {severity: page}
         annotations:
           description: A majority of the masters must be running and able to reach each other. Bring them back online. If they are permanently lost, see docs/operations/backup.md.
           impact: Branches can still read and edit, and queue their edits. Nothing replicates between sites, and the masters accept no edits.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#noleader
-          summary: The cluster has no leader
+          summary: The cluster has no leader, or no master is reachable
       - alert: FailureToleranceZero
-        expr: min(tradepost_autopilot_failure_tolerance) == 0 and on () count(tradepost_raft_peer_lag_entries) > 0
+        expr: |-
+          min(tradepost_autopilot_failure_tolerance) == 0 and on () count(tradepost_raft_peer_lag_entries) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="FailureToleranceZero",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: page}
         annotations:
@@ -140,7 +193,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#failuretolerancezero
           summary: The cluster loses quorum if one more master fails
       - alert: LeaderChurn
-        expr: max(delta(tradepost_raft_term[15m])) >= 4
+        expr: |-
+          max(delta(tradepost_raft_term[15m])) >= 4
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LeaderChurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -149,7 +205,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#leaderchurn
           summary: The masters held 4 or more leader elections in 15 minutes
       - alert: SlowCommit
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(tradepost_raft_commit_duration_seconds_bucket[5m]))) > 0.25 + 3 * (quantile by (instance) (0.5, histogram_quantile(0.5, rate(tradepost_raft_append_rpc_duration_seconds_bucket[5m])) >= 0) or 0 * max by (instance) (tradepost_raft_is_leader))
+        expr: |-
+          histogram_quantile(0.99, sum by (instance, le) (rate(tradepost_raft_commit_duration_seconds_bucket[5m]))) > 0.25 + 3 * (quantile by (instance) (0.5, histogram_quantile(0.5, rate(tradepost_raft_append_rpc_duration_seconds_bucket[5m])) >= 0) or 0 * max by (instance) (tradepost_raft_is_leader))
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="SlowCommit",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -158,7 +217,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#slowcommit
           summary: Commit latency on {{ $labels.instance }} is higher than the round trips between the masters explain
       - alert: FollowerLagging
-        expr: tradepost_raft_peer_lag_entries > 1000
+        expr: |-
+          max by (peer) (tradepost_raft_peer_lag_entries) > 1000
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="FollowerLagging",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -169,7 +231,10 @@ groups:
   - name: tradepost-replication
     rules:
       - alert: NodeFrozen
-        expr: max by (peer_site) (tradepost_node_frozen) > 0
+        expr: |-
+          max by (peer_site) (tradepost_node_frozen) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="NodeFrozen",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
           description: No data is lost. Run `tradepost node list` on a master to see when the node was frozen. Stop all copies of the node except one, then run `tradepost node thaw NODE` on the leader. See docs/operations/runbooks.md for how the edits from both disks are recovered.
@@ -177,7 +242,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#nodefrozen
           summary: 'The node of {{ $labels.peer_site }} is frozen: two disks use its identity'
       - alert: NodeRejected
-        expr: tradepost_replication_blocked > 0
+        expr: |-
+          tradepost_replication_blocked > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="NodeRejected",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: page}
         annotations:
@@ -186,16 +254,23 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#noderejected
           summary: 'The masters refuse connections from {{ $labels.instance }}: {{ $labels.reason }}'
       - alert: ReplicaStale
-        expr: tradepost_replication_lag_seconds > 30 and on (instance) tradepost_gossip_members{state="alive"} > 1 and on (instance) tradepost_outbox_depth
+        expr: |-
+          tradepost_replication_lag_seconds > 30 and on (instance) tradepost_gossip_members{state="alive"} > 1 and on (instance) tradepost_outbox_depth
+            and on (instance) (tradepost_node_info and on () tradepost_raft_is_leader == 1 or ALERTS{alertname="ReplicaStale",alertstate="firing"})
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ReplicaStale",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: page}
         annotations:
-          description: Run `tradepost status` on the node to see the last error or the catch-up progress. Check whether a firewall allows gossip but blocks the sync port, and whether the cluster has a leader.
+          description: Run `tradepost status` on the node to see the last error or the catch-up progress. Check whether a firewall allows gossip but blocks the sync port.
           impact: Users of this node see stale records although the WAN appears to be up.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#replicastale
           summary: '{{ $labels.instance }} sees other nodes over gossip but is not up to date'
       - alert: ReplicaLagging
-        expr: tradepost_replication_lag_seconds > 900 unless on (instance) tradepost_raft_has_leader
+        expr: |-
+          tradepost_replication_lag_seconds > 900 and on (instance) tradepost_node_info{role="replica"}
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ReplicaLagging",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -204,16 +279,22 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#replicalagging
           summary: '{{ $labels.instance }} is more than 15 minutes behind the masters'
       - alert: ReplicaUnreachable
-        expr: min by (peer_site) (tradepost_replication_peer_age_seconds) > 3600
+        expr: |-
+          min by (peer_site) (tradepost_replication_peer_age_seconds) > 300 and on () tradepost_raft_is_leader == 1
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ReplicaUnreachable",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
           description: Check that the site is online and the node is running. After 90 days it must download its base again. If the node is permanently lost, remove it with `tradepost node remove` and join a new one for the site.
           impact: Reports on the masters lack the site's changes since the last contact.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#replicaunreachable
-          summary: No master has had contact with the replica of {{ $labels.peer_site }} for 1 hour
+          summary: No master has had contact with the replica of {{ $labels.peer_site }} for 15 minutes
       - alert: OutboxStuck
-        expr: tradepost_outbox_oldest_age_seconds > 300 and on (instance) tradepost_replication_lag_seconds < 60
+        expr: |-
+          tradepost_outbox_oldest_age_seconds > 300 and on (instance) tradepost_replication_lag_seconds < 60
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="OutboxStuck",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: page}
         annotations:
@@ -222,7 +303,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#outboxstuck
           summary: '{{ $labels.instance }} is connected to the masters but its edits are not being committed'
       - alert: SiteOffline
-        expr: tradepost_outbox_oldest_age_seconds > 900
+        expr: |-
+          tradepost_outbox_oldest_age_seconds > 900
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="SiteOffline",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
           description: Run `tradepost status` on the node to see which upstream it tries and the last error. Restore the connection; the edits are then sent automatically.
@@ -230,7 +314,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#siteoffline
           summary: Edits have been queued on {{ $labels.instance }} for 15 minutes
       - alert: OutboxOld
-        expr: tradepost_outbox_oldest_age_seconds > 8 * 3600
+        expr: |-
+          tradepost_outbox_oldest_age_seconds > 8 * 3600
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="OutboxOld",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
           description: The queued edits exist only on this node's disk. Restore the connection. Until then, once a day, stop the node and copy its data directory to another disk.
@@ -238,7 +325,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#outboxold
           summary: An edit has been queued on {{ $labels.instance }} for more than 8 hours
       - alert: OutboxFillingDisk
-        expr: predict_linear(tradepost_outbox_bytes[4h], 86400) - tradepost_outbox_bytes > tradepost_disk_free_bytes
+        expr: |-
+          predict_linear(tradepost_outbox_bytes[4h], 86400) - tradepost_outbox_bytes > tradepost_disk_free_bytes and deriv(tradepost_outbox_bytes[15m]) * 86400 > tradepost_disk_free_bytes
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="OutboxFillingDisk",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 30m
         labels: {severity: page}
         annotations:
@@ -249,7 +339,10 @@ groups:
       - record: job:tradepost_conflicts:increase1h
         expr: max by (job) (sum by (job, instance) (increase(tradepost_conflicts_total{rule=~"conflict|parked"}[1h])))
       - alert: ConflictsRising
-        expr: job:tradepost_conflicts:increase1h > 20 and job:tradepost_conflicts:increase1h > 5 * avg_over_time(job:tradepost_conflicts:increase1h[7d] offset 2h)
+        expr: |-
+          job:tradepost_conflicts:increase1h > 20 and job:tradepost_conflicts:increase1h > 5 * avg_over_time(job:tradepost_conflicts:increase1h[7d] offset 2h)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ConflictsRising",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -258,7 +351,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#conflictsrising
           summary: The conflict rate is 5 times higher than usual
       - alert: PeerRefused
-        expr: sum by (instance, reason) (increase(tradepost_replication_refused_total{reason!~"unavailable|timeout"}[15m])) > 0
+        expr: |-
+          sum by (instance, reason) (increase(tradepost_replication_refused_total{reason!~"unavailable|timeout"}[15m])) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="PeerRefused",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
           description: Look up the reason in docs/reference/errors.md. An unexpected forbidden or bad_frame may indicate a stolen certificate. The log entry names the peer; if in doubt, remove that node.
@@ -266,7 +362,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#peerrefused
           summary: '{{ $labels.instance }} is refusing a peer: {{ $labels.reason }}'
       - alert: Overloaded
-        expr: sum by (instance) (rate(tradepost_replication_refused_total{reason="unavailable"}[10m])) > 1
+        expr: |-
+          sum by (instance) (rate(tradepost_replication_refused_total{reason="unavailable"}[10m])) > 1
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="Overloaded",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -277,7 +376,10 @@ groups:
   - name: tradepost-state
     rules:
       - alert: MastersDiverged
-        expr: increase(tradepost_state_hash_mismatch_total[10m]) > 0 and on (instance) tradepost_raft_has_leader
+        expr: |-
+          increase(tradepost_state_hash_mismatch_total[10m]) > 0 and on (instance) last_over_time(tradepost_node_info{role="master"}[10m])
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="MastersDiverged",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
           description: 'The diverged master stops and keeps its files (`quarantined`); the others continue. Find the cause: disk, memory or a bug. Remove the master with `tradepost operator raft remove-peer` and join a new one.'
@@ -285,7 +387,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#mastersdiverged
           summary: The masters' state hashes do not match
       - alert: StateDiverged
-        expr: increase(tradepost_state_hash_mismatch_total[10m]) > 0 unless on (instance) tradepost_raft_has_leader
+        expr: |-
+          increase(tradepost_state_hash_mismatch_total[10m]) > 0 and on (instance) last_over_time(tradepost_node_info{role="replica"}[10m])
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="StateDiverged",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
           description: 'A digest did not match. The node repairs itself and logs the differences. Find the cause: disk, memory or a bug.'
@@ -293,7 +398,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#statediverged
           summary: The data on {{ $labels.instance }} diverged from the masters
       - alert: RepairFailing
-        expr: increase(tradepost_state_repair_failures_total[1h]) > 0
+        expr: |-
+          increase(tradepost_state_repair_failures_total[1h]) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="RepairFailing",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
           description: The node's base no longer advances. The master may be at fault, so run `tradepost node check` on the master that `tradepost status` names. If that finds nothing, stop the node, move its base.db out of the data directory and start it again.
@@ -301,7 +409,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#repairfailing
           summary: '{{ $labels.instance }} still differs from the masters after repeated repairs'
       - alert: RepairPending
-        expr: tradepost_state_diverged_age_seconds > 900
+        expr: |-
+          tradepost_state_diverged_age_seconds > 900
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="RepairPending",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -310,7 +421,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#repairpending
           summary: A repair has been pending on {{ $labels.instance }} for 15 minutes
       - alert: CorruptionDetected
-        expr: increase(tradepost_store_damage_total[10m]) > 0
+        expr: |-
+          increase(tradepost_store_damage_total[10m]) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="CorruptionDetected",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
           description: 'Check the node''s disk and memory. A corrupt base is repaired automatically. With a corrupt journal the node refuses edits: copy the data directory, let the node push what it can, then restore the journal or rejoin on another disk.'
@@ -318,7 +432,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#corruptiondetected
           summary: Data corruption detected on {{ $labels.instance }} ({{ $labels.db }})
       - alert: SyncFailed
-        expr: increase(tradepost_store_sync_failures_total[10m]) > 0 or tradepost_store_sync_failed > 0
+        expr: |-
+          increase(tradepost_store_sync_failures_total[10m]) > 0 or tradepost_store_sync_failed > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="SyncFailed",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
           description: Acknowledged writes are safe. The node refuses edits until the file is synced. It retries on every edit and session, and resumes automatically. Replace the disk, because the failure is likely to recur.
@@ -326,7 +443,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#syncfailed
           summary: fsync failed on {{ $labels.instance }} ({{ $labels.db }})
       - alert: ScrubOld
-        expr: time() - tradepost_scrub_round_timestamp_seconds > 3 * 86400
+        expr: |-
+          time() - tradepost_scrub_round_timestamp_seconds > 3 * 86400
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ScrubOld",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -337,7 +457,10 @@ groups:
   - name: tradepost-backups
     rules:
       - alert: BackupOld
-        expr: time() - max(tradepost_backup_timestamp_seconds) > 36 * 3600
+        expr: |-
+          time() - max(tradepost_backup_timestamp_seconds) > 36 * 3600
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="BackupOld",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -346,7 +469,11 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#backupold
           summary: The masters have no backup from the last 36 hours
       - alert: BackupMissed
-        expr: time() - max by (target) (tradepost_backup_last_success_timestamp_seconds) > 2 * max by (target) (tradepost_backup_interval_seconds)
+        expr: |-
+          time() - max by (target) (tradepost_backup_last_success_timestamp_seconds or last_over_time(tradepost_backup_last_success_timestamp_seconds[7d]) and on (instance) up{job="tradepost"} == 0)
+            > 2 * max by (target) (tradepost_backup_interval_seconds or last_over_time(tradepost_backup_interval_seconds[7d]) and on (instance) up{job="tradepost"} == 0)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="BackupMissed",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 15m
         labels: {severity: page}
         annotations:
@@ -355,7 +482,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#backupmissed
           summary: Two scheduled backups to {{ $labels.target }} were missed
       - alert: DrillOld
-        expr: time() - max by (target) (tradepost_backup_drill_last_success_timestamp_seconds) > 35 * 86400
+        expr: |-
+          time() - max by (target) (tradepost_backup_drill_last_success_timestamp_seconds or last_over_time(tradepost_backup_drill_last_success_timestamp_seconds[7d]) and on (instance) up{job="tradepost"} == 0) > 35 * 86400
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="DrillOld",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -364,7 +494,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#drillold
           summary: No backup at {{ $labels.target }} has passed a restore drill in 35 days
       - alert: RestoreRunning
-        expr: tradepost_replication_timeline_switch > 0
+        expr: |-
+          tradepost_replication_timeline_switch > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="RestoreRunning",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 30m
         labels: {severity: ticket}
         annotations:
@@ -373,7 +506,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#restorerunning
           summary: '{{ $labels.instance }} has been switching to the restored masters for 30 minutes'
       - alert: RestoreLostEdits
-        expr: increase(tradepost_restore_lost_edits_total[1h]) > 0
+        expr: |-
+          increase(tradepost_restore_lost_edits_total[1h]) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="RestoreLostEdits",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
           description: The file lost-*.jsonl in the node's data directory lists the edits. Collect it and re-enter them. See docs/operations/backup.md.
@@ -383,7 +519,11 @@ groups:
   - name: tradepost-relays
     rules:
       - alert: RelayLagging
-        expr: tradepost_replication_lag_seconds > 60 and on (instance) (tradepost_relay_sessions > 0 or tradepost_replication_sessions > 0)
+        expr: |-
+          tradepost_replication_lag_seconds > 60 and on (instance) (tradepost_relay_sessions > 0 or tradepost_replication_sessions > 0)
+            and on (instance) (tradepost_node_info and on () tradepost_raft_is_leader == 1 or ALERTS{alertname="RelayLagging",alertstate="firing"})
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="RelayLagging",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -392,7 +532,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#relaylagging
           summary: Relay {{ $labels.instance }} is more than 1 minute behind the masters
       - alert: RelayUnavailable
-        expr: tradepost_relay_unavailable > 0
+        expr: |-
+          tradepost_relay_unavailable > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="RelayUnavailable",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -401,7 +544,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#relayunavailable
           summary: Relay {{ $labels.instance }} is refusing its replicas
       - alert: UpstreamFlaps
-        expr: increase(tradepost_upstream_changes_total{reason="nearer"}[2h]) > 4
+        expr: |-
+          increase(tradepost_upstream_changes_total{reason="nearer"}[2h]) > 4
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="UpstreamFlaps",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
           description: Either round-trip times vary by more than 20% every few minutes, which changes the nearest upstream, or the nearest upstream refuses the node. Check candidates in `tradepost status -o json` and the logs of both nodes.
@@ -413,7 +559,10 @@ groups:
       - record: link:tradepost_wan_rtt_seconds:mean15m
         expr: rate(tradepost_wan_rtt_seconds_sum{proto!="browser"}[15m]) / (rate(tradepost_wan_rtt_seconds_count[15m]) > 0)
       - alert: PeerRTTShift
-        expr: last_over_time(link:tradepost_wan_rtt_seconds:mean15m[12h]) > 0.01 + 2 * quantile_over_time(0.5, link:tradepost_wan_rtt_seconds:mean15m[7d:5m])
+        expr: |-
+          last_over_time(link:tradepost_wan_rtt_seconds:mean15m[12h]) > 0.01 + 2 * quantile_over_time(0.5, link:tradepost_wan_rtt_seconds:mean15m[7d:5m])
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="PeerRTTShift",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -422,7 +571,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#peerrttshift
           summary: The round-trip time from {{ $labels.instance }} to {{ $labels.peer_site }} is twice its 7-day median
       - alert: WANPacketLoss
-        expr: avg by (instance) (tradepost_wan_loss_ratio < 1) > 0.05
+        expr: |-
+          avg by (instance) (tradepost_wan_loss_ratio < 1) > 0.05
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="WANPacketLoss",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 2h
         labels: {severity: ticket}
         annotations:
@@ -431,7 +583,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#wanpacketloss
           summary: The WAN links of {{ $labels.instance }} lose {{ $value | humanizePercentage }} of probes
       - alert: ApplyPaused
-        expr: max(tradepost_placement_paused) > 0
+        expr: |-
+          max(tradepost_placement_paused) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ApplyPaused",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 30m
         labels: {severity: ticket}
         annotations:
@@ -440,7 +595,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#applypaused
           summary: A placement rollout has been paused for 30 minutes
       - alert: LayoutDrift
-        expr: max(tradepost_placement_layout_drift) > 0
+        expr: |-
+          max(tradepost_placement_layout_drift) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LayoutDrift",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 6h
         labels: {severity: ticket}
         annotations:
@@ -449,7 +607,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#layoutdrift
           summary: The node layout differs from the applied placement plan
       - alert: PlanMissesLatency
-        expr: max by (role) (tradepost_placement_measured_latency_seconds{percentile="95"}) > 0.01 + 1.5 * max by (role) (tradepost_placement_predicted_latency_seconds{percentile="95"})
+        expr: |-
+          max by (role) (tradepost_placement_measured_latency_seconds{percentile="95"}) > 0.01 + 1.5 * max by (role) (tradepost_placement_predicted_latency_seconds{percentile="95"})
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="PlanMissesLatency",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -457,10 +618,33 @@ groups:
           impact: Some sites are slower than planned.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#planmisseslatency
           summary: p95 latency for {{ $labels.role }} clients is 50% higher than the plan predicted
+  - name: tradepost-user-wait
+    rules:
+      - record: instance_le:tradepost_user_requests:rate15m
+        expr: |-
+          sum by (job, instance, le) (rate(tradepost_http_request_duration_seconds_bucket{code_class="2xx",route=~"/api/v1/([{]entity[}]|search).*"}[15m]))
+            * on (job, instance) group_left (site) tradepost_node_info{role="replica"}
+      - record: instance:tradepost_user_wait_seconds:quantile15m
+        expr: histogram_quantile(0.5, instance_le:tradepost_user_requests:rate15m) >= 0
+        labels: {quantile: "0.5"}
+      - record: instance:tradepost_user_wait_seconds:quantile15m
+        expr: histogram_quantile(0.95, instance_le:tradepost_user_requests:rate15m) >= 0
+        labels: {quantile: "0.95"}
+      - record: instance:tradepost_upstream_rtt_seconds:mean15m
+        expr: sum by (job, instance) (rate(tradepost_wan_rtt_seconds_sum{peer_site="masters",proto="sync"}[15m]) / (rate(tradepost_wan_rtt_seconds_count[15m]) > 0))
+      - record: instance:tradepost_user_wait_at_masters_seconds:quantile15m
+        expr: instance:tradepost_user_wait_seconds:quantile15m{quantile="0.5"} + on (job, instance) group_left () instance:tradepost_upstream_rtt_seconds:mean15m
+        labels: {quantile: "0.5"}
+      - record: instance:tradepost_user_wait_at_masters_seconds:quantile15m
+        expr: instance:tradepost_user_wait_seconds:quantile15m{quantile="0.95"} + on (job, instance) group_left () instance:tradepost_upstream_rtt_seconds:mean15m
+        labels: {quantile: "0.95"}
   - name: tradepost-security
     rules:
       - alert: AuditBroken
-        expr: tradepost_audit_late_seconds > 10 or increase(tradepost_audit_append_failures_total[5m]) > 0 or tradepost_audit_checkpoint_age_seconds > 600
+        expr: |-
+          tradepost_audit_late_seconds > 10 or increase(tradepost_audit_append_failures_total[5m]) > 0 or tradepost_audit_checkpoint_age_seconds > 600
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="AuditBroken",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1m
         labels: {severity: page}
         annotations:
@@ -469,7 +653,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#auditbroken
           summary: '{{ $labels.instance }} cannot write its audit log'
       - alert: AuditDamaged
-        expr: tradepost_audit_damaged > 0
+        expr: |-
+          tradepost_audit_damaged > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="AuditDamaged",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: security}
         annotations:
           description: 'The node started a new audit log and kept the old one as audit.damaged-1 in its data directory. Determine whether the cause is a disk fault or tampering: see docs/administration/audit.md. Then move the old log out of the directory and restart the node.'
@@ -477,7 +664,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#auditdamaged
           summary: The audit log of {{ $labels.instance }} is corrupt
       - alert: LeaseRefused
-        expr: increase(tradepost_leases_refused_total[1h]) > 0
+        expr: |-
+          increase(tradepost_leases_refused_total[1h]) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LeaseRefused",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: security}
         annotations:
           description: A record from a master was forged or replayed on its way to the replica, which keeps its current lease. Check the upstream relay (`tradepost status`) and review who has access to that machine.
@@ -485,7 +675,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#leaserefused
           summary: '{{ $labels.instance }} received an invalid lease ({{ $labels.code }})'
       - alert: UserBlockedByReadQuota
-        expr: sum by (instance) (increase(tradepost_access_anomalies_total{verdict=~"step_up|block"}[1h])) > 0
+        expr: |-
+          sum by (instance) (increase(tradepost_access_anomalies_total{verdict=~"step_up|block"}[1h])) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="UserBlockedByReadQuota",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: security}
         annotations:
           description: Find the user in the review queue (`tradepost review list --kind alert`) and ask why they need the records. To unblock them, run `tradepost audit anomaly unblock`. See docs/administration/audit.md.
@@ -493,7 +686,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#userblockedbyreadquota
           summary: A user on {{ $labels.instance }} is reading an unusually large number of records
       - alert: BulkRead
-        expr: increase(tradepost_bulk_read_blocked_total[15m]) > 10
+        expr: |-
+          increase(tradepost_bulk_read_blocked_total[15m]) > 10
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="BulkRead",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: security}
         annotations:
           description: 'On the node, run `tradepost audit anomaly list` to identify the caller and `tradepost audit query` to see what it read. If a token was stolen, revoke it: see docs/api/service-accounts.md.'
@@ -501,7 +697,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#bulkread
           summary: A blocked {{ $labels.actor_kind }} on {{ $labels.instance }} keeps requesting records
       - alert: AuditInconsistent
-        expr: max(increase(tradepost_audit_inconsistencies_total[1h])) > 0
+        expr: |-
+          max(increase(tradepost_audit_inconsistencies_total[1h])) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="AuditInconsistent",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: security}
         annotations:
           description: Run `tradepost review list` to identify the node. Unless its disk was restored from a copy, preserve its data directory as evidence and see docs/administration/audit.md.
@@ -509,7 +708,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#auditinconsistent
           summary: A node reported an audit log that is inconsistent with its earlier report
       - alert: PasswordGuessing
-        expr: sum by (instance) (increase(tradepost_sign_ins_total{outcome=~"unauthorized|too_many_attempts"}[15m])) > 100
+        expr: |-
+          sum by (instance) (increase(tradepost_sign_ins_total{outcome=~"unauthorized|too_many_attempts"}[15m])) > 100
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="PasswordGuessing",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: security}
         annotations:
           description: 'Block the source at the firewall or proxy, and require two-factor authentication: see docs/administration/authentication.md. Run `tradepost user session list` to see who is signed in.'
@@ -552,6 +754,8 @@ groups:
         expr: |-
           (instance:tradepost_slo_errors:ratio_rate1h{slo="availability"} > 14.4 * 0.001 and instance:tradepost_slo_errors:ratio_rate5m{slo="availability"} > 14.4 * 0.001 and instance:tradepost_slo_events:increase1h{slo="availability"} > 100)
           or (instance:tradepost_slo_errors:ratio_rate6h{slo="availability"} > 6 * 0.001 and instance:tradepost_slo_errors:ratio_rate30m{slo="availability"} > 6 * 0.001 and instance:tradepost_slo_events:increase6h{slo="availability"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="AvailabilityFastBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 2m
         labels: {severity: page}
         annotations:
@@ -560,7 +764,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#availabilityfastburn
           summary: on {{ $labels.instance }}, {{ $value | humanizePercentage }} of reads fail
       - alert: AvailabilitySlowBurn
-        expr: (instance:tradepost_slo_errors:ratio_rate3d{slo="availability"} > 1 * 0.001 and instance:tradepost_slo_errors:ratio_rate6h{slo="availability"} > 1 * 0.001 and instance:tradepost_slo_events:increase3d{slo="availability"} > 100)
+        expr: |-
+          (instance:tradepost_slo_errors:ratio_rate3d{slo="availability"} > 1 * 0.001 and instance:tradepost_slo_errors:ratio_rate6h{slo="availability"} > 1 * 0.001 and instance:tradepost_slo_events:increase3d{slo="availability"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="AvailabilitySlowBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -602,6 +809,8 @@ groups:
         expr: |-
           (instance:tradepost_slo_errors:ratio_rate1h{slo="latency"} > 14.4 * 0.01 and instance:tradepost_slo_errors:ratio_rate5m{slo="latency"} > 14.4 * 0.01 and instance:tradepost_slo_events:increase1h{slo="latency"} > 100)
           or (instance:tradepost_slo_errors:ratio_rate6h{slo="latency"} > 6 * 0.01 and instance:tradepost_slo_errors:ratio_rate30m{slo="latency"} > 6 * 0.01 and instance:tradepost_slo_events:increase6h{slo="latency"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LatencyFastBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 2m
         labels: {severity: page}
         annotations:
@@ -610,7 +819,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#latencyfastburn
           summary: on {{ $labels.instance }}, {{ $value | humanizePercentage }} of reads take over 100 ms
       - alert: LatencySlowBurn
-        expr: (instance:tradepost_slo_errors:ratio_rate3d{slo="latency"} > 1 * 0.01 and instance:tradepost_slo_errors:ratio_rate6h{slo="latency"} > 1 * 0.01 and instance:tradepost_slo_events:increase3d{slo="latency"} > 100)
+        expr: |-
+          (instance:tradepost_slo_errors:ratio_rate3d{slo="latency"} > 1 * 0.01 and instance:tradepost_slo_errors:ratio_rate6h{slo="latency"} > 1 * 0.01 and instance:tradepost_slo_events:increase3d{slo="latency"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LatencySlowBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -652,6 +864,8 @@ groups:
         expr: |-
           (instance:tradepost_slo_errors:ratio_rate1h{slo="freshness"} > 14.4 * 0.01 and instance:tradepost_slo_errors:ratio_rate5m{slo="freshness"} > 14.4 * 0.01 and instance:tradepost_slo_events:increase1h{slo="freshness"} > 100)
           or (instance:tradepost_slo_errors:ratio_rate6h{slo="freshness"} > 6 * 0.01 and instance:tradepost_slo_errors:ratio_rate30m{slo="freshness"} > 6 * 0.01 and instance:tradepost_slo_events:increase6h{slo="freshness"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="FreshnessFastBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 2m
         labels: {severity: page}
         annotations:
@@ -660,7 +874,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#freshnessfastburn
           summary: on {{ $labels.instance }}, {{ $value | humanizePercentage }} of bounded reads are rejected or more than 15 s stale
       - alert: FreshnessSlowBurn
-        expr: (instance:tradepost_slo_errors:ratio_rate3d{slo="freshness"} > 1 * 0.01 and instance:tradepost_slo_errors:ratio_rate6h{slo="freshness"} > 1 * 0.01 and instance:tradepost_slo_events:increase3d{slo="freshness"} > 100)
+        expr: |-
+          (instance:tradepost_slo_errors:ratio_rate3d{slo="freshness"} > 1 * 0.01 and instance:tradepost_slo_errors:ratio_rate6h{slo="freshness"} > 1 * 0.01 and instance:tradepost_slo_events:increase3d{slo="freshness"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="FreshnessSlowBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -702,6 +919,8 @@ groups:
         expr: |-
           (instance:tradepost_slo_errors:ratio_rate1h{slo="shipping"} > 14.4 * 0.01 and instance:tradepost_slo_errors:ratio_rate5m{slo="shipping"} > 14.4 * 0.01 and instance:tradepost_slo_events:increase1h{slo="shipping"} > 100)
           or (instance:tradepost_slo_errors:ratio_rate6h{slo="shipping"} > 6 * 0.01 and instance:tradepost_slo_errors:ratio_rate30m{slo="shipping"} > 6 * 0.01 and instance:tradepost_slo_events:increase6h{slo="shipping"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ShippingFastBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 2m
         labels: {severity: page}
         annotations:
@@ -710,7 +929,10 @@ groups:
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#shippingfastburn
           summary: on {{ $labels.instance }}, {{ $value | humanizePercentage }} of edits take over 10 s to reach the masters while the node is online
       - alert: ShippingSlowBurn
-        expr: (instance:tradepost_slo_errors:ratio_rate3d{slo="shipping"} > 1 * 0.01 and instance:tradepost_slo_errors:ratio_rate6h{slo="shipping"} > 1 * 0.01 and instance:tradepost_slo_events:increase3d{slo="shipping"} > 100)
+        expr: |-
+          (instance:tradepost_slo_errors:ratio_rate3d{slo="shipping"} > 1 * 0.01 and instance:tradepost_slo_errors:ratio_rate6h{slo="shipping"} > 1 * 0.01 and instance:tradepost_slo_events:increase3d{slo="shipping"} > 100)
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="ShippingSlowBurn",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1h
         labels: {severity: ticket}
         annotations:

@@ -58,6 +58,22 @@ func percentiles(buckets string) []query {
 	return []query{percentile(50, buckets).withLegend("p50"), percentile(95, buckets).withLegend("p95"), percentile(99, buckets).withLegend("p99")}
 }
 
+// userWait returns the queries that compare what the users of each site wait with what they would wait at
+// the masters.
+func userWait(quantile string) []query {
+	selector := fmt.Sprintf("_seconds:quantile15m{quantile=%q}", quantile)
+	now, atMasters := "instance:tradepost_user_wait"+selector, "instance:tradepost_user_wait_at_masters"+selector
+	farthest := " and on (instance) topk(10, " + atMasters + " or " + now + ")"
+	return []query{labeledQuery(now+farthest, "site").withLegend("now"), labeledQuery(atMasters+farthest, "site").withLegend("at the masters")}
+}
+
+func userWaitRow() row {
+	return row{"User wait at branches, now and estimated at the masters (top 10)", []panel{
+		chart("User wait, p50", "s", userWait("0.5")...),
+		chart("User wait, p95", "s", userWait("0.95")...),
+	}}
+}
+
 func fleetPage() page {
 	var burnPanels []panel
 	for _, o := range monitoring.Objectives() {
@@ -77,6 +93,7 @@ func fleetPage() page {
 			table("Firing alerts", `max by (alertname, severity, instance, peer_site) (ALERTS{alertstate="firing",job=~"$job|"})`),
 		}},
 		{"Error budget burn rate, 1h window (1× exhausts the budget in 30 days)", burnPanels},
+		userWaitRow(),
 		{"Replication (top 10)", []panel{
 			chart("Replication lag", "s", labeledQuery("tradepost_replication_lag_seconds", "instance").top10()),
 			chart("Outbox depth", "short", labeledQuery("tradepost_outbox_depth", "instance").top10()),
@@ -110,6 +127,7 @@ func sitePage() page {
 			chart("Rows scanned, p99", "short", percentile(99, "tradepost_query_rows_scanned_bucket", "kind")),
 			chart("Read staleness, p99", "s", percentile(99, "tradepost_read_staleness_seconds_bucket", "consistency")),
 		}},
+		userWaitRow(),
 		{"Writes", []panel{
 			chart("Local commit latency", "s", percentiles("tradepost_write_ack_duration_seconds_bucket")...),
 			chart("Replication latency to masters (while online)", "s", percentiles(`tradepost_outbox_ship_duration_seconds_bucket{wan="online"}`)...),

@@ -48,6 +48,21 @@
   at: 12
   series:
     - {name: 'tradepost_disk_free_bytes', firing: 1000-5x12, silent: 1000-3x12}
+    - {name: 'tradepost_store_size_bytes{db="base"}', firing: 1000+0x12}
+- alert: StoreFull # 500 MB a minute, with 3 GB or 77 GB left
+  at: 12
+  series:
+    - {name: 'tradepost_disk_free_bytes', firing: 9e9-5e8x12, silent: 83e9-5e8x12}
+    - {name: 'tradepost_store_size_bytes{db="base"}', firing: 1e8+0x12}
+- alert: StoreFull # one large file is not a trend
+  at: 110
+  series:
+    - {name: 'tradepost_disk_free_bytes', firing: 59e9-5e8x110, silent: 59e9+0x69 9e9+0x40}
+    - {name: 'tradepost_store_size_bytes{db="base"}', firing: 1e8+0x110}
+- alert: DiskFilling
+  at: 62
+  series:
+    - {name: 'tradepost_disk_free_bytes', firing: 200e9-5e8x62, silent: 200e9-3e9x10 170e9+0x51}
 - alert: LongReader
   at: 6
   series:
@@ -74,6 +89,10 @@
   series:
     - {name: 'tradepost_raft_has_leader', firing: 0+0x2}
     - {name: 'tradepost_raft_has_leader{instance="b"}', firing: 0+0x2, silent: 1+0x2}
+- alert: NoLeader # the last master dies
+  at: 10
+  series:
+    - {name: 'tradepost_raft_has_leader', firing: 0 0 0 stale, silent: 0 0 0 1+0x7}
 - alert: FailureToleranceZero
   at: 6
   series:
@@ -109,6 +128,12 @@
   at: 11
   series:
     - {name: 'tradepost_raft_peer_lag_entries{peer="node-2"}', firing: 1100+0x11, silent: 900+0x11}
+- alert: FollowerLagging # the leader dies, and the next leader reports that the follower has caught up
+  at: 15
+  series:
+    - {name: 'tradepost_raft_peer_lag_entries{peer="node-2"}', firing: 1100+0x11 stale}
+    - {name: 'up', firing: 1+0x11 0+0x3}
+    - {name: 'tradepost_raft_is_leader{instance="b"}', firing: 0+0x15, silent: 0+0x13 1 1}
 - alert: NodeFrozen
   at: 1
   series:
@@ -123,16 +148,32 @@
     - {name: 'tradepost_replication_lag_seconds', firing: 40+0x6}
     - {name: 'tradepost_gossip_members{state="alive"}', firing: 4+0x6, silent: 1+0x6}
     - {name: 'tradepost_outbox_depth', firing: 0+0x6}
+    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x6}
+    - {name: 'tradepost_raft_is_leader{instance="b"}', firing: 1+0x6}
+- alert: ReplicaStale # the leader is lost after or before the alert starts
+  at: 10
+  series:
+    - {name: 'tradepost_replication_lag_seconds', firing: 40+0x10}
+    - {name: 'tradepost_gossip_members{state="alive"}', firing: 4+0x10}
+    - {name: 'tradepost_outbox_depth', firing: 0+0x10}
+    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x10}
+    - {name: 'tradepost_raft_is_leader{instance="b"}', firing: 1+0x6 0+0x3, silent: 0+0x10}
 - alert: ReplicaLagging
   at: 11
   series:
     - {name: 'tradepost_replication_lag_seconds', firing: 1000+0x11}
-    - {name: 'tradepost_raft_has_leader', firing: _, silent: 0+0x11}
+    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x11, silent: _}
 - alert: ReplicaUnreachable
   at: 11
   series:
-    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 4000+0x11}
-    - {name: 'tradepost_replication_peer_age_seconds{instance="b",peer_site="lisbon"}', firing: 4000+0x11, silent: 10+0x11}
+    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 400+0x11}
+    - {name: 'tradepost_raft_is_leader', firing: 1+0x11}
+    - {name: 'tradepost_replication_peer_age_seconds{instance="b",peer_site="lisbon"}', firing: 400+0x11, silent: 200+0x11}
+- alert: ReplicaUnreachable # without a leader, NoLeader reports the cause
+  at: 11
+  series:
+    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 400+0x11}
+    - {name: 'tradepost_raft_is_leader', firing: 1+0x11, silent: 0+0x11}
 - alert: OutboxStuck
   at: 6
   series:
@@ -146,11 +187,21 @@
   at: 1
   series:
     - {name: 'tradepost_outbox_oldest_age_seconds', firing: 30000+0x1, silent: 28000+0x1}
+- alert: OutboxOld # the node cannot be scraped, and then returns with an empty outbox
+  at: 10
+  series:
+    - {name: 'tradepost_outbox_oldest_age_seconds', firing: 30000 30000 stale, silent: 30000 30000 stale _x6 0 0}
+    - {name: 'up', firing: 1 1 0+0x8, silent: 1 1 0+0x6 1 1}
 - alert: OutboxFillingDisk
   at: 32
   series:
     - {name: 'tradepost_outbox_bytes', firing: 0+1000x32, silent: 0+500x32}
     - {name: 'tradepost_disk_free_bytes', firing: 1000000+0x32}
+- alert: OutboxFillingDisk # an import that has finished is not a trend
+  at: 40
+  series:
+    - {name: 'tradepost_outbox_bytes', firing: 0+1000x40, silent: 0+20000x10 200000+0x29}
+    - {name: 'tradepost_disk_free_bytes', firing: 1000000+0x40}
 - alert: ConflictsRising
   at: 300
   series:
@@ -168,12 +219,13 @@
   at: 3
   series:
     - {name: 'tradepost_state_hash_mismatch_total', firing: 0 0 1 1}
-    - {name: 'tradepost_raft_has_leader', firing: 1+0x3, silent: _}
+    - {name: 'tradepost_node_info{role="master"}', firing: 1+0x3, silent: _}
 - alert: StateDiverged
   at: 3
   series:
     - {name: 'tradepost_state_hash_mismatch_total', firing: 0 0 1 1}
-    - {name: 'tradepost_raft_has_leader', firing: _, silent: 1+0x3}
+    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x3, silent: _}
+    - {name: 'tradepost_node_info{role="master"}', firing: _, silent: 1 1 1 stale} # a master that diverged exits
 - alert: RepairFailing
   at: 3
   series:
@@ -207,6 +259,12 @@
   series:
     - {name: 'tradepost_backup_last_success_timestamp_seconds{target="s3"}', firing: -8000+0x16, silent: -4000+0x16}
     - {name: 'tradepost_backup_interval_seconds{target="s3"}', firing: 3600+0x16}
+- alert: BackupMissed # the only master with the target dies, or its target is removed
+  at: 140
+  series:
+    - {name: 'tradepost_backup_last_success_timestamp_seconds{target="s3"}', firing: 0 0 stale}
+    - {name: 'tradepost_backup_interval_seconds{target="s3"}', firing: 3600 3600 stale}
+    - {name: 'up', firing: 1 1 0+0x138, silent: 1+0x140}
 - alert: DrillOld
   at: 61
   series:
@@ -224,6 +282,8 @@
   series:
     - {name: 'tradepost_replication_lag_seconds', firing: 70+0x6}
     - {name: 'tradepost_relay_sessions', firing: 2+0x6, silent: 0+0x6}
+    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x6}
+    - {name: 'tradepost_raft_is_leader{instance="b"}', firing: 1+0x6}
 - alert: RelayUnavailable
   at: 11
   series:
