@@ -118,12 +118,13 @@ func (d *Drill) AwaitCommitted(ctx context.Context, targets ...*Target) error {
 // identityFiles lists the files of a master that docs/operations/backup.md says to keep with the backups.
 var identityFiles = []string{"node.json", "ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token"}
 
-// SaveBackup takes a backup at a follower, copies the first master's identity files, and exports its keys.
+// SaveBackup takes a backup at a running follower, copies the first master's identity files, and exports its keys.
 func (d *Drill) SaveBackup(ctx context.Context) error {
 	_, followers, err := d.leader(ctx)
 	if err != nil {
 		return err
 	}
+	followers = slices.DeleteFunc(followers, (*Target).hasExited)
 	if _, err := followers[0].run(ctx, "operator snapshot", adminArgs(followers[0].Process, "save", d.BackupPath, "--announce")...); err != nil {
 		return err
 	}

@@ -143,7 +143,11 @@ func (p *Process) Client() (*client.Client, error) {
 // Await polls until ok returns true or ctx is done. An error from ok does not stop the polling; the last
 // one is included in the timeout error.
 func Await(ctx context.Context, description string, ok func() (bool, error)) error {
-	tick := time.NewTicker(20 * time.Millisecond)
+	return awaitEvery(ctx, 20*time.Millisecond, description, ok)
+}
+
+func awaitEvery(ctx context.Context, interval time.Duration, description string, ok func() (bool, error)) error {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		done, err := ok()
