@@ -24,7 +24,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// cityMatrixPath is the path of the public data set that wan.World was copied from.
+// cityMatrixPath is the path of an extract of the public data set, with the cities of wan.World.
 const cityMatrixPath = "../../../shared/data/wan-wondernetwork/planner24_rtt_ms.csv"
 
 // A rolloutFixture runs the example of docs/operations/placement.md in virtual time.

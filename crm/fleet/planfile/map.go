@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
@@ -52,11 +53,11 @@ func DrawMap(markers []Marker) string {
 // Map draws the clients (o) and the nodes that the plan removes (x), keeps (#) and adds (+).
 func (spec *Spec) Map(p *Plan, m *wan.Matrix) string {
 	var markers []Marker
-	cities := wan.World()
 	add := func(name string, symbol rune) {
 		s, _ := m.Find(name)
 		if s.Lat == 0 && s.Lon == 0 { // a round-trip file has no coordinates
-			s, _ = cities.Find(name)
+			city, _, _ := atlas.Find(name, "")
+			s.Lat, s.Lon = city.Lat, city.Lon
 		}
 		if s.Lat != 0 || s.Lon != 0 {
 			markers = append(markers, Marker{s.Lat, s.Lon, symbol})

@@ -94,7 +94,7 @@ func (spec *Spec) draftPlan(problem *placement.Problem, best *placement.Plan, m 
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{FormatVersion: formatVersion, CreatedAt: now.UTC().Truncate(time.Second), SpecDigest: spec.digest, MeasuredFraction: measuredFraction(problem), Currency: spec.Currency,
+	p := &Plan{FormatVersion: formatVersion, CreatedAt: now.UTC().Truncate(time.Second), SpecDigest: spec.Digest, MeasuredFraction: measuredFraction(problem), Currency: spec.Currency,
 		Value: best.Value, Bound: best.Bound, Gap: best.Gap(), Cost: Change{After: best.Cost}, solution: best}
 	if len(from.Sites) > 0 {
 		p.Cost.Before = new(before.Cost + spec.mastersRent(before, from.Masters))

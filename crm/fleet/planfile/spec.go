@@ -31,8 +31,8 @@ type Spec struct {
 	Roles    []Role   `yaml:"roles"`
 	Sites    []Site   `yaml:"sites"`
 	Clients  []Client `yaml:"clients"`
+	Digest   string   `yaml:"-"` // SHA-256 of the file that the spec came from
 
-	digest  string
 	cluster *Cluster        // set by Adopt; if nil, the file describes the current fleet
 	hosts   map[string]Host // the host of each site and of each node of the cluster
 }
@@ -90,7 +90,7 @@ func Read(r io.Reader) (*Spec, error) {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
 	}
 	sum := sha256.Sum256(b)
-	spec.digest = hex.EncodeToString(sum[:])
+	spec.Digest = hex.EncodeToString(sum[:])
 	return &spec, spec.check()
 }
 
@@ -173,6 +173,11 @@ func (spec *Spec) Problem(m *wan.Matrix) (*placement.Problem, error) {
 		p.RTT = append(p.RTT, rttRow(m, index, siteIndexes))
 	}
 	return p, nil
+}
+
+// Cities returns the locations of the sites and clients, sorted and without duplicates.
+func (spec *Spec) Cities() []string {
+	return placement.Union(names(spec.Sites, func(s Site) string { return cmp.Or(s.City, s.Name) }), names(spec.Clients, func(c Client) string { return cmp.Or(c.City, c.Name) }))
 }
 
 // siteIndexes returns each site's index in m.

@@ -29,7 +29,7 @@ func (m *Matrix) ID() string {
 // the planner evaluated, and reliedOn lists those that the plan depends on. A link is a pair of site
 // indexes, from and to. Links within a site, unknown links and duplicates are ignored.
 func (m *Matrix) Basis(considered, reliedOn [][2]int, now time.Time) Basis {
-	b := Basis{ID: m.ID(), Cluster: m.origins != nil, Links: m.distinctCells(reliedOn)}
+	b := Basis{ID: m.ID(), Cluster: m.cluster, Links: m.distinctCells(reliedOn)}
 	cells := m.distinctCells(considered)
 	for _, c := range cells {
 		if c.Source == Estimated {

@@ -16,7 +16,7 @@ const (
 	HTTP      Source = "http"      // requests from an admin's machine
 	Imported  Source = "imported"  // a file
 	Browser   Source = "browser"   // requests from users' browsers
-	Estimated Source = "estimated" // Vivaldi coordinates
+	Estimated Source = "estimated" // Vivaldi coordinates, or the distance between two cities
 )
 
 // sourcePrecedence lists the sources, most trusted first. Browsers rank low because any user can forge

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
 )
 
 // defaultLocalRTT is the round trip within a site where none was measured.
@@ -29,7 +31,8 @@ type Matrix struct {
 	rtt   [][]time.Duration // rtt[i][j] is the time from Sites[i] to Sites[j]
 
 	index   map[string]int // site indexes by folded name or alias; may be incomplete
-	origins [][]origin     // indexed like rtt; nil unless built from a Table
+	origins [][]origin     // indexed like rtt; nil if the sources are unknown
+	cluster bool           // built from a Table
 }
 
 // Uniform returns a matrix in which the round-trip time between any two sites is rtt. Within a site it is
@@ -215,7 +218,7 @@ func (m *Matrix) lookUp(name string) int {
 func (m *Matrix) similarNames(folded string) []string {
 	names := m.names(indexes(len(m.Sites)))
 	slices.SortStableFunc(names, func(a, b string) int {
-		return editDistance(fold(a), folded) - editDistance(fold(b), folded)
+		return atlas.EditDistance(fold(a), folded) - atlas.EditDistance(fold(b), folded)
 	})
 	return names[:min(3, len(names))]
 }
@@ -226,22 +229,4 @@ func indexes(n int) []int {
 		all[i] = i
 	}
 	return all
-}
-
-// editDistance returns the Levenshtein distance between a and b.
-func editDistance(a, b string) int {
-	row := indexes(len(b) + 1)
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

@@ -26,6 +26,9 @@ func TestWorld(t *testing.T) {
 	if len(m.Sites) != 24 {
 		t.Errorf("got %d sites, want 24", len(m.Sites))
 	}
+	if i := slices.IndexFunc(m.Cells(), func(c Cell) bool { return c.Source == Estimated }); i >= 0 {
+		t.Errorf("%+v was not measured", m.Cells()[i])
+	}
 	for i, s := range m.Sites {
 		if s.City == "" || len(s.Country) != 2 || s.Lat == 0 || s.Lon == 0 {
 			t.Errorf("site %+v lacks a city, country or coordinates", s)
@@ -185,7 +188,7 @@ func columns(n int) string {
 }
 
 func FuzzParseMatrix(f *testing.F) {
-	for _, seed := range []string{worldRTT, "x,a,b\na,,7\nb,,\n", "x,a\na,-1\n", "from,to,rtt_ms\na,\"b\n", "\ufeffx,a,A\n", "#\n"} {
+	for _, seed := range []string{"from,to,rtt_ms\na,b,1.5\n", "x,a,b\na,,7\nb,,\n", "x,a\na,-1\n", "from,to,rtt_ms\na,\"b\n", "\ufeffx,a,A\n", "#\n"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -98,7 +98,7 @@ func (r *Resolver) Locate(name string) string {
 // Site names work as aliases of their locations.
 func (t Table) Matrix() *Matrix {
 	n := len(t.Locations)
-	m, at := &Matrix{index: map[string]int{}}, make(map[string]int, n)
+	m, at := &Matrix{index: map[string]int{}, cluster: true}, make(map[string]int, n)
 	for i, name := range t.Locations {
 		s, known := worldSitesByName()[fold(name)]
 		if known {
@@ -156,7 +156,7 @@ type origin struct {
 }
 
 // Cell returns the round-trip time from site index i to site index j, and false if it is [Unknown]. The
-// source and time are set only if the matrix was built from a [Table].
+// source and time are set if the matrix was built from a [Table]. [FromAtlas] marks only estimates.
 func (m *Matrix) Cell(i, j int) (Cell, bool) {
 	c := Cell{From: m.Sites[i].Name, To: m.Sites[j].Name, Millis: millis(m.rtt[i][j])}
 	if m.origins != nil {

@@ -1,54 +1,57 @@
 package wan
 
 import (
-	_ "embed"
-	"encoding/csv"
-	"fmt"
-	"strconv"
-	"strings"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
 )
 
-//go:embed world_sites.csv
-var worldSites string
-
-//go:embed world_rtt_ms.csv
-var worldRTT string
-
-// World returns 24 cities on all inhabited continents, with the round-trip times measured between them in
-// July 2020. See NOTICE for the source. The matrix is symmetric.
-func World() *Matrix {
-	m, err := ParseMatrix(strings.NewReader(worldRTT), "world_rtt_ms.csv")
-	if err == nil {
-		err = m.addSiteDetails(worldSites)
-	}
-	if err != nil {
-		panic(err) // the tables are embedded in the binary
-	}
-	return m
+// worldCities lists the name and the city of each site of [World].
+var worldCities = [][2]string{
+	{"Amsterdam", "Amsterdam"}, {"London", "London"}, {"Frankfurt", "Frankfurt"}, {"Paris", "Paris"}, {"Madrid", "Madrid"}, {"Warsaw", "Warsaw"},
+	{"Istanbul", "Istanbul"}, {"Moscow", "Moscow"}, {"Dubai", "Dubai"}, {"Pune", "Pune"}, {"Singapore", "Singapore"}, {"HongKong", "Hong Kong"},
+	{"Tokyo", "Tokyo"}, {"Sydney", "Sydney"}, {"Johannesburg", "Johannesburg"}, {"Lagos", "Lagos"}, {"Nairobi", "Nairobi"}, {"SaoPaulo", "São Paulo"},
+	{"BuenosAires", "Buenos Aires"}, {"Mexico", "Mexico City"}, {"LosAngeles", "Los Angeles"}, {"Chicago", "Chicago"}, {"NewYork", "New York"}, {"Toronto", "Toronto"},
 }
 
-// addSiteDetails adds site details from a CSV table with the columns name,city,country,lat,lon.
-func (m *Matrix) addSiteDetails(table string) error {
-	r := csv.NewReader(strings.NewReader(table))
-	r.Comment = '#'
-	rows, err := r.ReadAll()
-	if err != nil {
-		return err
+// World returns the sample WAN for simulations: 24 cities on all inhabited continents, between which all
+// round-trip times were measured.
+func World() *Matrix {
+	measured := atlas.Measured()
+	var places []Place
+	for _, site := range worldCities {
+		places = append(places, Place{site[0], measured[slices.IndexFunc(measured, func(c atlas.City) bool { return c.Name == site[1] })]})
 	}
-	for _, row := range rows[1:] {
-		i, err := m.find(row[0])
-		if err != nil {
-			return err
+	return FromAtlas(places)
+}
+
+// A Place is a named location in a city.
+type Place struct {
+	Name string
+	City atlas.City
+}
+
+// FromAtlas returns the symmetric matrix of the round-trip times that [atlas.RTT] gives, with a site for
+// each place, in order. Cells that were not measured have the source [Estimated]. Within a city the time is
+// 0.3 ms.
+func FromAtlas(places []Place) *Matrix {
+	m := &Matrix{index: map[string]int{}}
+	for i, p := range places {
+		m.index[fold(p.Name)] = i
+		m.Sites = append(m.Sites, Site{Name: p.Name, City: p.City.Name, Country: p.City.Country, Lat: p.City.Lat, Lon: p.City.Lon})
+		m.rtt = append(m.rtt, slices.Repeat([]time.Duration{defaultLocalRTT}, len(places)))
+		m.origins = append(m.origins, make([]origin, len(places)))
+		for j, other := range places[:i] {
+			if p.City == other.City {
+				continue
+			}
+			ms, estimated := atlas.RTT(p.City, other.City)
+			m.rtt[i][j], m.rtt[j][i] = durationFromMillis(ms), durationFromMillis(ms)
+			if estimated {
+				m.origins[i][j].source, m.origins[j][i].source = Estimated, Estimated
+			}
 		}
-		lat, err := strconv.ParseFloat(row[3], 64)
-		if err != nil {
-			return fmt.Errorf("latitude of %s: %w", row[0], err)
-		}
-		lon, err := strconv.ParseFloat(row[4], 64)
-		if err != nil {
-			return fmt.Errorf("longitude of %s: %w", row[0], err)
-		}
-		m.Sites[i] = Site{Name: row[0], City: row[1], Country: row[2], Lat: lat, Lon: lon}
 	}
-	return nil
+	return m
 }
