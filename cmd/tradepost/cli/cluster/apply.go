@@ -42,13 +42,14 @@ verify their data against the masters, shift 10%, 50% and 100% of the clients, t
 and remove the old nodes. For each new site, the command writes an install bundle with a
 join token, a config file and startup scripts.
 
-A plan is rejected if it was edited or if the cluster has changed since it was created.
+A plan from a list of offices is matched to the cluster's nodes and sites by city. A plan
+from a placement spec is rejected if it was edited or if the cluster has changed since.
 The rollout pauses while a master is down, a disk is full or a site is offline. It
 continues if you exit this command or the leader changes. Without PLAN, or with the plan
 that is being applied, the command follows the current rollout.
 
 Run this command against a master.`,
-		Example: `  tradepost plan fleet.yaml --save plan.json
+		Example: `  tradepost plan offices.csv --save plan.json
   tradepost apply plan.json
   tradepost plan verify`,
 		Args: cli.WantArgs("[PLAN]"),
@@ -70,7 +71,11 @@ Run this command against a master.`,
 }
 
 func applyPlanFile(ctx context.Context, c *cli.Env, cl *client.Client, name string, flags rolloutFlags) error {
-	plan, err := readPlan(c, name)
+	saved, err := readPlan(c, name)
+	plan := saved.plan
+	if saved.offices != nil {
+		plan, err = bindOfficePlan(ctx, c, cl, name, saved.offices)
+	}
 	if err != nil {
 		return err
 	}

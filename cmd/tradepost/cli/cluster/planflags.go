@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
@@ -22,7 +24,7 @@ type planFlags struct {
 }
 
 func (p *planFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&p.rtt, "rtt", "world", "source of round-trip times: cluster (measured by nodes), world (24 cities, July 2020) or a CSV file")
+	f.StringVar(&p.rtt, "rtt", "world", "source of round-trip times: cluster (measured by nodes), world (built in: measured in July 2020, or estimated) or a CSV file")
 	f.StringVar(&p.demand, "demand", "file", "source of request rates: cluster (counted by nodes) or file")
 	f.StringVar(&p.fleet, "fleet", "auto", "source of the current placement: cluster, file, or auto (cluster if you have a token and the file has none)")
 	f.DurationVar(&p.timeLimit, "time-limit", 10*time.Second, "time limit for the search; when it is reached, the best plan so far is returned")
@@ -45,6 +47,9 @@ func planningError(ctx context.Context, name string, err error) error {
 
 // readSpec loads the named placement spec and the round-trip time matrix.
 func readSpec(ctx context.Context, c *cli.Env, name string, p planFlags) (*planfile.Spec, *wan.Matrix, error) {
+	if isOfficeList(name) {
+		return nil, nil, cli.UsageError(name, "this command needs a placement spec in YAML; for a list of offices, run `tradepost plan %s`", name)
+	}
 	if p.demand != "file" && p.demand != "cluster" {
 		return nil, nil, cli.UsageError("--demand", "invalid value %q: must be file or cluster", p.demand)
 	}
@@ -59,7 +64,18 @@ func readSpec(ctx context.Context, c *cli.Env, name string, p planFlags) (*planf
 	if err := loadCurrentPlacement(ctx, c, spec, name, p.fleet); err != nil {
 		return nil, nil, err
 	}
-	matrix, err := loadRTTMatrix(ctx, c, p.rtt)
+	var demands []wan.Demand
+	if p.demand == "cluster" {
+		if demands, err = fetchDemand(ctx, c); err != nil {
+			return nil, nil, err
+		}
+	}
+	var matrix *wan.Matrix
+	if p.rtt == "world" {
+		matrix, err = atlasMatrix(c, name, spec, demands)
+	} else {
+		matrix, err = loadRTTMatrix(ctx, c, p.rtt)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,12 +83,38 @@ func readSpec(ctx context.Context, c *cli.Env, name string, p planFlags) (*planf
 		return nil, nil, cli.UsageError(name, "%v; for a location without a node, run `tradepost wan import` or `tradepost wan probe --from-here`", err)
 	}
 	if p.demand == "cluster" {
-		err = applyClusterDemand(ctx, c, spec, matrix)
+		err = applyClusterDemand(c, spec, demands, matrix)
 	}
 	return spec, matrix, err
 }
 
-// loadRTTMatrix loads round-trip times from the cluster, the built-in world matrix or a file, and prints
+// atlasMatrix returns the built-in round-trip times between the cities of the named spec, and those
+// locations of demands that are known cities.
+func atlasMatrix(c *cli.Env, name string, spec *planfile.Spec, demands []wan.Demand) (*wan.Matrix, error) {
+	var places []wan.Place
+	add := func(location string) error {
+		city, namesakes, err := atlas.Find(location, "")
+		if err != nil || slices.ContainsFunc(places, func(p wan.Place) bool { return wan.Key(p.Name) == wan.Key(location) && p.City == city }) {
+			return err
+		}
+		if len(namesakes) > 0 {
+			c.Note("%s", atlas.Explain(location, city, namesakes))
+		}
+		places = append(places, wan.Place{Name: location, City: city})
+		return nil
+	}
+	for _, location := range spec.Cities() {
+		if err := add(location); err != nil {
+			return nil, cli.UsageError(name, "%v", err)
+		}
+	}
+	for _, d := range demands {
+		_ = add(d.Location) // Spec.UseDemand reports the locations that are missing
+	}
+	return wan.FromAtlas(places), nil
+}
+
+// loadRTTMatrix loads round-trip times from the cluster, the sample WAN or a file, and prints
 // warnings about implausible values.
 func loadRTTMatrix(ctx context.Context, c *cli.Env, source string) (m *wan.Matrix, err error) {
 	switch source {
@@ -109,11 +151,7 @@ func readMatrix(c *cli.Env, name string) (*wan.Matrix, error) {
 	return m, nil
 }
 
-func applyClusterDemand(ctx context.Context, c *cli.Env, spec *planfile.Spec, matrix *wan.Matrix) error {
-	demands, err := fetchDemand(ctx, c)
-	if err != nil {
-		return err
-	}
+func applyClusterDemand(c *cli.Env, spec *planfile.Spec, demands []wan.Demand, matrix *wan.Matrix) error {
 	notes, err := spec.UseDemand(demands, matrix)
 	if err != nil {
 		return cli.UsageError("--demand", "%v", err)

@@ -121,8 +121,8 @@ func wanImport(c *cli.Env) *cobra.Command {
 		Use:   "import [FILE]",
 		Short: "Import round-trip times for locations without a node",
 		Long: `Import round-trip times from a CSV file, replacing any previous import. The file has the
-columns from,to,rtt_ms or is a square matrix. Pass "world" as FILE for a built-in matrix
-of 24 cities, measured in July 2020.
+columns from,to,rtt_ms or is a square matrix. Pass "world" as FILE for the 24 cities
+of "tradepost dev", measured in July 2020.
 
 Imported values apply only to pairs that have no measurement from a node or from
 "tradepost wan probe --from-here". Run this command against a master.`,
