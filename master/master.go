@@ -137,7 +137,8 @@ type Master struct {
 	reports         reports
 	changes         store.Subscribers
 	lag             lag
-	lastContacts    lastContacts
+	lastContacts    syncserver.Contacts
+	openedAt        time.Time
 	assessment      assessment
 	opened          atomic.Bool   // set when Open completes; Raft can call back earlier
 	joinSlots       chan struct{} // semaphore with one slot per open join connection
@@ -153,7 +154,7 @@ func Open(cfg Config) (*Master, error) {
 		return nil, fmt.Errorf("open master: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	m := &Master{cfg: cfg, id: cfg.Node.Identity, node: crm.NodeID(cfg.Node.Identity.Node), log: cfg.Logger,
+	m := &Master{cfg: cfg, id: cfg.Node.Identity, node: crm.NodeID(cfg.Node.Identity.Node), log: cfg.Logger, openedAt: cfg.Now(),
 		clock: &syncproto.Clock{Now: cfg.Now}, catalogLock: make(chan struct{}, 1), joinSlots: make(chan struct{}, maxJoins), fatalErr: make(chan error, 1)}
 	m.catalogLock <- struct{}{}
 	for i := range m.helloLocks {
@@ -234,7 +235,7 @@ func (m *Master) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	loops := []func(context.Context) error{m.raftNode.run, m.accept, m.committer.run, m.reportLoop, m.trimLoop,
-		m.memberLoop, m.lagLoop, m.changeLoop, m.awaitFailure}
+		m.memberLoop, m.lagLoop, m.contactLoop, m.changeLoop, m.awaitFailure}
 	if m.gossip != nil {
 		loops = append(loops, m.gossip.Run)
 	}

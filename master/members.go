@@ -109,7 +109,7 @@ func (m *Master) addRaftStatus(ctx context.Context, list []Member) error {
 }
 
 func (m *Master) addSessionStatus(list []Member) {
-	head := m.raftNode.head()
+	head, contacts := m.raftNode.head(), m.lastContacts.All()
 	live := map[crm.NodeID]syncserver.SessionStatus{}
 	for _, s := range m.server.Sessions() {
 		live[s.Node] = s
@@ -118,7 +118,7 @@ func (m *Master) addSessionStatus(list []Member) {
 		if s, ok := live[list[i].Node]; ok {
 			applySession(&list[i], s)
 		}
-		if at := m.lastContacts.last(list[i].Node); at.After(list[i].LastSeen) {
+		if at := contacts[list[i].Node]; at.After(list[i].LastSeen) {
 			list[i].LastSeen = at.UTC()
 		}
 		if list[i].Role == auth.RoleReplica {

@@ -129,7 +129,7 @@ func (m *Master) askLeader(ctx context.Context) (crm.Rev, error) {
 func (m *Master) askMaster(ctx context.Context, n crm.NodeID) (*syncproto.Answer, error) {
 	answer, err := m.links.to(n).Ask(ctx, syncproto.AskLeader)
 	if err == nil {
-		m.lastContacts.record(n, m.now())
+		m.lastContacts.Record(n, m.now())
 	}
 	return answer, err
 }

@@ -213,6 +213,9 @@ func TestRelay_RemovalDoesNotRemoveItsBranches(t *testing.T) {
 			if _, err := link.Submit(t.Context(), edit); err == nil || !syncserver.IsTransient(err) {
 				t.Errorf("%s: Submit: got %v, want a transient error", what, err)
 			}
+			if a, err := link.Ask(t.Context(), syncproto.AskContacts); err == nil && len(a.Contacts) > 0 {
+				t.Errorf("%s: a removed node received the contacts %+v", what, a.Contacts)
+			}
 		}
 	})
 }

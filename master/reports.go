@@ -70,7 +70,10 @@ func (r *reports) take(oldestMillis int64) []NodeReport {
 // report from a node with a fast clock would look newer than all correct reports, which would be
 // discarded.
 func (m *Master) receiveReport(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
-	m.reports.add(n, cursor, minPendingSeenRev, min(seenMillis, m.nowMillis()))
+	now := m.now()
+	seenMillis = min(seenMillis, now.UnixMilli())
+	m.reports.add(n, cursor, minPendingSeenRev, seenMillis)
+	m.lastContacts.Record(n, now.Add(time.UnixMilli(seenMillis).Sub(now))) // keeps now's monotonic clock reading
 }
 
 // reportLoop periodically appends the buffered reports to the Raft log or forwards them to the leader.

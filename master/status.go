@@ -36,7 +36,7 @@ type Status struct {
 // Status returns this master's current status.
 func (m *Master) Status() Status {
 	s := Status{Cluster: m.id.Cluster, Site: m.id.Site, City: m.cfg.City, Node: m.node, Revision: m.raftNode.head(), AsOf: m.asOf(),
-		Sessions: len(m.server.Sessions()), Store: m.raftNode.db().Stats()}
+		Sessions: m.countLiveSessions(), Store: m.raftNode.db().Stats()}
 	leader, _, self := m.raftNode.leader()
 	s.Leader, s.IsLeader = nodeOf(leader), self
 	stats := m.raftNode.stats()

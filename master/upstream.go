@@ -170,8 +170,11 @@ func (u upstream) Submit(ctx context.Context, s syncserver.Submission) (syncserv
 	return r, err
 }
 
-// Ask returns the leader's revision, retrying until ctx ends.
-func (u upstream) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
+// Ask returns this master's contacts, or the leader's revision. For the revision it retries until ctx ends.
+func (u upstream) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
+	if kind == syncproto.AskContacts {
+		return u.m.Liveness().Answer(), nil
+	}
 	rev, err := u.m.leaderRev(ctx)
 	return &syncproto.Answer{Rev: rev}, err
 }

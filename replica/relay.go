@@ -41,8 +41,15 @@ func (c *Relay) validate() error {
 	return nil
 }
 
-// reportInterval is the time between reports of the downstream nodes' progress.
-const reportInterval = 10 * time.Second
+const (
+	// reportInterval is the longest time between reports of the downstream nodes' progress.
+	reportInterval = 10 * time.Second
+	// reportCheckInterval is how often a relay checks whether a report is due.
+	reportCheckInterval = time.Second
+	// maxReportedAge is the age of a reported contact at which a newer one is reported early. Otherwise each
+	// level of relays would add reportInterval, and nodes further down would appear unreachable.
+	maxReportedAge = 19 * time.Second
+)
 
 // A relay is the serving half of a replica. It decides nothing: it forwards requests from downstream nodes
 // over a link to its own upstream.
@@ -199,18 +206,61 @@ func (l *relay) recordProgress(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, 
 	}
 }
 
-// reportLoop periodically forwards the progress of the downstream nodes.
+// reportLoop forwards the progress of the downstream nodes every reportInterval, and earlier if the masters
+// would otherwise consider a connected node silent.
 func (l *relay) reportLoop(ctx context.Context) {
-	tick := time.NewTicker(reportInterval)
+	tick := time.NewTicker(reportCheckInterval)
 	defer tick.Stop()
+	var (
+		link   *serving.Link
+		sent   = map[crm.NodeID]syncproto.Report{} // the last report on each node over link
+		waited time.Duration
+	)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		if err := l.report(ctx, l.r.DownstreamReports()); err != nil {
+		nowMillis := l.r.cfg.Now().Add(l.r.clockOffset()).UnixMilli()
+		if current, _ := l.upstreamLink("report"); current != link { // the old upstream may have failed before it passed the reports on
+			l.requeue(sent, nowMillis)
+			link, sent = current, map[crm.NodeID]syncproto.Report{}
+		}
+		if waited += reportCheckInterval; waited < reportInterval && !l.hasUrgentReport(sent, nowMillis) {
+			continue
+		}
+		waited = 0
+		list := l.r.DownstreamReports()
+		for _, report := range list {
+			sent[report.Node] = report
+		}
+		if err := l.report(ctx, list); err != nil {
 			l.r.cfg.Logger.Debug("failed to forward progress reports", "error", err)
+		}
+	}
+}
+
+// hasUrgentReport reports whether there is a newer contact with a node whose reported contact has reached
+// maxReportedAge. nowMillis is by the masters' clock.
+func (l *relay) hasUrgentReport(sent map[crm.NodeID]syncproto.Report, nowMillis int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for n, report := range l.reports {
+		if reported := sent[n].SeenMillis; report.SeenMillis > reported && nowMillis-reported >= maxReportedAge.Milliseconds() {
+			return true
+		}
+	}
+	return false
+}
+
+// requeue queues again those of the sent reports that show a node as reachable and have no newer report.
+func (l *relay) requeue(sent map[crm.NodeID]syncproto.Report, nowMillis int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for n, report := range sent {
+		if _, queued := l.reports[n]; !queued && nowMillis-report.SeenMillis < serving.UnreachableAfter.Milliseconds() {
+			l.reports[n] = report
 		}
 	}
 }
@@ -220,7 +270,8 @@ const maxReports = 4096
 
 // DownstreamReports returns the progress of the downstream nodes, including idle ones, for forwarding
 // upstream. Each report is returned once, and none while there is no upstream session. If the relay has
-// been disconnected for too long, it also ends the downstream sessions. Run calls it every reportInterval.
+// been disconnected for too long, it also ends the downstream sessions. Run calls it at least every
+// reportInterval.
 func (r *Replica) DownstreamReports() (list []syncproto.Report) {
 	l := r.relay
 	if l == nil {

@@ -27,14 +27,15 @@ type Replica struct {
 	commits               *commitQueue
 	changes               store.Subscribers
 	membership            serving.MembershipCache
-	relay                 *relay        // nil if this node is not a relay
-	stateChanged          signal        // fires when anything under mu changes
-	sendNeeded            chan struct{} // signaled when the session may have something to send
-	probeNow              chan []string // addresses that probeLoop must probe immediately
-	repairNeeded          chan struct{} // signaled when the session may need to request a repair
-	compactionNeeded      chan struct{} // signaled when purged data may still be in the files' free pages
-	scrubFindings         int           // journal findings in the current scrub round; owned by ScrubJournal's caller
-	lastCompactionAttempt time.Time     // time of the last compaction attempt; owned by Maintain's caller
+	lastContacts          serving.Contacts // from the masters' answers to Liveness
+	relay                 *relay           // nil if this node is not a relay
+	stateChanged          signal           // fires when anything under mu changes
+	sendNeeded            chan struct{}    // signaled when the session may have something to send
+	probeNow              chan []string    // addresses that probeLoop must probe immediately
+	repairNeeded          chan struct{}    // signaled when the session may need to request a repair
+	compactionNeeded      chan struct{}    // signaled when purged data may still be in the files' free pages
+	scrubFindings         int              // journal findings in the current scrub round; owned by ScrubJournal's caller
+	lastCompactionAttempt time.Time        // time of the last compaction attempt; owned by Maintain's caller
 
 	repairLoadMu  sync.Mutex // serializes loads of pendingRepairs, so that the newest state wins
 	outboxDepthMu sync.Mutex // serializes updates of outboxDepth, so that the newest value wins

@@ -286,31 +286,40 @@ func (s *session) countBytes() {
 	s.bytesIn, s.bytesOut = in, out
 }
 
-// leaderRev asks the leader for the revision that a linearizable read must see.
-func (s *session) leaderRev(ctx context.Context) (crm.Rev, error) {
+// ask sends a query to the masters and waits for the answer.
+func (s *session) ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
 	answer := make(chan *syncproto.Answer, 1)
 	s.mu.Lock()
-	ask := s.state.requests.nextAsk(syncproto.AskLeader, func(a *syncproto.Answer) { answer <- a })
+	ask := s.state.requests.nextAsk(kind, func(a *syncproto.Answer) { answer <- a })
 	s.mu.Unlock()
 	defer s.cancelAsk(ask.ID)
 	select {
 	case s.asks <- ask:
 	case <-s.ended:
-		return 0, errSessionEnded
+		return nil, errSessionEnded
 	case <-ctx.Done():
-		return 0, ctx.Err()
+		return nil, ctx.Err()
 	}
 	select {
 	case a := <-answer:
 		if a.Code != "" {
-			return 0, &crm.Error{Code: a.Code, Op: "ask the leader", Message: a.Message}
+			return nil, &crm.Error{Code: a.Code, Op: "ask the leader", Message: a.Message}
 		}
-		return a.Rev, nil
+		return a, nil
 	case <-s.ended:
-		return 0, errSessionEnded
+		return nil, errSessionEnded
 	case <-ctx.Done():
-		return 0, ctx.Err()
+		return nil, ctx.Err()
 	}
+}
+
+// leaderRev asks the leader for the revision that a linearizable read must see.
+func (s *session) leaderRev(ctx context.Context) (crm.Rev, error) {
+	a, err := s.ask(ctx, syncproto.AskLeader)
+	if err != nil {
+		return 0, err
+	}
+	return a.Rev, nil
 }
 
 var errSessionEnded = errors.New("the session has ended")

@@ -309,7 +309,7 @@ func TestConn_RefusesBadStreams(t *testing.T) {
 		{"huge", "length: 18446744073709551615 is not", CodeFrame, length(1<<64 - 1)},
 		{"overflow", "the stream is corrupt", CodeFrame, bytes.Repeat([]byte{0xff}, 20)},
 		{"unknown", "frame kind 42 is unknown", CodeVersion, []byte{1, 42}},
-		{"field", "ask.what: 9 is not in the range 1 to 2", CodeFrame, []byte{3, 17, 1, 9}},
+		{"field", "ask.what: 9 is not in the range 1 to 3", CodeFrame, []byte{3, 17, 1, 9}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

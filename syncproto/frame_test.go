@@ -60,7 +60,7 @@ func samples() []Frame {
 		&Forward{ID: 9, Node: 12, Incarnation: 3, OffsetMillis: -1500, Mutations: [][]byte{m}},
 		&Forwarded{ID: 9, LastSeq: 4002, RaftIndex: 1 << 33, Code: crm.CodeFrozen, Message: "two histories"},
 		&Ask{ID: 10, What: AskBarrier},
-		&Answer{ID: 10, Index: 1 << 33, Rev: 300, Code: crm.CodeNoLeader, Message: "try later"},
+		&Answer{ID: 10, Index: 1 << 33, Rev: 300, Code: crm.CodeNoLeader, Message: "try later", UptimeMillis: 90_000, Contacts: []Contact{{Node: 13, AgeMillis: 4200}}},
 		&Repair{Number: 3, Cursor: 299, Territories: []TerritoryRepair{{Territory: 17, Buckets: BucketSet{1, 31: 0x80}}}},
 		&Reports{Reports: []Report{{Node: 13, Cursor: 250, MinPendingSeenRev: 200, SeenMillis: 1_760_000_000_123}}},
 	}
@@ -202,7 +202,7 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		{"long text", "frozen.reason: 4097 exceeds the maximum of 4096", CodeFrame, []byte{10, 0x81, 0x20}},
 		{"not UTF-8", "frozen.reason: text is not UTF-8", CodeFrame, []byte{10, 1, 0xff}},
 		{"bool", "heartbeat.reply: 2 is neither 0 nor 1", CodeFrame, []byte{11, 1, 0, 0, 0, 0, 2}},
-		{"ask kind", "ask.what: 3 is not in the range 1 to 2", CodeFrame, []byte{17, 1, 3}},
+		{"ask kind", "ask.what: 4 is not in the range 1 to 3", CodeFrame, []byte{17, 1, 4}},
 		{"count", "push.mutations: count 2 is more than 35 bytes can hold", CodeFrame, append([]byte{3, 1, 2}, make([]byte, 35)...)},
 		{"huge count", "push.mutations: 1048576 exceeds the maximum of", CodeFrame, []byte{3, 1, 0x80, 0x80, 0x40}},
 		{"short mutation", "push.mutations[0].encoding: 1 bytes is below the minimum of 33", CodeFrame, append([]byte{3, 1, 1, 1}, make([]byte, 40)...)},

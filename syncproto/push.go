@@ -144,14 +144,15 @@ func (f *Forwarded) fields(c *codec) {
 	c.message("message", &f.Message)
 }
 
-// AskKind is the type of a query to the leader. The values are part of the wire format: never renumber
+// AskKind is the type of a query to the masters. The values are part of the wire format: never renumber
 // them.
 type AskKind uint8
 
 // The kinds of query.
 const (
-	AskLeader  AskKind = 1 // verify leadership and return the committed position
-	AskBarrier AskKind = 2 // apply all earlier entries and return the applied position
+	AskLeader   AskKind = 1 // verify leadership and return the committed position
+	AskBarrier  AskKind = 2 // apply all earlier entries and return the applied position
+	AskContacts AskKind = 3 // return the last contact with each node; any master answers, even without a leader
 )
 
 // String returns the kind's name.
@@ -161,11 +162,14 @@ func (k AskKind) String() string {
 		return "leader"
 	case AskBarrier:
 		return "barrier"
+	case AskContacts:
+		return "contacts"
 	}
 	return fmt.Sprintf("ask %d", uint8(k))
 }
 
-// An Ask queries the leader for the position that a node must reach to serve a consistent read.
+// An Ask queries the masters for the position that a node must reach to serve a consistent read, or for
+// their last contact with each node.
 type Ask struct {
 	ID   uint64 // echoed in the answer
 	What AskKind
@@ -176,7 +180,7 @@ func (*Ask) Kind() Kind { return KindAsk }
 
 func (f *Ask) fields(c *codec) {
 	number(c, "id", &f.ID)
-	enum(c, "what", &f.What, AskBarrier)
+	enum(c, "what", &f.What, AskContacts)
 }
 
 // An Answer is the reply to an Ask.
@@ -186,7 +190,23 @@ type Answer struct {
 	Rev     crm.Rev  // revision that a replica must reach before the read
 	Code    crm.Code // "" on success
 	Message string
+
+	UptimeMillis uint64    // for AskContacts: how long the master has been running
+	Contacts     []Contact // for AskContacts: at most MaxContacts
 }
+
+// A Contact says how long ago a node was last heard from. It is an age rather than a time, so that it does
+// not depend on synchronized clocks.
+type Contact struct {
+	Node      crm.NodeID
+	AgeMillis uint64
+}
+
+// Limits of an Answer.
+const (
+	MaxContacts  = 1 << 14
+	MaxAgeMillis = 1<<42 - 1 // 139 years, which fits in a time.Duration
+)
 
 // Kind returns KindAnswer.
 func (*Answer) Kind() Kind { return KindAnswer }
@@ -197,4 +217,9 @@ func (f *Answer) fields(c *codec) {
 	c.rev("rev", &f.Rev)
 	c.code("code", &f.Code)
 	c.message("message", &f.Message)
+	numberAtMost(c, "uptime_ms", &f.UptimeMillis, MaxAgeMillis)
+	walkList(c, "contacts", &f.Contacts, MaxContacts, 2, func(contact *Contact) {
+		number(c, "node", &contact.Node)
+		numberAtMost(c, "age_ms", &contact.AgeMillis, MaxAgeMillis)
+	})
 }

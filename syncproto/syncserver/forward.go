@@ -77,7 +77,7 @@ func (s *Server) ServeLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 
 // serveLink serves a link's requests for the nodes that the peer is authorized to act for.
 func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Identity, up Upstream, authorize func(crm.NodeID) error) error {
-	up = restrictedUpstream{up, authorize}
+	up = restrictedUpstream{up, authorize, func() error { return s.checkPeer(id) }}
 	var work sync.WaitGroup
 	defer work.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -194,5 +194,6 @@ func AnswerTo(q *syncproto.Ask, a *syncproto.Answer, err error) *syncproto.Answe
 		return out
 	}
 	out.Index, out.Rev, out.Code, out.Message = a.Index, a.Rev, a.Code, a.Message
+	out.UptimeMillis, out.Contacts = a.UptimeMillis, a.Contacts
 	return out
 }

@@ -121,6 +121,7 @@ func (f *Feed) checkServable(s NodeStatus) error {
 type restrictedUpstream struct {
 	Upstream
 	authorize func(crm.NodeID) error
+	checkPeer func() error // returns an error unless the peer itself is a cluster member
 }
 
 // AuthorizeRelay checks that a relay may act for a node. The error has code not_served if the relay may not
@@ -157,6 +158,24 @@ func (u restrictedUpstream) Submit(ctx context.Context, s Submission) (Reply, er
 		return Reply{}, err
 	}
 	return u.Upstream.Submit(ctx, s)
+}
+
+func (u restrictedUpstream) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
+	if kind == syncproto.AskContacts {
+		if err := u.checkPeer(); err != nil {
+			return nil, err
+		}
+	}
+	return u.Upstream.Ask(ctx, kind)
+}
+
+// checkPeer returns an error unless the peer of a link is a cluster member.
+func (s *Server) checkPeer(peer auth.Identity) error {
+	st, err := s.NodeStatus(crm.NodeID(peer.Node))
+	if err != nil {
+		return err
+	}
+	return st.CheckMember(peer)
 }
 
 // authorizeMaster checks that another master may act for a node. A removed master may forward only its own

@@ -18,7 +18,7 @@ type Upstream interface {
 	// error means that nothing was changed.
 	Submit(ctx context.Context, s Submission) (Reply, error)
 
-	// Ask queries the leader. An error means that no node was reachable; other failures are in the Answer's
+	// Ask queries the masters. An error means that no node was reachable; other failures are in the Answer's
 	// Code.
 	Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error)
 }
