@@ -1,13 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
-	"maps"
 	"slices"
 	"time"
 
@@ -21,7 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
@@ -89,94 +85,6 @@ func (n *Node) authenticate(header string) (string, error) {
 		err = n.checkTokenSite(t)
 	}
 	return t.Actor, err
-}
-
-// members returns this node's view of the cluster. Every node uses gossip and health reports. A master
-// adds what it knows from the Raft log and sync sessions, and a replica adds its own sync sessions.
-func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
-	listMembers := n.connectedMembers
-	if n.master != nil {
-		listMembers = n.membersFromMaster
-	}
-	list, err := listMembers(ctx)
-	byNode := withGossip(list, n.gossipMembers())
-	now := n.env.Now()
-	for _, report := range n.nodeReports.list(now, false) {
-		m := byNode[report.Node]
-		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.reportedAt
-		if m.LastReport.After(m.LastSeen) {
-			m.LastSeen = m.LastReport
-		}
-		m.Offline = now.Sub(m.LastSeen) > n.nodeReports.offlineAfter(n.master == nil || report.Health.Upstream != "" || report.Health.LastError != "")
-		byNode[report.Node] = m
-	}
-	ownHealth, healthErr := n.health(ctx)
-	self := byNode[n.id.Node]
-	self.Node, self.Status, self.LastReport = n.id.Node, &ownHealth, now
-	byNode[n.id.Node] = self
-	return slices.Collect(maps.Values(byNode)), errors.Join(err, healthErr)
-}
-
-// withGossip merges gossip state into the members. Gossip does not update the last-seen time: it uses a
-// separate port and may work while sync traffic is blocked.
-func withGossip(list []appfleet.Member, gossipMembers []gossip.Member) map[crm.NodeID]appfleet.Member {
-	byNode := map[crm.NodeID]appfleet.Member{}
-	for _, m := range list {
-		byNode[m.Node] = m
-	}
-	for _, g := range gossipMembers {
-		m := byNode[crm.NodeID(g.Node)]
-		m.Node, m.State, m.Since = crm.NodeID(g.Node), g.State.String(), g.Since
-		if g.RTTKnown {
-			m.RTT = cmp.Or(g.RTT, m.RTT)
-		}
-		byNode[m.Node] = m
-	}
-	return byNode
-}
-
-func (n *Node) gossipMembers() []gossip.Member {
-	if n.gossip != nil {
-		return n.gossip.Members()
-	}
-	if n.master != nil {
-		return n.master.GossipMembers()
-	}
-	return nil
-}
-
-// membersFromMaster returns the cluster's members as this master sees them.
-func (n *Node) membersFromMaster(ctx context.Context) (out []appfleet.Member, err error) {
-	list, err := n.master.Members(ctx)
-	for _, m := range list {
-		out = append(out, appfleet.Member{Node: m.Node, RTT: m.RTT, LastSeen: m.LastSeen, FrozenReason: m.Frozen, FrozenSince: m.FrozenSince, ThawPendingSince: m.Thawed})
-	}
-	return out, err
-}
-
-// connectedMembers returns this replica's downstream nodes, if it is a relay, and its upstream master or
-// relay.
-func (n *Node) connectedMembers(ctx context.Context) (out []appfleet.Member, err error) {
-	for _, downstream := range n.replica.DownstreamSessions() {
-		out = append(out, appfleet.Member{Node: downstream.Node, RTT: downstream.RTT, LastSeen: downstream.LastSeen})
-	}
-	s, downstreamCount := n.replica.Status(), len(out)
-	if !s.Connected {
-		return out, nil
-	}
-	_, err = n.replica.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
-		out = out[:downstreamCount]
-		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {
-			if err != nil {
-				return err
-			}
-			if rec.Value(crm.NodeSyncAddr).Str() == s.Master {
-				out = append(out, appfleet.Member{Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), RTT: s.RTT, LastSeen: n.env.Now()})
-			}
-		}
-		return nil
-	})
-	return out, err
 }
 
 // check verifies the store and, if that is intact, the encrypted values in it.

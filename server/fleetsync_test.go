@@ -107,7 +107,7 @@ func testFleetBothNodesReport(t *testing.T) {
 				return err
 			}
 			isIncomplete := func(n api.Node) bool {
-				return n.Health == nil || n.LastReportSeconds == nil || n.Offline || n.Health.Records == 0 || n.Health.DiskUsed == 0 || n.Health.CertificateExpiresAt.IsZero() || n.Health.Clock.IsZero() || n.Role == "replica" && !n.Health.Connected
+				return n.Health == nil || n.LastReportSeconds == nil || n.Reachability != api.Reachable || n.Health.Records == 0 || n.Health.DiskUsed == 0 || n.Health.CertificateExpiresAt.IsZero() || n.Health.Clock.IsZero() || n.Role == "replica" && !n.Health.Connected
 			}
 			if len(nodes) != 2 || slices.ContainsFunc(nodes, isIncomplete) {
 				b, _ := json.Marshal(nodes)

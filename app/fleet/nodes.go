@@ -22,9 +22,10 @@ type Member struct {
 	RTT      time.Duration // smoothed round-trip time from this node
 	LastSeen time.Time     // last contact by any channel other than gossip
 
+	Reachability api.Reachability
+
 	Status     *api.NodeHealth // its last status report; nil if none was received
 	LastReport time.Time       // time of that report
-	Offline    bool            // the node has been out of contact for longer than an online node would be
 
 	FrozenReason     string // why the masters reject its edits
 	FrozenSince      time.Time
@@ -85,9 +86,10 @@ func toAPINode(rec *crm.Record, members []Member, now time.Time) api.Node {
 			n.State, n.RTTMillis, n.FrozenReason = m.State, milliseconds(m.RTT), m.FrozenReason
 			n.Since, n.FrozenSince, n.ThawedAt = timeOrNil(m.Since), timeOrNil(m.FrozenSince), timeOrNil(m.ThawPendingSince)
 			n.LastSeenSeconds, n.LastReportSeconds = secondsSince(m.LastSeen, now), secondsSince(m.LastReport, now)
-			n.Health, n.Offline = m.Status, m.Offline
+			n.Health, n.Reachability = m.Status, m.Reachability
 		}
 	}
+	n.Reachability = cmp.Or(n.Reachability, api.ReachabilityUnknown)
 	return n
 }
 

@@ -25,14 +25,24 @@ type Node struct {
 
 	NodeServices
 
-	LastSeenSeconds   *float64    `json:"last_seen_seconds,omitempty"`   // time since the last direct or relayed contact; omitted if there was none
-	Health            *NodeHealth `json:"health,omitempty"`              // its latest health report
-	LastReportSeconds *float64    `json:"last_report_seconds,omitempty"` // age of that report
-	Offline           bool        `json:"offline,omitempty"`             // the node has been out of contact for longer than an online node would be
-	FrozenReason      string      `json:"frozen,omitempty"`              // why the masters refuse its edits; reported by masters only
-	FrozenSince       *time.Time  `json:"frozen_since,omitempty"`
-	ThawedAt          *time.Time  `json:"thawed,omitempty"` // when it was thawed; set while the thaw waits for one of its disks to connect
+	Reachability      Reachability `json:"reachability" enum:"reachable,unreachable,unknown"`
+	LastSeenSeconds   *float64     `json:"last_seen_seconds,omitempty"`   // time since the last direct or relayed contact; omitted if there was none
+	Health            *NodeHealth  `json:"health,omitempty"`              // its latest health report
+	LastReportSeconds *float64     `json:"last_report_seconds,omitempty"` // age of that report
+	FrozenReason      string       `json:"frozen,omitempty"`              // why the masters refuse its edits; reported by masters only
+	FrozenSince       *time.Time   `json:"frozen_since,omitempty"`
+	ThawedAt          *time.Time   `json:"thawed,omitempty"` // when it was thawed; set while the thaw waits for one of its disks to connect
 }
+
+// Reachability says whether a node is in contact with the masters, as far as the responding node can tell.
+type Reachability string
+
+// The values of Reachability.
+const (
+	Reachable           Reachability = "reachable"   // heard from in the last 25 seconds, or the responding node itself
+	Unreachable         Reachability = "unreachable" // silent for 25 seconds or more
+	ReachabilityUnknown Reachability = "unknown"     // the responding node cannot ask a master, or that master has just started
+)
 
 // Items is a list response without pagination.
 type Items[T any] struct {

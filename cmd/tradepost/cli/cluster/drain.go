@@ -68,7 +68,7 @@ func writeNodeStatus(w io.Writer, n api.Node) {
 	}
 	writeRow("node", fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
 	writeRow("status", nodeState(n))
-	writeRow("last seen", formatLastSeen(n, false))
+	writeRow("last seen", formatLastSeen(n))
 	writeRow("url", cmp.Or(n.URL, "none (receives no clients)"))
 	for _, role := range discovery.Roles {
 		writeRow(string(role), n.Services[role].String())

@@ -18,8 +18,12 @@ import (
 
 func nodeCommand(c *cli.Env) *cobra.Command {
 	listCmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List the nodes in the cluster",
+		Use:   "list",
+		Short: "List the nodes in the cluster",
+		Long: `List the nodes in the cluster, with their status and last contact.
+
+A node is unreachable if no master has heard from it for 25 seconds. A replica asks a
+master for this. If it gets no answer, the status of the other nodes is unknown.`,
 		Example: `  tradepost node list`,
 		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -31,14 +35,8 @@ func nodeCommand(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			maxProtocol := slices.MaxFunc(append(nodes, api.Node{}), func(a, b api.Node) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
-			for _, n := range nodes {
-				if n.Protocol < maxProtocol && n.Status != "removed" {
-					c.Note("Node %d at %s runs an older version than other nodes. Upgrade it.", n.Node, n.Site)
-				}
-				if n.FrozenReason != "" && n.Status != "removed" {
-					c.Note("Node %d at %s is frozen and its edits are pending. Run `tradepost node thaw --help` for instructions.", n.Node, n.Site)
-				}
+			for _, note := range nodeNotes(nodes) {
+				c.Note("%s", note)
 			}
 			return c.Print(cli.NewListing(nodes), nodeGrid(nodes).Render)
 		},
@@ -47,22 +45,71 @@ func nodeCommand(c *cli.Env) *cobra.Command {
 		nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeLease(c), nodeTop(c), nodeDecommission(c))
 }
 
+// nodeNotes returns advice on the nodes that need attention.
+func nodeNotes(nodes []api.Node) (notes []string) {
+	nodes = withoutRemoved(nodes)
+	maxProtocol := slices.MaxFunc(append(nodes, api.Node{}), func(a, b api.Node) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
+	for _, n := range nodes {
+		if n.Protocol != 0 && n.Protocol < maxProtocol { // 0: a new node has not reported its version yet
+			notes = append(notes, fmt.Sprintf("Node %d at %s runs an older version than other nodes. Upgrade it.", n.Node, n.Site))
+		}
+		if n.FrozenReason != "" {
+			notes = append(notes, fmt.Sprintf("Node %d at %s is frozen and its edits are pending. Run `tradepost node thaw --help` for instructions.", n.Node, n.Site))
+		}
+	}
+	if unknown := withReachability(nodes, api.ReachabilityUnknown); len(unknown) > 0 {
+		notes = append(notes, fmt.Sprintf("The status of %s is unknown: %s.", cli.FormatCount(len(unknown), "node"), whyUnknown(nodes)))
+	}
+	return notes
+}
+
+// whyUnknown explains why the responding node does not know whether other nodes are reachable.
+func whyUnknown(nodes []api.Node) string {
+	if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Role == "master" && n.Reachability == api.Reachable }) {
+		return "the master has just started"
+	}
+	return "this node cannot reach a master"
+}
+
+func withoutRemoved(nodes []api.Node) []api.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return n.Status == "removed" })
+}
+
+func withReachability(nodes []api.Node, r api.Reachability) []api.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return n.Reachability != r })
+}
+
 // nodeGrid returns the node table, as seen by the node that served the request.
 func nodeGrid(nodes []api.Node) *cli.Grid {
 	g := cli.NewGrid("node", "site", "role", "city", "status", "last seen", "rtt", "http")
-	atMaster := slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Self && n.Role == "master" })
 	for _, n := range nodes {
 		rtt := ""
 		if n.RTTMillis > 0 {
 			rtt = fmt.Sprintf("%.1f ms", n.RTTMillis)
 		}
-		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n, atMaster), rtt, n.HTTP)
+		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n), rtt, n.HTTP)
 	}
 	return g
 }
 
-// nodeState describes a node's membership, freeze, restart or drain state.
+// nodeState describes a node's reachability and administrative state. Only a node that is in contact with
+// the masters is active.
 func nodeState(n api.Node) string {
+	state, connection := administrativeState(n), string(n.Reachability)
+	if n.Self && n.Role == "replica" && n.Health != nil && !n.Health.Connected {
+		connection = "offline"
+	}
+	switch {
+	case connection == string(api.Reachable), n.Status == "removed", n.FrozenReason != "": // the masters refuse sessions of the last two
+		return state
+	case state == "active":
+		return connection
+	}
+	return connection + ", " + state
+}
+
+// administrativeState describes a node's membership, freeze, restart or drain state.
+func administrativeState(n api.Node) string {
 	switch {
 	case n.Status == "removed":
 		return n.Status
@@ -84,10 +131,9 @@ func nodeState(n api.Node) string {
 	return n.Status
 }
 
-// formatLastSeen describes the last contact with n. atMaster is true if a master reported n. Masters track
-// every replica, even through relays, so no recorded contact means "never". A replica tracks only the
-// nodes that it communicates with, so there it means "unknown".
-func formatLastSeen(n api.Node, atMaster bool) string {
+// formatLastSeen describes the last contact with n. The masters log their contacts with replicas, so only
+// there does no recorded contact mean "never".
+func formatLastSeen(n api.Node) string {
 	switch {
 	case n.Self:
 		return "this node"
@@ -97,7 +143,7 @@ func formatLastSeen(n api.Node, atMaster bool) string {
 		return "now"
 	case n.LastSeenSeconds != nil:
 		return formatSeconds(math.Round(*n.LastSeenSeconds)) + " ago"
-	case atMaster && n.Role == "replica":
+	case n.Reachability == api.Unreachable && n.Role == "replica":
 		return "never"
 	}
 	return "unknown"

@@ -20,7 +20,7 @@ func statusCommand(c *cli.Env) *cobra.Command {
 		Use:   "status",
 		Short: "Show the status of a node",
 		Long: `Show the status of the node at --addr, including its role, readiness and replication
-progress.`,
+progress, and which other nodes are unreachable.`,
 		Example: `  tradepost status
   tradepost status --addr https://lisbon.example.com -o json`,
 		Args: cli.WantArgs(),
@@ -31,10 +31,14 @@ progress.`,
 		if err != nil {
 			return err
 		}
-		var s api.Status
-		if err := cl.Status(cmd.Context(), &s); err != nil {
+		var s clusterStatus
+		if err := cl.Status(cmd.Context(), &s.Status); err != nil {
 			return err
 		}
+		if s.Nodes, err = cl.Nodes(cmd.Context()); err != nil { // a node that is not ready must still show its own status
+			s.NodesError = err.Error()
+		}
+		s.Nodes = withoutRemoved(s.Nodes)
 		if err := c.Print(cli.NewDetail(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
 			return err
 		}
@@ -43,8 +47,16 @@ progress.`,
 	return cmd
 }
 
+// A clusterStatus is a node's own status and its view of the other nodes.
+type clusterStatus struct {
+	api.Status
+	Nodes      []api.Node `json:"nodes,omitempty"`
+	NodesError string     `json:"nodes_error,omitempty"` // why the nodes could not be listed
+}
+
 // statusGrid returns the status table of a node, with the most important rows first.
-func statusGrid(s api.Status, now time.Time) *cli.Grid {
+func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
+	s := status.Status
 	g := cli.NewGrid("field", "value")
 	g.NoTruncate = true
 	location := s.Site
@@ -59,6 +71,7 @@ func statusGrid(s api.Status, now time.Time) *cli.Grid {
 		ready = "no: " + s.NotReady
 	}
 	g.Add("ready", ready)
+	addNodeRows(g, status)
 	if problem := encryptionProblem(s); problem != "" {
 		g.Add("encrypted fields", problem+" (run tradepost doctor)")
 	} else if !s.FieldEncryption {
@@ -77,6 +90,35 @@ func statusGrid(s api.Status, now time.Time) *cli.Grid {
 		g.Add("up to date", fmt.Sprintf("as of %s, %s ago", s.AsOf.UTC().Format("2006-01-02 15:04:05 UTC"), formatSeconds(s.LagSeconds)))
 	}
 	return g
+}
+
+// maxUnreachableRows limits how many unreachable nodes the status table names.
+const maxUnreachableRows = 10
+
+// addNodeRows counts the other nodes by reachability, and names the unreachable ones.
+func addNodeRows(g *cli.Grid, s clusterStatus) {
+	if s.NodesError != "" {
+		g.Add("other nodes", "unknown: "+s.NodesError)
+		return
+	}
+	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.Node) bool { return n.Self })
+	var counts []string
+	for _, r := range []api.Reachability{api.Reachable, api.Unreachable, api.ReachabilityUnknown} {
+		if count := len(withReachability(others, r)); count > 0 && r == api.ReachabilityUnknown {
+			counts = append(counts, fmt.Sprintf("%d unknown (%s)", count, whyUnknown(s.Nodes)))
+		} else if count > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", count, r))
+		}
+	}
+	g.Add("other nodes", cmp.Or(strings.Join(counts, ", "), "none"))
+	unreachable := withReachability(others, api.Unreachable)
+	for i, n := range unreachable {
+		if i == maxUnreachableRows {
+			g.Add("unreachable", fmt.Sprintf("%d more (run tradepost node list)", len(unreachable)-i))
+			break
+		}
+		g.Add("unreachable", fmt.Sprintf("%s %d at %s, last seen: %s", n.Role, n.Node, n.Site, formatLastSeen(n)))
+	}
 }
 
 // overdueBackupAge is the age at which the last backup is shown as overdue.

@@ -5,38 +5,81 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// TestNodeList checks the node table for each node state, as seen from a master and from a replica.
-func TestNodeList(t *testing.T) {
-	seconds := func(s float64) *float64 { return &s }
+// sampleNodes returns a node in each state, as seen from a master.
+func sampleNodes() []api.Node {
 	at := noon
-	nodes := []api.Node{
-		{Node: 1, Site: "hq", Role: "master", Status: "active", Self: true},
-		{Node: 2, Site: "hq2", Role: "master", Status: "active", LastSeenSeconds: seconds(0.4), RTTMillis: 8},
-		{Node: 3, Site: "hq3", Role: "master", Status: "active"},
-		{Node: 4, Site: "lisbon", Role: "replica", Status: "active", LastSeenSeconds: seconds(1.2), RTTMillis: 80.25},
-		{Node: 5, Site: "porto", Role: "replica", Status: "active", LastSeenSeconds: seconds(41.3)}, // behind a relay
-		{Node: 6, Site: "faro", Role: "replica", Status: "active", LastSeenSeconds: seconds(86400 * 9)},
-		{Node: 7, Site: "evora", Role: "replica", Status: "active"},
-		{Node: 8, Site: "braga", Role: "replica", Status: "removed", LastSeenSeconds: seconds(7000)},
-		{Node: 9, Site: "beja", Role: "replica", Status: "active", LastSeenSeconds: seconds(3), FrozenReason: "two disks", FrozenSince: &at},
-		{Node: 10, Site: "lagos", Role: "replica", Status: "active", LastSeenSeconds: seconds(300), ThawedAt: &at},
+	const up, down = api.Reachable, api.Unreachable
+	return []api.Node{
+		{Node: 1, Site: "hq", Role: "master", Status: "active", Reachability: up, Self: true},
+		{Node: 2, Site: "hq2", Role: "master", Status: "active", Reachability: up, LastSeenSeconds: new(0.4), RTTMillis: 8},
+		{Node: 3, Site: "hq3", Role: "master", Status: "active", Reachability: down},
+		{Node: 4, Site: "lisbon", Role: "replica", Status: "active", Reachability: up, LastSeenSeconds: new(1.2), RTTMillis: 80.25},
+		{Node: 5, Site: "porto", Role: "replica", Status: "active", Reachability: up, LastSeenSeconds: new(18.3)}, // behind a relay
+		{Node: 6, Site: "faro", Role: "replica", Status: "active", Reachability: down, LastSeenSeconds: new(86400.0 * 9)},
+		{Node: 7, Site: "evora", Role: "replica", Status: "active", Reachability: down},
+		{Node: 8, Site: "braga", Role: "replica", Status: "removed", Reachability: down, LastSeenSeconds: new(7000.0)},
+		{Node: 9, Site: "beja", Role: "replica", Status: "active", Reachability: up, LastSeenSeconds: new(3.0), FrozenReason: "two disks", FrozenSince: &at},
+		{Node: 10, Site: "lagos", Role: "replica", Status: "active", Reachability: down, LastSeenSeconds: new(300.0), ThawedAt: &at},
 	}
+}
+
+// offlineView returns the first five of sampleNodes, as seen from a replica that is offline.
+func offlineView() []api.Node {
+	nodes := sampleNodes()[:5]
+	for i := range nodes {
+		nodes[i].Self, nodes[i].Reachability = false, api.ReachabilityUnknown
+	}
+	nodes[3].Self, nodes[3].Reachability, nodes[3].Health = true, api.Reachable, &api.NodeHealth{}
+	return nodes
+}
+
+// TestNodeList checks the node table for each node state, as seen from a master and from an offline replica.
+func TestNodeList(t *testing.T) {
 	var got bytes.Buffer
-	nodeGrid(nodes).Render(&got)
-	replicaView := slices.Clone(nodes)
-	replicaView[0].Self, replicaView[3].Self = false, true
-	got.WriteString("\n")
-	nodeGrid(replicaView).Render(&got)
+	for _, nodes := range [][]api.Node{sampleNodes(), offlineView()} {
+		nodeGrid(nodes).Render(&got)
+		got.WriteString(strings.Join(nodeNotes(nodes), "\n") + "\n\n")
+	}
 	checkGolden(t, "node-list.txt", got.String())
+}
+
+// A node that has not reported its version yet is not described as outdated.
+func TestNewNodeIsNotOutdated(t *testing.T) {
+	for protocol, outdated := range map[uint16]bool{0: false, 1: true, 2: false} {
+		notes := nodeNotes([]api.Node{{Node: 1, Protocol: 2}, {Node: 2, Protocol: protocol}})
+		step := nextUpgradeStep(upgrade.Status{Active: 2, Nodes: []upgrade.Node{{Node: 1, Master: true, MaxProtocol: 2}, {Node: 2, MaxProtocol: protocol}}})
+		if (len(notes) > 0) != outdated || (step != "") != outdated {
+			t.Errorf("protocol %d: got notes %q and next step %q; want outdated = %v", protocol, notes, step, outdated)
+		}
+	}
+}
+
+// The live view follows reachability, even if gossip or the last health report disagrees.
+func TestTop_State(t *testing.T) {
+	healthy := &api.NodeHealth{Connected: true}
+	for want, n := range map[string]api.Node{
+		"active":                   {Reachability: api.Reachable, State: "dead", Health: healthy},
+		"unreachable, dead":        {Reachability: api.Unreachable, State: "dead", Health: healthy},
+		"unreachable, gossip only": {Reachability: api.Unreachable, State: "alive", Health: healthy},
+		"unreachable":              {Reachability: api.Unreachable, State: "alive", LastSeenSeconds: new(30.0), Health: healthy},
+		"unknown":                  {Reachability: api.ReachabilityUnknown, State: "dead", Health: healthy},
+	} {
+		n.Role, n.Status = "replica", "active"
+		var f fleetFrame
+		if got := f.row(n, f.problems(n))[4]; got != want {
+			t.Errorf("state = %q, want %q", got, want)
+		}
+	}
 }
 
 // TestStatusPage compares the status output of a master and a replica with golden files.
@@ -53,7 +96,11 @@ func TestStatusPage(t *testing.T) {
 	diverged := r
 	diverged.ReplicaStatus = &api.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Diverged: []crm.TerritoryID{1, 17}, DivergedSince: noon.Add(-90 * time.Second), DivergedBuckets: 3, RepairStuck: true,
 		Repaired: 2, RepairedRecords: 5, DiscardedCorruptRecords: 3, Abandoned: 2, Corruption: "scrub: outbox: 0000000000000007: checksum does not match"}
-	for name, s := range map[string]api.Status{"status-master.txt": m, "status-replica.txt": r, "status-diverged.txt": diverged} {
+	for name, s := range map[string]clusterStatus{
+		"status-master.txt":   {Status: m, Nodes: withoutRemoved(sampleNodes())},
+		"status-replica.txt":  {Status: r, NodesError: "the base is empty"},
+		"status-diverged.txt": {Status: diverged, Nodes: offlineView()},
+	} {
 		var got bytes.Buffer
 		statusGrid(s, noon).Render(&got)
 		checkGolden(t, name, got.String())

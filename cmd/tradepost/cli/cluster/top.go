@@ -21,11 +21,12 @@ func topCommand(c *cli.Env) *cobra.Command {
 		Use:   "top",
 		Short: "Show a live view of all nodes",
 		Long: `Show a live view of all nodes as seen by the node at --addr, with unhealthy nodes first.
-Run this command against a master, because masters track every node.
+A node is unreachable if no master has heard from it for 25 seconds. A replica that cannot
+ask a master shows the other nodes as unknown.
 
-RTT and LAST SEEN are measured by the node at --addr. The columns after LAST REPORT come
-from each node's last health report. Masters report every 10 seconds, and an idle
-replica every 10 minutes. For details on one node, use "tradepost node top".
+RTT is measured by the node at --addr. The columns after LAST REPORT come from each node's
+last health report. Masters report every 10 seconds, and an idle replica every 10 minutes.
+For details on one node, use "tradepost node top".
 
 Keys: ` + liveKeyHelp,
 		Example: "  tradepost operator top\n  tradepost operator top --once --sort lag",
@@ -46,7 +47,7 @@ Keys: ` + liveKeyHelp,
 			if f.Nodes, err = cl.Nodes(ctx); err != nil {
 				return nil, err
 			}
-			f.Nodes = slices.DeleteFunc(f.Nodes, func(n api.Node) bool { return n.Status == "removed" })
+			f.Nodes = withoutRemoved(f.Nodes)
 			if !previous.At.IsZero() && f.At.After(previous.At) && f.Status.Revision >= previous.Status.Revision {
 				f.DecisionsPerSecond = new(float64(f.Status.Revision-previous.Status.Revision) / f.At.Sub(previous.At).Seconds())
 			}
@@ -66,7 +67,7 @@ type fleetFrame struct {
 }
 
 func (f fleetFrame) draw(order string) (header []string, table *cli.Grid, highlight []bool) {
-	table = cli.NewGrid("node", "site", "city", "role", "state", "rtt ms", "last seen", "last heartbeat", "req/s", "lag", "pending", "records", "disk free", "version")
+	table = cli.NewGrid("node", "site", "city", "role", "state", "rtt ms", "last seen", "last report", "req/s", "lag", "pending", "records", "disk free", "version")
 	table.RightAligned = []int{0, 5, 6, 7, 8, 9, 10, 11, 12}
 	unhealthy, pending, requests := 0, 0, 0.0
 	for _, n := range f.sorted(order) {
@@ -75,13 +76,17 @@ func (f fleetFrame) draw(order string) (header []string, table *cli.Grid, highli
 		table.Add(f.row(n, problems)...)
 		highlight = append(highlight, len(problems) > 0)
 	}
+	summary := fmt.Sprintf("%s, %d unhealthy", cli.FormatCount(len(f.Nodes), "node"), unhealthy)
+	if unknown := len(withReachability(f.Nodes, api.ReachabilityUnknown)); unknown > 0 {
+		summary += fmt.Sprintf(", %d unknown", unknown)
+	}
 	decisions := "-"
 	if f.DecisionsPerSecond != nil {
 		decisions = fmt.Sprintf("%.1f", *f.DecisionsPerSecond)
 	}
 	return []string{
 		fmt.Sprintf("%s   seen from node %d at %s   %s", f.At.Format(time.TimeOnly), f.Status.Node, f.Status.Site, f.leaderSummary()),
-		fmt.Sprintf("%s, %d unhealthy   rev %d, %s decisions/s   %.1f requests/s   %s pending", cli.FormatCount(len(f.Nodes), "node"), unhealthy, f.Status.Revision, decisions, requests, cli.FormatCount(pending, "edit")),
+		fmt.Sprintf("%s   rev %d, %s decisions/s   %.1f requests/s   %s pending", summary, f.Status.Revision, decisions, requests, cli.FormatCount(pending, "edit")),
 	}, table, highlight
 }
 
@@ -137,19 +142,22 @@ func formatRoundedSeconds(seconds *float64) string {
 	return formatSeconds(math.Round(*seconds))
 }
 
-// problems lists a node's health problems. A master has contact with every node every few seconds, so it
-// can flag a node as unreachable before its health report is overdue.
+// gossipDetectionTime is how long gossip may still report a dead node as alive.
+const gossipDetectionTime = 90 * time.Second
+
+// problems lists a node's health problems. It returns none if this node has no current information on it.
 func (f fleetFrame) problems(n api.Node) (out []string) {
 	addIf := func(condition bool, problem string) {
 		if condition {
 			out = append(out, problem)
 		}
 	}
-	addIf(n.Offline || f.Status.MasterStatus != nil && !n.Self && (n.LastSeenSeconds == nil || *n.LastSeenSeconds > 90), "unreachable")
-	addIf(len(out) > 0 && n.State == "alive", "gossip only")
-	addIf(n.State != "" && n.State != "alive", n.State)
+	unreachable := n.Reachability == api.Unreachable
+	addIf(unreachable, "unreachable")
+	addIf(unreachable && n.State == "alive" && (n.LastSeenSeconds == nil || *n.LastSeenSeconds > gossipDetectionTime.Seconds()), "gossip only")
+	addIf(unreachable && n.State != "" && n.State != "alive", n.State) // gossip is slower to notice that a node is back
 	addIf(n.FrozenReason != "", "frozen")
-	if health := n.Health; health != nil {
+	if health := n.Health; health != nil && n.Reachability == api.Reachable {
 		addIf(health.NotReady != "", "not ready")
 		addIf(n.Role == "replica" && !health.Connected, "offline")
 		addIf(health.Diverged, "digest mismatch")

@@ -69,7 +69,7 @@ func nextUpgradeStep(s upgrade.Status) string {
 		return fmt.Sprintf("; version %d will be finalized automatically once every master supports it (to prevent this, run `tradepost operator upgrade hold`)", s.TargetVersion())
 	}
 	for _, n := range s.Nodes {
-		if !n.Master && n.MaxProtocol < s.Active {
+		if !n.Master && n.MaxProtocol != 0 && n.MaxProtocol < s.Active { // 0: a new node has not reported its version yet
 			return fmt.Sprintf("; its new entities and fields are unavailable until node %d is upgraded", n.Node)
 		}
 	}

@@ -1,0 +1,135 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/gossip"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+// members returns this node's view of the cluster. Reachability comes from the masters. Gossip, health
+// reports and this node's sync sessions add details.
+func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
+	listMembers := n.membersFromReplica
+	if n.master != nil {
+		listMembers = n.membersFromMaster
+	}
+	list, err := listMembers(ctx)
+	byNode := withGossip(list, n.gossipMembers())
+	liveness := n.liveness(ctx)
+	now := n.env.Now()
+	for _, report := range n.nodeReports.list(now, false) {
+		m := byNode[report.Node]
+		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.reportedAt
+		byNode[report.Node] = m
+	}
+	for id, m := range byNode {
+		byNode[id] = withLiveness(m, liveness)
+	}
+	ownHealth, healthErr := n.health(ctx)
+	self := byNode[n.id.Node]
+	self.Node, self.Status, self.LastReport, self.LastSeen, self.Reachability = n.id.Node, &ownHealth, now, time.Time{}, api.Reachable
+	byNode[n.id.Node] = self
+	return slices.Collect(maps.Values(byNode)), errors.Join(err, healthErr)
+}
+
+func (n *Node) liveness(ctx context.Context) syncserver.Liveness {
+	if n.master != nil {
+		return n.master.Liveness()
+	}
+	return n.replica.Liveness(ctx)
+}
+
+// withLiveness sets the member's reachability and last contact.
+func withLiveness(m appfleet.Member, l syncserver.Liveness) appfleet.Member {
+	reachable, known := l.Reachable(m.Node)
+	switch {
+	case reachable:
+		m.Reachability = api.Reachable
+	case known:
+		m.Reachability = api.Unreachable
+	default:
+		m.Reachability = api.ReachabilityUnknown
+	}
+	if at, ok := l.LastContact[m.Node]; ok && known {
+		m.LastSeen = at
+	} else {
+		m.LastSeen = slices.MaxFunc([]time.Time{at, m.LastSeen, m.LastReport}, time.Time.Compare)
+	}
+	if m.Status != nil && !reachable { // a dead leader's last report still claims leadership
+		health := *m.Status
+		health.IsLeader = false
+		m.Status = &health
+	}
+	return m
+}
+
+// withGossip merges gossip state into the members. Gossip does not update the last-seen time: it uses a
+// separate port and may work while sync traffic is blocked.
+func withGossip(list []appfleet.Member, gossipMembers []gossip.Member) map[crm.NodeID]appfleet.Member {
+	byNode := map[crm.NodeID]appfleet.Member{}
+	for _, m := range list {
+		byNode[m.Node] = m
+	}
+	for _, g := range gossipMembers {
+		m := byNode[crm.NodeID(g.Node)]
+		m.Node, m.State, m.Since = crm.NodeID(g.Node), g.State.String(), g.Since
+		if g.RTTKnown {
+			m.RTT = cmp.Or(g.RTT, m.RTT)
+		}
+		byNode[m.Node] = m
+	}
+	return byNode
+}
+
+func (n *Node) gossipMembers() []gossip.Member {
+	if n.gossip != nil {
+		return n.gossip.Members()
+	}
+	if n.master != nil {
+		return n.master.GossipMembers()
+	}
+	return nil
+}
+
+// membersFromMaster returns the cluster's members as this master sees them.
+func (n *Node) membersFromMaster(ctx context.Context) (out []appfleet.Member, err error) {
+	list, err := n.master.Members(ctx)
+	for _, m := range list {
+		out = append(out, appfleet.Member{Node: m.Node, RTT: m.RTT, LastSeen: m.LastSeen, FrozenReason: m.Frozen, FrozenSince: m.FrozenSince, ThawPendingSince: m.Thawed})
+	}
+	return out, err
+}
+
+// membersFromReplica returns the cluster's members, with what this replica has measured of its upstream
+// and, if it is a relay, of its downstream nodes.
+func (n *Node) membersFromReplica(ctx context.Context) (out []appfleet.Member, err error) {
+	s, downstream := n.replica.Status(), n.replica.DownstreamSessions()
+	_, err = n.replica.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+		out = nil
+		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {
+			if err != nil {
+				return err
+			}
+			m := appfleet.Member{Node: crm.NodeID(rec.Value(crm.NodeNumber).Int())}
+			if s.Master != "" && rec.Value(crm.NodeSyncAddr).Str() == s.Master {
+				m.RTT, m.LastSeen = s.RTT, s.AsOf
+			}
+			if i := slices.IndexFunc(downstream, func(d syncserver.SessionStatus) bool { return d.Node == m.Node }); i >= 0 {
+				m.RTT, m.LastSeen = downstream[i].RTT, downstream[i].LastSeen
+			}
+			out = append(out, m)
+		}
+		return nil
+	})
+	return out, err
+}
