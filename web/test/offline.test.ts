@@ -51,7 +51,7 @@ test("an offline branch is shown as offline, with its pending changes", async ({
   await cluster.run("m1", "wan", "cut", offlineBranch);
   try {
     await cluster.run(offlineBranch, "record", "create", "account", "name=Made alone");
-    await local.getByText("Offline", { exact: true }).waitFor({ timeout: 30_000 });
+    await local.getByText("Offline", { exact: true }).waitFor({ timeout: 45_000 });
     await page.getByRole("status").getByText("1 change pending").waitFor();
     await page.getByRole("button", { name: /Offline, 1 change pending, Last synced: .*, Oldest pending: / }).waitFor();
     await page

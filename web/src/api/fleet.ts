@@ -8,9 +8,15 @@ export type FleetNode = Api["Node"];
 // NodeHealth is a node's self-reported health. Omitted values are zero or empty.
 export type NodeHealth = Api["NodeHealth"];
 
-export const useFleet = () =>
+// timeoutMs ends a request whose packets are dropped, which would leave the previous answer on screen.
+const timeoutMs = 10_000;
+
+// useFleet returns the nodes. A branch asks a master for each response, so only a page that shows their
+// health should set live.
+export const useFleet = ({ live = false } = {}) =>
   useQuery({
     queryKey: ["fleet"],
-    queryFn: async ({ signal }) => (await get("nodes", {}, signal)).items,
-    refetchInterval: 5_000,
+    queryFn: async ({ signal }) =>
+      (await get("nodes", {}, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))).items,
+    refetchInterval: live && 4_000, // a node is unreachable after 25 s, which must show within 30 s
   });

@@ -16,7 +16,7 @@ export function HeadOfficeNotice() {
   const isMaster = useIsMaster();
   const { data: nodes = [] } = useFleet();
   if (isMaster !== false) return null;
-  const master = nodes.find((n) => n.role === "master" && n.http_address && n.state !== "dead" && n.state !== "left");
+  const master = nodes.find((n) => n.role === "master" && n.http_address && n.reachability !== "unreachable");
   const { protocol, pathname, search } = window.location;
   return (
     <Alert color="blue" title={i18n.t("These settings are managed at head office")}>

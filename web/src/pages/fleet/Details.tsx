@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Fragment } from "react";
 import type { FleetNode } from "../../api/fleet";
 import css from "./fleet.module.css";
-import { upstreamOf } from "./health";
+import { formatAge, upstreamOf } from "./health";
 
 const formatGigabytes = (bytes: number) =>
   (bytes / 1e9).toLocaleString(i18n.locale, { style: "unit", unit: "gigabyte", maximumFractionDigits: 1 });
@@ -14,6 +14,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
   const upstream = n.role === "replica" ? upstreamOf(n, nodes) : undefined;
   const rows: [string, string | undefined][] = [
     [i18n.t("Node"), String(n.node)],
+    [i18n.t("Last report"), n.last_report_seconds === undefined ? undefined : formatAge(n.last_report_seconds)],
     [i18n.t("Upstream node"), upstream && `${upstream.site}, ${upstream.city ?? ""}`],
     [i18n.t("Records"), health.records?.toLocaleString(i18n.locale)],
     [

@@ -10,20 +10,24 @@ import { formatRelativeTime } from "../../ui/relativeTime";
 import { locateCity } from "./cities";
 import { NodeDetails } from "./Details";
 import css from "./fleet.module.css";
-import { formatPastTime, healthOf, isOffline } from "./health";
+import { formatAge, healthOf, isOffline } from "./health";
 
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
 const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
 
 const severityOrder = ["red", "yellow", "gray", "green"];
 
-// FleetPage shows the last known health of every node and the age of each report.
+const asUnknown = (n: FleetNode): FleetNode => ({ ...n, reachability: "unknown", last_seen_seconds: undefined });
+
+// FleetPage shows the health of every node and its last contact.
 export function FleetPage() {
-  const fleet = useFleet();
+  const fleet = useFleet({ live: true });
   const pending = pendingChanges(useStatus().data);
   const isAdmin = useHasPrivilege("administer");
   const [selected, setSelected] = useState<number>();
-  const nodes = (fleet.data ?? []).filter((n) => n.status !== "removed");
+  const members = (fleet.data ?? []).filter((n) => n.status !== "removed");
+  // While the node that serves this page does not respond, its last answer says nothing about the present.
+  const nodes = fleet.failureCount > 0 || fleet.isError ? members.map(asUnknown) : members;
   const currentNode = nodes.find((n) => n.self);
   const severityRank = (n: FleetNode) => severityOrder.indexOf(healthOf(n, currentNode).color);
   const sorted = [...nodes].sort((a, b) => severityRank(a) - severityRank(b) || a.node - b.node);
@@ -56,7 +60,7 @@ export function FleetPage() {
                 <Table.Th ta="right">{i18n.t("Pending changes")}</Table.Th>
                 <Table.Th ta="right">{i18n.t("Lag")}</Table.Th>
                 <Table.Th ta="right">{i18n.t("Latency")}</Table.Th>
-                <Table.Th>{i18n.t("Last heartbeat")}</Table.Th>
+                <Table.Th>{i18n.t("Last seen")}</Table.Th>
                 <Table.Td />
               </Table.Tr>
             </Table.Thead>
@@ -90,8 +94,9 @@ interface RowProps {
 
 function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
   const health = healthOf(n, currentNode);
-  const report = n.health;
-  const rtt = report?.upstream_rtt_ms || n.rtt_ms;
+  const reachable = n.reachability === "reachable";
+  const report = reachable ? n.health : undefined;
+  const rtt = reachable ? report?.upstream_rtt_ms || n.rtt_ms : undefined;
   return (
     <>
       <Table.Tr>
@@ -117,7 +122,7 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
         </Table.Td>
         <Table.Td ta="right">{rtt !== undefined && i18n.t("{ms} ms", { ms: Math.round(rtt) })}</Table.Td>
         <Table.Td>
-          {n.self ? i18n.t("now") : n.last_report_seconds !== undefined && formatAge(n.last_report_seconds)}
+          {n.self && reachable ? i18n.t("now") : n.last_seen_seconds !== undefined && formatAge(n.last_seen_seconds)}
         </Table.Td>
         <Table.Td>
           <Button
@@ -157,19 +162,20 @@ function roleLabel(n: FleetNode): string {
   return n.sync_address ? i18n.t("branch, relay") : i18n.t("branch");
 }
 
-// formatAge formats the age of a health report: in seconds if under two minutes, otherwise as the time of
-// the report.
-const formatAge = (seconds: number) =>
-  seconds < 120 ? i18n.t("{seconds} s ago", { seconds: Math.round(seconds) }) : formatPastTime(seconds);
-
 function fleetSummary(nodes: FleetNode[], currentNode: FleetNode, pending: number): string {
   if (isOffline(currentNode)) {
     return i18n.t(
-      "{site} is offline. {n, plural, =0 {No changes} one {# change} other {# changes}} pending. Other nodes show their last known status.",
+      "{site} is offline. {n, plural, =0 {No changes} one {# change} other {# changes}} pending. The status of the other nodes is unknown.",
       { site: currentNode.site, n: pending },
     );
   }
   const unhealthyCount = nodes.filter((n) => healthOf(n, currentNode).color === "red").length;
+  const unknownCount = nodes.filter((n) => n.reachability === "unknown").length;
+  if (unhealthyCount === 0 && unknownCount > 0) {
+    return i18n.t("{n, plural, one {The status of # node is unknown} other {The status of # nodes is unknown}}", {
+      n: unknownCount,
+    });
+  }
   return i18n.t("{bad, plural, =0 {All nodes healthy} one {# node needs attention} other {# nodes need attention}}", {
     bad: unhealthyCount,
   });

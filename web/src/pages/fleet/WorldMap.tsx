@@ -3,7 +3,7 @@ import { ActionIcon, Box, Group } from "@mantine/core";
 import { useState } from "react";
 import type { FleetNode } from "../../api/fleet";
 import type { Point } from "./cities";
-import { healthOf, upstreamOf } from "./health";
+import { healthOf, isOffline, upstreamOf } from "./health";
 import { coastlines, height, type PlacedMarker, placeMarkers, width } from "./world";
 
 const markerRadius = 9; // marker radius at zoom 1
@@ -80,7 +80,8 @@ export function WorldMap({ nodes, currentNode, selected, onSelect }: Props) {
 function UpstreamLine({ from, to, zoom }: { from: PlacedNode; to?: PlacedNode; zoom: number }) {
   if (!to) return null;
   const { node } = from;
-  const connected = node.role === "master" ? !node.offline : node.health?.connected && !node.offline;
+  const connected = node.reachability === "reachable" && !isOffline(node);
+  const failureColor = node.reachability === "unknown" ? "gray" : "red";
   const rtt = node.health?.upstream_rtt_ms;
   const [x, y] = [(from.position[0] + to.position[0]) / 2, (from.position[1] + to.position[1]) / 2];
   const fitsLabel = Math.hypot(from.position[0] - to.position[0], from.position[1] - to.position[1]) * zoom > 60;
@@ -91,7 +92,7 @@ function UpstreamLine({ from, to, zoom }: { from: PlacedNode; to?: PlacedNode; z
         y1={from.position[1]}
         x2={to.position[0]}
         y2={to.position[1]}
-        stroke={connected ? "var(--mantine-primary-color-filled)" : "var(--mantine-color-red-filled)"}
+        stroke={connected ? "var(--mantine-primary-color-filled)" : `var(--mantine-color-${failureColor}-filled)`}
         strokeWidth={1.5 / zoom}
         strokeDasharray={connected ? undefined : `${5 / zoom} ${4 / zoom}`}
       />

@@ -28,6 +28,10 @@ export function formatPastTime(seconds: number, now = Date.now()): string {
   return time.toLocaleString(i18n.locale, today ? { timeStyle: "short" } : { dateStyle: "medium", timeStyle: "short" });
 }
 
+// formatAge formats how long ago something happened: in seconds if under two minutes, otherwise as a time.
+export const formatAge = (seconds: number) =>
+  seconds < 120 ? i18n.t("{seconds} s ago", { seconds: Math.round(seconds) }) : formatPastTime(seconds);
+
 // healthOf returns the most severe status of node n, as seen from currentNode.
 export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()): Health {
   const health = n.health;
@@ -48,19 +52,24 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
     );
   }
   const lastSeen = n.last_seen_seconds;
-  if (!n.self && isOffline(currentNode)) {
-    if (lastSeen === undefined) return gray(i18n.t("Unreachable"));
-    return gray(i18n.t("Last seen {time}, before your branch went offline", { time: formatPastTime(lastSeen, now) }));
+  if (n.reachability === "unknown") {
+    if (lastSeen === undefined || !isOffline(currentNode)) return gray(i18n.t("Unknown"));
+    return gray(
+      i18n.t("Unknown"),
+      i18n.t("Last seen {time}, before your branch went offline", { time: formatPastTime(lastSeen, now) }),
+    );
   }
-  if (n.offline && lastSeen !== undefined) {
+  if (n.reachability === "unreachable") {
     return red(
-      i18n.t("Unreachable since {time}", { time: formatPastTime(lastSeen, now) }),
+      lastSeen === undefined
+        ? i18n.t("Unreachable")
+        : i18n.t("Unreachable since {time}", { time: formatPastTime(lastSeen, now) }),
       n.role === "replica"
         ? i18n.t("Ask the branch to check its network and server. Changes saved there in the meantime are kept.")
         : i18n.t("Check that this server is running. Users are not affected while a majority of masters is available."),
     );
   }
-  if (!health) return gray(i18n.t("Unreachable"));
+  if (!health) return { text: i18n.t("Online"), color: "green", sign: "✓" };
   if (health.not_ready) return red(i18n.t("Not ready"), health.not_ready);
   if (health.lease === "locked" || health.lease === "read_only") {
     return red(
