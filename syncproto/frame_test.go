@@ -363,7 +363,11 @@ func fill(t *rapid.T, v reflect.Value, name string) {
 	case reflect.Int64:
 		v.SetInt(rapid.Int64Range(0, maxMillis).Draw(t, name))
 	default:
-		v.SetUint(rapid.Uint64Max(min(1<<62, uint64(1)<<v.Type().Bits()-1)).Draw(t, name))
+		limit := uint64(1 << 62)
+		if strings.HasSuffix(name, "Millis") {
+			limit = MaxAgeMillis
+		}
+		v.SetUint(rapid.Uint64Max(min(limit, uint64(1)<<v.Type().Bits()-1)).Draw(t, name))
 	}
 }
 
