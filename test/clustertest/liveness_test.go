@@ -151,7 +151,7 @@ func TestLiveness_SilentBranch(t *testing.T) {
 					s.wantRecovery()
 				}
 				if len(upstreams) < 2 {
-					t.Errorf("the branches used only %v, want a follower among their upstreams", upstreams)
+					s.t.Errorf("the branches used only %v, want a follower among their upstreams", upstreams)
 				}
 			})
 		})
@@ -170,7 +170,7 @@ func TestLiveness_OfflineBranchDoesNotKnow(t *testing.T) {
 		s.must(err)
 		var status api.Status
 		if s.must(client.Status(s.ctx, &status)); status.Sessions != 1 {
-			t.Errorf("the master counts %d connected replicas, want 1", status.Sessions)
+			s.t.Errorf("the master counts %d connected replicas, want 1", status.Sessions)
 		}
 		s.wantSteady(3*time.Minute, []string{"m1"}, "lisbon")
 		s.must(s.checkView("lisbon", api.ReachabilityUnknown, "m1", "porto"))
@@ -179,7 +179,7 @@ func TestLiveness_OfflineBranchDoesNotKnow(t *testing.T) {
 		restartAt := s.fault("crash m1", "restart")
 		s.do("wait 5s")
 		if n := s.nodes("m1")["lisbon"]; n.Reachability != api.ReachabilityUnknown {
-			t.Errorf("a master that has just started reports lisbon as %s", n.Reachability)
+			s.t.Errorf("a master that has just started reports lisbon as %s", n.Reachability)
 		}
 		s.do("wait " + time.Until(restartAt.Add(detectionBound)).String())
 		s.wantUnreachable(cutAt, []string{"m1", "porto"}, "lisbon")
@@ -205,7 +205,7 @@ func TestLiveness_LeaderChange(t *testing.T) {
 					for _, observer := range s.namesExcept(leader, "lisbon", "porto", "faro") {
 						for name, n := range s.nodes(observer) {
 							if n.Reachability != api.Reachable && !slices.Contains(silent, name) {
-								t.Fatalf("during the election, %s reports %s as %s", observer, name, n.Reachability)
+								s.t.Fatalf("during the election, %s reports %s as %s", observer, name, n.Reachability)
 							}
 						}
 					}
@@ -214,7 +214,7 @@ func TestLiveness_LeaderChange(t *testing.T) {
 				s.do("wait " + time.Until(faultAt.Add(detectionBound)).String())
 				for _, observer := range s.namesExcept(silent...) {
 					if n := s.nodes(observer)[leader]; n.Reachability != api.Unreachable {
-						t.Errorf("%s reports the old leader as %s", observer, n.Reachability)
+						s.t.Errorf("%s reports the old leader as %s", observer, n.Reachability)
 					}
 				}
 				s.do("wait 30s")
@@ -246,7 +246,7 @@ func TestLiveness_BehindRelays(t *testing.T) {
 		s.do(relayTreeScript...)
 		s.do("wait 30s")
 		if faro, porto := s.status("faro").Master, s.status("porto").Master; !strings.HasPrefix(faro, "porto") || !strings.HasPrefix(porto, "region") {
-			t.Fatalf("faro uses %s and porto uses %s, want two levels of relays", faro, porto)
+			s.t.Fatalf("faro uses %s and porto uses %s, want two levels of relays", faro, porto)
 		}
 		masters := []string{"m1", "m2", "m3"}
 		for _, shift := range []string{"3s", "3s", "3s"} { // vary the phases of the heartbeats and of the relays' reports
@@ -276,7 +276,7 @@ func TestLiveness_CommitsNothing(t *testing.T) {
 		s.do("heal")
 		s.wantRecovery()
 		if after := s.status("porto").Cursor; after != before {
-			t.Errorf("the revision went from %d to %d", before, after)
+			s.t.Errorf("the revision went from %d to %d", before, after)
 		}
 	})
 }
