@@ -15,8 +15,9 @@ import (
 )
 
 // After a restore, edits made at the masters since the backup exist only in the bases of branches, which
-// are about to switch to the restored timeline. Users must enter those edits again, so each branch lists
-// them. The list omits the values, which could not be purged from it if the territory were revoked.
+// are about to switch to the restored timeline. Each branch saves the business data for recovery (see
+// CopiesFile) and lists all lost edits, because users must enter the others again. The list omits the values,
+// which could not be purged from it if the territory were revoked.
 //
 // The transaction that discards the edits stores the list in the base. Only then is the list written to
 // its file and reported. After a crash in between, the same file is written again from the base.

@@ -224,6 +224,9 @@ func (r *Replica) purge(ctx context.Context, work purgeWork) error {
 			return fmt.Errorf("purge data stored outside the records: %w", err)
 		}
 	}
+	if _, err := r.Copies(); err != nil { // deletes the copies of purged and erased records
+		return err
+	}
 	if !work.needsRewrite() {
 		return r.acknowledgeErasures(ctx, work.erasures)
 	}

@@ -38,6 +38,7 @@ type Replica struct {
 	lastCompactionAttempt time.Time        // time of the last compaction attempt; owned by Maintain's caller
 
 	repairLoadMu  sync.Mutex // serializes loads of pendingRepairs, so that the newest state wins
+	copiesMu      sync.Mutex // guards CopiesFile; locked inside a base transaction
 	outboxDepthMu sync.Mutex // serializes updates of outboxDepth, so that the newest value wins
 
 	mu                     sync.Mutex // protects the fields below

@@ -48,6 +48,7 @@ func (n *Node) apiConfig() httpapi.Config {
 	}
 	c.Fleet.CA = n.master.CA()
 	c.Masters = operator{n.master, n}
+	c.Recovery = n.dataRecovery()
 	c.CreateJoinToken, c.Thaw = n.createToken, n.master.Thaw
 	c.Backups = &httpapi.Backups{Write: n.writeBackup, Announce: n.announceBackup, Scheduler: n.backups}
 	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, TransferLeadership: n.master.TransferLeader}

@@ -75,6 +75,7 @@ type Node struct {
 	rollouts           rolloutAgent
 	nodeReports        reportCache
 	fleetSync          fleetSync
+	offers             offerStore // masters only
 	commands           commandRunner
 	app                *app.App
 	http               *httpapi.Server
@@ -98,6 +99,7 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	}
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
 	n.keySync.node, n.keyChecker.node, n.gossipKeys.node, n.fleetSync.node = n, n, n, n
+	n.offers.now, n.offers.offers = env.Now, map[crm.NodeID]offer{}
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	build := meter.Gauges("build_info", "Build information; always 1.", "version", "goversion")
@@ -221,12 +223,12 @@ func (n *Node) Run(ctx context.Context) error {
 // loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.retention().Run, n.reencryptor().Run, n.deadlines().Run)
+		loops = append(loops, n.master.Run, n.retention().Run, n.reencryptor().Run, n.deadlines().Run, n.offers.Run)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}
 	} else {
-		loops = append(loops, n.replica.Run, n.lease.Run)
+		loops = append(loops, n.replica.Run, n.lease.Run, offerSender{n}.Run)
 	}
 	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run)
 	loops = append(loops, n.scrubbers()...)

@@ -356,7 +356,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} had edits made on the masters that are missing after the restore"
           impact: "These edits are no longer in any record."
-          description: "The file lost-*.jsonl in the node's data directory lists the edits. Collect it and re-enter them. See docs/operations/backup.md."
+          description: "Run `tradepost operator recovery list` to recover the business data. The file lost-*.jsonl in the node's data directory lists all lost edits; re-enter the others. See docs/operations/backup.md."
   - name: tradepost-relays
     rules:
       - alert: RelayLagging

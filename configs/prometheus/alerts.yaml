@@ -512,7 +512,7 @@ groups:
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
-          description: The file lost-*.jsonl in the node's data directory lists the edits. Collect it and re-enter them. See docs/operations/backup.md.
+          description: Run `tradepost operator recovery list` to recover the business data. The file lost-*.jsonl in the node's data directory lists all lost edits; re-enter the others. See docs/operations/backup.md.
           impact: These edits are no longer in any record.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#restorelostedits
           summary: '{{ $labels.instance }} had edits made on the masters that are missing after the restore'

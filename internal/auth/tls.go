@@ -18,6 +18,7 @@ const (
 
 	ALPNFleet = "tradepost-fleet/1" // nodes exchange health reports
 	ALPNProbe = "tradepost-probe/1" // nodes measure the links between them and forward the results
+	ALPNOffer = "tradepost-offer/1" // a replica offers the records that a restore of the masters lost
 )
 
 // ServerTLS returns the TLS configuration of a listener for nodes of n's cluster. Both sides must present

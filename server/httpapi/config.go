@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -55,6 +56,7 @@ type Config struct {
 	WAN             *WAN
 	Prober          *probe.Prober
 	Rollouts        *Rollouts
+	Recovery        *records.Recovery
 
 	Demo         *Demo  // nil: the demo routes do not exist
 	CookieSuffix string // appended to cookie names; must differ between nodes that share a host name

@@ -27,6 +27,7 @@ func (s *Server) nodeRoutes() []route {
 	clusterOnly := func(h handler) handler {
 		return h.onlyIf(c.Peering != nil, "operate the cluster", "a node of a cluster")
 	}
+	recoveryOnly := func(h handler) handler { return h.onlyIf(c.Recovery != nil, "recover lost data", "a master") }
 	return withTag("nodes",
 		newRoute("GET /livez", "live", anyone, app.AuditDenials, handleNoInput(live), "Check that the process is running"),
 		newRoute("GET /readyz", "ready", anyone, app.AuditDenials, handleNoInput(s.ready), "Check that the node can serve"),
@@ -52,6 +53,8 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("POST /api/v1/tokens", "create_join_token", admins, app.AuditAction, handleCall(s.createJoinToken), "Create a join token for one new node", created, needsRecentLogin),
 		newRoute("GET /api/v1/tokens", "list_join_tokens", admins, app.AuditRead, handleCall(fleet.JoinTokens), "List the join tokens without their secrets, at a master"),
 		newRoute("DELETE /api/v1/tokens/{id}", "revoke_join_token", admins, app.AuditAction, handleCall(fleet.RevokeJoinToken), "Revoke a join token, at a master"),
+		newRoute("GET /api/v1/recovery", "list_recovery", admins, app.AuditRead, recoveryOnly(handleRead("list", c.Recovery.List)), "List the data that a restore lost and that branches offer, at a master"),
+		newRoute("POST /api/v1/recovery/confirm", "confirm_recovery", admins, app.AuditAction, recoveryOnly(handleCall(c.Recovery.Confirm)), "Recover listed data from the branches, at a master", noDeadline, editsCustomerData),
 		newRoute("GET /api/v1/keys", "list_keys", admins, app.AuditRead, handleCall(fleet.Keys), "List this node's keys for encrypted fields"),
 		newRoute("POST /api/v1/keys", "rotate_keys", admins, app.AuditAction, handleCall(fleet.RotateKeys), "Rotate the keys for encrypted fields, at a master"),
 		newRoute("POST /api/v1/keys/export", "export_keys", admins, app.AuditAction, handleCall(fleet.ExportKeys), "Export all keys, encrypted for an age recipient", needsRecentLogin),

@@ -3,6 +3,7 @@ package e2e
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"strings"
@@ -126,6 +127,7 @@ func runDisaster(ctx context.Context, t *testing.T, d *Drill, edits int) *drillS
 	must(t, work(2, d.Replicas...)())
 	must(t, d.AwaitCommitted(ctx, d.Replicas...))
 	s.lostEdits = checkLosses(ctx, t, d, masterAccountID)
+	recoverFromBranches(ctx, t, d, masterAccountID)
 	return s
 }
 
@@ -184,7 +186,7 @@ func createOnMaster(ctx context.Context, t *testing.T, target *Target) (id strin
 	return a.Item.ID
 }
 
-// checkLosses returns how many edits the branches report as permanently lost. It checks that the account
+// checkLosses returns how many edits the branches report as lost. It checks that the account
 // created on the master is gone from every node, and is reported by the branches that had received it.
 func checkLosses(ctx context.Context, t *testing.T, d *Drill, id string) (n int) {
 	t.Helper()
@@ -202,6 +204,41 @@ func checkLosses(ctx context.Context, t *testing.T, d *Drill, id string) (n int)
 		n += lostCount
 	}
 	return n
+}
+
+// recoverFromBranches recovers the account that was created on the master with the CLI, and waits until the
+// masters and the branches that hold it have it again.
+func recoverFromBranches(ctx context.Context, t *testing.T, d *Drill, id string) {
+	t.Helper()
+	m := d.Masters[0]
+	var list api.RecoveryList
+	must(t, Await(ctx, "an offer from a branch", func() (bool, error) {
+		out, err := m.run(ctx, "operator recovery list", adminArgs(m.Process, "--output", "json")...)
+		if err == nil {
+			err = json.Unmarshal([]byte(out), &list)
+		}
+		return len(list.Items) > 0, err
+	}))
+	table, err := m.run(ctx, "operator recovery list", adminArgs(m.Process)...)
+	if err != nil || len(list.Items) != 1 || !strings.Contains(table, "account Nova") || !strings.Contains(table, list.ID) {
+		t.Fatalf("want only the account in the list, got %v:\n%s", err, table)
+	}
+	out, err := m.run(ctx, "operator recovery confirm", adminArgs(m.Process, "--list", list.ID)...)
+	if err != nil || !strings.Contains(out, "Recovered 1 record") {
+		t.Fatalf("confirm: %s, %v", out, err)
+	}
+	t.Logf("%s\n%s", table, out)
+	for _, p := range d.targets() {
+		if strings.HasPrefix(p.Name, "r-") && !strings.Contains("r-lisbon r-porto", p.Name) {
+			continue
+		}
+		c, err := p.Client()
+		must(t, err)
+		must(t, Await(ctx, "the recovered account at "+p.Name, func() (bool, error) {
+			_, _, err := c.Get(ctx, "account", id, client.ReadOptions{})
+			return err == nil, err
+		}))
+	}
 }
 
 // check verifies that the drill exercised every case that it is meant to cover.
@@ -228,7 +265,7 @@ restore drill  %d masters lost with their disks, restored from a backup of %d ed
 edits          %d acknowledged: %d before the backup, %d after it
 masters lost   %d committed edits, resent from tails; %d more were pending in outboxes
 offline        %d edits were made while no master was running, %d of them at a branch that was down until after the restore
-lost edits     1 made on a master after the backup, reported %d times
+lost edits     1 made on a master after the backup, reported %d times and recovered
 reads          %d at branches, %d failed or went back in time
 steps          %s
 result         %s`, 3, s.ackedBeforeBackup, len(d.Replicas), v.Acked, s.ackedBeforeBackup, v.Acked-s.ackedBeforeBackup, s.resent, s.queued, s.ackedWithoutMasters, s.queuedAtStoppedBranch, s.lostEdits,

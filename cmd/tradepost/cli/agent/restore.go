@@ -36,8 +36,9 @@ still has them, pass a key export with --keys. The restore is refused if keys ar
 
 The masters lose everything committed after the snapshot was taken. Replicas detect this
 automatically: they keep serving, fetch the differences, and resend their own edits that
-the snapshot lacks. Edits made directly on the masters since then are lost; each replica
-logs the ones that it had received. See docs/operations/backup.md for the procedure.`
+the snapshot lacks. Edits made directly on the masters since then are lost, except for the
+data that "tradepost operator recovery" recovers from the replicas.
+See docs/operations/backup.md for the procedure.`
 
 // restoreFlags are the flags shared by backup restore and snapshot restore.
 type restoreFlags struct {

@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+func recoveryCommand(c *cli.Env) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{Use: "recovery", Short: "Recover data that a restore lost from the branches"}, recoveryList(c), recoveryConfirm(c))
+}
+
+func recoveryList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List the lost data that branches offer", Args: cli.WantArgs(),
+		Long: `List the records and values that a restore of the masters lost and that branches still have.
+Run it against a master, after the branches have reconnected. The values come from the branches,
+so review them before you confirm. The table shortens long values; JSON has them in full.`,
+		Example: `  tradepost operator recovery list`,
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+			list, err := cl.RecoveryList(ctx)
+			if err != nil {
+				return err
+			}
+			return c.Print(struct {
+				SchemaVersion int `json:"schema_version"`
+				api.RecoveryList
+			}{cli.SchemaVersion, list}, func(w io.Writer) { writeRecoveryList(w, list) })
+		})}
+}
+
+func writeRecoveryList(w io.Writer, list api.RecoveryList) {
+	if len(list.Items) == 0 {
+		fmt.Fprintln(w, "No branch offers lost data.")
+		return
+	}
+	g := cli.NewGrid("item", "from", "action", "record", "details")
+	for _, item := range list.Items {
+		row := []any{item.ID, item.Site}
+		for i, change := range item.Changes {
+			action, details := change.Action, recoveryDetails(change)
+			switch {
+			case i > 0:
+			case item.Refusal != "":
+				action, details = "refused", append([]string{item.Refusal}, change.Skipped...)
+			case item.Conflict:
+				action += " (conflict)"
+			case len(item.Edits) > 0:
+				details = append(details, "also applies "+cli.FormatCount(len(item.Edits), "rejected edit"))
+			}
+			row = append(row, action, change.Entity+" "+cmp.Or(crm.Clip(change.Title), change.Record))
+			if len(details) == 0 {
+				details = []string{""}
+			}
+			for _, detail := range details {
+				g.Add(append(row, detail)...)
+				row = []any{"", "", "", ""}
+			}
+			row = row[:2]
+		}
+	}
+	g.Render(w)
+	if list.ID != "" {
+		fmt.Fprintf(w, "\nTo recover everything except conflicts and refused items, run:\n  tradepost operator recovery confirm --list %s\n", list.ID)
+	}
+}
+
+// recoveryDetails returns one line for each field of a change.
+func recoveryDetails(change api.RecoveryChange) (lines []string) {
+	for _, f := range change.Fields {
+		line := f.Name + ": " + crm.Clip(string(f.Saved))
+		switch {
+		case f.Conflict:
+			line += ", but changed to " + crm.Clip(string(f.Current)) + " since the restore"
+		case change.Action != "create":
+			line += ", replaces " + crm.Clip(string(f.Current))
+		}
+		lines = append(lines, line)
+	}
+	for _, skipped := range change.Skipped {
+		lines = append(lines, "skips "+skipped)
+	}
+	return lines
+}
+
+func recoveryConfirm(c *cli.Env) *cobra.Command {
+	var req api.RecoveryRequest
+	cmd := &cobra.Command{Use: "confirm [ITEM...]", Short: "Recover listed data",
+		Long: `Recover the given items, or with --list all items, of "tradepost operator recovery list". The
+IDs identify what was shown: an item or list that has changed since is not recovered. The rejected
+edits that needed the recovered records are applied too. Repeating the command changes nothing.
+
+Values that were entered since the restore are kept, unless you name the item and pass --overwrite.`,
+		Example: `  tradepost operator recovery confirm --list 5f1c09ab7e3d42c8a6b0d914
+  tradepost operator recovery confirm 0b7e55d1c2a94f3e8d6a7c10 --overwrite`}
+	cmd.Flags().StringVar(&req.List, "list", "", "ID of the list, to recover all of its items")
+	cmd.Flags().BoolVar(&req.Overwrite, "overwrite", false, "also replace values that were entered since the restore")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if req.Items = args; (req.List == "") == (len(args) == 0) {
+			return cli.UsageError("ITEM", `specify either items or --list, with the IDs from "tradepost operator recovery list"`)
+		}
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		result, err := cl.ConfirmRecovery(cmd.Context(), req)
+		if err != nil {
+			return err
+		}
+		err = c.Print(struct {
+			SchemaVersion int `json:"schema_version"`
+			api.RecoveryResult
+		}{cli.SchemaVersion, result}, func(w io.Writer) { writeRecoveryResult(w, result) })
+		if err != nil || len(result.Failures) == 0 {
+			return err
+		}
+		return &crm.Error{Code: result.Failures[0].Code, Op: "recover", Message: cli.FormatCount(len(result.Failures), "item") + " failed; correct the cause and list the items again"}
+	}
+	return cmd
+}
+
+func writeRecoveryResult(w io.Writer, r api.RecoveryResult) {
+	fmt.Fprintf(w, "Recovered %s and applied %s.\n", cli.FormatCount(r.Records, "record"), cli.FormatCount(r.Edits, "rejected edit"))
+	if len(r.Conflicts) > 0 {
+		fmt.Fprintf(w, "Kept the newer values in %s. To replace them, list the items again and confirm them with --overwrite.\n", cli.FormatCount(len(r.Conflicts), "item"))
+	}
+	if len(r.NotListed) > 0 {
+		fmt.Fprintf(w, "Already recovered, or changed since it was listed: %s\n", cli.Sanitize(strings.Join(r.NotListed, ", ")))
+	}
+	for _, f := range r.Failures {
+		fmt.Fprintf(w, "Failed: %s %s: %s\n", f.Entity, f.Record, cli.Sanitize(f.Message))
+	}
+}

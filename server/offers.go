@@ -1,0 +1,189 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/lostdata"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+)
+
+// The auth.ALPNOffer protocol: the client sends an offerHeader. The server responds with one byte, offerWanted or
+// offerStored. After offerWanted, the client sends the encoded copies, and the server responds with offerStored.
+
+type offerHeader struct {
+	Sum  [sha256.Size]byte // of the encoded copies
+	Size uint32            // in bytes
+}
+
+const (
+	offerStored byte = iota
+	offerWanted
+)
+
+const (
+	// offerInterval is the interval between the offers of a replica that has copies.
+	offerInterval = 15 * time.Second
+	// offerTimeout bounds one offer. It allows for the largest offer on a link of 1 Mbit/s.
+	offerTimeout = 10 * time.Minute
+	// offerHandshakeTimeout bounds an offer until the copies are sent.
+	offerHandshakeTimeout = 10 * time.Second
+	// offerLifetime is how long a master keeps an offer that is not repeated.
+	offerLifetime = 15 * time.Minute
+)
+
+// An offerSender offers a replica's saved copies to the masters; see package lostdata.
+type offerSender struct{ node *Node }
+
+// Run repeats the offer until ctx ends, because the masters keep it only in memory.
+func (o offerSender) Run(ctx context.Context) error {
+	tick := time.NewTicker(offerInterval)
+	defer tick.Stop()
+	for offered := false; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		copies, err := o.node.replica.Copies()
+		if err != nil {
+			o.node.log().Warn("failed to read the copies of lost records; will retry", "error", err)
+			continue
+		}
+		if len(copies) == 0 && !offered || o.node.upstreamAddr() == "" {
+			continue
+		}
+		offered = len(copies) > 0 // an empty offer withdraws the last one
+		if err := o.send(ctx, lostdata.FitOffer(copies)); err != nil {
+			o.node.log().Debug("failed to offer the copies of lost records", "error", err)
+		}
+	}
+}
+
+// send offers the copies to every master. It does not use relays, which have the same copies themselves.
+func (o offerSender) send(ctx context.Context, copies []lostdata.Copy) error {
+	n := o.node
+	body, err := lostdata.Encode(copies)
+	if err != nil {
+		return err
+	}
+	config := auth.ClientTLS(n.cert, n.ca, n.env.Now, auth.ExpectMaster, auth.ALPNOffer)
+	addrs := n.otherMasterAddrs(ctx)
+	errs := make([]error, len(addrs))
+	var wg sync.WaitGroup
+	for i, addr := range addrs {
+		wg.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, offerTimeout)
+			defer cancel()
+			handshake := time.AfterFunc(offerHandshakeTimeout, cancel)
+			defer handshake.Stop()
+			errs[i] = withTLSConn(ctx, addr, config, n.env, func(c *tls.Conn) error {
+				response := make([]byte, 1)
+				if err := binary.Write(c, binary.BigEndian, offerHeader{sha256.Sum256(body), uint32(len(body))}); err != nil {
+					return err
+				}
+				if _, err := io.ReadFull(c, response); err != nil || response[0] == offerStored {
+					return err
+				}
+				handshake.Stop()
+				if _, err := c.Write(body); err != nil {
+					return err
+				}
+				_, err := io.ReadFull(c, response)
+				return err
+			})
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// An offerStore holds the last offer of each replica at a master. Offers are unverified and may contain erased
+// data, so they are never written to disk.
+type offerStore struct {
+	now func() time.Time
+
+	mu     sync.Mutex
+	offers map[crm.NodeID]offer
+}
+
+type offer struct {
+	sum        [sha256.Size]byte
+	copies     []lostdata.Copy
+	receivedAt time.Time
+}
+
+// serve receives an offer from an authenticated member of the cluster.
+func (s *offerStore) serve(c net.Conn, from crm.NodeID) error {
+	if err := c.SetDeadline(time.Now().Add(offerTimeout)); err != nil {
+		return err
+	}
+	var header offerHeader
+	if err := binary.Read(c, binary.BigEndian, &header); err != nil {
+		return err
+	}
+	last := s.current()[from]
+	if last.sum != header.Sum {
+		if _, err := c.Write([]byte{offerWanted}); err != nil {
+			return err
+		}
+		body, err := io.ReadAll(io.LimitReader(c, min(int64(header.Size), lostdata.MaxOffer)))
+		if err != nil {
+			return err
+		}
+		if last.copies, err = lostdata.Decode(body, lostdata.MaxOffer); err != nil {
+			return fmt.Errorf("read the offer: %w", err)
+		}
+	}
+	s.mu.Lock()
+	s.offers[from] = offer{header.Sum, last.copies, s.now()}
+	s.mu.Unlock()
+	_, err := c.Write([]byte{offerStored})
+	return err
+}
+
+// current drops the expired offers and returns the others.
+func (s *offerStore) current() map[crm.NodeID]offer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.offers, func(_ crm.NodeID, o offer) bool { return s.now().Sub(o.receivedAt) > offerLifetime })
+	return maps.Clone(s.offers)
+}
+
+// Run drops expired offers until ctx ends.
+func (s *offerStore) Run(ctx context.Context) error {
+	tick := time.NewTicker(offerLifetime)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			s.current()
+		}
+	}
+}
+
+func (s *offerStore) copies() map[crm.NodeID][]lostdata.Copy {
+	out := map[crm.NodeID][]lostdata.Copy{}
+	for node, o := range s.current() {
+		out[node] = o.copies
+	}
+	return out
+}
+
+func (n *Node) dataRecovery() *records.Recovery {
+	return &records.Recovery{Offers: n.offers.copies, Erased: func() ([]string, error) { return datadir.ReadErased(n.settings) }}
+}

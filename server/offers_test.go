@@ -1,0 +1,564 @@
+package server
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/lostdata"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A restoreDrill is a master and two branches that hold the same territory.
+type restoreDrill struct {
+	*testing.T
+	hq, lisbon, porto *testNode
+	snapshot, keys    string
+	keyIdentity       *age.X25519Identity
+}
+
+const untilCommitted = client.Wait(10 * time.Second)
+
+func newRestoreDrill(t *testing.T) *restoreDrill {
+	d, ctx := &restoreDrill{T: t}, t.Context()
+	d.hq, d.lisbon = newPair(t)
+	_, err := d.hq.api.AddTerritory(ctx, "nordics", "Nordics", 0)
+	must(t, err)
+	_, err = d.hq.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+	must(t, err)
+	token, err := d.hq.api.CreateJoinToken(ctx, "porto", "replica", time.Hour)
+	must(t, err)
+	s := newTestSettings(t, filepath.Join(t.TempDir(), "porto"))
+	_, err = Join(ctx, s, auth.RoleReplica, token.Token, testEnv)
+	must(t, err)
+	d.porto = startNode(t, s)
+	for _, n := range []*testNode{d.hq, d.lisbon, d.porto} {
+		eventually(t, n.keys.CheckCanEncrypt)
+	}
+	d.converge(d.lisbon, d.porto)
+	return d
+}
+
+func (d *restoreDrill) create(n *testNode, entity string, fields api.Fields) string {
+	d.Helper()
+	r, err := n.api.Create(d.Context(), entity, fields, untilCommitted)
+	must(d.T, err)
+	return r.Item.ID
+}
+
+func (d *restoreDrill) patch(n *testNode, entity, id string, fields api.Fields) {
+	d.Helper()
+	rec, _, err := n.api.Get(d.Context(), entity, id, client.ReadOptions{})
+	must(d.T, err)
+	_, err = n.api.Patch(d.Context(), entity, id, rec.ETag, fields, 0)
+	must(d.T, err)
+}
+
+func (d *restoreDrill) addPoints(n *testNode, contact string, points int) {
+	d.Helper()
+	op := crm.OpJSON{Op: "counter-add", Entity: "contact", Record: contact, Fields: map[string]json.RawMessage{"points": fmt.Append(nil, points)}}
+	_, err := n.api.Mutate(d.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
+	must(d.T, err)
+}
+
+func (d *restoreDrill) read(n *testNode, fn func(*store.Reader) error) {
+	d.Helper()
+	_, err := n.backend().Read(d.Context(), crm.Consistency{Level: crm.Local}, fn)
+	must(d.T, err)
+}
+
+// converge waits until the branches have sent their edits and have the master's latest revision.
+func (d *restoreDrill) converge(branches ...*testNode) {
+	d.Helper()
+	eventually(d.T, func() error {
+		var points []string
+		for _, n := range append(slices.Clone(branches), d.hq) {
+			if n.replica != nil && n.replica.Status().Outbox.Entries > 0 {
+				return errors.New("an outbox is not empty")
+			}
+			var timeline uint64
+			f, err := n.backend().Read(d.Context(), crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+				lineage, err := r.Lineage()
+				timeline = lineage.Timeline
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			points = append(points, fmt.Sprint(timeline, f.Rev))
+		}
+		if len(slices.Compact(points)) > 1 {
+			return fmt.Errorf("the nodes are at %v", points)
+		}
+		return nil
+	})
+}
+
+func (d *restoreDrill) backUp() {
+	d.converge(d.lisbon, d.porto)
+	d.snapshot = filepath.Join(d.TempDir(), "backup.db")
+	_, err := SaveBackup(d.Context(), d.snapshot, func(w io.Writer) error { return d.hq.writeBackup(d.Context(), w) })
+	must(d.T, err)
+	d.keyIdentity, err = age.GenerateX25519Identity()
+	must(d.T, err)
+	export, err := d.hq.api.ExportKeys(d.Context(), d.keyIdentity.Recipient().String())
+	must(d.T, err)
+	d.keys = export.Keys
+}
+
+// restore destroys the master's directory, except for its identity, and restores the backup and the keys.
+func (d *restoreDrill) restore() {
+	d.hq.stop()
+	s := d.hq.settings
+	entries, err := os.ReadDir(s.Dir)
+	must(d.T, err)
+	for _, e := range entries {
+		if e.Name() != "node.json" && !slices.Contains(datadir.IdentityFiles, e.Name()) {
+			must(d.T, os.RemoveAll(s.Path(e.Name())))
+		}
+	}
+	must(d.T, ImportKeys(s.Dir, strings.NewReader(d.keys), strings.NewReader(d.keyIdentity.String())))
+	_, err = recovery.Restore(d.Context(), s, d.snapshot, testEnv)
+	must(d.T, err)
+	d.hq = startNode(d.T, s)
+	eventually(d.T, d.hq.backend().Ready)
+}
+
+// list waits until the master has the branches' current offers, and returns the recovery list.
+func (d *restoreDrill) list(branches ...*testNode) api.RecoveryList {
+	d.Helper()
+	d.converge(branches...)
+	eventually(d.T, func() error {
+		for _, n := range branches {
+			copies, err := n.replica.Copies()
+			if got := len(d.hq.offers.copies()[n.id.Node]); err != nil || got != len(copies) {
+				return errors.Join(err, fmt.Errorf("the master has %d of the %d copies of %s", got, len(copies), n.id.Site))
+			}
+		}
+		return nil
+	})
+	list, err := d.hq.api.RecoveryList(d.Context())
+	must(d.T, err)
+	return list
+}
+
+func (d *restoreDrill) confirm(req api.RecoveryRequest) api.RecoveryResult {
+	d.Helper()
+	result, err := d.hq.api.ConfirmRecovery(d.Context(), req)
+	if err != nil || len(result.Failures) > 0 {
+		d.Fatalf("confirm: %+v, %v", result, err)
+	}
+	return result
+}
+
+// values returns the node's business data by "entity id field", with encrypted values decrypted. Every record
+// has an entry for its creation time.
+func (d *restoreDrill) values(n *testNode) map[string]string {
+	out := map[string]string{}
+	d.read(n, func(r *store.Reader) error {
+		for _, e := range r.Schema().Entities {
+			for rec, err := range r.Scan(e) {
+				if err != nil {
+					return err
+				}
+				for _, c := range rec.Cells {
+					f, text := e.FieldByID(c.Field), c.Value.String()
+					if !lostdata.Recoverable(e) || f == nil || f.ID == crm.FieldCreatedBy || c.Value.IsNull() {
+						continue
+					}
+					if f.Kind == crm.Encrypted {
+						if text, err = n.keys.Encryptor(r, "").Decrypt(rec, f.ID, c.Value); err != nil {
+							return err
+						}
+					}
+					out[fmt.Sprint(e.Name, " ", rec.ID, " ", f.Name)] = text
+				}
+			}
+		}
+		return nil
+	})
+	return out
+}
+
+func differences(got, want map[string]string) (out []string) {
+	both := maps.Clone(got)
+	maps.Copy(both, want)
+	for _, key := range slices.Sorted(maps.Keys(both)) {
+		if got[key] != want[key] {
+			out = append(out, fmt.Sprintf("%s: got %.40q, want %.40q", key, got[key], want[key]))
+		}
+	}
+	return out
+}
+
+// savedIDs returns the IDs of the records in a branch's file of copies.
+func (d *restoreDrill) savedIDs(n *testNode) (ids []string) {
+	b, err := os.ReadFile(n.settings.DataPath(replica.CopiesFile))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	must(d.T, err)
+	copies, err := lostdata.Decode(b, math.MaxInt64)
+	must(d.T, err)
+	for _, c := range copies {
+		ids = append(ids, c.ID.String())
+	}
+	return ids
+}
+
+func itemOf(list api.RecoveryList, record string) api.RecoveryItem {
+	if i := slices.IndexFunc(list.Items, func(item api.RecoveryItem) bool { return item.Changes[0].Record == record }); i >= 0 {
+		return list.Items[i]
+	}
+	return api.RecoveryItem{}
+}
+
+// TestRecovery_LosesNothing restores a backup that lacks records and values from head office, and edits that two
+// branches made on them. After one confirmation, every node must have every value that existed before.
+func TestRecovery_LosesNothing(t *testing.T) { inVirtualTime(t, testRecoveryLosesNothing) }
+
+func testRecoveryLosesNothing(t *testing.T) {
+	d, ctx := newRestoreDrill(t), t.Context()
+	old := d.create(d.hq, "account", api.Fields{"name": "Old", "territory": "iberia", "tax_id": "PT 1", "phone": "+351 21 000 0001", "description": "to clear"})
+	oldContact := d.create(d.hq, "contact", api.Fields{"last_name": "Reis", "account": old, "points": 1})
+	obsolete := d.create(d.hq, "contact", api.Fields{"last_name": "Gone", "account": old})
+	oldOrder := d.create(d.hq, "order", api.Fields{"account": old, "order_date": "2000-01-01"})
+	d.backUp()
+
+	d.patch(d.hq, "account", old, api.Fields{"tax_id": taxID, "phone": "+351 21 000 0002", "description": nil})
+	d.addPoints(d.hq, oldContact, 10)
+	d.patch(d.hq, "order", oldOrder, api.Fields{"status": "confirmed"})
+	d.patch(d.hq, "order", oldOrder, api.Fields{"status": "shipped"})
+	rec, _, err := d.hq.api.Get(ctx, "contact", obsolete, client.ReadOptions{})
+	must(t, err)
+	_, err = d.hq.api.Delete(ctx, "contact", obsolete, rec.ETag, 0)
+	must(t, err)
+	nova := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia", "bank_account": bankAccount})
+	group := d.create(d.hq, "account", api.Fields{"name": "Nova Group", "territory": "iberia"})
+	d.patch(d.hq, "account", nova, api.Fields{"parent": group})
+	ana := d.create(d.hq, "contact", api.Fields{"last_name": "Silva", "account": nova, "national_id": offlineNationalID, "points": 100})
+	d.create(d.hq, "opportunity", api.Fields{"name": "Renewal", "account": nova, "contact": ana, "close_date": "2000-03-01"})
+	d.create(d.hq, "case", api.Fields{"subject": "Late delivery", "account": nova, "contact": ana})
+	product := d.create(d.hq, "product", api.Fields{"name": "Cork", "code": "CORK"})
+	order := d.create(d.hq, "order", api.Fields{"account": nova, "contact": ana, "order_date": "2000-01-01", "currency": "EUR"})
+	for range 2 {
+		d.create(d.hq, "order_line", api.Fields{"order": order, "product": product, "quantity": 3, "unit_price": "12.50 EUR", "tax_rate": 23})
+	}
+	d.patch(d.hq, "order", order, api.Fields{"status": "confirmed"})
+	_, err = d.hq.api.Ship(ctx, order, api.ConvertDocumentRequest{}, 0)
+	must(t, err)
+	_, err = d.hq.api.Invoice(ctx, order, api.ConvertDocumentRequest{}, 0)
+	must(t, err)
+	invoices, _, err := d.hq.api.Page(ctx, "invoice", client.Query{})
+	must(t, err)
+	invoice := invoices.Items[0].ID
+	d.patch(d.hq, "invoice", invoice, api.Fields{"status": "issued"})
+	d.create(d.hq, "payment", api.Fields{"invoice": invoice, "payment_date": "2000-01-01", "amount": "20.00 EUR"})
+	long := d.create(d.hq, "invoice", api.Fields{"account": nova, "invoice_date": "2000-01-01", "currency": "EUR"})
+	for range 20 { // too large for one edit
+		d.create(d.hq, "invoice_line", api.Fields{"invoice": long, "quantity": 1, "unit_price": "1.00 EUR", "description": strings.Repeat("x", 4000)})
+	}
+	d.patch(d.hq, "invoice", long, api.Fields{"status": "issued"})
+	content := bytes.Repeat([]byte("contract "), 12_000)
+	_, err = d.hq.api.Attach(ctx, "account", nova, client.FileInfo{Name: "contract.txt", Size: int64(len(content)), ModifiedAt: time.Now()}, bytes.NewReader(content))
+	must(t, err)
+	d.converge(d.lisbon, d.porto)
+
+	// Branch edits that were committed, some of which head office then replaced.
+	d.addPoints(d.lisbon, ana, 5)
+	d.addPoints(d.porto, ana, 7)
+	d.addPoints(d.lisbon, oldContact, 100)
+	d.patch(d.lisbon, "account", nova, api.Fields{"description": "from Lisbon", "phone": "+351 21 000 0003"})
+	d.patch(d.lisbon, "account", old, api.Fields{"name": "Old, from Lisbon"})
+	rui := d.create(d.lisbon, "contact", api.Fields{"last_name": "Costa", "account": nova, "reports_to": ana})
+	d.create(d.lisbon, "invoice", api.Fields{"account": nova, "invoice_date": "2000-01-02"})
+	d.converge(d.lisbon, d.porto)
+	d.patch(d.hq, "account", nova, api.Fields{"description": "from head office"})
+	d.patch(d.hq, "account", old, api.Fields{"name": "Old, from head office"})
+	d.patch(d.hq, "contact", rui, api.Fields{"first_name": "Rui"})
+	d.converge(d.lisbon, d.porto)
+
+	// Branch edits that no master has seen.
+	d.hq.stop()
+	d.addPoints(d.lisbon, ana, 1000)
+	d.patch(d.lisbon, "account", nova, api.Fields{"phone": "+351 21 000 0004"})
+	pending, err := d.lisbon.api.Create(ctx, "contact", api.Fields{"last_name": "Offline", "account": nova}, 0)
+	must(t, err)
+	d.patch(d.lisbon, "contact", pending.Item.ID, api.Fields{"first_name": "Eva"})
+	want := d.values(d.lisbon)
+
+	d.restore()
+	d.converge(d.lisbon, d.porto)
+	d.lisbon.stop()
+	d.lisbon = startNode(t, d.lisbon.settings)
+	list := d.list(d.lisbon, d.porto)
+	missing := len(differences(d.values(d.hq), want))
+	if text, err := json.Marshal(list); err != nil || missing == 0 || bytes.Contains(text, []byte(`"encrypted":"`)) || bytes.Contains(text, []byte(offlineNationalID)) {
+		t.Fatalf("%d values are missing before the confirmation; the list must redact encrypted values: %.2000s, %v", missing, text, err)
+	}
+	result := d.confirm(api.RecoveryRequest{List: list.ID})
+	if after := d.list(d.lisbon, d.porto); len(after.Items) > 0 {
+		t.Errorf("still listed: %+v", after.Items)
+	}
+	if again := d.confirm(api.RecoveryRequest{List: list.ID}); again.Records+again.Edits > 0 {
+		t.Errorf("a second confirmation changed data: %+v", again)
+	}
+	eventually(t, d.lisbon.keys.CheckCanEncrypt)
+	lost := 0
+	for _, n := range []*testNode{d.hq, d.lisbon, d.porto} {
+		for _, text := range differences(d.values(n), want) {
+			lost++
+			t.Errorf("%s: %s", n.id.Site, text)
+		}
+	}
+	if open, err := d.hq.api.Reviews(ctx, client.ReviewQuery{}); err != nil || len(open.Items) > 0 {
+		t.Errorf("open review items: %+v, %v", open.Items, err)
+	}
+	log, err := os.ReadFile(d.hq.settings.DataPath("audit", "0000000000000000.log"))
+	if err != nil || !bytes.Contains(log, []byte("recovery.confirm")) {
+		t.Errorf("the audit log lacks the recovery: %v", err)
+	}
+	t.Logf("%d values before the restore, %d wrong after it; recovered %d records and %d rejected edits; %d lost", len(want), missing, result.Records, result.Edits, lost)
+}
+
+func TestRecovery_KeepsNewerValues(t *testing.T) { inVirtualTime(t, testRecoveryKeepsNewerValues) }
+
+func testRecoveryKeepsNewerValues(t *testing.T) {
+	d := newRestoreDrill(t)
+	account := d.create(d.hq, "account", api.Fields{"name": "Before", "territory": "iberia"})
+	d.backUp()
+	d.patch(d.hq, "account", account, api.Fields{"name": "Lost", "description": "lost"})
+	other := d.create(d.hq, "account", api.Fields{"name": "Other", "territory": "iberia"})
+	d.converge(d.lisbon, d.porto)
+	d.restore()
+	shown := d.list(d.lisbon, d.porto)
+	check := func(name, description string) {
+		t.Helper()
+		values := d.values(d.hq)
+		if got := [3]string{values["account "+account+" name"], values["account "+account+" description"], values["account "+other+" name"]}; got != [3]string{name, description} {
+			t.Fatalf("got %q, want %q, %q and no other account", got, name, description)
+		}
+	}
+
+	d.patch(d.hq, "account", account, api.Fields{"name": "Since"})
+	if _, err := d.hq.api.ConfirmRecovery(t.Context(), api.RecoveryRequest{List: shown.ID}); crm.CodeOf(err) != crm.CodeGuard {
+		t.Errorf("confirm an outdated list: got %v, want guard", err)
+	}
+	if result := d.confirm(api.RecoveryRequest{Items: []string{itemOf(shown, account).ID}, Overwrite: true}); len(result.NotListed) != 1 {
+		t.Errorf("confirm an outdated item: got %+v", result)
+	}
+	check("Since", "")
+	if result := d.confirm(api.RecoveryRequest{Items: []string{itemOf(d.list(), account).ID}}); len(result.Conflicts) != 1 {
+		t.Errorf("confirm an item with a conflict: got %+v", result)
+	}
+	check("Since", "lost")
+	d.confirm(api.RecoveryRequest{Items: []string{itemOf(d.list(), account).ID}, Overwrite: true})
+	check("Lost", "lost")
+
+	// Lisbon withdraws its copies when they expire.
+	d.read(d.lisbon, func(r *store.Reader) error {
+		copies := d.hq.offers.copies()[d.lisbon.id.Node]
+		holds := func(crm.TerritoryID) bool { return true }
+		if kept, err := lostdata.Retain(r, 0, holds, copies, time.Now().Add(lostdata.Retention)); err != nil || len(copies) == 0 || len(kept) > 0 {
+			t.Errorf("kept %d of %d expired copies, %v", len(kept), len(copies), err)
+		}
+		return nil
+	})
+}
+
+func TestRecovery_PurgeAndErasure(t *testing.T) { inVirtualTime(t, testRecoveryPurgeAndErasure) }
+
+func testRecoveryPurgeAndErasure(t *testing.T) {
+	d, ctx := newRestoreDrill(t), t.Context()
+	erase := func(contact string) {
+		_, err := d.hq.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		must(t, err)
+	}
+	staying := d.create(d.hq, "account", api.Fields{"name": "Staying", "territory": "iberia"})
+	moving := d.create(d.hq, "account", api.Fields{"name": "Moving", "territory": "iberia"})
+	person := d.create(d.hq, "contact", api.Fields{"last_name": surname, "account": staying})
+	d.backUp()
+	d.patch(d.hq, "contact", person, api.Fields{"first_name": "Xavier"})
+	call := d.create(d.hq, "activity", api.Fields{"subject": "Call", "kind": "call", "at": "2000-01-01T00:00:00Z", "account": staying, "contact": person})
+	movingContact := d.create(d.hq, "contact", api.Fields{"last_name": "Moves", "account": moving})
+	kept := d.create(d.hq, "contact", api.Fields{"last_name": "Kept", "account": staying})
+	erasedEarlier := d.create(d.hq, "contact", api.Fields{"last_name": "Earlier", "account": staying})
+	d.converge(d.lisbon, d.porto)
+	d.porto.stop() // so that it misses the erasure
+	erase(erasedEarlier)
+	d.converge(d.lisbon)
+	d.hq.stop()
+	must(t, datadir.RemoveIfExists(d.hq.settings.Path(datadir.ErasedFile))) // so that only Lisbon knows of it
+	d.restore()
+	d.porto = startNode(t, d.porto.settings)
+	list := d.list(d.lisbon, d.porto)
+	if len(list.Items) != 4 || itemOf(list, erasedEarlier).ID != "" {
+		t.Fatalf("want 4 items, without the erased contact: %+v", list.Items)
+	}
+
+	awaitGone := func(n *testNode, ids ...string) {
+		t.Helper()
+		eventually(t, func() error {
+			if slices.ContainsFunc(d.savedIDs(n), func(id string) bool { return slices.Contains(ids, id) }) {
+				return fmt.Errorf("%s still has a copy of one of %v", n.id.Site, ids)
+			}
+			return nil
+		})
+	}
+	erase(person)
+	eventually(t, func() (err error) {
+		d.read(d.hq, func(r *store.Reader) error {
+			for erasure, scanErr := range r.Scan(r.Schema().EntityByID(crm.EntityErasure)) {
+				if err = scanErr; err == nil && !slices.Contains(erasure.Value(crm.ErasureAcknowledged).Set(), fmt.Sprint(d.lisbon.id.Node)) {
+					err = errors.New("the erasure is not acknowledged")
+				}
+			}
+			return nil
+		})
+		return err
+	})
+	if ids := d.savedIDs(d.lisbon); slices.Contains(ids, person) || slices.Contains(ids, call) {
+		t.Error("Lisbon acknowledged the erasure while it had copies of the person's data")
+	}
+	d.patch(d.hq, "account", moving, api.Fields{"territory": "nordics"})
+	awaitGone(d.lisbon, movingContact)
+	_, err := d.hq.api.ChangeSite(ctx, "porto", api.SiteChange{Revoke: []string{"iberia"}}, 0)
+	must(t, err)
+	awaitGone(d.porto, kept, erasedEarlier, movingContact, person, call)
+	if list := d.list(d.lisbon, d.porto); len(list.Items) != 1 || itemOf(list, kept).ID == "" {
+		t.Errorf("want only the contact that was neither erased nor moved: %+v", list.Items)
+	}
+}
+
+// TestRecovery_RefusesForgedOffers sends offers with a branch's real certificate, and with content that an honest
+// branch would never send.
+func TestRecovery_RefusesForgedOffers(t *testing.T) {
+	inVirtualTime(t, testRecoveryRefusesForgedOffers)
+}
+
+func testRecoveryRefusesForgedOffers(t *testing.T) {
+	d, ctx := newRestoreDrill(t), t.Context()
+	own := d.create(d.hq, "account", api.Fields{"name": "Own", "territory": "iberia"})
+	foreign := d.create(d.hq, "account", api.Fields{"name": "Foreign", "territory": "nordics"})
+	user := d.create(d.hq, "user", api.Fields{"name": "Eve", "email": "eve@example.com"})
+	erased := d.create(d.hq, "contact", api.Fields{"last_name": surname, "account": own})
+	d.backUp()
+	erasedNew := d.create(d.hq, "contact", api.Fields{"last_name": surname, "account": own})
+	for _, id := range []string{erased, erasedNew} {
+		_, err := d.hq.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + id}, Reason: "asked"})
+		must(t, err)
+	}
+	must(t, d.hq.keySync.applyErasures(ctx))
+	d.lisbon.stop() // the branches must not offer anything themselves
+	d.porto.stop()
+	d.restore()
+	d.lisbon = startNode(t, d.lisbon.settings)
+	d.converge(d.lisbon)
+	must(t, datadir.RemoveIfExists(d.lisbon.settings.DataPath(replica.CopiesFile)))
+
+	var schema *crm.Schema
+	d.read(d.hq, func(r *store.Reader) error { schema = r.Schema(); return nil })
+	iberia, nordics := d.hq.record(t, "account", own).Territory, d.hq.record(t, "account", foreign).Territory
+	newID := func() string { return d.hq.app.NewID().String() }
+	forge := func(entity, id string, territory crm.TerritoryID, fields ...string) lostdata.Copy {
+		e, stamp := schema.Entity(entity), crm.Stamp{Rev: 1 << 40, HLC: crm.NewHLC(time.Now().UnixMilli()), Node: d.hq.id.Node, Seq: 1, Actor: "admin"}
+		recordID, err := crm.ParseRecordID(id)
+		must(t, err)
+		rec := &crm.Record{Entity: e.ID, ID: recordID, Territory: territory, Stamp: stamp}
+		rec.SetCell(crm.Cell{Field: crm.FieldCreatedAt, Value: crm.InstantMillis(time.Now().UnixMilli()), Stamp: stamp})
+		for pair := range slices.Chunk(fields, 2) {
+			v, err := e.Field(pair[0]).ParseText(pair[1])
+			must(t, err)
+			rec.SetCell(crm.Cell{Field: e.Field(pair[0]).ID, Value: v, Stamp: stamp, Elems: crm.ElemStamps(v, stamp)})
+		}
+		return lostdata.NewCopy(lostdata.Origin{Timeline: 1, Fork: 1 << 30}, e, rec)
+	}
+	// attempt offers a copy, confirms every item, and reports whether the master's records changed.
+	attempt := func(c lostdata.Copy) (changed bool) {
+		rev := func() crm.Rev {
+			f, err := d.hq.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
+			must(t, err)
+			return f.Rev
+		}
+		must(t, offerSender{d.lisbon.Node}.send(ctx, []lostdata.Copy{c}))
+		list, before := d.list(), rev()
+		for _, item := range list.Items {
+			if _, err := d.hq.api.ConfirmRecovery(ctx, api.RecoveryRequest{Items: []string{item.ID}, Overwrite: true}); err != nil && crm.CodeOf(err) != crm.CodeForbidden {
+				t.Error(err)
+			}
+		}
+		return rev() != before
+	}
+	for name, c := range map[string]lostdata.Copy{
+		"record in a foreign territory":   forge("account", newID(), nordics, "name", "Forged", "territory", "nordics"),
+		"false territory number":          forge("account", newID(), iberia, "name", "Forged", "territory", "nordics"),
+		"value of a foreign record":       forge("account", foreign, iberia, "name", "Forged"),
+		"takeover of a foreign record":    forge("account", foreign, iberia, "territory", "iberia"),
+		"move to a foreign territory":     forge("account", own, iberia, "territory", "nordics"),
+		"child of a foreign record":       forge("contact", newID(), iberia, "last_name", "Forged", "account", foreign),
+		"link to a foreign record":        forge("account", own, iberia, "parent", foreign),
+		"file of a foreign record":        forge("file", newID(), iberia, "entity", "account", "record", foreign, "name", "forged", "size", "1"),
+		"new user":                        forge("user", newID(), crm.Shared, "name", "Forged", "email", "forged@example.com"),
+		"role of a user":                  forge("user", user, crm.Shared, "roles", "admin"),
+		"permission of a role":            forge("permission", newID(), crm.Shared, "role", "sales"),
+		"credential":                      forge("credential", newID(), iberia, "user", user),
+		"share":                           forge("share", newID(), crm.Shared, "entity", "account", "record", foreign, "user", user),
+		"setting":                         forge("queue", newID(), crm.Shared, "name", "Forged"),
+		"erased record":                   forge("contact", erased, iberia, "last_name", surname),
+		"erased record not in the backup": forge("contact", erasedNew, iberia, "last_name", surname, "account", own),
+		"activity of an erased person":    forge("activity", newID(), iberia, "subject", surname, "kind", "call", "at", "2000-01-01T00:00:00Z", "account", own, "contact", erased),
+	} {
+		if attempt(c) {
+			t.Errorf("%s: the forged copy was recovered", name)
+		}
+	}
+	if !attempt(forge("account", newID(), iberia, "name", "Permitted", "territory", "iberia")) {
+		t.Error("a permitted copy was not recovered, so the refusals prove nothing")
+	}
+}
+
+// The masters reject an edit at its first missing record, without checking the later ops. The recovery must not
+// apply such an edit with a master's authority if the branch could not have made it.
+func TestRecovery_ChecksRejectedEdits(t *testing.T) {
+	inVirtualTime(t, testRecoveryChecksRejectedEdits)
+}
+
+func testRecoveryChecksRejectedEdits(t *testing.T) {
+	d := newRestoreDrill(t)
+	user := d.create(d.hq, "user", api.Fields{"name": "Eve", "email": "eve@example.com"})
+	d.backUp()
+	nova := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia"})
+	d.converge(d.lisbon, d.porto)
+	d.hq.stop()
+	_, err := d.lisbon.api.Mutate(t.Context(), api.MutationRequest{Ops: []crm.OpJSON{
+		{Op: "patch", Entity: "account", Record: nova, Fields: map[string]json.RawMessage{"name": []byte(`"Edited"`)}},
+		{Op: "create", Entity: "share", Record: d.lisbon.app.NewID().String(), Fields: map[string]json.RawMessage{
+			"entity": []byte(`"account"`), "record": fmt.Appendf(nil, "%q", nova), "user": fmt.Appendf(nil, "%q", user)}}}}, 0)
+	must(t, err)
+	d.restore()
+	if result := d.confirm(api.RecoveryRequest{List: d.list(d.lisbon, d.porto).ID}); result.Records != 1 || result.Edits != 0 {
+		t.Errorf("got %+v, want the record without the edit", result)
+	}
+	if open, err := d.hq.api.Reviews(t.Context(), client.ReviewQuery{}); err != nil || len(open.Items) != 1 {
+		t.Errorf("the edit must stay in the review queue: %+v, %v", open.Items, err)
+	}
+}
