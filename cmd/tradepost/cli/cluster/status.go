@@ -42,7 +42,7 @@ progress, and which other nodes are unreachable.`,
 		if err := c.Print(cli.NewDetail(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
 			return err
 		}
-		return cli.NeedsReviewIf(detailed && (!s.Ready || encryptionProblem(s) != ""))
+		return cli.NeedsReviewIf(detailed && (!s.Ready || encryptionProblem(s.Status) != ""))
 	}
 	return cmd
 }
