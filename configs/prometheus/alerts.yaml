@@ -48,16 +48,16 @@ groups:
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours
       - alert: LeaseExpiring
         expr: |-
-          tradepost_lease_seconds < 6 * 3600 and on (instance) tradepost_replication_lag_seconds > 900 or tradepost_lease_seconds < 600
+          max by (job, peer_site) (tradepost_site_lease_seconds) < max by (job, peer_site) (tradepost_site_lease_term_seconds) / 4
           or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="LeaseExpiring",alertstate="firing"})
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 5m
         labels: {severity: page}
         annotations:
-          description: 'A replica cannot confirm permissions without contact with the masters. When its lease expires it becomes read-only, and after another lease period it also refuses reads. Run `tradepost status` on the node to see the last error, and restore the connection. If the node is connected, no master is signing leases: check that the cluster has a leader.'
-          impact: The site is about to become read-only.
+          description: 'Less than a quarter of the lease is left. Restore the site''s connection; `tradepost status` on its node shows the last error. If that takes longer, ask the site for its lease ID and read it a code from `tradepost node lease issue-code`. The masters cannot see whether a code was entered, so silence this alert until shortly before the extension ends. If the node is connected, no master is signing leases: check that the cluster has a leader.'
+          impact: When the lease expires the site becomes read-only, and after another lease period it also refuses reads.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#leaseexpiring
-          summary: The offline lease of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
+          summary: The offline lease of {{ $labels.peer_site }} is about to expire or has expired
       - record: instance_db:tradepost_store_fsync_seconds:p99_5m
         expr: histogram_quantile(0.99, sum by (job, instance, db, le) (rate(tradepost_store_fsync_duration_seconds_bucket[5m])))
       - alert: SlowFsync
