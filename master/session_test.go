@@ -223,16 +223,14 @@ func TestSession_FencedWhilePushing(t *testing.T) {
 
 func TestSession_DisconnectsUnresponsiveReplica(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
-		r.waitFor("the first lease, which would otherwise arrive during the test", func() bool {
-			n, _ := r.leader().nodeInfo(1)
-			return n.Lease != ""
-		})
 		b := r.branch("warsaw", "Warsaw")
 		b.ignoreHeartbeats = true
 		b.connect(r.leader())
 		b.applyUntil(b.welcome.Head)
-		if f := b.frame(); f != nil {
-			t.Errorf("got frame %s, want the session to end", f.Kind())
+		for f := b.frame(); f != nil; f = b.frame() {
+			if _, ok := f.(*syncproto.Batch); !ok { // the leader renews the lease when a replica joins
+				t.Fatalf("got frame %s, want the session to end", f.Kind())
+			}
 		}
 		if n := len(r.leader().server.Sessions()); n != 0 {
 			t.Errorf("%d sessions are left", n)
