@@ -18,7 +18,7 @@ func TestFind(t *testing.T) {
 		{"Washington, D.C."}: "Washington US", {"St Petersburg", "RU"}: "Saint Petersburg RU", {"Frankfurt (Oder)"}: "Frankfurt (Oder) DE",
 		{"Valencia"}:     `city "Valencia" is ambiguous: write "Valencia (VE)" or "Valencia (ES)"`,
 		{"Lisbno"}:       `unknown city "Lisbno": did you mean "Lisbon"`,
-		{"Lisbon", "ES"}: `unknown city "Lisbon" in ES: did you mean "Lisbon"`,
+		{"Lisbon", "ES"}: `unknown city "Lisbon" in ES: did you mean "Lisbon" in PT`,
 		{"Xqzzyqx"}:      `unknown city "Xqzzyqx": use its English name`,
 		{"?"}:            `unknown city "?"`,
 	} {

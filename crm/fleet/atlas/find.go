@@ -125,7 +125,11 @@ func similarTo(name, country string) (out []City) {
 func suggest(cities []City) string {
 	var labels []string
 	for _, c := range cities {
-		if label := fmt.Sprintf("%q", c.Label()); !slices.Contains(labels, label) {
+		label := fmt.Sprintf("%q", c.Label())
+		if !strings.Contains(label, "("+c.Country+")") {
+			label += " in " + c.Country
+		}
+		if !slices.Contains(labels, label) {
 			labels = append(labels, label)
 		}
 		if len(labels) == maxSuggestions {
