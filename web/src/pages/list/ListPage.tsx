@@ -39,9 +39,10 @@ export function ListPage() {
   const entity = useEntity(name);
   if (entity && schema.data) return <List key={name} schema={schema.data} entity={entity} />;
   if (schema.isPending) return <Skeleton height={400} />;
+  if (schema.error) return <Alert color="red">{schema.error.message}</Alert>;
   return (
     <Alert color="red" title={i18n.t("List “{name}” not found", { name })}>
-      {schema.error?.message ?? i18n.t("Select another list from the menu, or ask an administrator for access.")}
+      {i18n.t("Select another list from the menu, or ask an administrator for access.")}
     </Alert>
   );
 }
