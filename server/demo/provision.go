@@ -88,9 +88,13 @@ func (c *Cluster) startPendingNode(ctx context.Context, pending api.PendingNode,
 	if err != nil {
 		return err
 	}
-	m, err := c.Member(siteName(pending.Name))
+	name, role := siteName(pending.Name), rollout.JoinRole(pending).AssignedRole()
+	if other, err := c.Member(name); err == nil && other.Role != role { // a master that replaces a branch, or the reverse
+		name += "-" + string(role)
+	}
+	m, err := c.Member(name)
 	if err != nil {
-		m = c.addMember(siteName(pending.Name), rollout.JoinRole(pending).AssignedRole(), pending.Site, location)
+		m = c.addMember(name, role, pending.Site, location)
 		m.setNonvoter(pending.Master)
 	}
 	if err := c.enroll(ctx, m); err != nil {
