@@ -58,7 +58,7 @@ was offline. A lease cannot be extended beyond 90 days in total.`,
 		}),
 	}
 	cmd.Flags().StringVar(&in.LeaseID, "lease-id", "", "lease ID that the branch reads out")
-	cmd.Flags().IntVar(&in.Days, "days", 7, "days from now for which the replica may accept edits, 1 to 30")
+	cmd.Flags().IntVar(&in.Days, "days", 7, "minimum number of days from now for which the replica may accept edits, 1 to 30")
 	cmd.Flags().StringVar(&reason, "reason", "", "name of the requester and reason for the request")
 	for _, name := range []string{"lease-id", "reason"} {
 		if err := cmd.MarkFlagRequired(name); err != nil {
