@@ -34,10 +34,14 @@ func (c *change) saveCopies(p position) error {
 		return err
 	}
 	origin := lostdata.Origin{Timeline: c.losses.Timeline, Fork: c.losses.Fork, DecidedSeq: decided, SavedAt: c.r.cfg.Now()}
+	pending, err := c.r.pendingOps(decided, origin.Timeline)
+	if err != nil {
+		return err
+	}
 	var added []lostdata.Copy
 	for _, rec := range c.losses.postForkRecords {
 		if e := c.tx.Schema().EntityByID(rec.Entity); e != nil && lostdata.Recoverable(e) {
-			added = append(added, lostdata.NewCopy(origin, e, rec))
+			added = append(added, lostdata.NewCopy(origin, e, rec, pending[rec.Ref()]))
 		}
 	}
 	c.r.copiesMu.Lock()
@@ -64,6 +68,26 @@ func (r *Replica) lastCommittedSeq(p position) (crm.Seq, error) {
 		return nil
 	})
 	return seq, r.tolerateCorruption(err)
+}
+
+// pendingOps returns the ops of the edits after seq that were made in the timeline, by record. It skips corrupt and
+// redacted edits, whose values then appear as conflicts.
+func (r *Replica) pendingOps(seq crm.Seq, timeline uint64) (map[crm.RecordRef][]crm.Op, error) {
+	ops := map[crm.RecordRef][]crm.Op{}
+	err := r.journal.View(func(j *store.JournalTx) error {
+		for e, err := range j.Outbox(seq) {
+			if err != nil {
+				return err
+			}
+			if m, err := crm.DecodeMutation(e.Bytes); err == nil && m.Timeline == timeline {
+				for _, op := range m.Ops {
+					ops[op.Ref()] = append(ops[op.Ref()], op)
+				}
+			}
+		}
+		return nil
+	})
+	return ops, r.tolerateCorruption(err)
 }
 
 // Copies returns the copies to offer to the masters, after deleting those that the node must no longer keep. It

@@ -15,13 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -32,8 +31,8 @@ import (
 type restoreDrill struct {
 	*testing.T
 	hq, lisbon, porto *testNode
-	snapshot, keys    string
-	keyIdentity       *age.X25519Identity
+	snapshot          string
+	keys              *fieldcrypt.Ring
 }
 
 const untilCommitted = client.Wait(10 * time.Second)
@@ -118,11 +117,7 @@ func (d *restoreDrill) backUp() {
 	d.snapshot = filepath.Join(d.TempDir(), "backup.db")
 	_, err := SaveBackup(d.Context(), d.snapshot, func(w io.Writer) error { return d.hq.writeBackup(d.Context(), w) })
 	must(d.T, err)
-	d.keyIdentity, err = age.GenerateX25519Identity()
-	must(d.T, err)
-	export, err := d.hq.api.ExportKeys(d.Context(), d.keyIdentity.Recipient().String())
-	must(d.T, err)
-	d.keys = export.Keys
+	d.keys = d.hq.exportKeys(d.T)
 }
 
 // restore destroys the master's directory, except for its identity, and restores the backup and the keys.
@@ -136,7 +131,7 @@ func (d *restoreDrill) restore() {
 			must(d.T, os.RemoveAll(s.Path(e.Name())))
 		}
 	}
-	must(d.T, ImportKeys(s.Dir, strings.NewReader(d.keys), strings.NewReader(d.keyIdentity.String())))
+	must(d.T, ImportKeys(s.Dir, d.keys))
 	_, err = recovery.Restore(d.Context(), s, d.snapshot, testEnv)
 	must(d.T, err)
 	d.hq = startNode(d.T, s)
@@ -304,6 +299,14 @@ func testRecoveryLosesNothing(t *testing.T) {
 	pending, err := d.lisbon.api.Create(ctx, "contact", api.Fields{"last_name": "Offline", "account": nova}, 0)
 	must(t, err)
 	d.patch(d.lisbon, "contact", pending.Item.ID, api.Fields{"first_name": "Eva"})
+	d.patch(d.lisbon, "account", old, api.Fields{"phone": "+351 21 000 0005"}) // replaces a lost value
+	offlineOrder, err := d.lisbon.api.Create(ctx, "order", api.Fields{"account": nova, "order_date": "2000-01-01"}, 0)
+	must(t, err)
+	_, err = d.lisbon.api.Create(ctx, "order_line", api.Fields{"order": offlineOrder.Item.ID, "quantity": 1, "unit_price": "5.00 EUR", "description": "Sample"}, 0)
+	must(t, err)
+	d.patch(d.lisbon, "order", offlineOrder.Item.ID, api.Fields{"status": "confirmed"})
+	_, err = d.lisbon.api.Invoice(ctx, offlineOrder.Item.ID, api.ConvertDocumentRequest{}, 0)
+	must(t, err)
 	want := d.values(d.lisbon)
 
 	d.restore()
@@ -490,7 +493,7 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 			must(t, err)
 			rec.SetCell(crm.Cell{Field: e.Field(pair[0]).ID, Value: v, Stamp: stamp, Elems: crm.ElemStamps(v, stamp)})
 		}
-		return lostdata.NewCopy(lostdata.Origin{Timeline: 1, Fork: 1 << 30}, e, rec)
+		return lostdata.NewCopy(lostdata.Origin{Timeline: 1, Fork: 1 << 30}, e, rec, nil)
 	}
 	// attempt offers a copy, confirms every item, and reports whether the master's records changed.
 	attempt := func(c lostdata.Copy) (changed bool) {

@@ -97,7 +97,7 @@ func (r *Recovery) Confirm(ctx context.Context, c *app.Call, in api.RecoveryRequ
 		return api.RecoveryResult{}, err
 	}
 	if id := lostdata.ListID(items); in.List != "" && id != "" && id != in.List {
-		return api.RecoveryResult{}, &crm.Error{Code: crm.CodeGuard, Item: "list", Message: "the list has changed since it was shown, so nothing was recovered; review the current list and confirm that"}
+		return api.RecoveryResult{}, &crm.Error{Code: crm.CodeGuard, Item: "list", Message: "the list was already confirmed, or has changed since it was shown, so this request changed nothing; review the current list"}
 	}
 	x := &confirmation{call: c, overwrite: in.Overwrite, recovered: map[crm.RecordRef]bool{}}
 	requested := map[string]bool{}

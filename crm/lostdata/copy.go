@@ -29,19 +29,28 @@ type Copy struct {
 	ID     crm.RecordID
 	Fields []string // the field name of each cell of Record
 	Record []byte   // encoded by crm.AppendRecord
+	// Replaced names the fields that the branch's pending edits set, by authors who had seen the copy's values.
+	Replaced []string `json:",omitempty"`
 }
 
 // NewCopy returns the copy of rec, a record of e. The copy of a deleted or erased record has no values. It
-// only prevents the recovery of an older copy from another branch.
-func NewCopy(o Origin, e *crm.Entity, rec *crm.Record) Copy {
+// only prevents the recovery of an older copy from another branch. pending holds the branch's ops on rec that the
+// abandoned timeline had not committed.
+func NewCopy(o Origin, e *crm.Entity, rec *crm.Record, pending []crm.Op) Copy {
 	rec = rec.Clone()
 	rec.Cells = slices.DeleteFunc(rec.Cells, func(c crm.Cell) bool {
 		return c.Field >= crm.FirstField && (rec.Deleted || rec.Erased() || e.FieldByID(c.Field) == nil)
 	})
 	out := Copy{Origin: o, Entity: e.Name, ID: rec.ID, Fields: make([]string, len(rec.Cells)), Record: crm.AppendRecord(nil, rec)}
 	for i, c := range rec.Cells {
-		if c.Field >= crm.FirstField {
-			out.Fields[i] = e.FieldByID(c.Field).Name
+		if c.Field < crm.FirstField {
+			continue
+		}
+		out.Fields[i] = e.FieldByID(c.Field).Name
+		if slices.ContainsFunc(pending, func(op crm.Op) bool {
+			return (op.Kind == crm.OpPatch || op.Kind == crm.OpTransition) && c.Stamp.Rev <= op.BaseVersion.Rev && op.Draft().Cell(c.Field) != nil
+		}) {
+			out.Replaced = append(out.Replaced, out.Fields[i])
 		}
 	}
 	return out

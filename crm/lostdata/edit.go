@@ -137,8 +137,14 @@ func (e *Edit) Ops(v Records, recovered map[crm.RecordRef]bool) (out []crm.Op, e
 				continue
 			}
 		}
-		if op.Kind == crm.OpCreate && op.Draft().Cell(crm.FieldCreatedAt) == nil {
+		creates := op.Kind.MayCreate() && current == nil
+		if creates && op.Draft().Cell(crm.FieldCreatedAt) == nil {
 			op.Cells = slices.Concat([]crm.Input{{Field: crm.FieldCreatedAt, Value: e.rejected().Value}}, op.Cells)
+		}
+		if order := v.Schema().Entity("order"); order != nil && op.Entity == order.ID && creates {
+			if site := order.Field("site"); site != nil && op.Draft().Value(site.ID).IsNull() { // the default is the site that decides the edit
+				op.Cells = append(slices.Clone(op.Cells), crm.Input{Field: site.ID, Value: crm.TextValue(e.Branch.Site)})
+			}
 		}
 		unseen := current != nil && slices.ContainsFunc(current.Cells, func(cur crm.Cell) bool {
 			isSet := op.Kind == crm.OpDelete || slices.ContainsFunc(op.Cells, func(in crm.Input) bool { return in.Field == cur.Field })

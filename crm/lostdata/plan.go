@@ -47,7 +47,8 @@ func Plan(v Records, in Input) ([]*Item, error) {
 	if err != nil || len(lineage.Forks) == 0 || len(in.Offers) == 0 {
 		return nil, err
 	}
-	p := &planner{v: v, in: in, fork: lineage.Forks[len(lineage.Forks)-1].Rev, decided: map[nodeTimeline]crm.Seq{}, changes: map[crm.RecordRef]*Change{}, revs: map[crm.RecordRef]crm.Rev{}}
+	p := &planner{v: v, in: in, fork: lineage.Forks[len(lineage.Forks)-1].Rev, decided: map[nodeTimeline]crm.Seq{},
+		replaced: map[replacement]bool{}, changes: map[crm.RecordRef]*Change{}, revs: map[crm.RecordRef]crm.Rev{}}
 	if p.branches, err = readBranches(v); err != nil {
 		return nil, err
 	}
@@ -89,12 +90,21 @@ type nodeTimeline struct {
 	timeline uint64
 }
 
+// A replacement identifies a lost value that a pending edit of the node replaced.
+type replacement struct {
+	nodeTimeline
+	ref   crm.RecordRef
+	field string
+	rev   crm.Rev // of the lost value
+}
+
 type planner struct {
 	v        Records
 	in       Input
 	fork     crm.Rev // of the latest restore
 	branches map[crm.NodeID]Branch
 	decided  map[nodeTimeline]crm.Seq // each branch's last edit in an abandoned timeline, as that branch reports it
+	replaced map[replacement]bool
 	changes  map[crm.RecordRef]*Change
 	revs     map[crm.RecordRef]crm.Rev // of the existing records that rejected edits refer to
 	refused  []*Item
@@ -152,6 +162,11 @@ func (p *planner) admit() ([]*saved, error) {
 				p.refuse(s, "the record is not in the territories of the branch")
 			default:
 				all = append(all, s)
+				for _, name := range c.Replaced {
+					if f := s.e.Field(name); f != nil && s.Cell(f.ID) != nil {
+						p.replaced[replacement{nodeTimeline{node, c.Timeline}, s.Ref(), name, s.Cell(f.ID).Stamp.Rev}] = true
+					}
+				}
 			}
 		}
 	}
@@ -207,6 +222,9 @@ func (p *planner) compare(s *saved) (*Change, error) {
 	}
 	for _, cell := range s.newerCells() {
 		f, cur := s.e.FieldByID(cell.Field), s.current.Cell(cell.Field)
+		if cur != nil && cur.Stamp.Rev > s.Fork && p.replaced[replacement{nodeTimeline{cur.Stamp.Node, s.Timeline}, s.Ref(), f.Name, cell.Stamp.Rev}] {
+			continue
+		}
 		// If the last edit of a counter or set was resent and the result differs, an earlier edit was lost.
 		lacksPart := (f.ConflictPolicy() == crm.Counter || f.Kind == crm.Choices) && cur != nil && cur.Stamp.Node == cell.Stamp.Node && cur.Stamp.Seq == cell.Stamp.Seq
 		if p.willResend(cell.Stamp) && !lacksPart || slices.ContainsFunc(history, func(r *crm.Record) bool {

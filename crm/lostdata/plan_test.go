@@ -33,7 +33,7 @@ func TestSortByLinks_BreaksCycles(t *testing.T) {
 
 func TestDecode_RejectsDamage(t *testing.T) {
 	rec := &crm.Record{Entity: 16, ID: crm.RecordID{1}}
-	valid := NewCopy(Origin{Timeline: 1}, &crm.Entity{Name: "account"}, rec)
+	valid := NewCopy(Origin{Timeline: 1}, &crm.Entity{Name: "account"}, rec, nil)
 	encode := func(c Copy) []byte {
 		b, err := Encode([]Copy{c})
 		if err != nil {

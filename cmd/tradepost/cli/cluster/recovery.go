@@ -69,7 +69,7 @@ func writeRecoveryList(w io.Writer, list api.RecoveryList) {
 	}
 	g.Render(w)
 	if list.ID != "" {
-		fmt.Fprintf(w, "\nTo recover everything except conflicts and refused items, run:\n  tradepost operator recovery confirm --list %s\n", list.ID)
+		fmt.Fprintf(w, "\nTo recover all items that are not refused, and keep the current value wherever there is a conflict, run:\n  tradepost operator recovery confirm --list %s\n", list.ID)
 	}
 }
 
