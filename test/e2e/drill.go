@@ -134,7 +134,7 @@ func (d *Drill) SaveBackup(ctx context.Context) error {
 	if err := copyIdentity(d.Masters[0].Dir, d.keysDir); err != nil {
 		return err
 	}
-	d.keyExport, err = d.Masters[0].exportKeys(ctx, d.keysDir)
+	d.keyExport, err = followers[0].exportKeys(ctx, d.keysDir)
 	return err
 }
 
