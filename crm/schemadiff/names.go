@@ -7,7 +7,7 @@ import "slices"
 var reservedNames = []string{
 	"admin", "agenda", "app", "reviews", "audit", "backup", "recycle-bin", "call", "changes", "check", "credentials", "dashboards", "desk", "discovery", "duplicates", "break-glass",
 	"export", "favorites", "fleet", "help", "home", "import", "anomalies", "jobs", "keys", "lookup", "mutations", "new", "nodes", "outbox", "privacy", "placement", "portal",
-	"mass-updates", "raft", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "views", "wan",
+	"mass-updates", "raft", "recovery", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "views", "wan",
 }
 
 // Reserved reports whether the API or the app uses word as a first path segment, so that a new entity
