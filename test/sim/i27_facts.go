@@ -85,7 +85,7 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			if i == 0 && (f.field == nil || !f.isStored(s)) {
 				return nil
 			}
-			if i > 0 && (f.isSetAgainBy(s, d) || f.isMergedAwayBy(s, d)) {
+			if i > 0 && (f.isSetAgainBy(s, d) || f.isMergedAwayBy(s, d) || f.isMergedWithEqualBy(s, d)) {
 				return nil
 			}
 			item = nil
@@ -130,6 +130,17 @@ func (f fact) isSetAgainBy(s state, d *Decision) bool {
 func (f fact) isMergedAwayBy(s state, d *Decision) bool {
 	before, k := s.at(s.rev-1), recordOf(f.op)
 	return f.field != nil && !f.isStored(s) && before.resolve(k) != nil && before.resolve(k).ID != s.resolve(k).ID && s.hadSeen(s.Edit(d.Edit), f.edit)
+}
+
+// isMergedWithEqualBy reports whether the merge d keeps another edit's stamp for the fact's value, from an edit
+// that its author had not seen either. A cell has one stamp, so the fact now repeats that edit's, which is followed.
+func (f fact) isMergedWithEqualBy(s state, d *Decision) bool {
+	before, isMerge := s.at(s.rev-1), func(op crm.Op) bool { return !op.MergeSurvivorID().IsZero() }
+	if f.field == nil || d.Mutation == nil || !slices.ContainsFunc(d.Mutation.Ops, isMerge) || before.resolve(recordOf(f.op)) == nil {
+		return false
+	}
+	kept := s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp
+	return f.isStored(before) && !f.isStored(s) && !s.hadSeen(s.Edit(d.Edit), s.editOf(kept))
 }
 
 // isRepeated reports whether the edit left a live record unchanged, because it already had the value.
