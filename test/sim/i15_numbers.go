@@ -47,8 +47,13 @@ func (h *History) assignedNumbers() (map[string]EditID, error) {
 		if e == nil {
 			continue
 		}
-		d := h.SurvivingDecision(e.ID)
-		for _, n := range slices.Concat(e.Numbers, d.numbers()) {
+		d, numbers := h.SurvivingDecision(e.ID), slices.Clone(e.Numbers)
+		for _, t := range h.Timelines { // after a restore, a purged edit is resent without its ops
+			if decided := t.DecisionFor(e.ID); decided == d || !tookEffect(decided) {
+				numbers = append(numbers, decided.numbers()...)
+			}
+		}
+		for _, n := range numbers {
 			if other := out[n]; other != 0 && other != e.ID && tookEffect(d) && tookEffect(h.SurvivingDecision(other)) && !h.repeatsDeletedNumber(n, h.Edit(other), e) {
 				return nil, fmt.Errorf("number %s is given to edits %d and %d", n, other, e.ID)
 			}
