@@ -85,7 +85,7 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			if i == 0 && (f.field == nil || !f.isStored(s)) {
 				return nil
 			}
-			if i > 0 && (f.isSetAgainBy(s, d) || f.isMergedAwayBy(s, d) || f.isMergedWithEqualBy(s, d)) {
+			if i > 0 && (f.isSetAgainBy(s, d) || f.isMergedAwayBy(s, d) || f.isMergedWithEqualBy(s, d) || f.isLinkToItself(s)) {
 				return nil
 			}
 			item = nil
@@ -141,6 +141,15 @@ func (f fact) isMergedWithEqualBy(s state, d *Decision) bool {
 	}
 	kept := s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp
 	return f.isStored(before) && !f.isStored(s) && !s.hadSeen(s.Edit(d.Edit), s.editOf(kept))
+}
+
+// isLinkToItself reports whether the fact links two records that have since been merged. The merge clears the
+// link, so no later edit can hide it.
+func (f fact) isLinkToItself(s state) bool {
+	if f.field == nil || f.field.Kind != crm.Link || f.value.IsNull() || f.isStored(s) {
+		return false
+	}
+	return s.resolve(recordOf(f.op)) == s.resolve(store.RecordKey{Entity: s.schema.Entity(f.field.Target).ID, ID: f.value.Link()})
 }
 
 // isRepeated reports whether the edit left a live record unchanged, because it already had the value.
