@@ -14,7 +14,7 @@ import (
 )
 
 // machineAlerts report a slow or filling disk. Whether they are right depends on the machine that runs the
-// test, so the timeline shows them but does not judge them.
+// test, so the timeline shows them but does not check them.
 var machineAlerts = []string{"SlowFsync", "VerySlowFsync", "SlowCommit", "DiskFilling"}
 
 // TestAlertTimeline runs Prometheus with the shipped rules against three masters and a branch, and causes
