@@ -92,6 +92,8 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			continue
 		case i == 0 && f.isRepeated(s):
 			return nil
+		case i > 0 && f.isSetAgainBy(s, d) && !f.isStored(s): // also while the record is hidden
+			return nil
 		case item != nil && s.record(keyOf(item)) == item:
 			continue
 		case i > 0 && (s.hadSeen(s.Edit(d.Edit), f.edit) || f.wasOnScreenOf(s.Edit(d.Edit))):
