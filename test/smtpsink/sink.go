@@ -55,7 +55,11 @@ func New(tb testing.TB, tlsConfig *tls.Config, implicitTLS bool, checkLogin func
 	}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(ln) })
-	tb.Cleanup(func() { server.Close(); serving.Wait() })
+	tb.Cleanup(func() {
+		server.Close()
+		ln.Close() // server.Close closes the listener only if Serve has already registered it
+		serving.Wait()
+	})
 	return s
 }
 
