@@ -242,11 +242,17 @@ func (b *branchNode) isRepaired(c *Corruption) (repaired bool) {
 			return err
 		}
 		granted := slices.ContainsFunc(membership.Sites[b.site].Grants, func(g syncserver.Grant) bool { return g.Territory == c.Territory && g.Rev > c.BaseRev })
+		lineage, err := tx.Lineage()
+		if err != nil {
+			return err
+		}
 		switch {
 		case b.emptiedAt > c.At:
 			c.UndetectableReason = "the base was re-bootstrapped"
 		case c.ChecksumsValid && (want == nil || want.Stamp.Rev > c.Rev):
 			c.UndetectableReason = "a later mutation replaced it"
+		case c.ChecksumsValid && id > c.Timeline && lineage.Clamp(crm.Version{Rev: c.Rev}, c.Timeline).Rev < c.Rev:
+			c.UndetectableReason = "a restore of the masters lost this version, so there was nothing to compare it with"
 		case c.ChecksumsValid && granted:
 			c.UndetectableReason = "its territory was resent in full"
 		case c.Missing && id > c.Timeline:
