@@ -57,6 +57,8 @@ require (
 	rsc.io/qr v0.2.0
 )
 
+require github.com/tidwall/btree v1.8.2
+
 require (
 	cel.dev/expr v0.25.1 // indirect
 	github.com/VictoriaMetrics/metrics v1.35.3 // indirect

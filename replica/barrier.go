@@ -96,7 +96,7 @@ func (r *Replica) updateBoth(updateBase func(*store.Tx) error, updateJournal fun
 		}
 		baseCommitted := false
 		var syncErr error
-		err := r.journal.Update(func(j *store.JournalTx) error {
+		err := r.journal.UpdateAlone(func(j *store.JournalTx) error {
 			if err := updateJournal(j, tx); err != nil {
 				return err
 			}

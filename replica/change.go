@@ -27,7 +27,8 @@ type change struct {
 
 	tx                *store.Tx
 	changedKeys       []store.RecordKey // dependency keys of the changed records
-	fullRebase        bool              // anything may have changed (schema, site, territories), so rebase everything
+	fullRebase        bool              // records changed that changedKeys does not list, so rebuild the overlay
+	reapplyAll        bool              // settings changed that any decision may depend on, such as the schema or the site
 	changed           []crm.Change
 	mergedTombstones  []store.RecordKey           // received tombstones of merged records
 	dropped           map[store.RecordKey]dropped // records dropped for a full resend or a revoked territory, and not written again

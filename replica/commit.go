@@ -152,6 +152,9 @@ func (r *Replica) writeGroup() {
 		if w, err = r.newWriter(j, tx); err != nil {
 			return err
 		}
+		if err := w.markIfEmpty(); err != nil {
+			return err
+		}
 		for i := 0; i < len(group); i++ {
 			if group[i].err, err = w.process(group[i]); err != nil {
 				return err
@@ -217,6 +220,14 @@ func (r *Replica) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
 	}
 	baseRev, err := tx.Rev()
 	return &writer{rebaser: rb, r: r, identity: id, baseRev: baseRev}, err
+}
+
+// markIfEmpty marks an empty overlay as current, because a change of the base leaves such a journal untouched.
+func (w *writer) markIfEmpty() error {
+	if n, err := w.j.Pending(); n > 0 || err != nil || w.j.HasOverlay() {
+		return err
+	}
+	return w.markCurrent()
 }
 
 // finish makes the writes that a group needs only once. now is the time of its first request.

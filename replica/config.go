@@ -58,6 +58,7 @@ type Config struct {
 	DialTimeout    time.Duration // covers dialing, TLS and the handshake. Default 10 s
 	CompactEvery   time.Duration // minimum time between compactions after individual records were removed. Default 1 minute
 	PartItems      int           // maximum catch-up items buffered in memory and written in one base transaction. Default 20,000
+	SliceSize      int           // changed records and decided edits per journal transaction of a rebase; local edits wait for one. Default 64
 	KeepTail       time.Duration // how long a decided mutation is kept in case restored masters need it. Default 14 days
 }
 
@@ -70,6 +71,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.KeepTail, 14*24*time.Hour)
 	c.Protocol = cmp.Or(c.Protocol, syncproto.MaxVersion)
 	c.PartItems = cmp.Or(c.PartItems, defaultPartItems)
+	c.SliceSize = cmp.Or(c.SliceSize, defaultSliceSize)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -101,8 +103,8 @@ func (c Config) validate() error {
 		return errors.New("config: Dial and Masters must be set")
 	case c.Protocol != 0 && c.Protocol < syncproto.MinVersion:
 		return errors.New("config: Protocol is older than the oldest version that this binary supports")
-	case c.PartItems < 0:
-		return errors.New("config: PartItems is negative")
+	case c.PartItems < 0 || c.SliceSize < 0:
+		return errors.New("config: PartItems or SliceSize is negative")
 	case c.HeartbeatEvery < 0 || c.BackoffMin < 0 || c.BackoffMax < c.BackoffMin || c.DialTimeout < 0 || c.CompactEvery < 0 || c.KeepTail < 0:
 		return errors.New("config: a duration is negative, or BackoffMax is below BackoffMin")
 	}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -35,16 +36,25 @@ func (c *change) syncJournal() error {
 func (r *Replica) syncJournal(c *change) error {
 	err := r.withStaleOverlayFlag(func(overlayStale bool) error {
 		c.fullRebase = c.fullRebase || overlayStale
-		return r.journal.Update(func(j *store.JournalTx) error {
-			d, err := j.Depth()
+		sliced := c.newSlicedRebase()
+		for done := false; !done; {
+			err := r.journal.Update(func(j *store.JournalTx) error {
+				if n, err := j.Pending(); err != nil || n == 0 && !j.HasOverlay() && !c.replacesBase() && !sliced.started {
+					return cmp.Or(err, errNothingToWrite)
+				}
+				return r.base.View(func(tx *store.Tx) (err error) {
+					if done = c.fullRebase || c.replacesBase(); done {
+						return r.syncJournalIn(j, tx, c)
+					}
+					done, err = r.syncSlice(j, tx, c, sliced)
+					return err
+				})
+			})
 			if err != nil {
 				return err
 			}
-			if d.Entries == 0 && !j.HasOverlay() && !c.replacesBase() {
-				return errNothingToWrite
-			}
-			return r.base.View(func(tx *store.Tx) error { return r.syncJournalIn(j, tx, c) })
-		})
+		}
+		return nil
 	})
 	if errors.Is(err, errNothingToWrite) {
 		return nil
@@ -52,14 +62,32 @@ func (r *Replica) syncJournal(c *change) error {
 	return err
 }
 
-// syncJournalIn confirms the decided mutations and rebases the pending ones, in the given transactions.
+// syncSlice runs one slice of a rebase in the given transactions, and reports whether it was the last.
+func (r *Replica) syncSlice(j *store.JournalTx, tx *store.Tx, c *change, s *slicedRebase) (done bool, err error) {
+	rb, err := r.newRebaser(j, tx)
+	if err != nil {
+		return false, err
+	}
+	if done, err = s.step(rb); err != nil {
+		return false, err
+	}
+	c.needsCompaction = c.needsCompaction || rb.needsCompaction
+	if err := r.redactConfirmedRejections(j, tx, rb.confirmed); err != nil || !done {
+		return false, err
+	}
+	if err := c.redactRejections(j, tx); err != nil {
+		return false, err
+	}
+	return true, rb.markCurrent()
+}
+
+// syncJournalIn confirms the decided mutations and rebuilds the overlay, in the given transactions.
 func (r *Replica) syncJournalIn(j *store.JournalTx, tx *store.Tx, c *change) error {
 	rb, err := r.newRebaser(j, tx)
 	if err != nil {
 		return err
 	}
-	confirmed, err := rb.confirm(c.batch.DecidedSeq, c.batch.To)
-	if err != nil {
+	if _, err := rb.confirm(c.batch.DecidedSeq, c.batch.To); err != nil {
 		return err
 	}
 	c.needsCompaction = c.needsCompaction || rb.needsCompaction
@@ -68,21 +96,19 @@ func (r *Replica) syncJournalIn(j *store.JournalTx, tx *store.Tx, c *change) err
 			return err
 		}
 	}
+	if err := c.redactRejections(j, tx); err != nil {
+		return err
+	}
+	return rb.rebaseAll()
+}
+
+// redactRejections redacts the confirmed mutations that the change rejects for their territory.
+func (c *change) redactRejections(j *store.JournalTx, tx *store.Tx) error {
 	outcomes, err := c.ownOutcomes(tx)
 	if err != nil {
 		return err
 	}
-	if err := redactTerritoryRejections(j, outcomes); err != nil {
-		return err
-	}
-	if c.fullRebase || c.batch.From == 0 {
-		return rb.rebaseAll()
-	}
-	deps, err := rb.invalidatedKeys(confirmed, c.changedKeys)
-	if err != nil {
-		return err
-	}
-	return rb.rebaseAffected(deps)
+	return redactTerritoryRejections(j, outcomes)
 }
 
 // ownOutcomes returns the outcomes of this node's mutations, except those that were accepted unchanged. If

@@ -1,11 +1,8 @@
 package replica
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -70,15 +67,7 @@ func TestErasure_RemovesAllPersonalData(t *testing.T) {
 		if !acknowledged() {
 			t.Error("the branch has not acknowledged")
 		}
-		for _, name := range []string{"journal.db", "base.db"} {
-			raw, err := os.ReadFile(filepath.Join(b.dir, name))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if i := bytes.Index(raw, []byte("CANARY")); i >= 0 {
-				t.Errorf("%s still has %q", name, raw[i:i+20])
-			}
-		}
+		b.want(filesContain(t, b.dir, "CANARY"), false)
 		b.wantSameAs(m)
 		b.wantConsistent()
 	})

@@ -1,9 +1,6 @@
 package replica
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,9 +40,7 @@ func TestForbidden_EditIsPurgedAfterCrash(t *testing.T) {
 		synctest.Wait()
 		c.want(c.outcome(seq), "rejected territory")
 		c.want(tailEntry(t, c, seq).Redacted, true)
-		raw, err := os.ReadFile(filepath.Join(c.dir, "journal.db"))
-		c.want(err, nil)
-		c.want(bytes.Contains(raw, []byte("TYPED")), false)
+		c.want(matchingFilesContain(t, c.dir, "journal.db", "TYPED"), false)
 		c.wantConsistent()
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // siteGrants lists the territories that the site may write, as far as this node knows. The master checks
@@ -14,6 +15,29 @@ type siteGrants struct {
 	home        crm.TerritoryID // territory for records created at the site that do not belong to an account
 	territories []crm.TerritoryID
 	siteExists  bool // the site has a record
+}
+
+// cachedGrants are the grants in one state of the base.
+type cachedGrants struct {
+	base   store.State
+	grants siteGrants
+}
+
+// currentGrants returns the grants that f sees. Reading them would take a sixth of an edit's time, so they are
+// cached unless a pending edit may have changed them.
+func (r *Replica) currentGrants(f *rebaser) (siteGrants, error) {
+	if f.tx.Writable() || f.j.HasOverlayOf(crm.EntitySite) || f.j.HasOverlayOf(crm.EntityTerritory) {
+		return grantsOf(f.view.Reader, r.cfg.ID.Site)
+	}
+	base := f.tx.State()
+	if c := r.grants.Load(); c != nil && c.base == base {
+		return c.grants, nil
+	}
+	g, err := grantsOf(f.tx, r.cfg.ID.Site)
+	if err == nil {
+		r.grants.Store(&cachedGrants{base, g})
+	}
+	return g, err
 }
 
 // grantsOf reads the grants from the site's record. If the site has no territory, its home is

@@ -144,21 +144,21 @@ func (s *invalidation) invalidateRange(k store.RecordKey, since, upto crm.Seq) e
 		if seq > upto {
 			return nil
 		}
-		if !s.invalid[seq] {
-			s.invalid[seq] = true
-			s.unfollowed = append(s.unfollowed, seq)
-		}
+		s.invalidate(seq)
 	}
 	return nil
 }
 
-// rebaseAffected reapplies the mutations affected by the given keys, and leaves the rest of the overlay
-// unchanged.
-func (f *rebaser) rebaseAffected(deps []store.RecordKey) error {
-	s := newInvalidation(f.j)
-	if err := s.invalidateRange(readKey(catchAllSubject), 0, maxSeq); err != nil {
-		return err
+func (s *invalidation) invalidate(seq crm.Seq) {
+	if !s.invalid[seq] {
+		s.invalid[seq] = true
+		s.unfollowed = append(s.unfollowed, seq)
 	}
+}
+
+// rebaseAffected reapplies the mutations in s and those affected by the given keys, and leaves the rest of
+// the overlay unchanged.
+func (f *rebaser) rebaseAffected(s *invalidation, deps []store.RecordKey) error {
 	if err := s.followInitialKeys(deps); err != nil {
 		return err
 	}

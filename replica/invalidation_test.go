@@ -44,6 +44,7 @@ func TestRebaseAffected_MatchesFullRebase(t *testing.T) {
 			"head office": x.editAtMaster,
 			"decide":      x.decide,
 			"batch":       x.checked(x.batch),
+			"busy batch":  x.checked(x.busyBatch),
 			"crash":       x.checked(x.crash),
 			"restart":     x.checked(x.restart),
 		})
@@ -147,7 +148,7 @@ func modelRules() (ops []crm.Op) {
 }
 
 func modelConfig(dir string, now func() time.Time) Config {
-	return Config{Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Now: now, Store: store.Options{NoSync: true},
+	return Config{Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Now: now, SliceSize: 2, Store: store.Options{NoSync: true},
 		Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("network is unreachable") }, Masters: func() []string { return nil }}
 }
 
@@ -333,6 +334,27 @@ func (x *model) batch(t *rapid.T) {
 		t.Skip("nothing new")
 	}
 	if err := (&pull{r: x.r}).handleBatch(b); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// busyBatch applies a batch while the branch makes an edit before each slice of the rebase.
+func (x *model) busyBatch(t *rapid.T) {
+	b := x.feed.next()
+	if b == nil {
+		t.Skip("nothing new")
+	}
+	c := &change{r: x.r, batch: b, items: b.Items, fullTerritories: b.FullTerritories, outcomes: b.Outcomes}
+	err := x.r.base.Update(c.apply)
+	c.reapplyAll = rapid.Bool().Draw(t, "settings changed")
+	for s, done := c.newSlicedRebase(), false; !done && err == nil; {
+		x.commit(t)
+		err = x.r.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
+			done, err = x.r.syncSlice(j, tx, c, s)
+			return err
+		})
+	}
+	if err := errors.Join(err, x.r.publishChange(c)); err != nil {
 		t.Fatal(err)
 	}
 }

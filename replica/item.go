@@ -158,8 +158,8 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 			c.mergedTombstones = append(c.mergedTombstones, k)
 		}
 	}
-	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityReview && it.Entity != crm.EntityPurge {
-		c.fullRebase = true
+	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityReview && it.Entity != crm.EntityPurge && it.Entity != crm.EntityNode {
+		c.reapplyAll = true
 	}
 	if !c.fullRebase && (old != nil || updated != nil) {
 		c.changedKeys = appendChangeKeys(c.changedKeys, c.tx.Schema(), old, updated)

@@ -14,13 +14,16 @@ import (
 // import would be rebased for each batch that confirms one of its products.
 //
 // The keys in changed are in the order of appendChangeKeys: each record, followed by its subjects.
-func (f *rebaser) invalidatedKeys(confirmed [][]store.RecordKey, changed []store.RecordKey) (out []store.RecordKey, err error) {
-	matchCache, timestampEntities := map[store.RecordKey]bool{}, rule.TimestampDependencies(f.view.Schema())
+// matchCache holds the results of matchesOverlay since the base changed.
+func (f *rebaser) invalidatedKeys(confirmed [][]store.RecordKey, changed []store.RecordKey, matchCache map[store.RecordKey]bool) (out []store.RecordKey, err error) {
+	timestampEntities := rule.TimestampDependencies(f.view.Schema())
 	matchesOverlay := func(k store.RecordKey) bool {
 		matches, ok := matchCache[k]
 		if !ok && err == nil {
 			matches, err = f.matchesOverlay(k, slices.Contains(timestampEntities, k.Entity))
-			matchCache[k] = matches
+			if matchCache[k] = matches; matches {
+				err = f.j.DropOverlay(f.view.Schema(), k.Entity, k.ID)
+			}
 		}
 		return matches
 	}
@@ -36,11 +39,6 @@ func (f *rebaser) invalidatedKeys(confirmed [][]store.RecordKey, changed []store
 		}
 		if !unchanged {
 			out = append(out, k)
-		}
-	}
-	for k, matches := range matchCache {
-		if matches && err == nil {
-			err = f.j.DropOverlay(f.view.Schema(), k.Entity, k.ID)
 		}
 	}
 	return out, err

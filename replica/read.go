@@ -59,8 +59,8 @@ func (r *Replica) freshness(j *store.JournalTx, tx *store.Tx) (f crm.Freshness, 
 	if err != nil {
 		return f, err
 	}
-	depth, err := j.Depth()
-	f.Node, f.Seq, f.Pending = id.Node, id.NextSeq-1, depth.Entries
+	f.Node, f.Seq = id.Node, id.NextSeq-1
+	f.Pending, err = j.Pending()
 	r.mu.Lock()
 	f.AsOf, f.Connected = r.link.asOf, r.link.state != nil
 	r.mu.Unlock()

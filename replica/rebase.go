@@ -1,7 +1,10 @@
 package replica
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -19,6 +22,8 @@ type rebaser struct {
 	node            crm.NodeID
 	grants          siteGrants
 	lineage         crm.Lineage // lineage of the base
+	decidedSeq      crm.Seq     // mutations up to this one are in the base, even if they are still in the outbox
+	confirmed       []crm.Seq   // the mutations that confirm moved to the tail
 	needsCompaction bool        // a confirmed mutation must be redacted; see hasOrphans
 }
 
@@ -28,7 +33,7 @@ func (r *Replica) newRebaser(j *store.JournalTx, tx *store.Tx) (*rebaser, error)
 		return nil, err
 	}
 	f := &rebaser{j: j, tx: tx, view: newTrackingView(rd), node: r.cfg.ID.Node}
-	if f.grants, err = grantsOf(f.view, r.cfg.ID.Site); err != nil {
+	if f.grants, err = r.currentGrants(f); err != nil {
 		return nil, err
 	}
 	f.lineage, err = tx.Lineage()
@@ -74,6 +79,7 @@ func (f *rebaser) confirm(seq crm.Seq, rev crm.Rev) ([][]store.RecordKey, error)
 			return nil, err
 		}
 	}
+	f.confirmed = confirmed
 	for _, s := range confirmed {
 		touched, err := f.j.Untouch(s)
 		if err != nil {
@@ -110,9 +116,17 @@ func (f *rebaser) hasOrphans(last crm.Seq) (bool, error) {
 }
 
 // pendingSeqs returns the sequence numbers in the outbox up to last.
-func (f *rebaser) pendingSeqs(last crm.Seq) (out []crm.Seq, err error) {
-	for e, err := range f.j.Outbox(0) {
-		if err != nil || e.Seq > last {
+func (f *rebaser) pendingSeqs(last crm.Seq) ([]crm.Seq, error) {
+	return f.firstPending(0, last, math.MaxInt)
+}
+
+// firstPending returns the first n sequence numbers in the outbox that are in (since, last].
+func (f *rebaser) firstPending(since, last crm.Seq, n int) (out []crm.Seq, err error) {
+	if n == 0 {
+		return nil, nil
+	}
+	for e, err := range f.j.Outbox(since) {
+		if err != nil || e.Seq > last || len(out) == n {
 			return out, err
 		}
 		out = append(out, e.Seq)
@@ -136,7 +150,33 @@ func (f *rebaser) rebaseAll() error {
 			return err
 		}
 	}
-	return nil
+	return f.markCurrent()
+}
+
+// baseState identifies the contents of the base; see metaOverlayBase.
+func (f *rebaser) baseState() ([]byte, error) {
+	rev, err := f.tx.Rev()
+	var b []byte
+	for _, n := range []uint64{f.lineage.Timeline, uint64(rev), uint64(f.tx.CommitNumber())} {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	return b, err
+}
+
+// markCurrent records that the overlay is up to date with the base, so that the next start need not rebuild it.
+func (f *rebaser) markCurrent() error {
+	state, err := f.baseState()
+	if err != nil {
+		return err
+	}
+	return f.j.SetMeta(metaOverlayBase, state)
+}
+
+// isCurrent reports whether the base is unchanged since markCurrent.
+func (f *rebaser) isCurrent() bool {
+	state, err := f.baseState()
+	marked, markedErr := f.j.Meta(metaOverlayBase)
+	return err == nil && markedErr == nil && bytes.Equal(state, marked)
 }
 
 const maxSeq = ^crm.Seq(0)
@@ -148,7 +188,8 @@ func (f *rebaser) reapply(seq crm.Seq) error {
 	if err != nil {
 		return err
 	}
-	if where != store.InOutbox || e.Redacted {
+	if where != store.InOutbox || e.Redacted || seq <= f.decidedSeq {
+		f.view.reset()
 		_, err := f.j.Untouch(seq)
 		return err
 	}

@@ -25,6 +25,7 @@ const (
 	metaReceipts       = "replica/proven"  // JSON: revision of the last purge receipt for each purge.receiptKey
 	metaRetentionMarks = "replica/settled" // when mutations were decided: see retentionMark
 	metaCompactJournal = "replica/compact" // present if purged data may still be in free pages
+	metaOverlayBase    = "replica/overlay" // timeline, revision and commit number of the base that the overlay was last updated for: 8 bytes each
 	metaRemoved        = "replica/removed" // present if the cluster has removed this node
 )
 
@@ -57,7 +58,10 @@ func (r *Replica) recover() error {
 		return err
 	}
 	r.pos = p
-	rebased, err := r.rebase(nil)
+	rebased := false
+	if !r.isOverlayCurrent(p) {
+		rebased, err = r.rebase(nil)
+	}
 	if crm.CodeOf(err) == crm.CodeDiskFull {
 		r.cfg.Logger.Error("no disk space to update the journal; reads still work, and edits resume once space is freed", "error", r.markJournalBehind(err))
 		err = nil
@@ -74,6 +78,23 @@ func (r *Replica) recover() error {
 	r.cfg.Logger.Info("replica opened", "site", r.cfg.ID.Site, "node", r.cfg.ID.Node, "cursor", p.rev, "rebased", rebased)
 	notify(r.compactionNeeded)
 	return r.loadOutboxStats()
+}
+
+// isOverlayCurrent reports whether the journal was last updated for the base as it is now, at position p.
+func (r *Replica) isOverlayCurrent(p position) (current bool) {
+	err := r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
+		f, err := r.newRebaser(j, tx)
+		if err != nil {
+			return err
+		}
+		for range j.Tail(p.decidedSeq) { // confirmed, but not decided according to the base
+			return nil
+		}
+		decided, err := f.firstPending(0, p.decidedSeq, 1)
+		current = len(decided) == 0 && f.isCurrent() && j.OverlayIntact()
+		return err
+	})
+	return current && err == nil // the rebase handles any error
 }
 
 // reconcile makes the journal consistent with the base after a failed or missing journal transaction, as
@@ -130,10 +151,11 @@ func readPosition(tx *store.Tx) (p position, err error) {
 // another node. A journal whose next Seq is already decided is an old copy: it continues after the decided
 // Seq and must be readmitted by the masters.
 func (r *Replica) loadIdentity(j *store.JournalTx, p position) (store.Identity, error) {
-	id, err := j.Identity()
+	stored, err := j.Identity()
 	if err != nil {
-		return id, err
+		return stored, err
 	}
+	id := stored
 	if id.NextSeq == 0 {
 		id = store.Identity{Cluster: r.cfg.ID.Cluster, Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, NextSeq: 1}
 	}
@@ -147,6 +169,9 @@ func (r *Replica) loadIdentity(j *store.JournalTx, p position) (store.Identity, 
 		id.NextSeq, id.Incarnation, id.Chain = p.decidedSeq+1, 0, crm.ChainHash{}
 	}
 	r.rolledBack = id.NextSeq > 1 && id.Chain == crm.ChainHash{}
+	if id == stored { // so that a node with a full disk can start
+		return id, nil
+	}
 	return id, j.SetIdentity(id)
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -25,6 +26,7 @@ type Replica struct {
 	barrier               readBarrier // guards reads that span both files
 	clock                 *syncproto.Clock
 	commits               *commitQueue
+	grants                atomic.Pointer[cachedGrants]
 	changes               store.Subscribers
 	membership            serving.MembershipCache
 	lastContacts          serving.Contacts // from the masters' answers to Liveness

@@ -205,16 +205,21 @@ func (b *branch) wantSameAs(m *scriptedMaster) {
 func copyFiles(t *testing.T, from string) string {
 	t.Helper()
 	to := t.TempDir()
-	for _, name := range []string{"journal.db", "base.db"} {
-		raw, err := os.ReadFile(filepath.Join(from, name))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(to, name), raw, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, path := range storeFiles(t, from, "*.db") {
+		copyFile(t, path, filepath.Join(to, filepath.Base(path)))
 	}
 	return to
+}
+
+// storeFiles returns the paths of the files in dir that match pattern, and of their write-ahead logs.
+func storeFiles(t *testing.T, dir, pattern string) []string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, pattern))
+	logs, _ := filepath.Glob(filepath.Join(dir, pattern+".wal?"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no %s in %s: %v", pattern, dir, err)
+	}
+	return append(files, logs...)
 }
 
 func bubble(t *testing.T, fn func(*testing.T)) {
@@ -297,11 +302,7 @@ func TestReplica_CrashBetweenBaseAndJournal(t *testing.T) {
 		synctest.Wait()
 		crashedDir := copyFiles(t, b.dir)
 		b.stop()
-		raw, err := os.ReadFile(filepath.Join(journal, "journal.db"))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(crashedDir, "journal.db"), raw, 0o600)
-		}
-		b.want(err, nil)
+		crashedDir = withJournal(t, crashedDir, journal)
 
 		c := open(t, m, crashedDir)
 		c.want(c.Status().Outbox.Entries, 0)
@@ -885,8 +886,8 @@ func TestPurge_LostGrantLeavesNoByte(t *testing.T) {
 		synctest.Wait()
 		b.want(b.outcome(2), "rejected territory")
 		// The rejected values remain only in the review queue of the lost territory.
-		if raw, err := os.ReadFile(filepath.Join(b.dir, "journal.db")); err != nil || bytes.Contains(raw, []byte("TYPED")) {
-			t.Errorf("the rejected edit is still in the journal (%v)", err)
+		if matchingFilesContain(t, b.dir, "journal.db", "TYPED") {
+			t.Error("the rejected edit is still in the journal")
 		}
 		if filesContain(t, b.dir, "CANARY") {
 			t.Error("purged bytes are still in the files")
@@ -951,8 +952,13 @@ func TestPurge_ClearsOutcomeMessages(t *testing.T) {
 // filesContain reports whether s occurs anywhere in the node's files.
 func filesContain(t *testing.T, dir, s string) bool {
 	t.Helper()
-	for _, name := range []string{"journal.db", "base.db"} {
-		raw, err := os.ReadFile(filepath.Join(dir, name))
+	return matchingFilesContain(t, dir, "*.db", s)
+}
+
+func matchingFilesContain(t *testing.T, dir, pattern, s string) bool {
+	t.Helper()
+	for _, path := range storeFiles(t, dir, pattern) {
+		raw, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -1047,11 +1053,7 @@ func TestRollback_JournalOlderThanBase(t *testing.T) {
 		synctest.Wait()
 		mixed := copyFiles(t, b.dir)
 		b.stop()
-		raw, err := os.ReadFile(filepath.Join(old, "journal.db"))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(mixed, "journal.db"), raw, 0o600)
-		}
-		b.want(err, nil)
+		mixed = withJournal(t, mixed, old)
 
 		m.disconnect()
 		c := open(t, m, mixed)

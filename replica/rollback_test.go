@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -14,13 +13,9 @@ import (
 // withJournal returns a copy of dir whose journal comes from another directory.
 func withJournal(t *testing.T, dir, journal string) string {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(journal, "journal.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := copyFiles(t, dir)
-	if err := os.WriteFile(filepath.Join(out, "journal.db"), raw, 0o600); err != nil {
-		t.Fatal(err)
+	out := t.TempDir()
+	for _, path := range append(storeFiles(t, dir, "base.db"), storeFiles(t, journal, "journal.db")...) {
+		copyFile(t, path, filepath.Join(out, filepath.Base(path)))
 	}
 	return out
 }

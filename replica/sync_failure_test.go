@@ -2,6 +2,7 @@ package replica
 
 import (
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -22,7 +23,7 @@ type faultyDisk struct {
 
 func (d *faultyDisk) install(c *Config) {
 	c.Store.Disk = &store.Disk{Sync: func(path string) error {
-		if d.failing.Load() && filepath.Base(path) == d.file {
+		if d.failing.Load() && strings.HasPrefix(filepath.Base(path), d.file) {
 			return syscall.EIO
 		}
 		return nil

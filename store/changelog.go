@@ -24,7 +24,7 @@ type changeLog struct {
 }
 
 type change struct {
-	commit int // number of the bbolt transaction
+	commit int // see transaction.id
 	key    RecordKey
 }
 
@@ -33,6 +33,12 @@ type fileVersion struct {
 	file          *file
 	epoch, commit int
 }
+
+// A State identifies a committed state of a base file, for caches. States can be compared with ==.
+type State struct{ v fileVersion }
+
+// State returns the state that a read transaction sees.
+func (tx *Tx) State() State { return State{tx.fileVersion()} }
 
 // noteChange records that the transaction changes the record k.
 func (t *transaction) noteChange(k RecordKey) {
@@ -46,7 +52,7 @@ func (t *transaction) fileVersion() fileVersion {
 	l := &t.f.changes
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fileVersion{t.f, l.epoch, t.bolt.ID()}
+	return fileVersion{t.f, l.epoch, t.id}
 }
 
 func (l *changeLog) add(commit int, keys []RecordKey) {

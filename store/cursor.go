@@ -3,8 +3,6 @@ package store
 import (
 	"bytes"
 	"sort"
-
-	bolt "go.etcd.io/bbolt"
 )
 
 // A keyRange is the keys in [lo, hi). A nil lo or hi leaves that end unbounded.
@@ -29,7 +27,7 @@ type rowCursor struct {
 	desc       bool
 	key, value []byte
 
-	bolt     *bolt.Cursor
+	cursor   cursor // nil for rows in memory
 	rows     []row
 	rowIndex int
 }
@@ -37,9 +35,9 @@ type rowCursor struct {
 func newRowCursor(s rowSource, r keyRange, desc bool) *rowCursor {
 	c := &rowCursor{keyRange: r, desc: desc, rows: s.rows}
 	if s.bucket != nil {
-		c.bolt = s.bucket.Cursor()
+		c.cursor = s.bucket.Cursor()
 	}
-	if c.bolt != nil {
+	if c.cursor != nil {
 		c.moveTo(c.seekStart())
 		return c
 	}
@@ -60,14 +58,12 @@ func newRowCursor(s rowSource, r keyRange, desc bool) *rowCursor {
 
 func (c *rowCursor) seekStart() (k, v []byte) {
 	if !c.desc {
-		return c.bolt.Seek(c.lo)
+		return c.cursor.Seek(c.lo)
 	}
 	if c.hi != nil {
-		if k, _ := c.bolt.Seek(c.hi); k != nil {
-			return c.bolt.Prev()
-		}
+		return seekBefore(c.cursor, c.hi)
 	}
-	return c.bolt.Last()
+	return c.cursor.Last()
 }
 
 func (c *rowCursor) currentRow() (k, v []byte) {
@@ -79,10 +75,10 @@ func (c *rowCursor) currentRow() (k, v []byte) {
 
 func (c *rowCursor) next() {
 	switch {
-	case c.bolt != nil && c.desc:
-		c.moveTo(c.bolt.Prev())
-	case c.bolt != nil:
-		c.moveTo(c.bolt.Next())
+	case c.cursor != nil && c.desc:
+		c.moveTo(c.cursor.Prev())
+	case c.cursor != nil:
+		c.moveTo(c.cursor.Next())
 	case c.desc:
 		c.rowIndex--
 		c.moveTo(c.currentRow())

@@ -39,6 +39,10 @@ import (
 // Pages tear at 512-byte sector boundaries. The meta data fits in one sector and has a checksum. A new
 // meta page without all of its data pages indicates a faulty disk, not a crash.
 //
+// That describes a commit of a base file and a checkpoint of a journal. A commit of a journal appends to one of
+// its [LogPaths] and calls Sync for that file; a crash may keep any of the written sectors. With a Disk,
+// checkpoints run at the start of a writable transaction instead of in the background.
+//
 // Opening an existing file and recovering from a sync failure both call Sync for the file and its
 // directory, because a killed process may have left writes in the page cache that a power loss would
 // discard. Create writes path.new, syncs it, renames it to path and syncs the directory. Compact does the
@@ -55,14 +59,15 @@ type DiskOp uint8
 
 // The operations that are reported to a [Disk].
 const (
-	DiskCommit  DiskOp = iota + 1 // committing a writable transaction
-	DiskCreate                    // creating a new file
-	DiskReplace                   // replacing the file with another
-	DiskCompact                   // compacting into a new file
+	DiskCommit     DiskOp = iota + 1 // committing a writable transaction
+	DiskCreate                       // creating a new file
+	DiskReplace                      // replacing the file with another
+	DiskCompact                      // compacting into a new file
+	DiskCheckpoint                   // moving a journal's write-ahead log into the file
 )
 
 func (op DiskOp) String() string {
-	if name, ok := map[DiskOp]string{DiskCommit: "commit", DiskCreate: "create", DiskReplace: "replace", DiskCompact: "compact"}[op]; ok {
+	if name, ok := map[DiskOp]string{DiskCommit: "commit", DiskCreate: "create", DiskReplace: "replace", DiskCompact: "compact", DiskCheckpoint: "checkpoint"}[op]; ok {
 		return name
 	}
 	return fmt.Sprintf("operation %d", uint8(op))

@@ -111,7 +111,8 @@ func TestDiskSeesEachStep(t *testing.T) {
 	if err := errors.Join(j.Update(func(tx *JournalTx) error { return tx.SetMeta("a", []byte("b")) }), j.Compact()); err != nil {
 		t.Fatal(err)
 	}
-	want("a journal with NoSync", "before create j", "after create j", "before commit j", "after commit j", "before compact j", "after compact j")
+	want("a journal with NoSync", "before create j", "after create j", "before checkpoint j", "after checkpoint j", "before commit j", "after commit j",
+		"before checkpoint j", "after checkpoint j", "before compact j", "after compact j")
 }
 
 // TestDiskErrors fails each operation before it takes effect and checks that the file is unchanged and

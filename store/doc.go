@@ -8,6 +8,8 @@
 // holds the node's identity, the mutations that the masters have not yet committed (outbox), the committed
 // ones (tail), and the records with the pending mutations applied (overlay).
 //
+// The journal commits to a write-ahead log ([LogPaths]), and moves the writes to bbolt in the background.
+//
 // A [Reader] merges the base and the overlay into the view that users see.
 //
 // # Invariants

@@ -28,6 +28,7 @@ type Options struct {
 	OnCommit        func(CommitStats) // called after each commit, in the committing goroutine
 	OnSyncFailure   func(error)       // called in the writing goroutine when the sync of a visible write fails, and with nil after recovery
 	MaxHistoryBytes int               // bytes of field history that a base file keeps, dropping the oldest first; 0 means DefaultMaxHistoryBytes
+	CheckpointBytes int               // size of a journal's write-ahead log at which a checkpoint begins; 0 means DefaultCheckpointBytes
 	Disk            *Disk             // fault injection hooks for tests; nil in production
 }
 
@@ -40,6 +41,7 @@ type file struct {
 	kind fileKind
 	opts Options
 
+	wal    *wal   // nil for a base file
 	onSwap func() // optional; called after the file is replaced, before the new one is visible
 
 	writerMu sync.Mutex   // held by the writable transaction, and while the file is replaced
@@ -49,7 +51,7 @@ type file struct {
 
 	syncFailed atomic.Bool // whether writeErr is set because a sync failed, rather than because a Disk hook panicked; readable without holding writerMu
 
-	lastCommitID atomic.Int64 // bbolt ID of the last transaction that began to commit; set before its writes are visible
+	lastCommitID atomic.Int64 // ID of the last transaction that began to commit; set before its writes are visible
 
 	statsMu sync.Mutex // protects stats
 	stats   Stats      // the commit counters
@@ -84,15 +86,21 @@ func openFile(path string, k fileKind, o Options) (*file, error) {
 		return nil, err
 	}
 	f.bolt = db
-	if o.ReadOnly {
-		return f, nil
-	}
-	if existed {
+	if existed && !o.ReadOnly {
 		if err := f.finishOpen(f.makeDurable); err != nil {
 			return nil, err
 		}
 	}
-	f.removeTempFiles()
+	if k == journalFile {
+		w := &wal{f: f}
+		if err := f.finishOpen(w.load); err != nil {
+			return nil, err
+		}
+		f.wal = w
+	}
+	if !o.ReadOnly {
+		f.removeTempFiles()
+	}
 	return f, nil
 }
 

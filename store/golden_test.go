@@ -125,6 +125,7 @@ func TestFormat(t *testing.T) {
 func rawDump(t *testing.T, f *file) string {
 	t.Helper()
 	var b strings.Builder
+	checkpoint(t, f)
 	tx, err := f.begin(false)
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +138,7 @@ func rawDump(t *testing.T, f *file) string {
 			if nested := at.Bucket(k); nested != nil {
 				return walk(fmt.Sprintf("%s/%x", name, k), nested)
 			}
-			if string(k) == "layout" { // a fingerprint that changes with the built-in entities
+			if string(k) == "layout" || string(k) == "log" { // the first changes with the built-in entities, and the second has a random salt
 				return nil
 			}
 			fmt.Fprintf(&b, "  %x = %x\n", k, v)

@@ -22,7 +22,7 @@ func historyKey(rev crm.Rev, k RecordKey) []byte {
 // history returns the history bucket.
 func (tx *Tx) history() *table {
 	if tx.historyTable == nil {
-		tx.historyTable = tx.newTable(tx.bolt.Bucket(bucketHistory.topLevelName()))
+		tx.historyTable = tx.topBucket(bucketHistory)
 	}
 	return tx.historyTable
 }
@@ -109,7 +109,7 @@ func (tx *Tx) trimHistory() error {
 		return nil
 	}
 	b := tx.history()
-	size := int(b.Sequence()) + tx.historyGrowth
+	size := int(b.bolt.Sequence()) + tx.historyGrowth
 	limit := cmp.Or(tx.f.opts.MaxHistoryBytes, DefaultMaxHistoryBytes)
 	excess := size - limit
 	err := tx.dropHistory(func(key, v []byte) (drop, more bool) {
@@ -120,9 +120,9 @@ func (tx *Tx) trimHistory() error {
 	if err != nil {
 		return err
 	}
-	size = int(b.Sequence()) + tx.historyGrowth
+	size = int(b.bolt.Sequence()) + tx.historyGrowth
 	tx.historyGrowth = 0
-	return tx.f.wrapError("write history", b.SetSequence(uint64(max(size, 0))))
+	return tx.f.wrapError("write history", b.bolt.SetSequence(uint64(max(size, 0))))
 }
 
 // dropHistory passes the history rows to pick, oldest first. It deletes each row for which pick sets drop,

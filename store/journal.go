@@ -77,16 +77,6 @@ func (j *Journal) Begin(writable bool) (*JournalTx, error) {
 	return &JournalTx{transaction: t, layouts: &j.layouts, rows: rowTable{t: t}}, nil
 }
 
-// Replace replaces this file with the one at newPath, which must be a closed journal file on the same
-// volume. It waits for open transactions and blocks new ones until it is done. A crash leaves either the
-// old file or the new one. If newPath is unusable, the old file stays.
-func (j *Journal) Replace(newPath string) error {
-	if err := j.verify(newPath); err != nil {
-		return err
-	}
-	return j.replace(newPath)
-}
-
 // A JournalTx is a transaction on the journal file. It belongs to one goroutine. The values that its methods
 // return stay valid after it ends.
 type JournalTx struct {

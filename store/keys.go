@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // formatVersion is the version of the layout below, for both files. Files of any other version are
 // rejected.
-const formatVersion = 5
+const formatVersion = 6
 
 // fileKind is the type of a file: base or journal.
 type fileKind string
@@ -31,7 +32,7 @@ type bucket struct {
 
 // The buckets. Renaming one or changing a layout requires a new formatVersion.
 var (
-	bucketFormat         = bucket{"tradepost", `"kind" | "format"`, `"base" or "journal" | version:4`}
+	bucketFormat         = bucket{"tradepost", `"kind" | "format" | "log"`, `"base" or "journal" | version:4 | crc:4 salt:8 commit:8`}
 	bucketState          = bucket{"state", `"rev" "timeline" "schema" "layout" "next/"entity:2`, "crc:4 number:8"}
 	bucketMeta           = bucket{"meta", "name", "crc:4 blob"}
 	bucketLive           = bucket{"live/entity:2", "id:16", "crc:4 record (crc over entity:2 id:16 record)"}
@@ -72,13 +73,11 @@ var bucketsByFileKind = map[fileKind][]bucket{
 }
 
 // topLevelName returns the name of the top-level bucket.
-func (b bucket) topLevelName() []byte {
-	for i := range len(b.name) {
-		if b.name[i] == '/' {
-			return []byte(b.name[:i])
-		}
-	}
-	return []byte(b.name)
+func (b bucket) topLevelName() []byte { return []byte(b.top()) }
+
+func (b bucket) top() string {
+	name, _, _ := strings.Cut(b.name, "/")
+	return name
 }
 
 // A RecordKey identifies a record.

@@ -102,6 +102,7 @@ func (tx *JournalTx) Append(e Entry) error {
 	if !e.Redacted {
 		e.Rev = 0
 	}
+	tx.topBucket(bucketOutbox).FillPercent = sequentialFillPercent
 	if err := tx.putChecksummed(bucketOutbox, seqKey(e.Seq), e.encode()); err != nil {
 		return err
 	}
@@ -127,6 +128,12 @@ func (tx *JournalTx) Depth() (Depth, error) {
 	e, _, err := tx.firstOutboxEntry(0)
 	d.OldestSavedAtMillis = e.SavedAtMillis
 	return d, err
+}
+
+// Pending returns the number of entries in the outbox. It is cheaper than Depth.
+func (tx *JournalTx) Pending() (int, error) {
+	d, err := tx.depthCounters()
+	return d.Entries, err
 }
 
 // depthCounters returns the stored entry and byte counts. It leaves OldestSavedAtMillis unset.

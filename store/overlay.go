@@ -127,11 +127,22 @@ func (tx *JournalTx) decodeOverlay(k RecordKey, v []byte) (*crm.Record, error) {
 	return r, nil
 }
 
+// OverlayIntact reports whether every overlay record has a valid checksum.
+func (tx *JournalTx) OverlayIntact() bool {
+	return tx.topBucket(bucketOverlay).ForEach(func(k, v []byte) error {
+		_, err := verifyChecksum(k, v)
+		return err
+	}) == nil
+}
+
 // HasOverlay reports whether any record is in the overlay.
 func (tx *JournalTx) HasOverlay() bool {
 	k, _ := tx.topBucket(bucketOverlay).Cursor().First()
 	return k != nil
 }
+
+// HasOverlayOf reports whether the overlay has any record of entity e.
+func (tx *JournalTx) HasOverlayOf(e crm.EntityID) bool { return tx.hasOverlayForEntity(e) }
 
 // hasOverlayForEntity reports whether the overlay has any record of entity e, or any record at all if e is
 // 0.

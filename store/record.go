@@ -70,7 +70,7 @@ func (tx *Tx) liveBucket(e crm.EntityID) *table {
 			return l.table
 		}
 	}
-	b := tx.newTable(tx.topBucket(bucketLive).Bucket(entityKey(e)))
+	b := tx.topBucket(bucketLive).Bucket(entityKey(e))
 	if b != nil {
 		tx.cacheLiveBucket(e, b)
 	}
@@ -96,11 +96,10 @@ func (tx *Tx) makeLiveBucket(e crm.EntityID) (*table, error) {
 	if b := tx.liveBucket(e); b != nil {
 		return b, nil
 	}
-	created, err := tx.topBucket(bucketLive).CreateBucket(entityKey(e))
+	b, err := tx.topBucket(bucketLive).CreateBucket(entityKey(e))
 	if err != nil {
 		return nil, tx.f.wrapError("write live", err)
 	}
-	b := tx.newTable(created)
 	tx.cacheLiveBucket(e, b)
 	return b, nil
 }

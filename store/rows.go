@@ -256,7 +256,7 @@ func (t *rowTable) open(name rowBucket) *table {
 	if name.space != spaceIndex {
 		return t.t.topBucket(name.space.bucket())
 	}
-	return t.t.newTable(t.t.topBucket(bucketIndex).Bucket(indexKey(name.entity, name.index)))
+	return t.t.topBucket(bucketIndex).Bucket(indexKey(name.entity, name.index))
 }
 
 // bucket flushes and returns the bucket of the space for reading, or nil if it does not exist. For
@@ -291,7 +291,7 @@ func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 		if err != nil {
 			return t.t.f.wrapError("write rows", err)
 		}
-		l.table = t.t.newTable(created)
+		l.table = created
 	}
 	if name.space == spaceFeed || len(l.buffered) >= bulkRows {
 		l.table.FillPercent = sequentialFillPercent

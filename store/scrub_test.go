@@ -110,6 +110,7 @@ func TestScrubWhileWritten(t *testing.T) {
 // checksummedValues returns a reference to every value in the file that has a checksum.
 func checksummedValues(t *testing.T, f *file) (out []valueRef) {
 	t.Helper()
+	checkpoint(t, f)
 	tx, err := f.begin(false)
 	if err != nil {
 		t.Fatal(err)
@@ -134,6 +135,17 @@ func checksummedValues(t *testing.T, f *file) (out []valueRef) {
 	return out
 }
 
+// checkpoint moves everything to bbolt, so that a test can read it there.
+func checkpoint(t testing.TB, f *file) {
+	t.Helper()
+	if f.wal == nil {
+		return
+	}
+	if err := f.checkpoint(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // A valueRef locates a stored value to corrupt.
 type valueRef struct {
 	bucket      bucket
@@ -147,7 +159,7 @@ func (s valueRef) flip(t *testing.T, f *file) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := tx.bolt.Bucket(s.bucket.topLevelName())
+	b := tx.topBucket(s.bucket)
 	if s.nested != nil {
 		b = b.Bucket(s.nested)
 	}

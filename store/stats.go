@@ -10,6 +10,7 @@ type CommitStats struct {
 	Duration         time.Duration // total duration
 	Write            time.Duration // writing and syncing pages
 	Pages            int           // pages written
+	LogBytes         int           // bytes appended to the write-ahead log, which a journal writes instead of pages
 	DiscardedCorrupt []RecordKey   // unreadable records that were replaced or dropped; their contents are lost from this file
 }
 

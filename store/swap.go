@@ -8,10 +8,17 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
-// Close waits for open transactions and closes the file. Later calls do nothing.
+// Close waits for open transactions and closes the file. Later calls do nothing. It first moves a journal's
+// write-ahead log into the file. If that fails, the log stays for the next open, and nothing is lost.
 func (f *file) Close() error {
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
+	if w := f.wal; w != nil && f.bolt != nil && !f.opts.ReadOnly {
+		if w.collect() == nil && f.writeErr == nil {
+			_ = w.stop() // settle has logged the failure
+		}
+		w.closeSegments()
+	}
 	f.swapMu.Lock()
 	defer f.swapMu.Unlock()
 	f.writeErr = nil
@@ -72,6 +79,11 @@ func (f *file) Compact() error {
 	defer f.writerMu.Unlock()
 	if err := f.ensureWritable("compact"); err != nil {
 		return err
+	}
+	if f.wal != nil && f.bolt != nil && !f.opts.ReadOnly {
+		if err := f.wal.stop(); err != nil {
+			return f.wrapError("compact", err)
+		}
 	}
 	return f.wrapError("compact", f.opts.Disk.runWithHooks(DiskCompact, f.path, func() error {
 		path := f.path + ".compact"

@@ -67,6 +67,28 @@ func (f *file) syncAndReopen() error {
 	if errors.Is(f.writeErr, errSyncInterrupted) {
 		return f.writeErr
 	}
+	if f.wal != nil {
+		_ = f.wal.collect() // repeated by start
+	}
+	if err := f.reopen(); err != nil {
+		return err
+	}
+	if f.wal != nil { // the buffers have every visible write, whatever the segments have
+		if err := f.wal.start(); err != nil {
+			return err
+		}
+	}
+	f.writeErr = nil
+	f.syncFailed.Store(false)
+	f.opts.Logger.Warn("recovered from disk sync failure; writes are accepted again", "file", f.path)
+	if f.opts.OnSyncFailure != nil {
+		f.opts.OnSyncFailure(nil)
+	}
+	return nil
+}
+
+// reopen makes the bbolt file durable and opens it again.
+func (f *file) reopen() error {
 	f.swapMu.Lock()
 	defer f.swapMu.Unlock()
 	if f.bolt != nil {
@@ -87,12 +109,7 @@ func (f *file) syncAndReopen() error {
 	if err != nil {
 		return err
 	}
-	f.bolt, f.writeErr = db, nil
-	f.syncFailed.Store(false)
-	f.opts.Logger.Warn("recovered from disk sync failure; writes are accepted again", "file", f.path)
-	if f.opts.OnSyncFailure != nil {
-		f.opts.OnSyncFailure(nil)
-	}
+	f.bolt = db
 	return nil
 }
 

@@ -3,7 +3,6 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -15,10 +14,15 @@ import (
 // A transaction holds the state and methods that Tx and JournalTx share.
 type transaction struct {
 	f            *file
-	bolt         *bolt.Tx
-	topBuckets   []*table // the few top-level buckets opened so far
-	prealloc     [4]table // preallocated tables, enough for most transactions
-	preallocUsed int      // number of preallocated tables in use
+	bolt         *bolt.Tx // read-only in a file with a write-ahead log
+	writable     bool
+	id           int       // number of the last commit that the transaction sees or, if it is writable, of its own
+	snapshot     *snapshot // the buffers on top of bolt; nil in a file without a write-ahead log
+	draft        *draft    // the writes of a writable transaction that has a snapshot
+	logErr       error     // why draft cannot be committed
+	topBuckets   []*table  // the few top-level buckets opened so far
+	prealloc     [4]table  // preallocated tables, enough for most transactions
+	preallocUsed int       // number of preallocated tables in use
 	done         bool
 	key          [recordKeySize]byte // scratch space for recordKey
 
@@ -30,27 +34,69 @@ type transaction struct {
 }
 
 func (f *file) begin(writable bool) (*transaction, error) {
+	t := &transaction{f: f, writable: writable, topBuckets: make([]*table, 0, 4)}
+	opened := false
 	if writable {
 		f.writerMu.Lock()
+		defer func() {
+			if !opened { // also if a Disk hook panics
+				f.writerMu.Unlock()
+			}
+		}()
 		if err := f.ensureWritable("begin"); err != nil {
-			f.writerMu.Unlock()
 			return nil, err
+		}
+		if f.wal != nil && f.bolt != nil && !f.opts.ReadOnly {
+			t.logErr = f.wal.prepare()
 		}
 	}
 	f.swapMu.RLock()
-	b, err := f.beginBolt(writable)
-	if err != nil {
+	if err := t.open(); err != nil {
 		f.swapMu.RUnlock()
-		if writable {
-			f.writerMu.Unlock()
-		}
 		return nil, f.wrapError("begin", err)
 	}
-	t := &transaction{f: f, bolt: b, topBuckets: make([]*table, 0, 4)}
-	if !writable {
+	if opened = true; !writable {
 		t.readerCount = f.readers.enter()
 	}
 	return t, nil
+}
+
+// open begins the bbolt transaction and finds the buffers that belong to it.
+func (t *transaction) open() (err error) {
+	w := t.f.wal
+	if w == nil {
+		if t.bolt, err = t.f.beginBolt(t.writable); err == nil {
+			t.id = t.bolt.ID()
+		}
+		return err
+	}
+	if t.writable && t.f.opts.ReadOnly {
+		return berrors.ErrDatabaseReadOnly
+	}
+	for {
+		t.snapshot = w.current.Load()
+		if t.bolt, err = t.f.beginBolt(false); err != nil {
+			return err
+		}
+		if w.current.Load().epoch == t.snapshot.epoch { // otherwise bbolt may be newer than the buffers
+			break
+		}
+		if err := t.bolt.Rollback(); err != nil {
+			return err
+		}
+	}
+	if t.id = t.snapshot.commit; t.writable {
+		t.id, t.draft = t.id+1, newDraft(t.snapshot.active, w.scratch)
+	}
+	return nil
+}
+
+// activeBuffer returns the newest buffer of a transaction that has a snapshot.
+func (t *transaction) activeBuffer() buffer {
+	if t.draft != nil {
+		return t.draft.buffer
+	}
+	return t.snapshot.active
 }
 
 // beginBolt begins a bbolt transaction. The caller must hold f.swapMu, and also f.writerMu if writable.
@@ -61,42 +107,44 @@ func (f *file) beginBolt(writable bool) (*bolt.Tx, error) {
 	return f.bolt.Begin(writable)
 }
 
-func (t *transaction) end(writable bool) {
+func (t *transaction) end() {
 	t.done = true
 	if t.readerCount != nil {
 		t.readerCount.Add(-1)
 	}
 	t.f.swapMu.RUnlock()
-	if writable {
+	if t.writable {
 		t.f.writerMu.Unlock()
 	}
 }
 
 // Writable reports whether the transaction may write.
-func (t *transaction) Writable() bool { return t.bolt.Writable() }
+func (t *transaction) Writable() bool { return t.writable }
 
 // IsLatest reports whether no other transaction can have read a newer state of the file yet. It may return false
 // for the latest state, such as during a commit or after a failed one.
-func (t *transaction) IsLatest() bool { return t.f.lastCommitID.Load() <= int64(t.bolt.ID()) }
+func (t *transaction) IsLatest() bool { return t.f.lastCommitID.Load() <= int64(t.id) }
 
 // Rollback ends the transaction without effect. After Commit it does nothing.
 func (t *transaction) Rollback() error {
 	if t.done {
 		return nil
 	}
-	writable := t.bolt.Writable()
 	err := t.bolt.Rollback()
-	t.end(writable)
+	t.end()
 	return t.f.wrapError("roll back", err)
 }
 
 // commit makes the transaction durable. It ends the transaction even on error.
 func (t *transaction) commit() error {
-	if t.done || !t.bolt.Writable() {
+	if t.done || !t.writable {
 		return t.f.wrapError("commit", berrors.ErrTxNotWritable)
 	}
-	t.f.lastCommitID.Store(int64(t.bolt.ID()))
-	t.f.changes.add(t.bolt.ID(), t.changed)
+	if t.draft != nil && t.draft.isEmpty() {
+		return t.Rollback()
+	}
+	t.f.lastCommitID.Store(int64(t.id))
+	t.f.changes.add(t.id, t.changed)
 	stats, err := t.commitAndEnd()
 	if err != nil {
 		return t.f.wrapError("commit", err)
@@ -109,12 +157,26 @@ func (t *transaction) commit() error {
 func (t *transaction) commitAndEnd() (CommitStats, error) {
 	defer func() {
 		_ = t.bolt.Rollback() // cleans up after a failure that bbolt did not roll back; otherwise a no-op
-		t.end(true)
+		t.end()
 	}()
+	if t.draft != nil {
+		return t.commitToLog()
+	}
 	before, start := t.bolt.Stats(), time.Now()
 	err := t.f.opts.Disk.runWithHooks(DiskCommit, t.f.path, t.writeAndSync)
 	after := t.bolt.Stats()
 	return CommitStats{Duration: time.Since(start), Write: after.GetWriteTime() - before.GetWriteTime(), Pages: int(after.GetWrite() - before.GetWrite()), DiscardedCorrupt: t.discardedCorrupt}, err
+}
+
+// commitToLog commits the draft to the write-ahead log.
+func (t *transaction) commitToLog() (CommitStats, error) {
+	if t.logErr != nil {
+		return CommitStats{}, t.logErr
+	}
+	start := time.Now()
+	err := t.f.opts.Disk.runWithHooks(DiskCommit, t.f.path, func() error { return t.f.wal.commit(t.draft) })
+	took := time.Since(start)
+	return CommitStats{Duration: took, Write: took, LogBytes: len(t.draft.record), DiscardedCorrupt: t.discardedCorrupt}, err
 }
 
 // writeAndSync writes and syncs the pages of the transaction.
@@ -148,52 +210,45 @@ func (t *transaction) recordKey(k RecordKey) []byte { return appendRecordKey(t.k
 
 // topBucket opens a top-level bucket. It panics with missingBucket if the bucket does not exist.
 func (t *transaction) topBucket(b bucket) *table {
+	name := b.top()
 	for _, open := range t.topBuckets {
-		if open.name == b.name {
+		if open.path.top == name {
 			return open
 		}
 	}
-	open := t.newTable(t.bolt.Bucket(b.topLevelName()))
-	if open == nil {
+	stored := t.bolt.Bucket([]byte(name))
+	if stored == nil {
 		panic(missingBucket(b.name))
 	}
-	open.name = b.name
+	open := t.openTable(bucketPath{top: name}, stored)
 	t.topBuckets = append(t.topBuckets, open)
-	return open
-}
-
-// newTable wraps b in a table. It returns nil if b is nil.
-func (t *transaction) newTable(b *bolt.Bucket) *table {
-	if b == nil {
-		return nil
-	}
-	open := new(table)
-	if t.preallocUsed < len(t.prealloc) {
-		open = &t.prealloc[t.preallocUsed]
-		t.preallocUsed++
-	}
-	open.boltBucket = b
 	return open
 }
 
 // clearBucket deletes the contents of a top-level bucket.
 func (t *transaction) clearBucket(b bucket) error {
-	t.topBuckets = slices.DeleteFunc(t.topBuckets, func(open *table) bool { return open.name == b.name })
-	err := t.bolt.DeleteBucket(b.topLevelName())
-	if err == nil {
-		_, err = t.bolt.CreateBucket(b.topLevelName())
+	t.topBuckets = slices.DeleteFunc(t.topBuckets, func(open *table) bool { return open.path.top == b.top() })
+	if t.draft != nil {
+		t.draft.clear(b.top())
+		return nil
 	}
-	return t.f.wrapError("clear "+b.name, err)
+	return t.f.wrapError("clear "+b.name, recreateBucket(t.bolt, b.topLevelName()))
 }
 
 // put writes to a top-level bucket. bbolt retains v until the transaction ends, so the caller must not
 // modify it.
 func (t *transaction) put(b bucket, k, v []byte) error {
-	return t.f.wrapError("write "+b.name, t.topBucket(b).Put(k, v))
+	if err := t.topBucket(b).Put(k, v); err != nil {
+		return t.f.wrapError("write "+b.name, err)
+	}
+	return nil
 }
 
 func (t *transaction) delete(b bucket, k []byte) error {
-	return t.f.wrapError("delete from "+b.name, t.topBucket(b).Delete(k))
+	if err := t.topBucket(b).Delete(k); err != nil {
+		return t.f.wrapError("delete from "+b.name, err)
+	}
+	return nil
 }
 
 func (t *transaction) get(b bucket, k []byte) []byte { return t.topBucket(b).Get(k) }
@@ -244,13 +299,3 @@ func (t *transaction) SetMeta(name string, v []byte) error {
 	}
 	return t.putChecksummed(bucketMeta, []byte(name), v)
 }
-
-// WriteTo writes the transaction's snapshot to w as a valid file of the same kind. The copy includes freed
-// pages with their old contents.
-func (t *transaction) WriteTo(w io.Writer) (int64, error) {
-	n, err := t.bolt.WriteTo(w)
-	return n, t.f.wrapError("copy", err)
-}
-
-// Size returns the size of the file as the transaction sees it, in bytes.
-func (t *transaction) Size() int64 { return t.bolt.Size() }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"maps"
 
@@ -220,3 +221,17 @@ func (tx *Tx) writeCounts() error {
 	tx.counts = nil
 	return nil
 }
+
+// WriteTo writes the transaction's snapshot to w as a valid base file. The copy includes freed
+// pages with their old contents.
+func (tx *Tx) WriteTo(w io.Writer) (int64, error) {
+	n, err := tx.bolt.WriteTo(w)
+	return n, tx.f.wrapError("copy", err)
+}
+
+// Size returns the size of the file as the transaction sees it, in bytes.
+func (tx *Tx) Size() int64 { return tx.bolt.Size() }
+
+// CommitNumber returns a number that changes with every commit. It restarts when the file is compacted or
+// replaced.
+func (tx *Tx) CommitNumber() int { return tx.id }

@@ -13,6 +13,7 @@
 //	erased                the list of erased persons, whom a restore erases again
 //	audit/                the node's audit log
 //	journal.db  base.db   replicas: pending edits and committed records
+//	journal.db.wal0, 1    replicas: the journal's write-ahead log, until a clean stop
 //	master.db  raft/      masters: committed records and the Raft log
 //	encrypted/            replicas with disk encryption: the encrypted directory
 //	encryption.json       replicas with disk encryption: the wrapped key of that directory

@@ -3,7 +3,6 @@ package syncserver_test
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -145,11 +144,7 @@ func (w *fixture) copyDisk() string {
 func (w *fixture) copyDir(dir string) string {
 	w.t.Helper()
 	to := w.t.TempDir()
-	for _, name := range []string{"journal.db", "base.db"} {
-		raw, err := os.ReadFile(filepath.Join(dir, name))
-		w.must(err)
-		w.must(os.WriteFile(filepath.Join(to, name), raw, 0o600))
-	}
+	w.must(os.CopyFS(to, os.DirFS(dir)))
 	return to
 }
 

@@ -158,10 +158,14 @@ func TestSalvage_ErasesAbandonedEdit(t *testing.T) {
 	if s := m.branch.Status(); s.AbandonedEdits != 1 {
 		t.Errorf("%d edits abandoned", s.AbandonedEdits)
 	}
-	raw, err := os.ReadFile(filepath.Join(m.dir, "journal.db"))
+	files, err := filepath.Glob(filepath.Join(m.dir, "journal.db*"))
 	m.must(err)
-	if bytes.Contains(raw, []byte("CANARY")) {
-		t.Error("the edit is still in the file")
+	for _, path := range files {
+		raw, err := os.ReadFile(path)
+		m.must(err)
+		if bytes.Contains(raw, []byte("CANARY")) {
+			t.Errorf("the edit is still in %s", path)
+		}
 	}
 }
 
@@ -369,6 +373,9 @@ func TestSalvage_DecidedEditsInOutbox(t *testing.T) {
 		m.commit(m.account(name))
 	}
 	journal := filepath.Join(m.copyDir(m.dir), "journal.db")
+	closed, err := store.OpenJournal(journal, store.Options{NoSync: true}) // moves the write-ahead log into the file
+	m.must(err)
+	m.must(closed.Close())
 	m.must(m.connect())
 	m.must(m.advance(time.Second))
 	m.disconnect()

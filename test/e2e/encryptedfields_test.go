@@ -300,7 +300,7 @@ func (w *piiWorkload) checkNoLeaks(dir string) {
 	}
 	r, err = leakscan.NewSearch(controls...).ScanDirs(dir)
 	must(w.t, err)
-	for _, kind := range []string{"m1/master.db", "m2/master.db", "m3/master.db", "m1/raft/*", "m3/raft/*", "r-lisbon/base.db", "r-lisbon/journal.db", "r-lisbon/audit/*", "backup.db"} {
+	for _, kind := range []string{"m1/master.db", "m2/master.db", "m3/master.db", "m1/raft/*", "m3/raft/*", "r-lisbon/base.db", "r-lisbon/journal.db*", "r-lisbon/audit/*", "backup.db"} {
 		foundTexts := map[string]bool{}
 		for _, f := range r.Found {
 			if ok, _ := filepath.Match(filepath.Join(dir, kind), f.Path); ok {

@@ -88,7 +88,7 @@ func TestPowerCut_AtTheAcknowledgement(t *testing.T) {
 func countOutboxEdits(t *testing.T, dir string) (n int) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "journal.db") // this process must not memory-map a file on the mount
-	copyFile(t, filepath.Join(dir, "journal.db"), path)
+	copyJournal(t, dir, filepath.Dir(path))
 	j, err := store.OpenJournal(path, store.Options{})
 	must(t, err)
 	defer j.Close()
@@ -127,7 +127,7 @@ func TestPowerCut_CatchesALyingDisk(t *testing.T) {
 	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 	must(t, l.cluster.Masters[0].Kill()) // so that there is no other copy of the edits
 	must(t, l.makeEdits(l.ctx, 10, "true"))
-	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", IgnoreSync: true}}}))
+	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db*", IgnoreSync: true}}}))
 	must(t, l.makeEdits(l.ctx, 10, "false"))
 	l.disk.PowerCut()
 	l.restart(t)
@@ -145,7 +145,7 @@ func TestPowerCut_CatchesALyingDisk(t *testing.T) {
 func TestStalledSync_Replica(t *testing.T) {
 	t.Parallel()
 	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
-	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Stall: time.Hour}}}))
+	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: journalLog, Stall: time.Hour}}}))
 	done := make(chan error, 1)
 	go func() { done <- l.makeEdits(l.ctx, 1, "stalled") }()
 	for range 50 {
@@ -245,7 +245,7 @@ func TestFailedSync_Replica(t *testing.T) {
 	l.startWriters(4)
 	for n := range *powerCuts {
 		l.awaitEdits(t, 20)
-		must(t, l.disk.SetFaults(failSync(n%2)))
+		must(t, l.disk.SetFaults(failSync()))
 		must(t, Await(l.ctx, "an fsync to fail", func() (bool, error) { return l.disk.Counts().Failed > n, nil }))
 		l.awaitEdits(t, 20)
 		l.disk.PowerCut()
@@ -256,10 +256,12 @@ func TestFailedSync_Replica(t *testing.T) {
 	t.Logf("%d failed fsyncs: %d edits acknowledged of %d tried", *powerCuts, l.count(), l.attempts)
 }
 
-// failSync fails one journal fsync: that of a commit's data pages if skip is 0, or that of its meta page
-// if skip is 1.
-func failSync(skip int) lossyfs.Faults {
-	return lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Sync: true, Skip: skip, Times: 1}}}
+// journalLog matches the segments of a journal's write-ahead log.
+const journalLog = "journal.db.wal?"
+
+// failSync fails the fsync of one journal commit.
+func failSync() lossyfs.Faults {
+	return lossyfs.Faults{Files: []lossyfs.FileFault{{Match: journalLog, Sync: true, Times: 1}}}
 }
 
 // disableIdempotencyKeys makes the client send edits without an idempotency key, and returns its previous
@@ -288,52 +290,53 @@ func (u *keylessTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return u.RoundTripper.RoundTrip(r)
 }
 
-// TestFailedSync_OfDataOrMetaPage fails each of the two fsyncs of a commit. If the data pages were not
-// synced, the edit is not applied. If the meta page was not synced, the edit is applied and the client
-// gets an error that the outcome is unknown. In both cases the next edit must be acknowledged and durable.
-func TestFailedSync_OfDataOrMetaPage(t *testing.T) {
+// TestFailedSync_OfALogRecord fails the fsync of a commit. The edit is applied, and the client gets an error
+// that the outcome is unknown. The next edit must be acknowledged and durable.
+func TestFailedSync_OfALogRecord(t *testing.T) {
 	t.Parallel()
 	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 	must(t, l.cluster.Masters[0].Kill()) // so that there is no other copy of the edits
 	must(t, l.makeEdits(l.ctx, 20, "before"))
 	originalClient := l.disableIdempotencyKeys()
-	for skip, want := range []crm.Code{crm.CodeInternal, crm.CodeUnsynced} {
-		must(t, l.disk.SetFaults(failSync(skip)))
-		if err := l.makeEdits(l.ctx, 1, "failed"); crm.CodeOf(err) != want {
-			t.Errorf("with fsync %d failing: got %v, want %s", skip, err, want)
-		}
-		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.ReadOptions{})
-		must(t, err)
-		must(t, l.makeEdits(l.ctx, 1, "after"))
-		l.cutPowerAndCheckEdits(t, l.count()+skip)
+	must(t, l.disk.SetFaults(failSync()))
+	if err := l.makeEdits(l.ctx, 1, "failed"); crm.CodeOf(err) != crm.CodeUnsynced {
+		t.Errorf("got %v, want an unsynced error", err)
 	}
+	_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.ReadOptions{})
+	must(t, err)
+	must(t, l.makeEdits(l.ctx, 1, "after"))
+	l.cutPowerAndCheckEdits(t, l.count()+1)
 	// With an idempotency key the node finds the edit, repeats the fsync, and acknowledges it.
 	l.client.HTTP = originalClient
-	must(t, l.disk.SetFaults(failSync(1)))
+	must(t, l.disk.SetFaults(failSync()))
 	must(t, l.makeEdits(l.ctx, 1, "keyed"))
 	l.cutPowerAndCheckEdits(t, l.count()+1)
 	must(t, l.cluster.Masters[0].Start())
 	must(t, l.cluster.Masters[0].AwaitReady(l.ctx))
 }
 
-// TestFailedSync_ThenACut loses the meta page of one commit, and cuts the power during the next commit. By
-// then, that commit has overwritten pages that only the previous meta page refers to. The fsync between
-// the two commits succeeded, so the journal must not fall back to that older meta page.
+// TestFailedSync_ThenACut loses the meta page of one checkpoint, and cuts the power during the next checkpoint.
+// By then, that one has overwritten pages that only the previous meta page refers to. The fsync between
+// the two succeeded, so the journal must not fall back to that older meta page.
 func TestFailedSync_ThenACut(t *testing.T) {
 	t.Parallel()
 	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 	must(t, l.cluster.Masters[0].Kill())
 	must(t, l.makeEdits(l.ctx, 20, "before"))
 	l.disableIdempotencyKeys()
-	must(t, l.disk.SetFaults(failSync(1)))
-	if err := l.makeEdits(l.ctx, 1, "failed"); crm.CodeOf(err) != crm.CodeUnsynced {
-		t.Fatalf("with the last fsync failing: got %v, want an unsynced error", err)
+	faults := failSync() // the recovery from this syncs the file, a checkpoint's data pages, and its meta page
+	faults.Files = append(faults.Files, lossyfs.FileFault{Match: "journal.db", Sync: true, Skip: 2, Times: 1})
+	must(t, l.disk.SetFaults(faults))
+	for _, want := range []crm.Code{crm.CodeUnsynced, crm.CodeUnavailable} {
+		if err := l.makeEdits(l.ctx, 1, "failed"); crm.CodeOf(err) != want {
+			t.Fatalf("got %v, want %s", err, want)
+		}
 	}
 	syncs := l.disk.Counts().FileSyncs
 	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Stall: time.Hour, Skip: 2}}}))
 	acked, done := l.count(), make(chan error, 1)
 	go func() { done <- l.makeEdits(l.ctx, 1, "cut") }()
-	must(t, Await(l.ctx, "the recovery fsync and the next commit's data pages", func() (bool, error) { return l.disk.Counts().FileSyncs >= syncs+2, nil }))
+	must(t, Await(l.ctx, "the recovery fsync and the next checkpoint's data pages", func() (bool, error) { return l.disk.Counts().FileSyncs >= syncs+2, nil }))
 	l.cutPowerAndCheckEdits(t, acked+1)
 	if err := <-done; err == nil {
 		t.Error("an edit was acknowledged although its meta page was not synced")

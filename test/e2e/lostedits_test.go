@@ -1,12 +1,13 @@
 package e2e
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	bolt "go.etcd.io/bbolt"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // TestLostEditsAreDetected removes acknowledged edits from a stopped node's journal, and checks that both
@@ -51,10 +52,10 @@ func TestLostEditsAreDetected(t *testing.T) {
 	restart(first, func() { dropLastCommit(t, journal) })
 	wantViolations(t, first.violations, "edit 33 is lost")
 
-	var oldJournal []byte
-	restart(second, func() { oldJournal = readFile(t, journal) })
+	oldJournal := t.TempDir()
+	restart(second, func() { copyJournal(t, branch.Dir, oldJournal) })
 	edit(second, 2)
-	restart(second, func() { must(t, os.WriteFile(journal, oldJournal, 0o600)) })
+	restart(second, func() { copyJournal(t, oldJournal, branch.Dir) })
 	wantViolations(t, second.violations, "edit 21 is lost", "edit 22 is lost")
 
 	must(t, master.Start())
@@ -84,21 +85,21 @@ func readFile(t *testing.T, path string) []byte {
 	return b
 }
 
-// dropLastCommit rolls back the last transaction in a bbolt file by corrupting the checksum of the newer
-// meta page. Transactions write the two meta pages alternately (see bbolt's meta.go), and the tree under
-// the older one stays intact until the next commit.
-func dropLastCommit(t *testing.T, path string) {
+// dropLastCommit destroys the last record in the write-ahead log of a journal that has not filled its first
+// segment. Every record begins with the same 8 bytes.
+func dropLastCommit(t *testing.T, journal string) {
 	t.Helper()
-	const checksumOffset = 16 + 56 // after the page's header and the meta's other fields
-	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true})
-	must(t, err)
-	newerMetaOffset := 0
-	must(t, db.View(func(tx *bolt.Tx) error {
-		newerMetaOffset = tx.ID() % 2 * db.Info().PageSize
-		return nil
-	}))
-	must(t, db.Close())
+	path := store.LogPaths(journal)[0]
 	b := readFile(t, path)
-	b[newerMetaOffset+checksumOffset] ^= 0xff
+	b[bytes.LastIndex(b, b[:8])] ^= 0xff
 	must(t, os.WriteFile(path, b, 0o600))
+}
+
+// copyJournal copies a journal and its write-ahead log, as far as they exist.
+func copyJournal(t *testing.T, fromDir, toDir string) {
+	t.Helper()
+	log := store.LogPaths("journal.db")
+	for _, name := range append(log[:], "journal.db") {
+		copyFile(t, filepath.Join(fromDir, name), filepath.Join(toDir, name))
+	}
 }

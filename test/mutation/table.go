@@ -3,8 +3,8 @@ package mutation
 // Mutants are the bugs that the tests must find. docs/internals/testing.md lists them.
 var Mutants = []Mutant{
 	{
-		Name: "fsync removed", File: "store/file.go", Package: "test/e2e", Test: "TestPowerCut_AtTheAcknowledgement",
-		Old: "f.opts.NoSync || f.opts.usesSyncHook(),", New: "true,",
+		Name: "fsync removed", File: "store/wal.go", Package: "test/e2e", Test: "TestPowerCut_AtTheAcknowledgement",
+		Old: "return syncData(active.file)", New: "return nil",
 	},
 	{
 		Name: "meta pages not rewritten after a failed fsync", File: "store/file.go", Package: "test/e2e", Test: "TestFailedSync_ThenACut",
@@ -79,8 +79,8 @@ var Mutants = []Mutant{
 		Old: "n := d.newFieldReview(\"conflict\", i, e, r, f, op)\n\td.completeReview(n,", New: "n := &crm.Record{}\n\td.completeReview(n,",
 	},
 	{
-		Name: "overlay not rebased", File: "replica/confirm.go", Package: "replica", Test: "TestRebase_MastersChangeUnderPendingEdits",
-		Old: "return rb.rebaseAffected(deps)", New: "_ = deps\n\treturn nil",
+		Name: "overlay not rebased", File: "replica/slices.go", Package: "replica", Test: "TestRebase_MastersChangeUnderPendingEdits",
+		Old: "f.rebaseAffected(inv, deps)", New: "f.rebaseAffected(inv, deps[:0])",
 	},
 	{
 		Name: "move-out marker not written", File: "store/record.go", Package: "master", Test: "TestFeed_AnAccountMovesWithItsTreeAtOneRev",

@@ -67,7 +67,7 @@ func (b *branchNode) start() (err error) {
 	b.seenReplacedCorrupt, b.seenAbandoned, b.scrubCursors, b.seenStagedRev = 0, 0, [2][]byte{}, 0
 	b.rep, err = replica.Open(replica.Config{Dir: b.dir, ID: replica.ID{Cluster: clusterName, Site: b.site, Node: b.id},
 		Relay: b.relayConfig(), Dial: noDial, Masters: func() []string { return nil }, Now: b.now, Rand: byteSource{b.sim.rngs.For("rand " + b.name)},
-		Logger: b.sim.logger(b.name), Store: b.storeOptions(), BackoffMin: backoffMin, BackoffMax: backoffMax, CompactEvery: 20 * time.Second, PartItems: b.sim.partLimits.items})
+		Logger: b.sim.logger(b.name), Store: b.storeOptions(), BackoffMin: backoffMin, BackoffMax: backoffMax, CompactEvery: 20 * time.Second, PartItems: b.sim.partLimits.items, SliceSize: 4})
 	if err != nil {
 		return fmt.Errorf("start %s: %w", b.name, err)
 	}
@@ -91,6 +91,9 @@ func (b *branchNode) stop() error {
 		return nil
 	}
 	defer func() { b.rep = nil }()
+	wasDead := b.disk.dead
+	b.disk.dead = true // a crashed process cannot move the journal's write-ahead log into the file
+	defer func() { b.disk.dead = wasDead }()
 	return b.rep.Close()
 }
 

@@ -43,6 +43,16 @@ func simulateCrash(synced, written []byte, pageSize int, rng *rand.Rand) crashIm
 	return img
 }
 
+// tearAppend returns a possible image of a write-ahead log segment after a power loss during a commit. Any
+// subset of the changed sectors may be on disk.
+func tearAppend(synced, written []byte, rng *rand.Rand) []byte {
+	img := crashImage{Bytes: make([]byte, len(written))}
+	copy(img.Bytes, synced)
+	sectors, _ := changedSectors(img.Bytes, written, 0)
+	img.write(written, randomSubset(rand.New(rand.NewPCG(rng.Uint64(), 0)), sectors))
+	return img.Bytes
+}
+
 func (img *crashImage) write(from []byte, sectors []int) int {
 	for _, s := range sectors {
 		copy(img.Bytes[s*sectorSize:], from[s*sectorSize:min(len(from), (s+1)*sectorSize)])

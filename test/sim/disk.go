@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -32,11 +33,12 @@ type crashPoint struct {
 	file string // file name, such as journal.db; "" for any file
 	mode string
 
-	triggered bool   // the operation has begun
-	path      string // path of the affected file
-	synced    []byte // file contents before the operation
-	image     []byte // file contents after the crash; nil leaves the file as is
-	missing   bool   // the file does not exist after the crash
+	triggered bool              // the operation has begun
+	path      string            // path of the affected file
+	synced    []byte            // file contents before the operation
+	syncedLog map[string][]byte // the same for the segments of its write-ahead log, by path
+	image     []byte            // file contents after the crash; nil leaves the file as is
+	missing   bool              // the file does not exist after the crash
 }
 
 // A disk injects faults between a node's files and the real file system, which is assumed to be reliable.
@@ -93,13 +95,19 @@ func (d *disk) before(op store.DiskOp, path string) error {
 		if point.synced, err = os.ReadFile(path); err != nil && !os.IsNotExist(err) {
 			return err
 		}
+		point.syncedLog = map[string][]byte{}
+		for _, segment := range store.LogPaths(path) {
+			if data, err := os.ReadFile(segment); err == nil {
+				point.syncedLog[segment] = data
+			}
+		}
 	}
 	return nil
 }
 
 // sync replaces fsync. Written data counts as durable once it returns.
 func (d *disk) sync(path string) error {
-	if !d.dead && d.failSyncFile != "" && d.failSyncFile == filepath.Base(path) {
+	if !d.dead && d.failSyncFile != "" && isPartOf(path, d.failSyncFile) {
 		d.failSyncFile, d.syncFailed = "", true
 		d.n.tracef("fails to sync %s", filepath.Base(path))
 		return syscall.EIO
@@ -113,6 +121,13 @@ func (d *disk) sync(path string) error {
 	case point.mode == dieKilled:
 		d.die("a kill before "+operation, true)
 	case point.mode != dieTorn:
+	case point.syncedLog[path] != nil:
+		written, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		point.path, point.image = path, tearAppend(point.syncedLog[path], written, d.rand)
+		d.die("a loss of power at "+operation, false)
 	case path == point.path:
 		written, err := os.ReadFile(path)
 		if err != nil {
@@ -127,6 +142,12 @@ func (d *disk) sync(path string) error {
 		d.die("a loss of power at "+operation, false)
 	}
 	return nil
+}
+
+// isPartOf reports whether path is the store file with the given name, or a segment of its write-ahead log.
+func isPartOf(path, name string) bool {
+	base, segments := filepath.Base(path), store.LogPaths(name)
+	return base == name || slices.Contains(segments[:], base)
 }
 
 func (d *disk) after(op store.DiskOp, path string) {

@@ -37,6 +37,10 @@ func (sim *simulation) corruptJournal(words []string) error {
 		if err != nil || needle == nil {
 			return nil // there is no entry, or one is already corrupt
 		}
+		journal, _ := b.rep.Files()
+		if b.disk.withoutCrash(journal.Checkpoint) != nil {
+			return nil // the entry may be only in the write-ahead log
+		}
 		file, err := os.ReadFile(b.path("journal.db"))
 		if err != nil {
 			return err
@@ -101,12 +105,16 @@ func (b *branchNode) pickJournalEntry(c *JournalCorruption, n int) (needle []byt
 // journalIntact reports whether the whole journal is readable.
 func (b *branchNode) journalIntact() bool {
 	journal, _ := b.rep.Files()
-	for at, first := []byte(nil), true; first || at != nil; first = false {
-		next, found, err := journal.Scrub(context.Background(), at, 10_000)
+	var at []byte
+	for first := true; first || at != nil; first = false {
+		var found []store.Finding
+		err := b.disk.withoutCrash(func() (err error) { // a scrub begins with a checkpoint
+			at, found, err = journal.Scrub(context.Background(), at, 10_000)
+			return err
+		})
 		if err != nil || len(found) > 0 {
 			return false
 		}
-		at = next
 	}
 	return true
 }

@@ -112,7 +112,7 @@ func (n *node) run(do func()) {
 // storeOptions returns the node's store options. Simulated files are small, so the initial mmap is small
 // too.
 func (n *node) storeOptions() store.Options {
-	return store.Options{InitialMmap: 8 << 20, Disk: n.disk.hooks(), Logger: n.sim.logger(n.name)}
+	return store.Options{InitialMmap: 8 << 20, CheckpointBytes: 16 << 10, Disk: n.disk.hooks(), Logger: n.sim.logger(n.name)}
 }
 
 // logger returns a node's logger, which discards everything unless Options.Log is set.

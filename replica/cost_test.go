@@ -1,0 +1,95 @@
+package replica
+
+import (
+	"crypto/rand"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// logCall returns a request that creates a typical activity for the account.
+func logCall(account string) crm.Request {
+	return crm.Request{Actor: "bea", Intent: "activity.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity, Record: crm.NewRecordID(time.Now(), rand.Reader), Cells: []crm.Input{
+		{Field: 18, Value: crm.ChoiceValue("call")}, text(19, "quarterly renewal pricing question"),
+		text(20, "customer asked for renewal pricing and a delivery date, follow up on site visit next week, legal review still waiting"),
+		{Field: 21, Value: crm.InstantMillis(1_769_853_600_000)}, {Field: 22, Value: crm.LinkValue(id(account))}}}}}
+}
+
+// BenchmarkCommitActivity measures the CPU time of a typical edit, including checkpoints.
+func BenchmarkCommitActivity(b *testing.B) {
+	r := benchReplica(b, false)
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := r.Commit(b.Context(), logCall("acme")); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// openModel opens a model whose branch has n pending edits of the first account.
+func openModel(t *testing.T, n int) *model {
+	t.Helper()
+	x := newModelFiles(t).open(t, t)
+	t.Cleanup(func() { x.close() })
+	for range n {
+		if _, err := x.r.Commit(t.Context(), logCall("account 0")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return x
+}
+
+func TestCost_OfAnEdit(t *testing.T) {
+	x := openModel(t, 1)
+	var commits []store.CommitStats
+	syncs := 0
+	err := x.r.journal.Close()
+	if err == nil {
+		x.r.journal, err = store.OpenJournal(x.r.journal.Path(), store.Options{OnCommit: func(s store.CommitStats) { commits = append(commits, s) },
+			Disk: &store.Disk{Sync: func(string) error { syncs++; return nil }}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	commit := func() {
+		if _, err := x.r.Commit(t.Context(), logCall("account 0")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	commit()
+	commits, syncs = nil, 0
+	allocs := testing.AllocsPerRun(99, commit)
+	last := commits[len(commits)-1]
+	t.Logf("%d syncs, %d log bytes, %.0f allocations", syncs, last.LogBytes, allocs)
+	if syncs != 100 || len(commits) != 100 || last.Pages != 0 || last.LogBytes > 3000 || allocs > 900 {
+		t.Errorf("100 edits took %d syncs and %d commits, each with %d pages, %d log bytes and %.0f allocations", syncs, len(commits), last.Pages, last.LogBytes, allocs)
+	}
+}
+
+func TestCost_OfAStartWithPendingEdits(t *testing.T) {
+	x := openModel(t, 10)
+	if err := x.r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	x.reopen()
+	if n := x.r.journal.Stats().Commits; n != 0 || x.r.Status().Outbox.Entries != 10 {
+		t.Errorf("the start took %d journal transactions and found %d edits", n, x.r.Status().Outbox.Entries)
+	}
+}
+
+func TestCost_ARebaseYieldsToLocalEdits(t *testing.T) {
+	const edits = 20
+	x := openModel(t, edits)
+	x.push(t, edits)
+	before := x.r.journal.Stats().Commits
+	if err := (&pull{r: x.r}).handleBatch(x.feed.next()); err != nil {
+		t.Fatal(err)
+	}
+	if n := x.r.journal.Stats().Commits - before; n < edits/uint64(x.r.cfg.SliceSize) || x.r.Status().Outbox.Entries != 0 {
+		t.Errorf("%d transactions left %d edits", n, x.r.Status().Outbox.Entries)
+	}
+	x.wantSameAsFullRebase(t)
+}

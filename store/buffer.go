@@ -1,0 +1,224 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"github.com/tidwall/btree"
+)
+
+// A buffer holds committed writes that are in the write-ahead log but not yet in bbolt. It is immutable once
+// its transaction has committed; the next transaction shares the buckets that it does not change.
+type buffer struct {
+	buckets map[bucketPath]*bucketBuffer
+	cleared map[string]bool // top-level buckets whose older contents are deleted, including nested buckets
+}
+
+// A bucketPath names a bucket. nested is empty for a top-level bucket.
+type bucketPath struct{ top, nested string }
+
+// A bucketBuffer holds the buffered writes of one bucket. Writes are only appended, and are sorted when the
+// bucket is first read. Most index buckets are not read before the next checkpoint, so an edit does not pay
+// for sorting their rows.
+type bucketBuffer struct {
+	tree        *itemTree // the older writes; may be nil
+	unsorted    []byte    // the newer writes, encoded by appendOp; later versions append to the same array
+	fillPercent float64   // for bbolt; 0 for the default
+
+	sorted atomic.Pointer[itemTree] // all writes, once a reader has needed them
+}
+
+// An item is the latest write of a key.
+type item struct {
+	key   []byte
+	value []byte // nil if the key is deleted
+}
+
+type itemTree = btree.BTreeG[item]
+
+// treeDegree keeps nodes small, because each transaction copies the nodes that it changes.
+const treeDegree = 8
+
+// copyTreeMu serializes copies of shared trees. Copy writes to a field of the original that reads do not use.
+var copyTreeMu sync.Mutex
+
+// copyTree returns a copy-on-write copy of t, or an empty tree if t is nil.
+func copyTree(t *itemTree) *itemTree {
+	if t == nil {
+		return btree.NewBTreeGOptions(func(a, b item) bool { return bytes.Compare(a.key, b.key) < 0 }, btree.Options{Degree: treeDegree, NoLocks: true})
+	}
+	copyTreeMu.Lock()
+	defer copyTreeMu.Unlock()
+	return t.Copy()
+}
+
+// items returns the writes of a committed bucket in key order, or nil if there are none. b may be nil.
+func (b *bucketBuffer) items() *itemTree {
+	switch {
+	case b == nil:
+		return nil
+	case len(b.unsorted) == 0:
+		return b.tree
+	}
+	t := b.sorted.Load()
+	if t == nil {
+		t = copyTree(b.tree)
+		applyOps(t, b.unsorted)
+		b.sorted.Store(t)
+	}
+	return t
+}
+
+func applyOps(t *itemTree, ops []byte) {
+	var hint btree.PathHint
+	for len(ops) > 0 {
+		kind, key, value, rest, _ := cutOp(ops)
+		switch ops = rest; kind {
+		case opPut:
+			t.SetHint(item{key, value}, &hint)
+		case opDelete:
+			t.SetHint(item{key: key}, &hint)
+		case opUndo:
+			t.DeleteHint(item{key: key}, &hint)
+		}
+	}
+}
+
+// An opKind is the type of one operation in a log record.
+type opKind byte
+
+const (
+	opBucket opKind = iota + 1 // selects the bucket of the following operations: key is the top-level name, value the nested one
+	opPut
+	opDelete
+	opUndo  // deletes a key that only the buffer has, so that cursors need not skip it later
+	opClear // deletes the contents of the top-level bucket named key
+)
+
+// appendOp appends kind:1 key_size:uvarint key value_size:uvarint value.
+func appendOp[T string | []byte](dst []byte, kind opKind, key, value T) []byte {
+	dst = append(binary.AppendUvarint(append(dst, byte(kind)), uint64(len(key))), key...)
+	return append(binary.AppendUvarint(dst, uint64(len(value))), value...)
+}
+
+// cutOp decodes the first operation of b, which must not be empty. key and value alias b and are not nil.
+func cutOp(b []byte) (kind opKind, key, value, rest []byte, ok bool) {
+	if key, rest, ok = cutSized(b[1:]); ok {
+		value, rest, ok = cutSized(rest)
+	}
+	return opKind(b[0]), key, value, rest, ok
+}
+
+func cutSized(b []byte) (field, rest []byte, ok bool) {
+	size, n := binary.Uvarint(b)
+	if n <= 0 || size > uint64(len(b)-n) {
+		return nil, nil, false
+	}
+	end := n + int(size)
+	return b[n:end:end], b[end:], true
+}
+
+// A draft is the next version of a buffer, with the log record that leads to it. It belongs to the writable
+// transaction.
+type draft struct {
+	buffer
+	changed  map[bucketPath]*bucketDraft
+	selected *bucketDraft // bucket of the last operation in record
+	record   []byte       // starts with room for the record's header
+}
+
+// A bucketDraft is a bucket that the draft has changed.
+type bucketDraft struct {
+	*bucketBuffer
+	path     bucketPath
+	ownsTree bool // tree is not shared with a committed version
+}
+
+// newDraft returns a draft that starts from b. It builds its record in scratch.
+func newDraft(b buffer, scratch []byte) *draft {
+	d := &draft{buffer: buffer{maps.Clone(b.buckets), b.cleared}, changed: make(map[bucketPath]*bucketDraft, 32), record: append(scratch[:0], make([]byte, recordHeaderSize)...)}
+	if d.buckets == nil {
+		d.buckets = map[bucketPath]*bucketBuffer{}
+	}
+	return d
+}
+
+func (d *draft) isEmpty() bool { return len(d.record) == recordHeaderSize }
+
+// bucket returns the bucket for writing.
+func (d *draft) bucket(path bucketPath) *bucketDraft {
+	if b := d.changed[path]; b != nil {
+		return b
+	}
+	b := &bucketDraft{bucketBuffer: new(bucketBuffer), path: path}
+	if old := d.buckets[path]; old != nil {
+		b.tree, b.unsorted, b.fillPercent = old.tree, old.unsorted, old.fillPercent
+		if t := old.sorted.Load(); t != nil {
+			b.tree, b.unsorted = t, old.unsorted[len(old.unsorted):]
+		}
+	}
+	d.changed[path], d.buckets[path] = b, b.bucketBuffer
+	return b
+}
+
+// write adds an opPut, opDelete or opUndo. It copies key and value.
+func (d *draft) write(b *bucketDraft, kind opKind, key, value []byte) {
+	if d.selected != b {
+		d.selected, d.record = b, appendOp(d.record, opBucket, b.path.top, b.path.nested)
+	}
+	start := len(d.record)
+	d.record = appendOp(d.record, kind, key, value)
+	b.unsorted = append(b.unsorted, d.record[start:]...)
+}
+
+// clear deletes the contents of a top-level bucket.
+func (d *draft) clear(top string) {
+	maps.DeleteFunc(d.buckets, func(path bucketPath, _ *bucketBuffer) bool { return path.top == top })
+	maps.DeleteFunc(d.changed, func(path bucketPath, _ *bucketDraft) bool { return path.top == top })
+	cleared := map[string]bool{top: true}
+	maps.Copy(cleared, d.cleared)
+	d.cleared, d.selected, d.record = cleared, nil, appendOp(d.record, opClear, top, "")
+}
+
+// items is like bucketBuffer.items, and includes the draft's writes.
+func (d *draft) items(path bucketPath) *itemTree {
+	b := d.changed[path]
+	if b == nil {
+		return d.buckets[path].items()
+	}
+	if len(b.unsorted) > 0 {
+		if !b.ownsTree {
+			b.tree, b.ownsTree = copyTree(b.tree), true
+		}
+		applyOps(b.tree, b.unsorted)
+		b.unsorted = b.unsorted[len(b.unsorted):]
+	}
+	return b.tree
+}
+
+// replay applies the operations of a log record, and reports whether they are well formed.
+func (d *draft) replay(ops []byte) bool {
+	var b *bucketDraft
+	for d.record = d.record[:recordHeaderSize]; len(ops) > 0; {
+		kind, key, value, rest, ok := cutOp(ops)
+		switch ops = rest; {
+		case !ok:
+			return false
+		case kind == opBucket:
+			b = d.bucket(bucketPath{string(key), string(value)})
+		case kind == opClear:
+			d.clear(string(key))
+			b = nil
+		case b != nil && kind == opPut:
+			d.write(b, opPut, key, value)
+		case b != nil && (kind == opDelete || kind == opUndo): // the deletion of an older value may be in this buffer too
+			d.write(b, opDelete, key, nil)
+		default:
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,111 @@
+package store
+
+import (
+	"bytes"
+
+	"github.com/tidwall/btree"
+)
+
+// A bufferCursor iterates over buffered writes on top of the older contents of a bucket.
+type bufferCursor struct {
+	upper      btree.IterG[item]
+	upperValid bool
+	lower      cursor
+	lowerItem  item // its key is nil at the end
+	desc       bool
+	key        []byte // the current key
+}
+
+func newBufferCursor(writes *itemTree, lower cursor) *bufferCursor {
+	c := &bufferCursor{lower: lower}
+	c.upper.Init(writes, false)
+	return c
+}
+
+func (c *bufferCursor) First() (k, v []byte) { return c.Seek(nil) }
+
+func (c *bufferCursor) Seek(key []byte) (k, v []byte) {
+	c.desc, c.upperValid = false, c.upper.Seek(item{key: key})
+	c.lowerItem.key, c.lowerItem.value = c.lower.Seek(key)
+	return c.settle()
+}
+
+func (c *bufferCursor) Last() (k, v []byte) {
+	c.desc, c.upperValid = true, c.upper.Last()
+	c.lowerItem.key, c.lowerItem.value = c.lower.Last()
+	return c.settle()
+}
+
+// seekBefore moves to the last key < key.
+func (c *bufferCursor) seekBefore(key []byte) (k, v []byte) {
+	if c.desc = true; c.upper.Seek(item{key: key}) {
+		c.upperValid = c.upper.Prev()
+	} else {
+		c.upperValid = c.upper.Last()
+	}
+	c.lowerItem.key, c.lowerItem.value = seekBefore(c.lower, key)
+	return c.settle()
+}
+
+func (c *bufferCursor) Next() (k, v []byte) {
+	if c.desc && c.key != nil {
+		c.Seek(c.key)
+	}
+	c.skip()
+	return c.settle()
+}
+
+func (c *bufferCursor) Prev() (k, v []byte) {
+	if !c.desc && c.key != nil {
+		return c.seekBefore(c.key)
+	}
+	c.skip()
+	return c.settle()
+}
+
+// settle makes the nearest key that is not deleted the current one.
+func (c *bufferCursor) settle() (k, v []byte) {
+	for c.upperValid {
+		it := c.upper.Item()
+		if order := bytes.Compare(c.lowerItem.key, it.key); c.lowerItem.key != nil && order != 0 && order > 0 == c.desc {
+			break
+		}
+		if c.key = it.key; it.value != nil {
+			return it.key, it.value
+		}
+		c.skip()
+	}
+	c.key = c.lowerItem.key
+	return c.lowerItem.key, c.lowerItem.value
+}
+
+// skip moves both sides past the current key.
+func (c *bufferCursor) skip() {
+	if c.upperValid && bytes.Equal(c.upper.Item().key, c.key) {
+		c.upperValid = c.desc && c.upper.Prev() || !c.desc && c.upper.Next()
+	}
+	switch {
+	case c.lowerItem.key == nil || !bytes.Equal(c.lowerItem.key, c.key):
+	case c.desc:
+		c.lowerItem.key, c.lowerItem.value = c.lower.Prev()
+	default:
+		c.lowerItem.key, c.lowerItem.value = c.lower.Next()
+	}
+}
+
+// seekBefore moves c to the last key < key.
+func seekBefore(c cursor, key []byte) (k, v []byte) {
+	if k, _ := c.Seek(key); k != nil {
+		return c.Prev()
+	}
+	return c.Last()
+}
+
+// An emptyCursor is the cursor of a bucket that bbolt does not have.
+type emptyCursor struct{}
+
+func (emptyCursor) First() (k, v []byte)      { return nil, nil }
+func (emptyCursor) Last() (k, v []byte)       { return nil, nil }
+func (emptyCursor) Seek([]byte) (k, v []byte) { return nil, nil }
+func (emptyCursor) Next() (k, v []byte)       { return nil, nil }
+func (emptyCursor) Prev() (k, v []byte)       { return nil, nil }

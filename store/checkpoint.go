@@ -1,0 +1,221 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	bolt "go.etcd.io/bbolt"
+)
+
+// A logPosition says which log records follow the contents of the bbolt file.
+type logPosition struct {
+	salt   uint64 // 0 if none do
+	commit int    // the last commit that the bbolt file has
+}
+
+var logPositionKey = []byte("log")
+
+func (f *file) readLogPosition() (pos logPosition, err error) {
+	err = f.recoverCorruption(func() error {
+		return f.bolt.View(func(tx *bolt.Tx) error {
+			v := tx.Bucket(bucketFormat.topLevelName()).Get(logPositionKey)
+			if v == nil {
+				return nil
+			}
+			body, err := verifyChecksum(logPositionKey, v)
+			if err != nil || len(body) != 16 {
+				return f.corruptError("log position", errChecksum)
+			}
+			pos = logPosition{binary.BigEndian.Uint64(body), int(binary.BigEndian.Uint64(body[8:]))}
+			return nil
+		})
+	})
+	return pos, err
+}
+
+// Checkpoint moves the commits in the write-ahead log to the bbolt file. It blocks writers meanwhile. The
+// journal does this by itself as the log grows, and when it is closed.
+func (j *Journal) Checkpoint() error { return j.checkpoint() }
+
+func (f *file) checkpoint() error {
+	f.writerMu.Lock()
+	defer f.writerMu.Unlock()
+	if err := f.ensureWritable("checkpoint"); err != nil || f.bolt == nil || f.opts.ReadOnly {
+		return err
+	}
+	return f.wrapError("checkpoint", f.wal.checkpointAll(f.wal.salt))
+}
+
+// checkpointAll moves both buffers to bbolt. Later records will have the given salt.
+func (w *wal) checkpointAll(salt uint64) error {
+	if err := w.finishCheckpoint(); err != nil {
+		return err
+	}
+	if s := w.current.Load(); salt == w.salt && len(s.active.buckets)+len(s.active.cleared) == 0 {
+		return nil
+	}
+	// The segments keep their roles until this succeeds, so the active one may hold records of both buffers.
+	s := w.freeze()
+	if err := w.settle(w.f.writeCheckpoint(s.frozen, logPosition{salt, s.commit})); err != nil {
+		return err
+	}
+	w.salt = salt
+	if w.segments[0] != nil {
+		w.segments[0].used = 0
+	}
+	return nil
+}
+
+// freeze replaces the active buffer with an empty one. There must be no frozen buffer.
+func (w *wal) freeze() *snapshot {
+	s := w.current.Load()
+	s = &snapshot{frozen: s.active, commit: s.commit, hasFrozen: true, frozenCommit: s.commit, epoch: s.epoch + 1}
+	w.current.Store(s)
+	return s
+}
+
+// beginCheckpoint swaps the segments and checkpoints the frozen buffer in the background. collect waits for it.
+func (w *wal) beginCheckpoint() {
+	s := w.freeze()
+	w.segments[0], w.segments[1] = w.segments[1], w.segments[0]
+	w.segments[0].used = 0
+	pos := logPosition{w.salt, s.commit}
+	if w.f.opts.Disk != nil { // hooks run in the goroutine of the operation
+		_ = w.settle(w.f.writeCheckpoint(s.frozen, pos))
+		return
+	}
+	result := make(chan error, 1)
+	w.running = result
+	go func() { result <- w.f.writeCheckpoint(s.frozen, pos) }()
+}
+
+// collect waits for the background checkpoint, if there is one. The caller must have no open transaction,
+// because bbolt waits for all of them when it grows its memory map.
+func (w *wal) collect() error {
+	if w.running == nil {
+		return nil
+	}
+	err := <-w.running
+	w.running = nil
+	return w.settle(err)
+}
+
+// finishCheckpoint returns nil once there is no frozen buffer. It repeats a checkpoint that has failed.
+func (w *wal) finishCheckpoint() error {
+	if err := w.collect(); err != nil {
+		return err
+	}
+	s := w.current.Load()
+	if !s.hasFrozen {
+		return nil
+	}
+	return w.settle(w.f.writeCheckpoint(s.frozen, logPosition{w.salt, s.frozenCommit}))
+}
+
+// errCheckpointUnsynced marks a checkpoint that is visible in bbolt but may not be durable.
+var errCheckpointUnsynced = errors.New("the checkpoint was not synced")
+
+// settle handles the result of a checkpoint. After a failure, the frozen buffer and its records stay.
+func (w *wal) settle(err error) error {
+	switch {
+	case errors.Is(err, errCheckpointUnsynced):
+		_ = w.f.markUnsynced(err) // no commit is in doubt, because the log still has them all
+	case err != nil:
+		w.f.opts.Logger.Error("checkpoint failed; its writes stay in the write-ahead log", "file", w.f.path, "error", err)
+	default:
+		next := *w.current.Load()
+		next.frozen, next.hasFrozen = buffer{}, false
+		w.current.Store(&next)
+	}
+	return err
+}
+
+// writeCheckpoint writes b to bbolt in one transaction. It may run without f.writerMu: whoever closes or
+// replaces f.bolt collects the checkpoint first.
+func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
+	return f.opts.Disk.runWithHooks(DiskCheckpoint, f.path, func() error {
+		tx, err := f.beginBolt(true)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		id := tx.ID()
+		err = f.recoverCorruption(func() error {
+			position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
+			if err := errors.Join(b.writeTo(tx), tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position))); err != nil {
+				return err
+			}
+			return tx.Commit()
+		})
+		if err == nil && f.opts.usesSyncHook() {
+			err = f.sync(f.path)
+		}
+		if err != nil && f.commitVisible(id) {
+			return fmt.Errorf("%w: %w", errCheckpointUnsynced, err)
+		}
+		return err
+	})
+}
+
+// writeTo applies the buffer's writes to bbolt. Applying them twice has the same result.
+func (b buffer) writeTo(tx *bolt.Tx) error {
+	for name := range b.cleared {
+		if err := recreateBucket(tx, []byte(name)); err != nil {
+			return err
+		}
+	}
+	for path, writes := range b.buckets {
+		dst := tx.Bucket([]byte(path.top))
+		if dst == nil {
+			panic(missingBucket(path.top))
+		}
+		var err error
+		if path.nested != "" {
+			if dst, err = dst.CreateBucketIfNotExists([]byte(path.nested)); err != nil {
+				return err
+			}
+		}
+		if writes.fillPercent != 0 {
+			dst.FillPercent = writes.fillPercent
+		}
+		writes.items().Scan(func(it item) bool {
+			if it.value == nil {
+				err = dst.Delete(it.key)
+			} else {
+				err = dst.Put(it.key, it.value)
+			}
+			return err == nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func recreateBucket(tx *bolt.Tx, name []byte) error {
+	err := tx.DeleteBucket(name)
+	if err == nil {
+		_, err = tx.CreateBucket(name)
+	}
+	return err
+}
+
+// UpdateAlone is like Update, but no checkpoint runs meanwhile. Use it if fn waits for goroutines that may be
+// beginning a transaction on the journal: a checkpoint that grows the file blocks those until fn has returned.
+func (j *Journal) UpdateAlone(fn func(*JournalTx) error) error {
+	for {
+		running := false
+		err := j.Update(func(tx *JournalTx) error {
+			if running = j.wal.running != nil; running {
+				return nil
+			}
+			return fn(tx)
+		})
+		if !running {
+			return err
+		}
+		_ = j.checkpoint() // even if it fails, none is running afterward
+	}
+}

@@ -1,0 +1,260 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"pgregory.net/rapid"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// crashCopy copies the files of an open journal, as a kill would leave them, and returns the copy's path.
+func crashCopy(t *testing.T, j *Journal) string {
+	t.Helper()
+	j.writerMu.Lock()
+	defer j.writerMu.Unlock()
+	dir := t.TempDir()
+	if err := errors.Join(j.wal.collect(), os.CopyFS(dir, os.DirFS(filepath.Dir(j.path)))); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, filepath.Base(j.path))
+}
+
+func openJournalAt(t *testing.T, path string, o Options) *Journal {
+	t.Helper()
+	o.InitialMmap = 1 << 16
+	j, err := OpenJournal(path, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { j.Close() })
+	return j
+}
+
+func appendEntry(j *Journal, seq crm.Seq) error {
+	return j.Update(func(tx *JournalTx) error {
+		return tx.Append(Entry{Seq: seq, Bytes: fmt.Appendf(nil, "mutation %04d", seq)})
+	})
+}
+
+func appendEntries(t *testing.T, j *Journal, first, last crm.Seq) {
+	t.Helper()
+	for seq := first; seq <= last; seq++ {
+		if err := appendEntry(j, seq); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// countOutbox returns the number of entries, and an error unless the counters agree with them.
+func countOutbox(j *Journal) (n int, err error) {
+	err = j.View(func(tx *JournalTx) error {
+		for _, err := range tx.Outbox(0) {
+			if n++; err != nil {
+				return err
+			}
+		}
+		if pending, err := tx.Pending(); pending != n || err != nil {
+			return errors.Join(err, fmt.Errorf("the outbox has %d entries, but its counter says %d", n, pending))
+		}
+		return nil
+	})
+	return n, err
+}
+
+func wantOutbox(t *testing.T, j *Journal, want int) {
+	t.Helper()
+	if n, err := countOutbox(j); n != want || err != nil {
+		t.Errorf("the outbox has %d entries, want %d; error: %v", n, want, err)
+	}
+}
+
+// TestWAL_MatchesAMap compares a bucket with a map through commits, rollbacks, checkpoints and crashes.
+func TestWAL_MatchesAMap(t *testing.T) {
+	keys := rapid.StringMatching(`[a-e][a-f]?`)
+	rapid.Check(t, func(rt *rapid.T) {
+		o := Options{NoSync: true, CheckpointBytes: 200}
+		j := openJournalAt(t, filepath.Join(t.TempDir(), "journal.db"), o)
+		defer func() { j.Close() }()
+		committed := map[string]string{}
+		check := func(tx *JournalTx, want map[string]string) {
+			from, b := keys.Draw(rt, "from"), tx.topBucket(bucketWords)
+			var up, down []string
+			for c := newRowCursor(rowSource{bucket: b}, keyRange{lo: []byte(from)}, false); c.key != nil; c.next() {
+				up = append(up, string(c.key)+"="+string(c.value))
+			}
+			for c := newRowCursor(rowSource{bucket: b}, keyRange{hi: []byte(from)}, true); c.key != nil; c.next() {
+				down = append(down, string(c.key)+"="+string(c.value))
+			}
+			slices.Reverse(down)
+			var all []string
+			for _, k := range slices.Sorted(maps.Keys(want)) {
+				all = append(all, k+"="+want[k])
+			}
+			if diff := cmp.Diff(all, append(down, up...), cmpopts.EquateEmpty()); diff != "" {
+				rt.Fatalf("split at %q (-want +got):\n%s", from, diff)
+			}
+			if v, ok := want[from]; b.has([]byte(from)) != ok || string(b.Get([]byte(from))) != v {
+				rt.Fatalf("Get(%q) = %q, want %q, %v", from, b.Get([]byte(from)), v, ok)
+			}
+		}
+		must := func(err error) {
+			if err != nil {
+				rt.Fatal(err)
+			}
+		}
+		for range 30 {
+			tx, err := j.Begin(true)
+			must(err)
+			next := maps.Clone(committed)
+			func() {
+				defer tx.Rollback()
+				for range rapid.IntRange(0, 8).Draw(rt, "writes") {
+					switch k, n := keys.Draw(rt, "key"), rapid.IntRange(0, 20).Draw(rt, "write"); {
+					case n < 12:
+						next[k] = strings.Repeat("v", n)
+						must(tx.put(bucketWords, []byte(k), []byte(next[k])))
+					case n < 18:
+						delete(next, k)
+						must(tx.delete(bucketWords, []byte(k)))
+					case n < 20:
+						check(tx, next)
+					default:
+						clear(next)
+						must(tx.clearBucket(bucketWords))
+					}
+				}
+				if rapid.IntRange(0, 4).Draw(rt, "end") < 4 {
+					must(tx.Commit())
+					committed = next
+				}
+			}()
+			switch rapid.IntRange(0, 20).Draw(rt, "then") {
+			case 18:
+				must(j.Checkpoint())
+			case 20:
+				path := crashCopy(t, j)
+				must(j.Close())
+				j = openJournalAt(t, path, o)
+			}
+			if rapid.Bool().Draw(rt, "read") {
+				must(j.View(func(tx *JournalTx) error { check(tx, committed); return nil }))
+			}
+		}
+	})
+}
+
+func TestWAL_ReadersSeeWholeCommitsDuringCheckpoints(t *testing.T) {
+	j := openJournalAt(t, filepath.Join(t.TempDir(), "journal.db"), Options{NoSync: true, CheckpointBytes: 300})
+	const commits = 1000
+	var readers sync.WaitGroup
+	for range 3 {
+		readers.Go(func() {
+			for seen := 0; seen < commits && !t.Failed(); {
+				n, err := countOutbox(j)
+				if err != nil || n < seen {
+					t.Errorf("%d entries after %d; error: %v", n, seen, err)
+				}
+				seen = n
+			}
+		})
+	}
+	defer readers.Wait()
+	appendEntries(t, j, 1, commits)
+}
+
+func TestWAL_ACommitSyncsOnceAndWritesNoPage(t *testing.T) {
+	var synced []string
+	var last CommitStats
+	path := filepath.Join(t.TempDir(), "journal.db")
+	j := openJournalAt(t, path, Options{OnCommit: func(s CommitStats) { last = s }, Disk: &Disk{Sync: func(path string) error { synced = append(synced, path); return nil }}})
+	appendEntries(t, j, 1, 1)
+	synced = nil
+	appendEntries(t, j, 2, 2)
+	if !slices.Equal(synced, []string{LogPaths(path)[0]}) || last.Pages != 0 || last.LogBytes == 0 {
+		t.Errorf("synced %q and wrote %+v", synced, last)
+	}
+}
+
+func TestWAL_DamagedLog(t *testing.T) {
+	flip := func(text string) func(string) error {
+		return func(path string) error {
+			data, err := os.ReadFile(path)
+			data[bytes.Index(data, []byte(text))] ^= 1
+			return errors.Join(err, os.WriteFile(path, data, 0o600))
+		}
+	}
+	for name, c := range map[string]struct {
+		damage func(path string) error
+		want   string // part of the error; empty if the journal opens without its last entry
+	}{
+		"last record":    {flip("mutation 0003"), ""},
+		"earlier record": {flip("mutation 0002"), "commit 2 is damaged"},
+		"missing":        {os.Remove, "journal.db.wal0 is missing"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			j := openJournal(t)
+			appendEntries(t, j, 1, 3)
+			path := crashCopy(t, j)
+			if err := c.damage(LogPaths(path)[0]); err != nil {
+				t.Fatal(err)
+			}
+			if c.want == "" {
+				wantOutbox(t, openJournalAt(t, path, Options{NoSync: true}), 2)
+				return
+			}
+			if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("OpenJournal: %v", err)
+			}
+		})
+	}
+}
+
+func TestWAL_CloseAndCompactLeaveOnlyTheFile(t *testing.T) {
+	j := openJournal(t)
+	for i, finish := range []func() error{j.Compact, j.Close} {
+		appendEntries(t, j, crm.Seq(i+1), crm.Seq(i+1))
+		err := finish()
+		if files, _ := os.ReadDir(filepath.Dir(j.path)); err != nil || len(files) != 1 {
+			t.Errorf("files: %v; error: %v", files, err)
+		}
+	}
+	wantOutbox(t, openJournalAt(t, j.path, Options{ReadOnly: true}), 2)
+}
+
+func TestWAL_FailingCheckpointsBoundTheLogAndLoseNothing(t *testing.T) {
+	full := false
+	j := openJournalAt(t, filepath.Join(t.TempDir(), "journal.db"), Options{NoSync: true, CheckpointBytes: 500, Disk: &Disk{Before: func(op DiskOp, _ string) error {
+		if full && op == DiskCheckpoint {
+			return syscall.ENOSPC
+		}
+		return nil
+	}}})
+	appendEntries(t, j, 1, 1)
+	full = true
+	next := crm.Seq(2)
+	for ; appendEntry(j, next) == nil; next++ {
+		if next > 100 {
+			t.Fatal("the log grows without bound")
+		}
+	}
+	if err := appendEntry(j, next); crm.CodeOf(err) != crm.CodeDiskFull {
+		t.Errorf("Update: %v", err)
+	}
+	wantOutbox(t, openJournalAt(t, crashCopy(t, j), Options{ReadOnly: true}), int(next)-1)
+	full = false
+	appendEntries(t, j, next, next+20)
+	wantOutbox(t, openJournalAt(t, crashCopy(t, j), Options{NoSync: true}), int(next)+20)
+}
