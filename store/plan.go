@@ -117,6 +117,9 @@ func (l *lister) indexPlan(x *crm.Index, bounds []query.Bound) plan {
 		}
 		p.ranges, p.prefixLengths = append(p.ranges, rng), append(p.prefixLengths, len(prefix))
 	}
+	if p.ordered && !p.selective && isSparse(l.order.entity, l.q.Entity.Field(x.Fields[0])) {
+		p.ordered = false // the list includes nulls, and the index does not
+	}
 	return p
 }
 

@@ -158,13 +158,17 @@ func (r *Reader) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Recor
 }
 
 // Having yields the live records of e whose field equals v, in ID order. Case and accents are ignored
-// unless the field is an identifier; see [crm.Field.EqualityKey]. The field must be indexed.
+// unless the field is an identifier; see [crm.Field.EqualityKey]. The field must be indexed, and null
+// equals nothing.
 func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
 	x := indexOn(e, f)
 	if x == nil {
 		return func(yield func(*crm.Record, error) bool) {
 			yield(nil, fmt.Errorf("records by %s.%s: the field has no index", e.Name, f.Name))
 		}
+	}
+	if v.IsNull() {
+		return func(func(*crm.Record, error) bool) {}
 	}
 	candidates := r.records(r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))))
 	if !f.IsIdentifier() {

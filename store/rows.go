@@ -49,8 +49,8 @@ func compareRows(a, b row) int {
 
 // A rowMaker builds rows. Their keys stay valid when it is reused.
 type rowMaker struct {
-	keys arena
-	seen map[string]bool // words of the current record
+	keys      arena
+	wordHeads []uint64 // scratch space for wordRows
 }
 
 // rowsOf returns the rows of r under the entity definition e, sorted and without duplicates. A nil record
@@ -64,16 +64,20 @@ func rowsOf(e *crm.Entity, r *crm.Record) []row {
 // appendRows appends the rows of r to out; see rowsOf.
 func (m *rowMaker) appendRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	start := len(out)
+	out = m.appendUnsortedRows(out, e, r)
+	slices.SortFunc(out[start:], compareRows)
+	return out
+}
+
+// appendUnsortedRows is like appendRows, but leaves the rows in no particular order.
+func (m *rowMaker) appendUnsortedRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	switch {
 	case r == nil || r.Deleted && e == nil:
 		return out
 	case r.Deleted:
-		out = m.tombstoneRows(out, e, r)
-	default:
-		out = m.liveRows(out, e, r)
+		return m.tombstoneRows(out, e, r)
 	}
-	slices.SortFunc(out[start:], compareRows)
-	return out
+	return m.liveRows(out, e, r)
 }
 
 func (m *rowMaker) liveRows(out []row, e *crm.Entity, r *crm.Record) []row {
@@ -108,15 +112,28 @@ func (m *rowMaker) indexRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	return out
 }
 
+// isSparse reports whether an index that begins with the field f omits the records in which f is null. Most
+// records leave most optional links, choices and texts empty, and no filter selects nulls through an index.
+// The cost is that a sparse index gives the order of a list only if the filter excludes nulls, so the fields
+// that lists are usually sorted by keep their nulls: titles and all other kinds, such as dates.
+func isSparse(e *crm.Entity, f *crm.Field) bool {
+	return e != nil && !f.Required && (f.Kind == crm.Link || f.Kind == crm.Choice || f.Kind == crm.Text) && !slices.Contains(e.Title, f.Name)
+}
+
 func (m *rowMaker) rowsOfIndex(out []row, e *crm.Entity, x *crm.Index, r *crm.Record) []row {
-	if f := e.Field(x.Fields[0]); len(x.Fields) == 1 && f.Kind == crm.Choices {
-		for _, elem := range r.Value(f.ID).Set() {
+	f := e.Field(x.Fields[0])
+	first := r.Value(f.ID)
+	if first.IsNull() && isSparse(e, f) {
+		return out
+	}
+	if len(x.Fields) == 1 && f.Kind == crm.Choices {
+		for _, elem := range first.Set() {
 			out = append(out, m.indexRow(x.ID, crm.AppendKey(m.keys.buffer(), crm.ChoicesValue(elem)), r.ID))
 		}
 		return out
 	}
-	key := m.keys.buffer()
-	for _, name := range x.Fields {
+	key := crm.AppendKey(m.keys.buffer(), first)
+	for _, name := range x.Fields[1:] {
 		key = crm.AppendKey(key, r.Value(e.Field(name).ID))
 	}
 	return m.collatedRow(append(out, m.indexRow(x.ID, key, r.ID)), e, x, r)
@@ -145,32 +162,19 @@ var (
 )
 
 func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
-	if m.seen == nil {
-		m.seen = map[string]bool{}
-	}
-	clear(m.seen)
-	k := RecordKey{r.Entity, r.ID}
-	add := func(words []string, value []byte) {
-		for _, w := range words {
-			if m.seen[w] {
-				continue
-			}
-			m.seen[w] = true
-			key := appendRecordKey(append(append(m.keys.buffer(), w...), wordEnd...), k)
-			out = append(out, row{space: spaceWords, key: m.keys.keep(key), value: value})
-		}
-	}
+	w := wordSet{keys: &m.keys, record: RecordKey{r.Entity, r.ID}, rows: out, heads: m.wordHeads[:0]}
 	addFields := func(title bool, value []byte) {
 		for _, f := range e.Fields {
 			if f.Search && slices.Contains(e.Title, f.Name) == title {
-				add(wordsOf(r.Value(f.ID)), value)
+				w.addValue(r.Value(f.ID), value)
 			}
 		}
 	}
-	add(nameWords(e, r), inTitle)
+	w.addAll(nameWords(e, r), inTitle)
 	addFields(true, inTitle)
 	addFields(false, notInTitle)
-	return out
+	m.wordHeads = w.heads
+	return w.rows
 }
 
 // A rowTable manages the derived rows of one file. Changes are buffered until their bucket is read or the
@@ -320,9 +324,13 @@ func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 // be nil.
 func (t *rowTable) replace(e crm.EntityID, old *crm.Entity, before *crm.Record, updated *crm.Entity, after *crm.Record) error {
 	t.old, t.updated = t.old[:0], t.updated[:0]
-	if old == updated && onlyFieldsDiffer(before, after) {
+	switch {
+	case before == nil || after == nil: // nothing to compare
+		t.old = t.appendUnsortedRows(t.old, old, before)
+		t.updated = t.appendUnsortedRows(t.updated, updated, after)
+	case old == updated && onlyFieldsDiffer(before, after):
 		t.buildChangedRows(updated, before, after)
-	} else {
+	default:
 		t.old = t.appendRows(t.old, old, before)
 		t.updated = t.appendRows(t.updated, updated, after)
 	}
@@ -331,7 +339,7 @@ func (t *rowTable) replace(e crm.EntityID, old *crm.Entity, before *crm.Record, 
 
 // onlyFieldsDiffer reports whether both records are live and have the same root.
 func onlyFieldsDiffer(before, after *crm.Record) bool {
-	return before != nil && after != nil && !before.Deleted && !after.Deleted && before.Root == after.Root
+	return !before.Deleted && !after.Deleted && before.Root == after.Root
 }
 
 // buildChangedRows builds only the rows that depend on a changed field. Most edits change few fields, and
@@ -362,7 +370,7 @@ func (t *rowTable) fieldDiffers(f crm.FieldID, before, after *crm.Record) bool {
 }
 
 // applyRowDiff writes the difference between the old and new rows of a record of entity e. Both lists must
-// be sorted.
+// be sorted, unless one is empty.
 func (t *rowTable) applyRowDiff(e crm.EntityID, old, updated []row) error {
 	for len(old) > 0 || len(updated) > 0 {
 		c := 0

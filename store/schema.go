@@ -234,6 +234,9 @@ func indexesLayout(e *crm.Entity) string {
 
 func indexLayout(e *crm.Entity, x crm.Index) string {
 	s := "index " + strconv.Itoa(int(x.ID))
+	if isSparse(e, e.Field(x.Fields[0])) {
+		s += " sparse"
+	}
 	for _, name := range x.Fields {
 		f := e.Field(name)
 		s += " " + strconv.Itoa(int(f.ID)) + ":" + f.Kind.String() + collationOf(e, f)
@@ -257,7 +260,7 @@ func wordLayout(e *crm.Entity) string {
 // rowVersion is the version of the code that derives rows from records: rows.go and the index keys and
 // search words of package crm. Increment it when that code produces different rows, so that files rebuild
 // their rows when opened.
-const rowVersion = 3
+const rowVersion = 4
 
 // rowLayout returns a fingerprint of everything that determines a file's rows.
 func rowLayout(s *crm.Schema) uint64 {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"unicode"
@@ -39,7 +40,12 @@ func isUnspacedWord(w string) bool {
 }
 
 func isASCII(s string) bool {
-	return !strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf })
+	for i := range len(s) {
+		if s[i] >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return true
 }
 
 // normalizeScripts prepares text for [crm.Words]. It unifies half-width and full-width forms, writes
@@ -110,6 +116,7 @@ func wordParts(text string) (parts []string) {
 // nameEntry returns the entry by which a name is found as a whole, or "" if it has no words.
 func nameEntry(name string) string {
 	var b strings.Builder
+	b.Grow(len(nameMarker) + len(name))
 	previous := ""
 	for w := range strings.FieldsFuncSeq(crm.FoldText(normalizeScripts(name)), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
 		if previous == "" {
@@ -125,7 +132,7 @@ func nameEntry(name string) string {
 
 // nameWords returns the entries for the name of a record, which consists of its searchable title fields.
 func nameWords(e *crm.Entity, r *crm.Record) []string {
-	var parts []string
+	parts := make([]string, 0, 4)
 	for _, name := range e.Title {
 		if f := e.Field(name); f != nil && f.Search && !r.Value(f.ID).IsNull() {
 			parts = append(parts, crm.Truncate(r.Value(f.ID).String(), 2*maxNameBytes))
@@ -145,4 +152,61 @@ func nameWords(e *crm.Entity, r *crm.Record) []string {
 		}
 	}
 	return slices.DeleteFunc(out, func(w string) bool { return w == "" })
+}
+
+// A wordSet builds one row for each distinct word of a record. The first value given for a word wins.
+type wordSet struct {
+	keys   *arena
+	record RecordKey
+	rows   []row    // ends with the rows of the words
+	heads  []uint64 // keyHead of each word's row; for the few words of a record, a linear search beats a map
+}
+
+// addValue adds the entries that wordsOf returns for v. It splits short ASCII text, the common case, without
+// allocating.
+func (s *wordSet) addValue(v crm.Value, value []byte) {
+	if v.IsNull() {
+		return
+	}
+	text := v.String()
+	if v.Kind() == crm.Phone || len(text) > 2*maxTextWords || !isASCII(text) {
+		s.addAll(wordsOf(v), value)
+		return
+	}
+	for i := 0; i < len(text); i++ {
+		word := s.keys.buffer()
+		for ; i < len(text); i++ {
+			c := text[i]
+			if lower := c | ('a' - 'A'); lower >= 'a' && lower <= 'z' {
+				c = lower
+			} else if c < '0' || c > '9' {
+				break
+			}
+			if len(word) < crm.MaxWordBytes {
+				word = append(word, c)
+			}
+		}
+		if len(word) > 0 {
+			s.add(word, value)
+		}
+	}
+}
+
+func (s *wordSet) addAll(words []string, value []byte) {
+	for _, w := range words {
+		s.add(append(s.keys.buffer(), w...), value)
+	}
+}
+
+// add adds a word that was appended to the arena's buffer.
+func (s *wordSet) add(word, value []byte) {
+	key := appendRecordKey(append(word, wordEnd...), s.record)
+	head, added := keyHead(key), s.rows[len(s.rows)-len(s.heads):]
+	for i, h := range s.heads {
+		if h == head && bytes.Equal(added[i].key, key) {
+			return
+		}
+	}
+	s.heads = append(s.heads, head)
+	s.rows = append(s.rows, row{space: spaceWords, key: s.keys.keep(key), value: value})
 }
