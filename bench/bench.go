@@ -13,7 +13,7 @@ import (
 // options selects the operations to measure and the size of each workload.
 type options struct {
 	only          *regexp.Regexp // operations to measure
-	profileDir    string         // directory for CPU profiles of Tradepost; "" disables profiling
+	profileDir    string         // if set, the run writes CPU profiles of Tradepost there instead of results
 	rounds        int            // rounds per comparison
 	roundDuration time.Duration  // how long one engine runs in a round
 	scale         float64        // data set size; 1 is 20,000 accounts
@@ -75,7 +75,7 @@ func run(ctx context.Context, o options) (_ *bench, err error) {
 	for _, line := range b.machine {
 		fmt.Println(line)
 	}
-	for _, s := range []section{localOperations, security, largeAuditLog, consensus, wanLatency, branch, importing, catchUp, repairs, diskEncryption, scraping, histories, planning} {
+	for _, s := range []section{localOperations, security, largeAuditLog, consensus, wanLatency, branch, importing, catchUp, digestCost, repairs, diskEncryption, scraping, histories, planning} {
 		if !b.anySelected(s.operations) {
 			continue
 		}
@@ -103,13 +103,21 @@ func (b *bench) subdir(name string) (string, error) {
 	return dir, os.MkdirAll(dir, 0o700)
 }
 
+// add prints and saves a result. A run that writes profiles has no results, because the profiler slows
+// Tradepost but not its peers.
 func (b *bench) add(r row) {
+	if b.profileDir != "" {
+		return
+	}
 	b.rows = append(b.rows, r)
 	fmt.Println(r)
 }
 
 // note prints a remark and saves it for the list below the result table.
 func (b *bench) note(format string, args ...any) {
+	if b.profileDir != "" {
+		return
+	}
 	line := fmt.Sprintf(format, args...)
 	b.notes = append(b.notes, line)
 	fmt.Println(line)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -20,7 +21,7 @@ func TestQuick(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := b.markdown()
-	for _, s := range []section{localOperations, security, largeAuditLog, consensus, wanLatency, branch, importing, catchUp, repairs, diskEncryption, scraping, histories} {
+	for _, s := range []section{localOperations, security, largeAuditLog, consensus, wanLatency, branch, importing, catchUp, digestCost, repairs, diskEncryption, scraping, histories} {
 		for _, op := range s.operations {
 			if !strings.Contains(text, "| "+op) {
 				t.Errorf("no row for %q", op)
@@ -29,5 +30,20 @@ func TestQuick(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Log(text)
+	}
+}
+
+func TestProfile_ReportsNoTimings(t *testing.T) {
+	o := smokeOptions()
+	o.only, o.profileDir = regexp.MustCompile(regexp.QuoteMeta(opPassword)), t.TempDir()
+	b, err := run(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(b.rows) > 0 {
+		t.Errorf("rows timed with the profiler on: %v", b.rows)
+	}
+	if _, err := os.Stat(b.profilePath(opPassword + " 1")); err != nil {
+		t.Error(err)
 	}
 }

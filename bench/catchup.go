@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,7 +26,7 @@ const (
 )
 
 // catchUp measures a branch that reconnects with a large backlog of edits.
-var catchUp = section{operations: []string{opReopen, opCatchUp, opCatchUpRead, opCatchUpWrite, opDigestOverhead}, measure: (*bench).measureCatchUp}
+var catchUp = section{operations: []string{opReopen, opCatchUp, opCatchUpRead, opCatchUpWrite}, measure: (*bench).measureCatchUp}
 
 // offlineDuration is how long the branch is disconnected.
 const offlineDuration = 72 * time.Hour
@@ -49,19 +47,24 @@ func (o *outage) env() config.Env {
 	return env
 }
 
-func (b *bench) measureCatchUp(ctx context.Context) (err error) {
-	dir, err := b.subdir("catch-up")
+func (b *bench) measureCatchUp(ctx context.Context) error {
+	return b.afterOutage(ctx, "catch-up", (*outage).reconnect)
+}
+
+// afterOutage runs the outage in the named subdirectory, and calls measure with the branch stopped.
+func (b *bench) afterOutage(ctx context.Context, name string, measure func(*outage, context.Context) error) (err error) {
+	dir, err := b.subdir(name)
 	if err != nil {
 		return err
 	}
 	o := &outage{bench: b, cluster: &cluster{dir: dir}}
 	defer func() { err = errors.Join(err, o.cluster.close()) }()
-	for _, step := range []func(context.Context) error{o.setUp, o.queueEdits, o.editAtMasters, o.reconnect} {
+	for _, step := range []func(context.Context) error{o.setUp, o.queueEdits, o.editAtMasters} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	return nil
+	return measure(o, ctx)
 }
 
 // setUp starts the masters and a branch and loads customer data.
@@ -188,16 +191,11 @@ func (o *outage) reconnect(ctx context.Context) error {
 	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
-	profilePath := filepath.Join(cmp.Or(o.profileDir, o.dir), "catch-up.prof")
-	if stop, err = profileTo(profilePath); err != nil {
+	if stop, err = o.profile("catch-up"); err != nil {
 		return err
 	}
 	d, err := o.runUntilCaughtUp(ctx)
 	if err := errors.Join(err, stop()); err != nil {
-		return err
-	}
-	digests, err := readDigestOverhead(profilePath)
-	if err != nil {
 		return err
 	}
 	edits := float64(o.backlog)
@@ -207,7 +205,6 @@ func (o *outage) reconnect(ctx context.Context) error {
 			budget: "≤ 60 s", met: d.took <= time.Minute},
 		{operation: opCatchUpRead, clients: 1, ours: d.reads.String()},
 		{operation: opCatchUpWrite, clients: 1, ours: d.writes.String()},
-		{operation: opDigestOverhead, ours: digests.String(), budget: "≤ 5 %", met: digests.within(5)},
 	} {
 		if o.selected(r.operation) {
 			o.add(r)

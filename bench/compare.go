@@ -48,28 +48,24 @@ type result struct {
 	ratio        float64                // median over rounds of our rate divided by the best other rate; 0 if there is no other engine
 }
 
-// compare runs each engine in turn, for the configured number of rounds. One of the engines must be
-// Tradepost, with the name ours.
+// compare runs each engine in turn, for the configured number of rounds. The first engine must be
+// Tradepost. A run that writes profiles runs only that engine, and returns an empty result.
 func (b *bench) compare(ctx context.Context, operation string, clients int, engines ...engine) (result, error) {
 	for _, eng := range engines { // warm up caches, query plans and connections
 		if _, err := runClosedLoop(ctx, eng, clients, b.roundDuration/4); err != nil {
 			return result{}, fmt.Errorf("%s: %s: %w", operation, eng.name, err)
 		}
 	}
+	if b.profileDir != "" {
+		return result{}, b.profileEngine(ctx, operation, clients, engines[0])
+	}
 	rounds := map[string][]measurement{}
 	var ratios []float64
 	for n := range b.rounds {
 		best := 0.0
 		for _, eng := range engines {
-			stop := func() error { return nil }
-			if eng.name == ours && n == 0 {
-				var err error
-				if stop, err = b.profile(fmt.Sprintf("%s %d", operation, clients)); err != nil {
-					return result{}, err
-				}
-			}
 			f, err := runClosedLoop(ctx, eng, clients, b.roundDuration)
-			if err := errors.Join(err, stop()); err != nil {
+			if err != nil {
 				return result{}, fmt.Errorf("%s: %s: %w", operation, eng.name, err)
 			}
 			rounds[eng.name] = append(rounds[eng.name], f)
@@ -78,7 +74,7 @@ func (b *bench) compare(ctx context.Context, operation string, clients int, engi
 			}
 		}
 		if best > 0 {
-			ratios = append(ratios, rounds[ours][n].rate/best)
+			ratios = append(ratios, rounds[engines[0].name][n].rate/best)
 		}
 	}
 	r := result{measurements: map[string]measurement{}}
@@ -154,6 +150,16 @@ var nonAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
 // profile records a CPU profile until stop is called, if profiling is enabled.
 func (b *bench) profile(name string) (stop func() error, err error) {
 	return profileTo(b.profilePath(name))
+}
+
+// profileEngine records a CPU profile of one engine for the duration of all rounds.
+func (b *bench) profileEngine(ctx context.Context, operation string, clients int, eng engine) error {
+	stop, err := b.profile(fmt.Sprintf("%s %d", operation, clients))
+	if err != nil {
+		return err
+	}
+	_, err = runClosedLoop(ctx, eng, clients, time.Duration(b.rounds)*b.roundDuration)
+	return errors.Join(err, stop())
 }
 
 // profilePath returns the file for an operation's CPU profile, or "" if profiling is disabled.

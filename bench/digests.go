@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +14,31 @@ import (
 )
 
 const opDigestOverhead = "digest maintenance during catch-up, share of CPU time"
+
+// digestCost needs a CPU profile, so it runs a catch-up of its own that is not timed.
+var digestCost = section{operations: []string{opDigestOverhead}, measure: func(b *bench, ctx context.Context) error {
+	return b.afterOutage(ctx, "digests", (*outage).measureDigests)
+}}
+
+func (o *outage) measureDigests(ctx context.Context) error {
+	if err := o.start(ctx, o.env()); err != nil {
+		return err
+	}
+	path := filepath.Join(o.cluster.dir, "catch-up.prof")
+	stop, err := profileTo(path)
+	if err != nil {
+		return err
+	}
+	_, err = o.runUntilCaughtUp(ctx)
+	if err := errors.Join(err, stop()); err != nil {
+		return err
+	}
+	digests, err := readDigestOverhead(path)
+	if err == nil {
+		o.add(row{operation: opDigestOverhead, ours: digests.String(), budget: "≤ 5 %", met: digests.within(5)})
+	}
+	return err
+}
 
 // digestFuncPattern matches the store functions that exist only to maintain digests.
 var digestFuncPattern = regexp.MustCompile(`/store\.(recordHash|DigestOf|\(\*Tx\)\.(addSum|subtractSum|writeSums|Digest|Buckets))$`)

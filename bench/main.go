@@ -38,7 +38,7 @@ func main() {
 	quick := flag.Bool("quick", false, "smoke test with tiny data and short rounds; the timings are not meaningful")
 	rounds := flag.Int("rounds", o.rounds, "number of rounds per comparison; results are medians over the rounds")
 	markdown := flag.String("markdown", "", "also write the result to this `file`")
-	profile := flag.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`")
+	profile := flag.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`, and report no timings")
 	office := flag.String("office", "", "serve a node with -records sample records from this `directory` instead of running benchmarks")
 	flag.Parse()
 	if *quick {
