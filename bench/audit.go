@@ -70,7 +70,7 @@ func (k *fixture) compareAuditing(ctx context.Context, log *audit.Log) (err erro
 		}
 		stops = append(stops, func() error { return closeAll(clients[i]) })
 	}
-	want := budget{"≥ 0.9 of the rate without auditing", func(r result) bool { return r.ratio >= 0.9 }}
+	want := ratioBudget(noAudit, 0.9, 0)
 	for _, op := range []struct {
 		name string
 		path func() string

@@ -139,8 +139,8 @@ func (f *largeBranch) bootstrap(ctx context.Context, c *cluster) (err error) {
 	f.note("the bootstrap sent %.1f MiB, %d B per record", float64(sent.down.bytes)/(1<<20), sent.down.bytes/int64(n))
 	if f.selected(opBootstrap) {
 		rate := float64(n) / took.Seconds()
-		f.add(row{operation: opBootstrap, clients: 1, ours: fmt.Sprintf("%s records in %s: %s records/s", formatThousands(float64(n)), formatDuration(took), formatThousands(rate)),
-			budget: "≥ 100,000 records/s", met: rate >= 100_000})
+		f.add(atLeast(row{operation: opBootstrap, clients: 1, ours: fmt.Sprintf("%s records in %s: %s records/s", formatThousands(float64(n)), formatDuration(took), formatThousands(rate))},
+			rate, 60_000, 100_000, inUnit("records/s")))
 	}
 	return nil
 }

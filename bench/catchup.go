@@ -199,12 +199,20 @@ func (o *outage) reconnect(ctx context.Context) error {
 		return err
 	}
 	edits := float64(o.backlog)
+	share := edits / float64(fullOptions().backlog)
+	within := func(p99, worst time.Duration) (string, bool) {
+		return fmt.Sprintf("p99 ≤ %s, worst ≤ %s", formatDuration(p99), formatDuration(worst)), d.writes.p99 <= p99 && d.writes.worst <= worst
+	}
+	writes := row{operation: opCatchUpWrite, clients: 1, ours: d.writes.String()}
+	writes.budget, writes.met = within(50*time.Millisecond, 250*time.Millisecond)
+	writes.goal, writes.goalMet = within(10*time.Millisecond, 50*time.Millisecond)
 	for _, r := range []row{
-		{operation: opReopen, ours: fmt.Sprintf("%s edits in %s", formatThousands(edits), formatDuration(openTime))},
-		{operation: opCatchUp, ours: fmt.Sprintf("%s edits in %s: %s/s; %s total CPU time", formatThousands(edits), formatDuration(d.took), formatThousands(edits/d.took.Seconds()), formatDuration(d.cpuUsed)),
-			budget: "≤ 60 s", met: d.took <= time.Minute},
+		atMost(row{operation: opReopen, ours: fmt.Sprintf("%s edits in %s", formatThousands(edits), formatDuration(openTime))},
+			openTime, scaled(3*time.Second, share), scaled(time.Second, share), formatDuration),
+		atMost(row{operation: opCatchUp, ours: fmt.Sprintf("%s edits in %s: %s/s; %s total CPU time", formatThousands(edits), formatDuration(d.took), formatThousands(edits/d.took.Seconds()), formatDuration(d.cpuUsed))},
+			d.took, scaled(30*time.Second, share), scaled(10*time.Second, share), formatDuration),
 		{operation: opCatchUpRead, clients: 1, ours: d.reads.String()},
-		{operation: opCatchUpWrite, clients: 1, ours: d.writes.String()},
+		writes,
 	} {
 		if o.selected(r.operation) {
 			o.add(r)

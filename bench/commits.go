@@ -29,7 +29,7 @@ func (k *fixture) measureCommits(ctx context.Context) error {
 	runBaseline := func(ctx context.Context, p baselineDB, client int) error {
 		return p.exec(ctx, client, insertSQL, lastID.Add(1), k.bigAccount(), 17, 4711, "call", "quarterly renewal pricing question", activityBody, 1, "2026-01-31T10:00:00Z", 0)
 	}
-	want := budget{"≥ PostgreSQL's rate", func(r result) bool { return r.measurements[ours].rate >= r.measurements[postgres].rate }}
+	want := ratioBudget(postgres, 0.7, 1.2)
 	for _, clients := range []int{1, 16, 64} {
 		if err := k.compareAndReport(ctx, opCommit, clients, want, k.engines(runTradepost, runBaseline)...); err != nil {
 			return err

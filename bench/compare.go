@@ -24,7 +24,8 @@ type engine struct {
 
 // Engine names.
 const (
-	ours        = "ours"
+	ours        = "Tradepost"
+	bestPeer    = "best peer" // the fastest other engine of each round
 	sqliteDB    = "SQLite"
 	postgres    = "PostgreSQL"
 	bareHandler = "bare handler"
@@ -45,7 +46,7 @@ func (f measurement) String() string {
 // A result is the outcome of a comparison.
 type result struct {
 	measurements map[string]measurement // medians over rounds
-	ratio        float64                // median over rounds of our rate divided by the best other rate; 0 if there is no other engine
+	ratios       map[string]float64     // median over rounds of our rate divided by the rate of a peer, or of bestPeer
 }
 
 // compare runs each engine in turn, for the configured number of rounds. The first engine must be
@@ -60,29 +61,30 @@ func (b *bench) compare(ctx context.Context, operation string, clients int, engi
 		return result{}, b.profileEngine(ctx, operation, clients, engines[0])
 	}
 	rounds := map[string][]measurement{}
-	var ratios []float64
+	ratios := map[string][]float64{}
 	for n := range b.rounds {
-		best := 0.0
 		for _, eng := range engines {
 			f, err := runClosedLoop(ctx, eng, clients, b.roundDuration)
 			if err != nil {
 				return result{}, fmt.Errorf("%s: %s: %w", operation, eng.name, err)
 			}
 			rounds[eng.name] = append(rounds[eng.name], f)
-			if eng.name != ours {
-				best = max(best, f.rate)
-			}
+		}
+		rate, best := rounds[engines[0].name][n].rate, 0.0
+		for _, peer := range engines[1:] {
+			ratios[peer.name] = append(ratios[peer.name], rate/rounds[peer.name][n].rate)
+			best = max(best, rounds[peer.name][n].rate)
 		}
 		if best > 0 {
-			ratios = append(ratios, rounds[engines[0].name][n].rate/best)
+			ratios[bestPeer] = append(ratios[bestPeer], rate/best)
 		}
 	}
-	r := result{measurements: map[string]measurement{}}
+	r := result{measurements: map[string]measurement{}, ratios: map[string]float64{}}
 	for name, list := range rounds {
 		r.measurements[name] = medianMeasurement(list)
 	}
-	if len(ratios) > 0 {
-		r.ratio = median(ratios)
+	for name, list := range ratios {
+		r.ratios[name] = median(list)
 	}
 	return r, nil
 }
@@ -188,15 +190,38 @@ func profileTo(path string) (stop func() error, err error) {
 	return func() error { pprof.StopCPUProfile(); return f.Close() }, nil
 }
 
-// A budget is the performance target for an operation.
-type budget struct {
-	text string
-	met  func(result) bool
-}
+// A budget fills in the performance targets of a comparison's row. It is nil if there are none.
+type budget func(row, result) row
 
 // p50Budget returns a budget that requires a p50 of at most d.
 func p50Budget(d time.Duration) budget {
-	return budget{"p50 ≤ " + formatDuration(d), func(r result) bool { return r.measurements[ours].p50 <= d }}
+	return func(out row, r result) row {
+		out.budget, out.met = "p50 ≤ "+formatDuration(d), r.measurements[ours].p50 <= d
+		return out
+	}
+}
+
+// latencyBudget returns a budget with a required p50 and a goal.
+func latencyBudget(required, goal time.Duration) budget {
+	return func(out row, r result) row {
+		return atMost(out, r.measurements[ours].p50, required, goal, formatDuration)
+	}
+}
+
+// ratioBudget returns a budget for our rate as a multiple of a peer's. A goal of 0 means none. The budget
+// is not met if the peer did not run.
+func ratioBudget(peer string, required, goal float64) budget {
+	return func(out row, r result) row {
+		ratio, ran := r.ratios[peer]
+		out = atLeast(out, ratio, required, goal, func(v float64) string { return fmt.Sprintf("%.2g × %s", v, peer) })
+		if goal == 0 {
+			out.goal = ""
+		}
+		if out.ratio = formatNumber(ratio); !ran {
+			out.ratio = peer + " did not run"
+		}
+		return out
+	}
 }
 
 // compareAndReport runs a comparison, if the operation is selected, and adds its row to the results.
@@ -208,21 +233,15 @@ func (b *bench) compareAndReport(ctx context.Context, operation string, clients 
 	if err != nil {
 		return err
 	}
-	out := row{operation: operation, clients: clients, budget: want.text, met: want.met != nil && want.met(r)}
-	for name, f := range r.measurements {
-		switch name {
-		case ours:
-			out.ours = f.String()
-		case sqliteDB:
-			out.sqlite = f.String()
-		case postgres:
-			out.postgres = f.String()
-		case bareHandler, noAudit, unencrypted:
-			out.sqlite = "(" + name + ") " + f.String()
-		}
+	out := row{operation: operation, clients: clients, ours: r.measurements[ours].String()}
+	for _, peer := range engines[1:] {
+		out.peers = append(out.peers, fmt.Sprintf("%s: %s", peer.name, r.measurements[peer.name]))
 	}
-	if r.ratio > 0 {
-		out.ratio = formatNumber(r.ratio)
+	if ratio, ok := r.ratios[bestPeer]; ok {
+		out.ratio = formatNumber(ratio)
+	}
+	if want != nil {
+		out = want(out, r)
 	}
 	b.add(out)
 	return nil

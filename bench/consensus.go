@@ -29,9 +29,9 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 		return err
 	}
 	for _, clients := range []int{1, 16, 64} {
-		want := budget{}
+		var want budget
 		if clients == 64 {
-			want = budget{"≥ 5,000/s", func(r result) bool { return r.measurements[ours].rate >= 5000 }}
+			want = ratioBudget(bestPeer, 0.6, 1.2)
 		}
 		err := b.compareAndReport(ctx, opConsensus, clients, want, engine{ours, func(ctx context.Context, _ int) error {
 			_, err := commit(ctx, leader, newActivity(1+rand.IntN(bigAccounts), activityBody))

@@ -121,8 +121,8 @@ func (eb *encryptionBench) measureBootstraps(ctx context.Context, b *bench, reco
 		rate := func(d time.Duration) string {
 			return fmt.Sprintf("%s records/s, %s", formatThousands(float64(records)/d.Seconds()), formatDuration(d))
 		}
-		b.add(row{operation: opEncryptedBootstrap, clients: 1, ours: rate(encryptedTime), sqlite: "(" + unencrypted + ") " + rate(unencryptedTime), ratio: formatNumber(float64(unencryptedTime) / float64(encryptedTime)),
-			budget: encryptionBudget.text, met: unencryptedTime >= encryptedTime*9/10})
+		b.add(row{operation: opEncryptedBootstrap, clients: 1, ours: rate(encryptedTime), peers: []string{unencrypted + ": " + rate(unencryptedTime)}, ratio: formatNumber(float64(unencryptedTime) / float64(encryptedTime)),
+			budget: "≥ 0.9 × " + unencrypted, met: unencryptedTime >= encryptedTime*9/10})
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (eb *encryptionBench) bootstrap(ctx context.Context, site string, encrypted
 	return m, time.Since(began), err
 }
 
-var encryptionBudget = budget{"≥ 0.9 of the unencrypted rate", func(r result) bool { return r.ratio >= 0.9 }}
+var encryptionBudget = ratioBudget(unencrypted, 0.9, 0)
 
 // compareReplicas alternates between the two replicas in many short rounds, because the difference between
 // them is smaller than the machine's variation from second to second.

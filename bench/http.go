@@ -55,7 +55,7 @@ func (k *fixture) measureHTTPPointReads(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, stopBare()) }()
-	want := budget{"≥ 0.6 of a bare handler", func(r result) bool { return r.ratio >= 0.6 }}
+	want := ratioBudget(bareHandler, 0.6, 0.8)
 	for _, clients := range []int{1, 16} {
 		apiClients, err := dialRaw(apiAddr, clients)
 		if err != nil {

@@ -68,7 +68,11 @@ func (k *fixture) measureReports(ctx context.Context, want expectedTotals) error
 			n, err := db.query(ctx, client, rc.sql, nil)
 			return checkRowCount(n, rc.want.rows, err)
 		}
-		if err := k.compareAndReport(ctx, rc.warmOperation, 1, p50Budget(rc.budget), k.engines(runTradepost, runBaseline)...); err != nil {
+		limits := p50Budget(rc.budget)
+		if rc.warmOperation == opMonth {
+			limits = latencyBudget(scaled(rc.budget, k.scale), scaled(rc.budget/2, k.scale))
+		}
+		if err := k.compareAndReport(ctx, rc.warmOperation, 1, limits, k.engines(runTradepost, runBaseline)...); err != nil {
 			return err
 		}
 		if err := k.measureCold(ctx, rc); err != nil {
@@ -160,7 +164,11 @@ func (k *fixture) measureCold(ctx context.Context, rc reportCase) error {
 		}
 		times = append(times, time.Since(began))
 	}
-	k.add(row{operation: rc.coldOperation, clients: 1, ours: "p50 " + formatDuration(median(times))})
+	out := row{operation: rc.coldOperation, clients: 1, ours: "p50 " + formatDuration(median(times))}
+	if rc.coldOperation == opMonthCold {
+		out = atMost(out, median(times), scaled(50*time.Millisecond, k.scale), scaled(10*time.Millisecond, k.scale), formatDuration)
+	}
+	k.add(out)
 	return nil
 }
 

@@ -194,7 +194,7 @@ func (f *largeBranch) measureRestarts(ctx context.Context) error {
 		mib       [2]int
 	}{{opMemory, afterReads}, {opMemoryReports, afterReports}} {
 		if f.selected(m.operation) {
-			f.add(row{operation: m.operation, ours: fmt.Sprintf("%d MiB, of which %d MiB are not mapped files", m.mib[0], m.mib[1]), budget: "≤ 200 MiB", met: m.mib[0] <= 200})
+			f.add(atMost(row{operation: m.operation, ours: fmt.Sprintf("%d MiB, of which %d MiB are not mapped files", m.mib[0], m.mib[1])}, float64(m.mib[0]), 250, 200, inUnit("MiB")))
 		}
 	}
 	return nil

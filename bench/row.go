@@ -7,33 +7,64 @@ import (
 	"time"
 )
 
-// A row is one line of the result table. The field ours holds Tradepost's result, and ratio compares it
-// with the best baseline database.
+// A row is one line of the result table.
 type row struct {
 	operation string
 	clients   int
-	ours      string
-	sqlite    string
-	postgres  string
+	ours      string   // Tradepost's result
+	peers     []string // the results that it is compared with, each as "name: result"
 	ratio     string
-	budget    string // performance target; "" if there is none
+	budget    string // the required figure; "" if there is none
 	met       bool
+	goal      string // the figure to aim for beyond the required one; "" if there is none
+	goalMet   bool
 }
 
-const tableHeader = "| operation | clients | ours | SQLite | PostgreSQL | ours : best peer | budget | met |\n|---|---|---|---|---|---|---|---|\n"
+const tableHeader = "| operation | clients | Tradepost | compared with | ratio | required | goal |\n|---|--:|---|---|--:|---|---|\n"
 
 // String formats the row as a line of a Markdown table.
 func (r row) String() string {
-	met := "-"
-	if r.budget != "" {
-		met = map[bool]string{true: "yes", false: "**no**"}[r.met]
-	}
-	clients := "-"
+	clients := ""
 	if r.clients > 0 {
 		clients = fmt.Sprint(r.clients)
 	}
-	cells := []string{r.operation, clients, r.ours, cmp.Or(r.sqlite, "-"), cmp.Or(r.postgres, "-"), cmp.Or(r.ratio, "-"), cmp.Or(r.budget, "-"), met}
-	return "| " + strings.Join(cells, " | ") + " |"
+	cells := []string{r.operation, clients, r.ours, strings.Join(r.peers, "<br>"), r.ratio, verdict(r.budget, r.met), verdict(r.goal, r.goalMet)}
+	return "| " + strings.Join(mapSlice(cells, func(c string) string { return cmp.Or(c, "-") }), " | ") + " |"
+}
+
+// verdict says whether a target is met. It returns "" if there is no target.
+func verdict(target string, met bool) string {
+	switch {
+	case target == "":
+		return ""
+	case met:
+		return "met: " + target
+	}
+	return "NOT MET: " + target
+}
+
+// atMost returns r with upper limits on its figure v.
+func atMost[V cmp.Ordered](r row, v, required, goal V, format func(V) string) row {
+	r.budget, r.met = "≤ "+format(required), v <= required
+	r.goal, r.goalMet = "≤ "+format(goal), v <= goal
+	return r
+}
+
+// atLeast returns r with lower limits on its figure v.
+func atLeast(r row, v, required, goal float64, format func(float64) string) row {
+	r.budget, r.met = "≥ "+format(required), v >= required
+	r.goal, r.goalMet = "≥ "+format(goal), v >= goal
+	return r
+}
+
+// inUnit returns a function that formats a whole number with a unit.
+func inUnit(unit string) func(float64) string {
+	return func(v float64) string { return formatThousands(v) + " " + unit }
+}
+
+// scaled returns the share of a time limit that applies to a fraction of the full workload.
+func scaled(limit time.Duration, fraction float64) time.Duration {
+	return time.Duration(float64(limit) * fraction)
 }
 
 // markdown formats all results as Markdown.

@@ -31,10 +31,11 @@ func (b *bench) measureSecurity(ctx context.Context) error {
 		return err
 	}
 	passwords := auth.NewPasswords()
-	want := budget{"50 to 150 ms", func(r result) bool {
+	want := func(out row, r result) row {
 		p50 := r.measurements[ours].p50
-		return p50 >= 50*time.Millisecond && p50 <= 150*time.Millisecond
-	}}
+		out.budget, out.met = "50 to 150 ms", p50 >= 50*time.Millisecond && p50 <= 150*time.Millisecond
+		return out
+	}
 	err := b.compareAndReport(ctx, opPassword, 1, want, engine{ours, func(ctx context.Context, _ int) error {
 		_, err := passwords.Hash(ctx, "gravel umbrella sonata")
 		return err

@@ -83,8 +83,12 @@ func (f *largeBranch) measureBatches(ctx context.Context, operation string, batc
 	if batchSize == 1 {
 		budgetBytes, label = 150, "alone"
 	}
-	f.add(row{operation: operation + ", " + label, ours: fmt.Sprintf("%d B (%d B of TLS in %.2f segments); upstream %d B", t.down.wireBytes()/n, t.down.bytes/n, float64(t.down.segments)/float64(n), t.up.wireBytes()/n),
-		budget: fmt.Sprintf("≤ %d B", budgetBytes), met: t.down.wireBytes()/n <= budgetBytes})
+	out := row{operation: operation + ", " + label, ours: fmt.Sprintf("%d B (%d B of TLS in %.2f segments); upstream %d B", t.down.wireBytes()/n, t.down.bytes/n, float64(t.down.segments)/float64(n), t.up.wireBytes()/n),
+		budget: fmt.Sprintf("≤ %d B", budgetBytes), met: t.down.wireBytes()/n <= budgetBytes}
+	if operation == opWireField && batchSize == 1 {
+		out = atMost(out, float64(t.down.wireBytes()/n), 150, 120, inUnit("B"))
+	}
+	f.add(out)
 	return nil
 }
 
@@ -151,7 +155,7 @@ func (f *largeBranch) measureIdle(ctx context.Context) error {
 		return err
 	}
 	t, s := f.link.read().minus(before), time.Since(began).Seconds()
-	down := float64(t.down.wireBytes()) / s
-	f.add(row{operation: opIdle, ours: fmt.Sprintf("%.1f B/s; upstream %.1f B/s, over %.0f s without gossip", down, float64(t.up.wireBytes())/s, s), budget: "≤ 15 B/s", met: down <= 15})
+	down, up := float64(t.down.wireBytes())/s, float64(t.up.wireBytes())/s
+	f.add(atMost(row{operation: opIdle, ours: fmt.Sprintf("%.1f B/s; upstream %.1f B/s, over %.0f s without gossip", down, up, s)}, max(down, up), 30, 15, inUnit("B/s each way")))
 	return nil
 }
