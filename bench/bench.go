@@ -75,7 +75,7 @@ func run(ctx context.Context, o options) (_ *bench, err error) {
 	for _, line := range b.machine {
 		fmt.Println(line)
 	}
-	for _, s := range []section{localOperations, security, largeAuditLog, consensus, wanLatency, branch, importing, catchUp, digestCost, repairs, diskEncryption, scraping, histories, planning} {
+	for _, s := range []section{localOperations, security, largeAuditLog, creating, consensus, wanLatency, branch, importing, catchUp, digestCost, repairs, diskEncryption, scraping, histories, planning} {
 		if !b.anySelected(s.operations) {
 			continue
 		}

@@ -21,7 +21,7 @@ func TestQuick(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := b.markdown()
-	for _, s := range []section{localOperations, security, largeAuditLog, consensus, wanLatency, branch, importing, catchUp, digestCost, repairs, diskEncryption, scraping, histories} {
+	for _, s := range []section{localOperations, security, largeAuditLog, creating, consensus, wanLatency, branch, importing, catchUp, digestCost, repairs, diskEncryption, scraping, histories} {
 		for _, op := range s.operations {
 			if !strings.Contains(text, "| "+op) {
 				t.Errorf("no row for %q", op)

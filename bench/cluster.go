@@ -28,9 +28,10 @@ const headOffice = "head-office"
 // A cluster runs masters and replicas in this process, each in its own directory. They are initialized and
 // joined in the same way as standalone nodes.
 type cluster struct {
-	dir     string
-	wan     *simnet.Network // the simulated WAN, or nil to use loopback TCP
-	members []*member
+	dir       string
+	wan       *simnet.Network // the simulated WAN, or nil to use loopback TCP
+	serveHTTP bool            // the nodes serve the HTTP API on loopback TCP, and keep an audit log
+	members   []*member
 }
 
 // A member is a running node.
@@ -44,7 +45,7 @@ type member struct {
 
 // env returns a node's environment on a host of the simulated WAN, or on this machine if h is nil.
 func (c *cluster) env(h *simnet.Host) config.Env {
-	env := config.Env{NoHTTP: true, Logger: slog.New(slog.DiscardHandler)}
+	env := config.Env{NoHTTP: !c.serveHTTP, Logger: slog.New(slog.DiscardHandler)}
 	if h == nil {
 		return env
 	}
