@@ -69,12 +69,7 @@ func (c *cluster) settings(name string) (s config.Settings, err error) {
 		return s, nil
 	}
 	for _, addr := range []*string{&s.Listen.Sync, &s.Listen.Raft} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return s, err
-		}
-		*addr = l.Addr().String()
-		if err := l.Close(); err != nil {
+		if *addr, err = freeAddr(); err != nil {
 			return s, err
 		}
 	}

@@ -28,16 +28,25 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 	if _, err := fill(ctx, leader, smallData().linkTargets(true)); err != nil {
 		return err
 	}
+	engines := []engine{{ours, func(ctx context.Context, _ int) error {
+		_, err := commit(ctx, leader, newActivity(1+rand.IntN(bigAccounts), activityBody))
+		return err
+	}}}
+	peer, err := startEtcd(ctx, dir)
+	if err := b.skipIfMissing(err, etcd, "etcd from conda-forge or etcd-server from Debian"); err != nil {
+		return err
+	}
+	if peer != nil {
+		defer func() { err = errors.Join(err, peer.checkKeys(ctx), peer.close()) }()
+		engines = append(engines, engine{etcd, peer.put})
+		b.note("etcd %s runs as three processes, and its Go client sends puts of 250 B to the leader over gRPC. The masters run in the benchmark's process and are called directly.", peer.version)
+	}
 	for _, clients := range []int{1, 16, 64} {
 		var want budget
 		if clients == 64 {
-			want = ratioBudget(bestPeer, 0.6, 1.2)
+			want = ratioBudget(etcd, 0.6, 1.2)
 		}
-		err := b.compareAndReport(ctx, opConsensus, clients, want, engine{ours, func(ctx context.Context, _ int) error {
-			_, err := commit(ctx, leader, newActivity(1+rand.IntN(bigAccounts), activityBody))
-			return err
-		}})
-		if err != nil {
+		if err := b.compareAndReport(ctx, opConsensus, clients, want, engines...); err != nil {
 			return err
 		}
 	}
