@@ -26,7 +26,7 @@ SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Clone|Feed|FSM|Grants|Intake|Outcom
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
-.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
+.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
 
 all: require-go require-node check test
 
@@ -170,6 +170,10 @@ sim:
 
 bench:
 	cd bench && $(GO) run . $(BENCHFLAGS)
+
+# Compares the main operations with their peers on less data. It fails on errors, but not on a missed target.
+bench-quick:
+	cd bench && $(GO) run . -main $(BENCHFLAGS)
 
 # Measures the web app's response times against a node with 500,000 records. The first run loads the data.
 bench-web: web

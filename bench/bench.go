@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 )
 
@@ -35,6 +36,16 @@ type options struct {
 func fullOptions() options {
 	return options{rounds: 3, roundDuration: 700 * time.Millisecond, scale: 1, accounts: 100_000, nodeRecords: 500_000, backlog: 100_000, importRows: 100_000, auditEntries: 10_000_000, replicas: 200,
 		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, seeds: 100, sites: 1000}
+}
+
+// mainOptions selects the main rows, and shrinks the data so that they finish within three minutes on two
+// cores. Time limits that depend on the amount of data shrink in proportion.
+func mainOptions() options {
+	o := fullOptions()
+	operations := []string{opCommit, opCreateHTTP, opConsensus, opListIndexed, opListUnindexed, opList, opPage, opPointHTTP, opMonth, opMonthCold, opBootstrap, opReopen, opCatchUp, opCatchUpWrite}
+	o.only = regexp.MustCompile("^(" + strings.Join(mapSlice(operations, regexp.QuoteMeta), "|") + ")$")
+	o.roundDuration, o.scale, o.accounts, o.nodeRecords, o.backlog = 300*time.Millisecond, 0.2, 20_000, 50_000, 10_000
+	return o
 }
 
 func smokeOptions() options {

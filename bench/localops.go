@@ -30,6 +30,7 @@ type sizes struct{ contacts, orders, bigAccounts int }
 
 func (b *bench) measureLocalOperations(ctx context.Context) (err error) {
 	d := makeData(42, b.scale, b.accounts)
+	b.note("the data set has %s accounts and %s order lines", formatThousands(float64(len(d.accounts)-1)), formatThousands(float64(len(d.lines)-1)))
 	k := &fixture{bench: b, size: sizes{contacts: len(d.contacts) - 1, orders: len(d.orders) - 1, bigAccounts: bigAccounts}}
 	if k.branch, err = b.makeBranch(d); err != nil {
 		return err

@@ -1,7 +1,7 @@
 // Command bench compares Tradepost with SQLite and PostgreSQL on the same data set in a single run, and
 // prints each operation with its performance budget.
 //
-//	go run . [-only regexp] [-rounds n] [-quick] [-records n] [-backlog n] [-markdown FILE] [-profile DIR]
+//	go run . [-main] [-quick] [-only regexp] [-rounds n] [-records n] [-backlog n] [-profile DIR]
 //	go run . -office DIR [-records n]
 //
 // The second form measures nothing. It serves a node with the sample company's records for the web app's
@@ -17,12 +17,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"regexp"
 	"syscall"
 )
@@ -32,55 +32,49 @@ func main() {
 		return
 	}
 	o := fullOptions()
-	flag.IntVar(&o.nodeRecords, "records", o.nodeRecords, "number of records on the node that is bootstrapped and restarted")
-	flag.IntVar(&o.backlog, "backlog", o.backlog, "number of edits that a branch queues during 72 hours offline")
-	only := flag.String("only", "", "measure only the operations that match this regular `expression`")
+	mainRows := flag.Bool("main", false, "measure only the main rows, on less data")
 	quick := flag.Bool("quick", false, "smoke test with tiny data and short rounds; the timings are not meaningful")
-	rounds := flag.Int("rounds", o.rounds, "number of rounds per comparison; results are medians over the rounds")
-	markdown := flag.String("markdown", "", "also write the result to this `file`")
+	only := flag.String("only", "", "measure only the operations that match this regular `expression`")
+	rounds := flag.Int("rounds", 0, fmt.Sprintf("number of rounds per comparison; results are medians over the rounds (default %d)", o.rounds))
+	records := flag.Int("records", 0, fmt.Sprintf("number of records on the node that is bootstrapped and restarted (default %d)", o.nodeRecords))
+	backlog := flag.Int("backlog", 0, fmt.Sprintf("number of edits that a branch queues during 72 hours offline (default %d)", o.backlog))
 	profile := flag.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`, and report no timings")
 	office := flag.String("office", "", "serve a node with -records sample records from this `directory` instead of running benchmarks")
 	flag.Parse()
+	if *mainRows {
+		o = mainOptions()
+	}
+	selection := o.only
 	if *quick {
-		o = smokeOptions() // the size flags apply only to a full run
+		o = smokeOptions()
 	}
 	var err error
-	if o.only, err = regexp.Compile(*only); err != nil || *rounds < 1 || flag.NArg() > 0 {
-		fmt.Fprintln(os.Stderr, "bench: -only must be a regular expression, -rounds must be at least 1, and positional arguments are not allowed:", err)
+	if *only != "" {
+		selection, err = regexp.Compile(*only)
+	}
+	if err != nil || min(*rounds, *records, *backlog) < 0 || flag.NArg() > 0 {
+		fmt.Fprintln(os.Stderr, "bench: -only must be a regular expression, numbers must be positive, and positional arguments are not allowed")
 		os.Exit(2)
 	}
-	o.rounds, o.profileDir = *rounds, *profile
+	o.only, o.profileDir = selection, *profile
+	o.rounds, o.nodeRecords, o.backlog = cmp.Or(*rounds, o.rounds), cmp.Or(*records, o.nodeRecords), cmp.Or(*backlog, o.backlog)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
 	if *office != "" {
-		if err := serveSampleNode(ctx, *office, o.nodeRecords); err != nil {
-			fmt.Fprintln(os.Stderr, "bench:", err)
-			stop()
-			os.Exit(1)
-		}
-		return
+		err = serveSampleNode(ctx, *office, o.nodeRecords)
+	} else {
+		err = runAndReport(ctx, o)
 	}
-	if err := runAndReport(ctx, o, *markdown); err != nil {
+	if stop(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
-		stop()
 		os.Exit(1)
 	}
 }
 
-// runAndReport runs the benchmarks and prints the result table. If markdown is not empty, it also writes
-// the table to that file.
-func runAndReport(ctx context.Context, o options, markdown string) error {
+// runAndReport runs the benchmarks and prints which targets they meet. A missed target is not an error.
+func runAndReport(ctx context.Context, o options) error {
 	b, err := run(ctx, o)
-	if err != nil {
-		return err
+	if b != nil {
+		fmt.Print("\n", b.verdicts())
 	}
-	text := b.markdown()
-	fmt.Print("\n", text)
-	if markdown == "" {
-		return nil
-	}
-	if err := os.MkdirAll(filepath.Dir(markdown), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(markdown, []byte(text), 0o644)
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"text/tabwriter"
 	"time"
 )
 
@@ -65,6 +66,28 @@ func inUnit(unit string) func(float64) string {
 // scaled returns the share of a time limit that applies to a fraction of the full workload.
 func scaled(limit time.Duration, fraction float64) time.Duration {
 	return time.Duration(float64(limit) * fraction)
+}
+
+// verdicts formats the rows that have a required figure as a table for a terminal.
+func (b *bench) verdicts() string {
+	var out strings.Builder
+	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "STATUS\tREQUIRED\tRATIO\tRESULT\tCLIENTS\tOPERATION")
+	var met, all int
+	for _, r := range b.rows {
+		if r.budget == "" {
+			continue
+		}
+		status := "NOT MET"
+		if all++; r.met {
+			status, met = "met", met+1
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n", status, r.budget, cmp.Or(r.ratio, "-"), r.ours, max(r.clients, 1), r.operation)
+	}
+	if _ = w.Flush(); all == 0 { // a strings.Builder does not fail
+		return ""
+	}
+	return fmt.Sprintf("%s\n%d of %d required figures are met.\n", &out, met, all)
 }
 
 // markdown formats all results as Markdown.
