@@ -168,8 +168,9 @@ sim:
 	$(GOTEST) -count 1 -v -timeout 3h -run 'TestSeeds|TestFixedSeeds' ./test/sim -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
 	$(GOTEST) -count 1 -timeout 3h -run TestHistories ./test/clustertest -seed $(or $(SEED),1) -seeds $(or $(HISTORIES),20)
 
+# Rewrites bench/results and the tables that quote it. SECTIONS=local,catchup refreshes only those; see bench/README.md.
 bench:
-	cd bench && $(GO) run . $(BENCHFLAGS)
+	cd bench && $(GO) run . -publish .. -sections "$(SECTIONS)" $(BENCHFLAGS)
 
 # Compares the main operations with their peers on less data. It fails on errors, but not on a missed target.
 bench-quick:

@@ -19,7 +19,7 @@ const (
 )
 
 // largeAuditLog measures the audit log of a branch with 5,000 customers after years of use.
-var largeAuditLog = section{operations: []string{opLogVerify, opLogBytes}, measure: (*bench).measureLargeAuditLog}
+var largeAuditLog = section{name: "audit", title: "Audit log", operations: []string{opLogVerify, opLogBytes}, measure: (*bench).measureLargeAuditLog}
 
 // newSigner returns a signer for audit log tree heads and the matching verifiers.
 func newSigner() (note.Signer, note.Verifiers, error) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,6 +15,8 @@ import (
 // options selects the operations to measure and the size of each workload.
 type options struct {
 	only          *regexp.Regexp // operations to measure
+	sections      []section      // sections to measure; nil means all
+	root          string         // if set, the run updates the results page in the repository at this path
 	profileDir    string         // if set, the run writes CPU profiles of Tradepost there instead of results
 	rounds        int            // rounds per comparison
 	roundDuration time.Duration  // how long one engine runs in a round
@@ -53,48 +56,90 @@ func smokeOptions() options {
 		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, seeds: 2, sites: 100}
 }
 
-// A bench holds the options and results of one benchmark run.
+// A bench holds the options and results of one section.
 type bench struct {
 	options
-	dir     string // temporary directory for all files of the run
-	machine []string
-	notes   []string
-	rows    []row
+	dir   string // temporary directory for all files of the section
+	notes []string
+	rows  []row
+	plots []plot
 }
 
 // A section is a group of related benchmarks. It runs if any of its operations is selected.
 type section struct {
+	name       string // its name in the -sections flag
+	title      string // its heading on the results page
 	operations []string
 	measure    func(*bench, context.Context) error
 }
 
-func run(ctx context.Context, o options) (_ *bench, err error) {
-	b := &bench{options: o}
-	if b.only == nil {
-		b.only = regexp.MustCompile("")
+// sections lists all sections in the order of the results page.
+var sections = []section{localOperations, creating, consensus, wanLatency, branch, catchUp, digestCost, importing, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
+
+func sectionNames() string {
+	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")
+}
+
+// parseSections returns the sections in a comma-separated list of names.
+func parseSections(names string) (list []section, err error) {
+	for name := range strings.SplitSeq(names, ",") {
+		i := slices.IndexFunc(sections, func(s section) bool { return s.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("there is no section %q: choose from %s", name, sectionNames())
+		}
+		list = append(list, sections[i])
 	}
-	if b.dir, err = os.MkdirTemp("", "tradepost-bench-"); err != nil {
-		return nil, err
+	return list, nil
+}
+
+// run measures the selected sections and returns their rows. A section that fails keeps its old results on
+// the page, and does not stop the others.
+func run(ctx context.Context, o options) (rows []row, err error) {
+	if o.only == nil {
+		o.only = regexp.MustCompile("")
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	if err := os.Chmod(b.dir, 0o711); err != nil { // the postgres user must be able to reach its subdirectory
-		return nil, err
+	if o.sections == nil {
+		o.sections = sections
 	}
-	if b.machine, err = describeMachine(b.dir); err != nil {
-		return nil, err
-	}
-	for _, line := range b.machine {
-		fmt.Println(line)
-	}
-	for _, s := range []section{localOperations, security, largeAuditLog, creating, consensus, wanLatency, branch, importing, catchUp, digestCost, repairs, diskEncryption, scraping, histories, planning} {
+	var errs []error
+	for _, s := range o.sections {
+		b := &bench{options: o}
 		if !b.anySelected(s.operations) {
 			continue
 		}
-		if err := s.measure(b, ctx); err != nil {
-			return nil, err
+		fmt.Printf("\n## %s\n", s.title)
+		began := time.Now()
+		err := b.measure(ctx, s)
+		if err == nil && o.root != "" {
+			err = b.publish(o.root, s)
+		}
+		if err != nil {
+			fmt.Println("failed:", err)
+			errs = append(errs, fmt.Errorf("section %s: %w", s.name, err))
+		}
+		fmt.Printf("section %s took %s\n", s.name, formatDuration(time.Since(began)))
+		if rows = append(rows, b.rows...); ctx.Err() != nil {
+			break
 		}
 	}
-	return b, nil
+	return rows, errors.Join(append(errs, ctx.Err())...)
+}
+
+// measure runs a section in a temporary directory.
+func (b *bench) measure(ctx context.Context, s section) (err error) {
+	if b.dir, err = os.MkdirTemp("", "tradepost-bench-"); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
+	if err := os.Chmod(b.dir, 0o711); err != nil { // the postgres user must be able to reach its subdirectory
+		return err
+	}
+	machine, err := describeMachine(b.dir)
+	if err != nil {
+		return err
+	}
+	b.note("%s; comparisons are medians of %d rounds of %v", strings.Join(machine, "; "), b.rounds, b.roundDuration)
+	return s.measure(b, ctx)
 }
 
 func (b *bench) selected(operation string) bool { return b.only.MatchString(operation) }

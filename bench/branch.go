@@ -19,6 +19,8 @@ const opBootstrap = "bootstrap of an empty replica over loopback"
 
 // branch measures one large replica: bootstrap, replication traffic and restart.
 var branch = section{
+	name:       "node",
+	title:      "Bootstrap, traffic and memory",
 	operations: []string{opBootstrap, opWireField, opWireActivity, opIdle, opRestart, opMemory, opMemoryReports},
 	measure:    (*bench).measureBranch,
 }

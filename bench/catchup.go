@@ -26,7 +26,7 @@ const (
 )
 
 // catchUp measures a branch that reconnects with a large backlog of edits.
-var catchUp = section{operations: []string{opReopen, opCatchUp, opCatchUpRead, opCatchUpWrite}, measure: (*bench).measureCatchUp}
+var catchUp = section{name: "catchup", title: "Catch-up after an outage", operations: []string{opReopen, opCatchUp, opCatchUpRead, opCatchUpWrite}, measure: (*bench).measureCatchUp}
 
 // offlineDuration is how long the branch is disconnected.
 const offlineDuration = 72 * time.Hour

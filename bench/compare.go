@@ -238,6 +238,9 @@ func (b *bench) compareAndReport(ctx context.Context, operation string, clients 
 	for _, peer := range engines[1:] {
 		out.peers = append(out.peers, fmt.Sprintf("%s: %s", peer.name, r.measurements[peer.name]))
 	}
+	for _, eng := range engines {
+		b.plotComparison(operation, clients, eng.name, r.measurements[eng.name])
+	}
 	if ratio, ok := r.ratios[bestPeer]; ok {
 		out.ratio = formatNumber(ratio)
 	}

@@ -9,7 +9,7 @@ import (
 const opConsensus = "committed write of an activity of 250 B through 3 masters, loopback TCP with TLS, raft-wal"
 
 // consensus measures the time until the masters have committed an edit.
-var consensus = section{operations: []string{opConsensus}, measure: (*bench).measureConsensus}
+var consensus = section{name: "consensus", title: "Three masters", operations: []string{opConsensus}, measure: (*bench).measureConsensus}
 
 func (b *bench) measureConsensus(ctx context.Context) (err error) {
 	dir, err := b.subdir("consensus")

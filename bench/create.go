@@ -20,7 +20,7 @@ const opCreateHTTP = "create over HTTP at a single master, one client, back to b
 // creating compares a create at a single master with the same request at a branch. Both are complete nodes
 // with authentication and an audit log. They belong to different clusters and the branch is offline, so
 // that neither replicates the other's writes while it is timed.
-var creating = section{operations: []string{opCreateHTTP}, measure: (*bench).measureCreates}
+var creating = section{name: "create", title: "Create over HTTP", operations: []string{opCreateHTTP}, measure: (*bench).measureCreates}
 
 func (b *bench) measureCreates(ctx context.Context) (err error) {
 	dir, err := b.subdir("create")

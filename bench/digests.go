@@ -16,7 +16,7 @@ import (
 const opDigestOverhead = "digest maintenance during catch-up, share of CPU time"
 
 // digestCost needs a CPU profile, so it runs a catch-up of its own that is not timed.
-var digestCost = section{operations: []string{opDigestOverhead}, measure: func(b *bench, ctx context.Context) error {
+var digestCost = section{name: "digests", title: "Digests", operations: []string{opDigestOverhead}, measure: func(b *bench, ctx context.Context) error {
 	return b.afterOutage(ctx, "digests", (*outage).measureDigests)
 }}
 

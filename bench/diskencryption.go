@@ -30,6 +30,8 @@ var diskEncryptionOps = []string{opEncryptedBootstrap, opEncryptedCommit, opEncr
 // diskEncryption measures the cost of disk encryption. It compares an encrypted and an unencrypted replica
 // on the same file system.
 var diskEncryption = section{
+	name:       "encryption",
+	title:      "Disk encryption",
 	operations: diskEncryptionOps,
 	measure:    (*bench).measureDiskEncryption,
 }

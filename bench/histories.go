@@ -13,7 +13,7 @@ const opHistories = "simulated histories of 3 masters and 5 replicas, with 300 e
 
 // histories measures the simulator, which must run 1,000 seeds fast enough for a developer to wait for the
 // result.
-var histories = section{operations: []string{opHistories}, measure: (*bench).measureHistories}
+var histories = section{name: "simulator", title: "Simulator", operations: []string{opHistories}, measure: (*bench).measureHistories}
 
 // historiesBudget is the time allowed for 1,000 seeds.
 const historiesBudget = 10 * time.Minute

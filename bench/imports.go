@@ -24,7 +24,7 @@ const (
 )
 
 // importing measures CSV import and export on a replica that runs in a child process.
-var importing = section{operations: []string{opImport, opImportMemory, opExport}, measure: (*bench).measureImport}
+var importing = section{name: "import", title: "Import and export", operations: []string{opImport, opImportMemory, opExport}, measure: (*bench).measureImport}
 
 // flatSpec is the import spec for the file that writeFlatCSV writes. It maps each row to an account, a
 // product, an order and an order line.

@@ -12,6 +12,8 @@ import (
 
 // localOperations compares the local operations of one replica with SQLite and PostgreSQL.
 var localOperations = section{
+	name:  "local",
+	title: "Reads, reports and writes at a replica",
 	operations: []string{opPoint, opPointView, opPointHTTP, opAuditPoint, opAuditList, opAuditBytes, opListIndexed, opListUnindexed, opList, opPage, opSearchName, opSearchShort, opSearchTypo, opSearchPhone, opOverview, opSegment, opRevenue, opMonth, opPipeline,
 		opRevenueCold, opMonthCold, opPipelineCold, opRevenueChanged, opCommit},
 	measure: (*bench).measureLocalOperations,

@@ -1,17 +1,12 @@
-// Command bench compares Tradepost with SQLite and PostgreSQL on the same data set in a single run, and
-// prints each operation with its performance budget.
+// Command bench measures Tradepost and compares it with other databases on the same data in the same run.
+// README.md in this directory describes the sections, the peers and the method.
 //
-//	go run . [-main] [-quick] [-only regexp] [-rounds n] [-records n] [-backlog n] [-profile DIR]
+//	go run . [-sections a,b] [-rounds n] [-publish ROOT]
+//	go run . [-main] [-quick] [-sections a,b] [-only regexp] [-rounds n] [-records n] [-backlog n] [-profile DIR]
 //	go run . -office DIR [-records n]
 //
-// The second form measures nothing. It serves a node with the sample company's records for the web app's
+// The last form measures nothing. It serves a node with the sample company's records for the web app's
 // benchmarks in web/bench, and keeps the directory for the next run.
-//
-// The engines alternate within each round and results are medians over the rounds, so a slowdown of the
-// machine affects all engines alike. Compare the ratios, not the absolute times. SQLite is
-// modernc.org/sqlite in this process (WAL, synchronous=FULL). PostgreSQL runs if Debian's version 15 is
-// installed; it uses a temporary directory and listens only on a Unix socket. Rows from these two are
-// fetched but not decoded, whereas Tradepost's records are decoded.
 //
 // This is a separate module so that the database drivers are not dependencies of the product.
 package main
@@ -19,6 +14,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -31,38 +27,18 @@ func main() {
 	if runIfChild(os.Args) {
 		return
 	}
-	o := fullOptions()
-	mainRows := flag.Bool("main", false, "measure only the main rows, on less data")
-	quick := flag.Bool("quick", false, "smoke test with tiny data and short rounds; the timings are not meaningful")
-	only := flag.String("only", "", "measure only the operations that match this regular `expression`")
-	rounds := flag.Int("rounds", 0, fmt.Sprintf("number of rounds per comparison; results are medians over the rounds (default %d)", o.rounds))
-	records := flag.Int("records", 0, fmt.Sprintf("number of records on the node that is bootstrapped and restarted (default %d)", o.nodeRecords))
-	backlog := flag.Int("backlog", 0, fmt.Sprintf("number of edits that a branch queues during 72 hours offline (default %d)", o.backlog))
-	profile := flag.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`, and report no timings")
-	office := flag.String("office", "", "serve a node with -records sample records from this `directory` instead of running benchmarks")
-	flag.Parse()
-	if *mainRows {
-		o = mainOptions()
-	}
-	selection := o.only
-	if *quick {
-		o = smokeOptions()
-	}
-	var err error
-	if *only != "" {
-		selection, err = regexp.Compile(*only)
-	}
-	if err != nil || min(*rounds, *records, *backlog) < 0 || flag.NArg() > 0 {
-		fmt.Fprintln(os.Stderr, "bench: -only must be a regular expression, numbers must be positive, and positional arguments are not allowed")
+	o, office, err := parseFlags(os.Args[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(2)
 	}
-	o.only, o.profileDir = selection, *profile
-	o.rounds, o.nodeRecords, o.backlog = cmp.Or(*rounds, o.rounds), cmp.Or(*records, o.nodeRecords), cmp.Or(*backlog, o.backlog)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	if *office != "" {
-		err = serveSampleNode(ctx, *office, o.nodeRecords)
+	if office != "" {
+		err = serveSampleNode(ctx, office, o.nodeRecords)
 	} else {
-		err = runAndReport(ctx, o)
+		var rows []row
+		rows, err = run(ctx, o)
+		fmt.Print("\n", verdicts(rows)) // a missed target is not an error
 	}
 	if stop(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -70,11 +46,43 @@ func main() {
 	}
 }
 
-// runAndReport runs the benchmarks and prints which targets they meet. A missed target is not an error.
-func runAndReport(ctx context.Context, o options) error {
-	b, err := run(ctx, o)
-	if b != nil {
-		fmt.Print("\n", b.verdicts())
+// parseFlags returns the options of a run, and the value of -office.
+func parseFlags(args []string) (o options, office string, err error) {
+	o = fullOptions()
+	f := flag.NewFlagSet("bench", flag.ExitOnError)
+	mainRows := f.Bool("main", false, "measure only the main rows, on less data")
+	quick := f.Bool("quick", false, "smoke test with tiny data and short rounds; the timings are not meaningful")
+	names := f.String("sections", "", "measure only the sections in this comma-separated `list`: "+sectionNames())
+	only := f.String("only", "", "measure only the operations that match this regular `expression`")
+	rounds := f.Uint("rounds", 0, fmt.Sprintf("number of rounds per comparison; results are medians over the rounds (default %d)", o.rounds))
+	records := f.Uint("records", 0, fmt.Sprintf("number of records on the node that is bootstrapped and restarted (default %d)", o.nodeRecords))
+	backlog := f.Uint("backlog", 0, fmt.Sprintf("number of edits that a branch queues during 72 hours offline (default %d)", o.backlog))
+	root := f.String("publish", "", "replace the measured sections on the results page of the repository in this `directory`")
+	profile := f.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`, and report no timings")
+	f.StringVar(&office, "office", "", "serve a node with -records sample records from this `directory` instead of running benchmarks")
+	_ = f.Parse(args) // exits on an error
+	if f.NArg() > 0 {
+		return o, "", fmt.Errorf("unexpected argument %q: see -help", f.Arg(0))
 	}
-	return err
+	if *root != "" && (*mainRows || *quick || *only != "" || *profile != "" || *records > 0 || *backlog > 0) {
+		return o, "", errors.New("the results page takes only whole sections at full size: with -publish, use only -sections and -rounds")
+	}
+	if *mainRows {
+		o = mainOptions()
+	}
+	if selection := o.only; *quick {
+		o = smokeOptions()
+		o.only = selection
+	}
+	if *only != "" {
+		if o.only, err = regexp.Compile(*only); err != nil {
+			return o, "", fmt.Errorf("-only: %w", err)
+		}
+	}
+	if *names != "" {
+		o.sections, err = parseSections(*names)
+	}
+	o.root, o.profileDir = *root, *profile
+	o.rounds, o.nodeRecords, o.backlog = cmp.Or(int(*rounds), o.rounds), cmp.Or(int(*records), o.nodeRecords), cmp.Or(int(*backlog), o.backlog)
+	return o, office, err
 }

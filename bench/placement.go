@@ -24,7 +24,7 @@ const (
 
 // planning measures the placement planner on OR-Library problems, which have published optima, and on real
 // cities.
-var planning = section{operations: []string{opPlacement, opFleet}, measure: func(b *bench, ctx context.Context) error {
+var planning = section{name: "placement", title: "Site placement", operations: []string{opPlacement, opFleet}, measure: func(b *bench, ctx context.Context) error {
 	return errors.Join(b.measureFleetPlan(ctx), b.measureORLibrary(ctx))
 }}
 

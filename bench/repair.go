@@ -24,7 +24,7 @@ const (
 
 // repairs measures how long a replica takes to repair corrupted records, from the end of the scrub that
 // found them until every digest matches the master's.
-var repairs = section{operations: []string{opRepair, opRepairFull}, measure: (*bench).measureRepairs}
+var repairs = section{name: "repair", title: "Repair", operations: []string{opRepair, opRepairFull}, measure: (*bench).measureRepairs}
 
 // repairRecords is the number of records on the replica in a full run. Nearly all are in one territory.
 const repairRecords = 100_000

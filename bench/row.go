@@ -69,12 +69,12 @@ func scaled(limit time.Duration, fraction float64) time.Duration {
 }
 
 // verdicts formats the rows that have a required figure as a table for a terminal.
-func (b *bench) verdicts() string {
+func verdicts(rows []row) string {
 	var out strings.Builder
 	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "STATUS\tREQUIRED\tRATIO\tRESULT\tCLIENTS\tOPERATION")
 	var met, all int
-	for _, r := range b.rows {
+	for _, r := range rows {
 		if r.budget == "" {
 			continue
 		}
@@ -88,26 +88,6 @@ func (b *bench) verdicts() string {
 		return ""
 	}
 	return fmt.Sprintf("%s\n%d of %d required figures are met.\n", &out, met, all)
-}
-
-// markdown formats all results as Markdown.
-func (b *bench) markdown() string {
-	var w strings.Builder
-	fmt.Fprintf(&w, "# Benchmark results, %s\n\n", time.Now().UTC().Format("2006-01-02 15:04 UTC"))
-	for _, line := range b.machine {
-		fmt.Fprintf(&w, "- %s\n", line)
-	}
-	fmt.Fprintf(&w, "- medians of %d rounds in which the engines take turns, %v each; rate, p50 / p99\n\n%s", b.rounds, b.roundDuration, tableHeader)
-	for _, r := range b.rows {
-		fmt.Fprintln(&w, r)
-	}
-	if len(b.notes) > 0 {
-		fmt.Fprintln(&w)
-	}
-	for _, line := range b.notes {
-		fmt.Fprintf(&w, "- %s\n", line)
-	}
-	return w.String()
 }
 
 // formatDuration formats a duration with about three significant digits.

@@ -19,7 +19,7 @@ import (
 const opScrape = "scrape of a master's metrics"
 
 // scraping measures /metrics on a master that has real replicas connected.
-var scraping = section{operations: []string{opScrape}, measure: (*bench).measureScrape}
+var scraping = section{name: "metrics", title: "Metrics", operations: []string{opScrape}, measure: (*bench).measureScrape}
 
 func (b *bench) measureScrape(ctx context.Context) (err error) {
 	c := new(cluster)

@@ -24,7 +24,7 @@ const (
 )
 
 // security measures permission checks, password hashing and field encryption.
-var security = section{operations: []string{opAuthorize, opPassword, opEncrypt, opDecrypt}, measure: (*bench).measureSecurity}
+var security = section{name: "security", title: "Permissions and cryptography", operations: []string{opAuthorize, opPassword, opEncrypt, opDecrypt}, measure: (*bench).measureSecurity}
 
 func (b *bench) measureSecurity(ctx context.Context) error {
 	if err := b.measureAuthorization(ctx); err != nil {

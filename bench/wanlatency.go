@@ -21,7 +21,7 @@ const (
 
 // wanLatency measures replication latency between two branches that are equally far from the masters and
 // from each other. It runs over the simulated WAN in real time.
-var wanLatency = section{operations: []string{opVisible, opConfirmed}, measure: (*bench).measureWANLatency}
+var wanLatency = section{name: "replication", title: "Replication latency", operations: []string{opVisible, opConfirmed}, measure: (*bench).measureWANLatency}
 
 func (b *bench) measureWANLatency(ctx context.Context) error {
 	for _, rtt := range b.rtts {
