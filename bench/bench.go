@@ -27,7 +27,7 @@ type options struct {
 	importRows    int            // rows in the imported file
 	auditEntries  int            // entries in the audit log that is verified
 	rtts          []time.Duration
-	edits         int           // edits per WAN latency and bandwidth benchmark
+	edits         int           // requests or edits per WAN benchmark
 	idleDuration  time.Duration // how long to measure an idle link
 	quietPeriod   time.Duration // how long a link must carry no traffic to count as quiet
 	replicas      int           // replicas connected to the master whose metrics are scraped
@@ -74,7 +74,7 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{localOperations, creating, consensus, wanLatency, branch, catchUp, digestCost, importing, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
+var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, digestCost, importing, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
 
 func sectionNames() string {
 	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")

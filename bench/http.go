@@ -84,16 +84,21 @@ func serve(h http.Handler) (addr string, stop func() error, err error) {
 	if err != nil {
 		return "", nil, err
 	}
+	return l.Addr().String(), serveOn(l, h), nil
+}
+
+// serveOn serves a handler on l until stop is called.
+func serveOn(l net.Listener, h http.Handler) (stop func() error) {
 	s := &http.Server{Handler: h}
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
-	return l.Addr().String(), func() error {
+	return func() error {
 		err := s.Close()
 		if serveErr := <-done; !errors.Is(serveErr, http.ErrServerClosed) {
 			err = errors.Join(err, serveErr)
 		}
 		return err
-	}, nil
+	}
 }
 
 func getOnce(url string) ([]byte, error) {
