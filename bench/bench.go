@@ -14,31 +14,34 @@ import (
 
 // options selects the operations to measure and the size of each workload.
 type options struct {
-	only          *regexp.Regexp // operations to measure
-	sections      []section      // sections to measure; nil means all
-	root          string         // if set, the run updates the results page in the repository at this path
-	profileDir    string         // if set, the run writes CPU profiles of Tradepost there instead of results
-	rounds        int            // rounds per comparison
-	roundDuration time.Duration  // how long one engine runs in a round
-	scale         float64        // data set size; 1 is 20,000 accounts
-	accounts      int            // number of accounts in the list benchmarks
-	nodeRecords   int            // records on the node that is bootstrapped and restarted
-	backlog       int            // edits that the offline branch queues
-	importRows    int            // rows in the imported file
-	auditEntries  int            // entries in the audit log that is verified
-	rtts          []time.Duration
-	edits         int           // requests or edits per WAN benchmark
-	idleDuration  time.Duration // how long to measure an idle link
-	quietPeriod   time.Duration // how long a link must carry no traffic to count as quiet
-	replicas      int           // replicas connected to the master whose metrics are scraped
-	restarts      int
-	seeds         int // number of simulated histories
-	sites         int // sites in the largest placement problem
+	only           *regexp.Regexp // operations to measure
+	sections       []section      // sections to measure; nil means all
+	root           string         // if set, the run updates the results page in the repository at this path
+	profileDir     string         // if set, the run writes CPU profiles of Tradepost there instead of results
+	rounds         int            // rounds per comparison
+	roundDuration  time.Duration  // how long one engine runs in a round
+	scale          float64        // data set size; 1 is 20,000 accounts
+	accounts       int            // number of accounts in the list benchmarks
+	nodeRecords    int            // records on the node that is bootstrapped and restarted
+	backlog        int            // edits that the offline branch queues
+	importRows     int            // rows in the imported file
+	auditEntries   int            // entries in the audit log that is verified
+	rtts           []time.Duration
+	edits          int           // requests or edits per WAN benchmark
+	idleDuration   time.Duration // how long to measure an idle link
+	quietPeriod    time.Duration // how long a link must carry no traffic to count as quiet
+	replicas       int           // replicas connected to the master whose metrics are scraped
+	growthRecords  []int         // sizes of the growth benchmark, ascending
+	growthReplicas []int
+	restarts       int
+	seeds          int // number of simulated histories
+	sites          int // sites in the largest placement problem
 }
 
 func fullOptions() options {
 	return options{rounds: 3, roundDuration: 700 * time.Millisecond, scale: 1, accounts: 100_000, nodeRecords: 500_000, backlog: 100_000, importRows: 100_000, auditEntries: 10_000_000, replicas: 200,
-		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, seeds: 100, sites: 1000}
+		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, seeds: 100, sites: 1000,
+		growthRecords: []int{50_000, 500_000, 5_000_000}, growthReplicas: []int{1, 20, 200}}
 }
 
 // mainOptions selects the main rows, and shrinks the data so that they finish within three minutes on two
@@ -53,7 +56,8 @@ func mainOptions() options {
 
 func smokeOptions() options {
 	return options{rounds: 1, roundDuration: 30 * time.Millisecond, scale: 0.01, accounts: 1000, nodeRecords: 3000, backlog: 300, importRows: 3000, auditEntries: 20_000, replicas: 2,
-		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, seeds: 2, sites: 100}
+		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, seeds: 2, sites: 100,
+		growthRecords: []int{2000, 4000}, growthReplicas: []int{1, 3}}
 }
 
 // A bench holds the options and results of one section.
@@ -74,7 +78,7 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, digestCost, importing, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
+var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, growth, fleetGrowth, digestCost, importing, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
 
 func sectionNames() string {
 	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")

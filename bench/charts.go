@@ -16,6 +16,8 @@ var (
 	readChart      = chart{"reads.svg", "Reads, p50 in microseconds (lower is better)"}
 	reportChart    = chart{"reports.svg", "Reports, p50 in milliseconds (lower is better)"}
 	writeChart     = chart{"writes.svg", "Durable local writes per second (higher is better)"}
+	growthChart    = chart{"growth.svg", "Cost relative to the smallest size (lower is better)"}
+	fleetChart     = chart{"replicas.svg", "Milliseconds until every replica has an edit, p50"}
 	consensusChart = chart{"consensus.svg", "Writes per second through three nodes (higher is better)"}
 )
 
