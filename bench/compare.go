@@ -28,6 +28,7 @@ const (
 	bestPeer    = "best peer" // the fastest other engine of each round
 	sqliteDB    = "SQLite"
 	postgres    = "PostgreSQL"
+	duckDB      = "DuckDB"
 	etcd        = "etcd"
 	bareHandler = "bare handler"
 	noAudit     = "no audit log"

@@ -24,6 +24,7 @@ type fixture struct {
 	*bench
 	branch    *replica.Replica
 	baselines map[string]baselineDB
+	duckDB    *duckDBShell // nil if it is not installed
 	size      sizes
 }
 
@@ -44,8 +45,15 @@ func (b *bench) measureLocalOperations(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, closeBaselines()) }()
 	k.baselines = baselines
+	k.duckDB, err = startDuckDB(ctx, b.dir, d)
+	if err := b.skipIfMissing(err, duckDB, "duckdb-cli from conda-forge"); err != nil {
+		return err
+	}
+	if k.duckDB != nil {
+		defer func() { err = errors.Join(err, k.duckDB.close()) }()
+	}
 	want := d.expectedTotals()
-	for _, measure := range []func(context.Context) error{k.measurePointReads, k.measureHTTPPointReads, k.measureAuditing, k.measureLists, k.measureAccountPage, k.measureSearches,
+	for _, measure := range []func(context.Context) error{k.checkLists, k.measurePointReads, k.measureHTTPPointReads, k.measureAuditing, k.measureLists, k.measureAccountPage, k.measureSearches,
 		func(ctx context.Context) error { return k.measureReports(ctx, want) }, k.measureCommits} {
 		if err := measure(ctx); err != nil {
 			return err
@@ -69,6 +77,18 @@ func (k *fixture) engines(runTradepost func(context.Context, int) error, runBase
 		}
 	}
 	return all
+}
+
+// reportDBs yields the available databases that run the reports, with their names.
+func (k *fixture) reportDBs(yield func(string, reportDB) bool) {
+	for _, name := range []string{sqliteDB, postgres} {
+		if db := k.baselines[name]; db != nil && !yield(name, db) {
+			return
+		}
+	}
+	if k.duckDB != nil {
+		yield(duckDB, k.duckDB)
+	}
 }
 
 // bigAccount picks one of the accounts with the most records at random.

@@ -64,15 +64,18 @@ func (k *fixture) measureReports(ctx context.Context, want expectedTotals) error
 			_, err := k.runReport(ctx, rc, columns)
 			return err
 		}
-		runBaseline := func(ctx context.Context, db baselineDB, client int) error {
-			n, err := db.query(ctx, client, rc.sql, nil)
-			return checkRowCount(n, rc.want.rows, err)
+		engines := []engine{{ours, runTradepost}}
+		for name, db := range k.reportDBs {
+			engines = append(engines, engine{name, func(ctx context.Context, client int) error {
+				n, err := db.query(ctx, client, rc.sql, nil)
+				return checkRowCount(n, rc.want.rows, err)
+			}})
 		}
 		limits := p50Budget(rc.budget)
 		if rc.warmOperation == opMonth {
 			limits = latencyBudget(scaled(rc.budget, k.scale), scaled(rc.budget/2, k.scale))
 		}
-		if err := k.compareAndReport(ctx, rc.warmOperation, 1, limits, k.engines(runTradepost, runBaseline)...); err != nil {
+		if err := k.compareAndReport(ctx, rc.warmOperation, 1, limits, engines...); err != nil {
 			return err
 		}
 		if err := k.measureCold(ctx, rc); err != nil {
@@ -105,7 +108,7 @@ func (k *fixture) checkTotals(ctx context.Context, rc reportCase, c *store.Colum
 	if got := totalsOf(res); got != rc.want {
 		return fmt.Errorf("our answer is %+v, want %+v", got, rc.want)
 	}
-	for name, db := range k.baselines {
+	for name, db := range k.reportDBs {
 		var got reportTotals
 		rows, err := db.query(ctx, 0, rc.sql, func(row []any) {
 			got.count += row[2].(int64)

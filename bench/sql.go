@@ -41,11 +41,16 @@ const (
 	insertSQL        = `INSERT INTO activities(id, account_id, contact_id, opportunity_id, kind, subject, body, owner_id, at, done) VALUES(?,?,?,?,?,?,?,?,?,?)`
 )
 
-// A baselineDB is a database that Tradepost is compared with: SQLite or PostgreSQL.
-type baselineDB interface {
+// A reportDB is a database that Tradepost's reports are compared with.
+type reportDB interface {
 	// query runs a statement on behalf of the benchmark client with the given index, fetches every row and
 	// returns the row count. If onRow is not nil, it is called with each decoded row.
 	query(ctx context.Context, client int, text string, onRow func([]any), args ...any) (int, error)
+}
+
+// A baselineDB is a database that all operations are compared with: SQLite or PostgreSQL.
+type baselineDB interface {
+	reportDB
 	// exec runs a statement in its own transaction, which is durable when exec returns.
 	exec(ctx context.Context, client int, text string, args ...any) error
 }
