@@ -25,8 +25,11 @@ const (
 	opUserSave   = "save of a new account for a branch user"
 )
 
-// fromHeadOffice is the engine name of the master, as a user at the branch reaches it.
-const fromHeadOffice = "served from head office"
+// Engine names of the servers at head office, as a user at the branch reaches them.
+const (
+	fromHeadOffice = "served from head office"
+	tryton         = "Tryton at head office"
+)
 
 // branchUser measures what a user at a distant office waits for, with and without a replica there. Both
 // nodes are complete, with authentication and an audit log, and the replica is online over the same WAN.
@@ -52,15 +55,28 @@ type office struct {
 	rtt           time.Duration
 	wan           *simnet.Network
 	local, remote *client.Client // the replica in the office, and the master
+	tryton        *trytonServer  // nil if it is not installed
 	stops         []func() error
 }
 
-func (b *bench) measureBranchUser(ctx context.Context) error {
+func (b *bench) measureBranchUser(ctx context.Context) (err error) {
 	d := makeData(42, max(b.scale/8, 0.005), 0)
 	b.note("the data set has %s accounts and %s order lines. Connections are already open, and the simulated WAN has no loss, bandwidth limit or slow start, which favors head office. A save at the branch is durable there, and reaches the master later.",
 		formatThousands(float64(len(d.accounts)-1)), formatThousands(float64(len(d.lines)-1)))
+	dir, err := b.subdir("tryton")
+	if err != nil {
+		return err
+	}
+	peer, err := startTryton(ctx, dir, d)
+	if err := b.skipIfMissing(err, "Tryton", "tryton-server, tryton-modules-party, python3-psycopg2 and postgresql-15 from Debian"); err != nil {
+		return err
+	}
+	if peer != nil {
+		defer func() { err = errors.Join(err, peer.close()) }()
+		b.note("Tryton holds only the accounts' names, so its list has fewer fields than Tradepost's")
+	}
 	for _, rtt := range b.rtts {
-		o := &office{bench: b, rtt: rtt}
+		o := &office{bench: b, rtt: rtt, tryton: peer}
 		if err := errors.Join(o.measure(ctx, d), o.close()); err != nil {
 			return fmt.Errorf("round trip %v: %w", rtt, err)
 		}
@@ -136,7 +152,7 @@ func (o *office) measure(ctx context.Context, d *data) error {
 		return []engine{{ours, from(o.local)}, {fromHeadOffice, from(o.remote)}}
 	}
 	var saves int
-	newName := func() string { saves++; return fmt.Sprint("New customer ", saves) }
+	newName := func() string { saves++; return fmt.Sprint("Zzz customer ", saves) } // sorts after the listed accounts
 	save := func(c *client.Client, saved string) func(context.Context, int) error {
 		return func(ctx context.Context, _ int) error {
 			return create(ctx, c, "account", map[string]any{"name": newName(), "territory": territoryCode(0)}, saved)
@@ -144,11 +160,37 @@ func (o *office) measure(ctx context.Context, d *data) error {
 	}
 	lists := get(func() string { return userListPath })
 	writes := []engine{{ours, save(o.local, "local")}, {fromHeadOffice, save(o.remote, "committed")}}
+	if o.tryton != nil {
+		c, err := o.connectToTryton(ctx)
+		if err != nil {
+			return err
+		}
+		lists = append(lists, engine{tryton, func(ctx context.Context, _ int) error { _, err := o.tryton.listParties(ctx, c); return err }})
+		writes = append(writes, engine{tryton, func(ctx context.Context, _ int) error { return o.tryton.createParties(ctx, c, newName()) }})
+	}
 	return errors.Join(
 		o.compareWaits(ctx, opUserList, "list", lists),
 		o.compareWaits(ctx, opUserPage, "record page", get(func() string { return userPagePath(k.bigAccount()) })),
 		o.compareWaits(ctx, opUserReport, "report", get(func() string { return userReportPath })),
 		o.compareWaits(ctx, opUserSave, "save", writes))
+}
+
+// connectToTryton returns a client that reaches Tryton over the WAN. It fails unless Tryton lists the same
+// accounts as Tradepost.
+func (o *office) connectToTryton(ctx context.Context) (*http.Client, error) {
+	c, err := o.overWAN("tryton", o.tryton.addr)
+	if err != nil {
+		return nil, err
+	}
+	var want struct{ Items []named }
+	got, err := o.tryton.listParties(ctx, c)
+	if err := errors.Join(err, o.local.Do(ctx, http.MethodGet, userListPath, nil, &want)); err != nil {
+		return nil, err
+	}
+	if len(got) != len(want.Items) || !slices.Equal(got[:comparedKeys], want.Items[:comparedKeys]) {
+		return nil, fmt.Errorf("the list of accounts is %v in Tryton, and %v in Tradepost", got, want.Items)
+	}
+	return c, nil
 }
 
 // compareWaits times single requests, with the engines taking turns. Unlike clients that save back to back,
