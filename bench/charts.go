@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/go-analyze/charts"
 )
@@ -77,8 +78,8 @@ func (p plot) svg() ([]byte, error) {
 	opt := charts.NewBarChartOptionWithData(values)
 	opt.Horizontal = true
 	opt.Title.Text = p.title
-	opt.Legend = charts.LegendOption{SeriesNames: p.series, Offset: charts.OffsetStr{Top: charts.PositionBottom}}
-	opt.CategoryAxis.Labels = categories
+	opt.Legend = charts.LegendOption{SeriesNames: mapSlice(p.series, padLabel), Offset: charts.OffsetStr{Top: charts.PositionBottom}}
+	opt.CategoryAxis.Labels = mapSlice(categories, padLabel)
 	opt.ValueAxis[0] = charts.ValueAxisOption{Show: new(false), Min: new(0.0), Max: new(longest * 1.1)} // every bar has a label instead
 	for i := range opt.SeriesList {
 		opt.SeriesList[i].Label = charts.SeriesLabel{Show: new(true), ValueFormatter: formatBar}
@@ -89,6 +90,9 @@ func (p plot) svg() ([]byte, error) {
 	}
 	return painter.Bytes()
 }
+
+// padLabel leaves room for a viewer's font that is wider than the one that the library measures text with.
+func padLabel(label string) string { return label + strings.Repeat(" ", 1+len(label)/3) }
 
 func formatBar(v float64) string {
 	if v < 1000 {
