@@ -2,6 +2,7 @@ package replica
 
 import (
 	"crypto/rand"
+	"runtime"
 	"testing"
 	"time"
 
@@ -92,4 +93,20 @@ func TestCost_ARebaseYieldsToLocalEdits(t *testing.T) {
 		t.Errorf("%d transactions left %d edits", n, x.r.Status().Outbox.Entries)
 	}
 	x.wantSameAsFullRebase(t)
+}
+
+// BenchmarkCommitActivityGroup is like BenchmarkCommitActivity with 64 clients, whose edits share transactions.
+func BenchmarkCommitActivityGroup(b *testing.B) {
+	r := benchReplica(b, false)
+	b.ReportAllocs()
+	b.SetParallelism(max(1, 64/runtime.GOMAXPROCS(0)))
+	b.ResetTimer()
+	b.RunParallel(func(pb *testing.PB) {
+		for pb.Next() {
+			if _, err := r.Commit(b.Context(), logCall("acme")); err != nil {
+				b.Error(err)
+				return
+			}
+		}
+	})
 }
