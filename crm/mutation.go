@@ -225,7 +225,9 @@ func (d *decoder) ops(m *Mutation) []Op {
 		if op.Kind < OpCreate || op.Kind > OpFill {
 			d.fail("op kind %d", op.Kind)
 		}
-		for range d.count(2) {
+		cells := d.count(2)
+		op.Cells = slices.Grow(op.Cells, min(cells, 64)) // the count is not trusted yet
+		for range cells {
 			op.Cells = append(op.Cells, Input{FieldID(d.uint16()), d.value()})
 		}
 		out = append(out, op)

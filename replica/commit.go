@@ -181,7 +181,7 @@ var errWritePanicked = &crm.Error{Code: crm.CodeInternal, Op: "save edit", Messa
 func (r *Replica) publishWrite(w *writer) {
 	r.cfg.Metrics.batchSize.WithLabelValues("journal").Observe(float64(w.savedCount))
 	r.lowerMinPendingSeenRev(w.lowestSeenRev)
-	if err := r.refreshOutboxDepth(); err != nil {
+	if err := r.refreshOutboxDepthAfterAppend(); err != nil {
 		r.cfg.Logger.Warn("failed to read the outbox size", "error", err)
 	}
 	r.updatePosition(func(p *position) { p.lastSeq = w.identity.NextSeq - 1 })
@@ -332,7 +332,7 @@ func (w *writer) save(c *commit, m *crm.Mutation, encoded []byte, dec crm.Decisi
 	if err := w.j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: c.requestedAt.UnixMilli(), Chain: chain, Bytes: encoded}); err != nil {
 		return err
 	}
-	if err := w.writeOverlay(m.Seq, dec); err != nil {
+	if err := w.writeOverlay(m.Seq, dec, w.j.TouchNew); err != nil {
 		return err
 	}
 	if err := putIdempotencyKey(w.j, m, c.requestedAt.UnixMilli()); err != nil {

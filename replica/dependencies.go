@@ -42,10 +42,14 @@ func (f *trackingView) reset() {
 	clear(f.deps)
 }
 
-// Record tracks a read of the record, whether or not it exists.
+// Record tracks a read of the record, whether or not it exists. One decision decodes each record only once.
 func (f *trackingView) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	k := store.RecordKey{Entity: e, ID: id}
+	if rec := f.records[k]; rec != nil {
+		return rec, nil
+	}
 	rec, err := f.Reader.Record(e, id)
-	f.records[store.RecordKey{Entity: e, ID: id}] = rec
+	f.records[k] = rec
 	return rec, err
 }
 

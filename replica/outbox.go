@@ -95,12 +95,26 @@ func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
 }
 
 // refreshOutboxDepth refreshes the cached size of the outbox.
-func (r *Replica) refreshOutboxDepth() error {
+func (r *Replica) refreshOutboxDepth() error { return r.cacheOutboxDepth((*store.JournalTx).Depth) }
+
+// refreshOutboxDepthAfterAppend is like refreshOutboxDepth, and does not read the oldest entry again.
+func (r *Replica) refreshOutboxDepthAfterAppend() error {
+	return r.cacheOutboxDepth(func(j *store.JournalTx) (store.Depth, error) {
+		d, err := j.DepthCounters()
+		if err != nil || d.Entries == 0 || r.outboxDepth.Entries == 0 {
+			return j.Depth()
+		}
+		d.OldestSavedAtMillis = r.outboxDepth.OldestSavedAtMillis
+		return d, nil
+	})
+}
+
+func (r *Replica) cacheOutboxDepth(read func(*store.JournalTx) (store.Depth, error)) error {
 	r.outboxDepthMu.Lock()
 	defer r.outboxDepthMu.Unlock()
 	var d store.Depth
 	err := r.journal.View(func(j *store.JournalTx) (err error) {
-		d, err = j.Depth()
+		d, err = read(j)
 		return err
 	})
 	if err != nil {

@@ -51,16 +51,16 @@ func (f *rebaser) decide(m *crm.Mutation) (crm.Decision, error) {
 	return decide.Decide(f.view, m, env)
 }
 
-// writeOverlay stores the records that the decision wrote, and its dependency keys. Call it right after
-// decide.
-func (f *rebaser) writeOverlay(seq crm.Seq, dec crm.Decision) error {
+// writeOverlay stores the records that the decision wrote, and passes its dependency keys to touch. Call it
+// right after decide.
+func (f *rebaser) writeOverlay(seq crm.Seq, dec crm.Decision, touch func(crm.Seq, map[store.RecordKey]bool) error) error {
 	for _, rec := range dec.Writes {
 		if err := f.j.PutOverlay(f.view.Schema(), rec); err != nil {
 			return err
 		}
 		f.view.trackWrite(rec)
 	}
-	return f.j.Touch(seq, f.view.dependencyKeys())
+	return touch(seq, f.view.dependencyKeys())
 }
 
 // confirm removes the mutations up to seq from the outbox, marks them as decided at or before rev, and
@@ -201,5 +201,5 @@ func (f *rebaser) reapply(seq crm.Seq) error {
 	if err != nil {
 		return err
 	}
-	return f.writeOverlay(seq, dec)
+	return f.writeOverlay(seq, dec, f.j.Touch)
 }

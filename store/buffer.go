@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -87,6 +88,43 @@ func applyOps(t *itemTree, ops []byte) {
 	}
 }
 
+// inOrder yields the writes of a committed bucket in key order. It is cheaper than items if nothing has read the
+// bucket yet.
+func (b *bucketBuffer) inOrder(yield func(item) bool) {
+	if b.tree != nil || b.sorted.Load() != nil {
+		b.items().Scan(yield)
+		return
+	}
+	type op struct{ start, keyStart, keyEnd int } // offsets in unsorted
+	var ops []op
+	for rest := b.unsorted; len(rest) > 0; {
+		start := len(b.unsorted) - len(rest)
+		key, afterKey, _ := cutSized(rest[1:])
+		keyEnd := len(b.unsorted) - len(afterKey)
+		ops = append(ops, op{start, keyEnd - len(key), keyEnd})
+		_, rest, _ = cutSized(afterKey)
+	}
+	keyOf := func(o op) []byte { return b.unsorted[o.keyStart:o.keyEnd] }
+	slices.SortFunc(ops, func(x, y op) int {
+		if order := bytes.Compare(keyOf(x), keyOf(y)); order != 0 {
+			return order
+		}
+		return x.start - y.start
+	})
+	for i, o := range ops {
+		kind, key, value, _, _ := cutOp(b.unsorted[o.start:])
+		if kind == opUndo || i+1 < len(ops) && bytes.Equal(key, keyOf(ops[i+1])) {
+			continue
+		}
+		if kind == opDelete {
+			value = nil
+		}
+		if !yield(item{key, value}) {
+			return
+		}
+	}
+}
+
 // An opKind is the type of one operation in a log record.
 type opKind byte
 
@@ -132,7 +170,7 @@ type draft struct {
 
 // A bucketDraft is a bucket that the draft has changed.
 type bucketDraft struct {
-	*bucketBuffer
+	bucketBuffer
 	path     bucketPath
 	ownsTree bool // tree is not shared with a committed version
 }
@@ -150,17 +188,20 @@ func (d *draft) isEmpty() bool { return len(d.record) == recordHeaderSize }
 
 // bucket returns the bucket for writing.
 func (d *draft) bucket(path bucketPath) *bucketDraft {
+	if d.selected != nil && d.selected.path == path {
+		return d.selected
+	}
 	if b := d.changed[path]; b != nil {
 		return b
 	}
-	b := &bucketDraft{bucketBuffer: new(bucketBuffer), path: path}
+	b := &bucketDraft{path: path}
 	if old := d.buckets[path]; old != nil {
 		b.tree, b.unsorted, b.fillPercent = old.tree, old.unsorted, old.fillPercent
 		if t := old.sorted.Load(); t != nil {
 			b.tree, b.unsorted = t, old.unsorted[len(old.unsorted):]
 		}
 	}
-	d.changed[path], d.buckets[path] = b, b.bucketBuffer
+	d.changed[path], d.buckets[path] = b, &b.bucketBuffer
 	return b
 }
 
@@ -171,8 +212,14 @@ func (d *draft) write(b *bucketDraft, kind opKind, key, value []byte) {
 	}
 	start := len(d.record)
 	d.record = appendOp(d.record, kind, key, value)
-	b.unsorted = append(b.unsorted, d.record[start:]...)
+	op := d.record[start:]
+	if len(b.unsorted)+len(op) > cap(b.unsorted) { // append would grow a large array by only a quarter
+		b.unsorted = slices.Grow(b.unsorted, len(b.unsorted)+len(op)+minUnsortedGrowth)
+	}
+	b.unsorted = append(b.unsorted, op...)
 }
+
+const minUnsortedGrowth = 1 << 10
 
 // clear deletes the contents of a top-level bucket.
 func (d *draft) clear(top string) {

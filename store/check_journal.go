@@ -45,7 +45,7 @@ func (c *journalCheck) checkEntries() error {
 // checkOutbox compares the stored entry count, byte count and highest sequence number with the outbox's
 // entries.
 func (c *journalCheck) checkOutbox() error {
-	want, err := c.tx.depthCounters()
+	want, err := c.tx.DepthCounters()
 	if err != nil {
 		return err
 	}

@@ -179,16 +179,15 @@ func (b buffer) writeTo(tx *bolt.Tx) error {
 		if writes.fillPercent != 0 {
 			dst.FillPercent = writes.fillPercent
 		}
-		writes.items().Scan(func(it item) bool {
+		for it := range writes.inOrder {
 			if it.value == nil {
 				err = dst.Delete(it.key)
 			} else {
 				err = dst.Put(it.key, it.value)
 			}
-			return err == nil
-		})
-		if err != nil {
-			return err
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil

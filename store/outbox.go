@@ -121,7 +121,7 @@ type Depth struct {
 
 // Depth returns the size of the outbox without scanning it.
 func (tx *JournalTx) Depth() (Depth, error) {
-	d, err := tx.depthCounters()
+	d, err := tx.DepthCounters()
 	if err != nil || d.Entries == 0 {
 		return d, err
 	}
@@ -130,14 +130,14 @@ func (tx *JournalTx) Depth() (Depth, error) {
 	return d, err
 }
 
-// Pending returns the number of entries in the outbox. It is cheaper than Depth.
+// Pending returns the number of entries in the outbox.
 func (tx *JournalTx) Pending() (int, error) {
-	d, err := tx.depthCounters()
+	d, err := tx.DepthCounters()
 	return d.Entries, err
 }
 
-// depthCounters returns the stored entry and byte counts. It leaves OldestSavedAtMillis unset.
-func (tx *JournalTx) depthCounters() (Depth, error) {
+// DepthCounters is like Depth but leaves OldestSavedAtMillis unset, so it reads no entry.
+func (tx *JournalTx) DepthCounters() (Depth, error) {
 	v, err := tx.getChecksummed(bucketJournalState, []byte("depth"))
 	if err != nil || v == nil {
 		return Depth{}, err
@@ -149,7 +149,7 @@ func (tx *JournalTx) depthCounters() (Depth, error) {
 }
 
 func (tx *JournalTx) addDepth(entries, size int) error {
-	d, err := tx.depthCounters()
+	d, err := tx.DepthCounters()
 	if err != nil {
 		return err
 	}

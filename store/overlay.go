@@ -209,6 +209,15 @@ func (tx *JournalTx) Touch(seq crm.Seq, keys map[RecordKey]bool) error {
 	if err != nil {
 		return err
 	}
+	return tx.replaceTouches(seq, old, keys)
+}
+
+// TouchNew is like Touch for a mutation that affects no records yet.
+func (tx *JournalTx) TouchNew(seq crm.Seq, keys map[RecordKey]bool) error {
+	return tx.replaceTouches(seq, nil, keys)
+}
+
+func (tx *JournalTx) replaceTouches(seq crm.Seq, old []RecordKey, keys map[RecordKey]bool) error {
 	for _, k := range old {
 		if keys[k] {
 			continue
@@ -217,7 +226,8 @@ func (tx *JournalTx) Touch(seq crm.Seq, keys map[RecordKey]bool) error {
 			return err
 		}
 	}
-	sorted := slices.SortedFunc(maps.Keys(keys), compareRecordKeys) // sorted keys make page lookups faster
+	sorted := slices.AppendSeq(make([]RecordKey, 0, len(keys)), maps.Keys(keys))
+	slices.SortFunc(sorted, compareRecordKeys)
 	list := make([]byte, 0, len(sorted)*recordKeySize)
 	for _, k := range sorted {
 		list = appendRecordKey(list, k)

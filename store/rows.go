@@ -197,6 +197,20 @@ type rowBucket struct {
 	entity crm.EntityID
 }
 
+func rowBucketOf(s space, e crm.EntityID, index uint16) rowBucket {
+	if s != spaceIndex {
+		return rowBucket{space: s}
+	}
+	return rowBucket{s, index, e}
+}
+
+func (b rowBucket) path() bucketPath {
+	if b.space != spaceIndex {
+		return bucketPath{top: b.space.bucket().top()}
+	}
+	return bucketPath{bucketIndex.top(), string(indexKey(b.entity, b.index))}
+}
+
 // A rowList is a bucket of rows with its buffered changes.
 type rowList struct {
 	table    *table // nil if the bucket is not open or does not exist
@@ -238,10 +252,7 @@ func keyHead(key []byte) uint64 {
 }
 
 func (t *rowTable) list(s space, e crm.EntityID, index uint16) *rowList {
-	name := rowBucket{space: s}
-	if s == spaceIndex {
-		name.entity, name.index = e, index
-	}
+	name := rowBucketOf(s, e, index)
 	l := t.lists[name]
 	if l == nil {
 		if t.lists == nil {
@@ -323,7 +334,9 @@ func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 // entity definition old, by the rows of after, built with the entity definition updated. Either record may
 // be nil.
 func (t *rowTable) replace(e crm.EntityID, old *crm.Entity, before *crm.Record, updated *crm.Entity, after *crm.Record) error {
-	t.old, t.updated = t.old[:0], t.updated[:0]
+	if t.old, t.updated = t.old[:0], t.updated[:0]; t.updated == nil {
+		t.updated = make([]row, 0, 48) // enough for most records
+	}
 	switch {
 	case before == nil || after == nil: // nothing to compare
 		t.old = t.appendUnsortedRows(t.old, old, before)
@@ -407,6 +420,11 @@ func (t *rowTable) applyRowDiff(e crm.EntityID, old, updated []row) error {
 func (t *rowTable) put(e crm.EntityID, r row) error {
 	if len(r.key) > bolt.MaxKeySize {
 		return t.t.f.wrapError("write rows", berrors.ErrKeyTooLarge)
+	}
+	name := rowBucketOf(r.space, e, r.index)
+	if d := t.t.draft; d != nil && t.lists[name] == nil { // a draft sorts its writes itself
+		d.write(d.bucket(name.path()), opPut, r.key, r.value)
+		return nil
 	}
 	t.list(r.space, e, r.index).enqueue(rowChange{key: r.key, value: r.value})
 	return nil
