@@ -81,7 +81,7 @@ type decider struct {
 
 func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
 	m = withTruncatedNames(m)
-	return &decider{View: v, schema: v.Schema(), m: m, env: env, working: map[crm.RecordRef]*crm.Record{},
+	return &decider{View: &cachingView{View: v}, schema: v.Schema(), m: m, env: env, working: map[crm.RecordRef]*crm.Record{},
 		stamp: crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}
 }
 
