@@ -23,7 +23,7 @@ import (
 func (m *Master) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	var info BackupInfo
 	createdAt, catchUpErr := m.now(), m.catchUp(ctx)
-	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err := m.raftNode.fsm.ViewCopy(func(tx *store.Tx) (err error) {
 		if catchUpErr != nil {
 			m.log.Warn("no leader responded; the backup may be missing recent edits", "error", catchUpErr)
 			if createdAt, err = lastActivity(tx); err != nil {

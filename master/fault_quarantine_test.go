@@ -16,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // Under load, a quarantined leader transfers leadership and stops, and an operator can replace it.
@@ -274,8 +275,8 @@ func TestGuardedLog_NeverReplacesAppliedEntries(t *testing.T) {
 		}
 		w.converge(1, 2, 3)
 		dbPath := filepath.Join(w.nodes[2].dir, "master.db")
-		old, err := os.ReadFile(dbPath)
-		w.must(err)
+		var old bytes.Buffer
+		w.must(w.nodes[2].fsm.ViewCopy(func(tx *store.Tx) error { _, err := tx.WriteTo(&old); return err }))
 		w.disks[2].ignoreSync(true)
 		w.crash(3, false)
 		for range 3 {
@@ -286,7 +287,7 @@ func TestGuardedLog_NeverReplacesAppliedEntries(t *testing.T) {
 		w.must(w.net.Isolate(city(1)))
 		w.crash(2, true)
 		w.disks[2].ignoreSync(false)
-		w.must(os.WriteFile(dbPath, old, 0o600)) // with the newer database, the master would detect that its log lost entries
+		w.must(os.WriteFile(dbPath, old.Bytes(), 0o600)) // with the newer database, the master would detect that its log lost entries
 		w.restart(2)
 		w.restart(3)
 		w.waitFor("masters 2 and 3 to elect a leader", func() bool {

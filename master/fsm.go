@@ -133,6 +133,7 @@ var errHalted = errors.New("this master has halted after a fatal error")
 
 // OpenFSM opens the database and loads its applied position. The caller must close the FSM.
 func OpenFSM(cfg FSMConfig) (*FSM, error) {
+	cfg.Store.WriteAheadLog = true
 	data, err := store.Open(cfg.Path, cfg.Store)
 	if err != nil {
 		return nil, err
@@ -167,6 +168,26 @@ func (f *FSM) Abandon() error {
 
 // DB returns the database. Readers see it as of the last commit.
 func (f *FSM) DB() *store.DB { return f.data }
+
+// BeginCopy commits the evaluated entries and starts a read transaction that supports [store.Tx.WriteTo].
+func (f *FSM) BeginCopy() (*store.Tx, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.commit(); err != nil {
+		f.halt(err)
+		return nil, err
+	}
+	return f.data.BeginCopy()
+}
+
+// ViewCopy runs fn in a transaction from BeginCopy.
+func (f *FSM) ViewCopy(fn func(*store.Tx) error) error {
+	tx, err := f.BeginCopy()
+	if err != nil {
+		return err
+	}
+	return tx.Finish(fn)
+}
 
 // Head returns the last revision committed to bbolt.
 func (f *FSM) Head() crm.Rev { return f.published().rev }

@@ -239,13 +239,13 @@ func (l *raftNode) open() error {
 	}
 	l.watch = &watchdog{timeout: l.cfg.DiskStallTimeout, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
+	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, WriteAheadLog: true, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {
 		return err
 	}
-	l.seeds = newSeedStore(l.cfg.Dir, l.data)
+	l.seeds = newSeedStore(l.cfg.Dir, l.fsm.FSM)
 	if l.rawLog, err = l.cfg.openLog(dir); err != nil {
 		return err
 	}

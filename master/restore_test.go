@@ -29,7 +29,7 @@ func TestRestoration_RejectsNodeMissingFromBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	var size int64
-	err = b.fsm.DB().View(func(tx *store.Tx) (err error) {
+	err = b.fsm.ViewCopy(func(tx *store.Tx) (err error) {
 		size, err = tx.WriteTo(out)
 		return err
 	})

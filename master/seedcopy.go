@@ -25,7 +25,7 @@ const seedCopyTTL = time.Hour
 // changes, and a long read transaction on it would prevent any page from being reused.
 type seedStore struct {
 	path string
-	data *store.DB
+	data *FSM
 
 	mu     sync.Mutex // protects the fields below; held while a copy is made
 	size   int64      // 0 if there is no copy
@@ -33,7 +33,7 @@ type seedStore struct {
 	expiry *time.Timer // deletes the copy after seedCopyTTL
 }
 
-func newSeedStore(dir string, data *store.DB) *seedStore {
+func newSeedStore(dir string, data *FSM) *seedStore {
 	s := &seedStore{path: filepath.Join(dir, "seed.db"), data: data}
 	s.drop() // an earlier process may have left a copy
 	return s
@@ -59,7 +59,7 @@ func (s *seedStore) create() error {
 		return err
 	}
 	h := sha256.New()
-	err = s.data.View(func(tx *store.Tx) error {
+	err = s.data.ViewCopy(func(tx *store.Tx) error {
 		s.size, err = tx.WriteTo(io.MultiWriter(f, h))
 		return err
 	})

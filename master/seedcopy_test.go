@@ -10,7 +10,7 @@ import (
 // The seed copy contains customer data, so other users on the machine must not be able to read it.
 func TestSeedStore_IsPrivate(t *testing.T) {
 	dir := t.TempDir()
-	db, err := store.Open(filepath.Join(dir, "master.db"), store.Options{NoSync: true})
+	db, err := OpenFSM(FSMConfig{Path: filepath.Join(dir, "master.db"), Store: store.Options{NoSync: true}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -66,7 +66,7 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 }
 
 func (s *snapshots) openLocalSnapshot() (*raft.SnapshotMeta, io.ReadCloser, error) {
-	tx, err := s.fsm.data.Begin(false)
+	tx, err := s.fsm.BeginCopy()
 	if err != nil {
 		return nil, nil, fmt.Errorf("open snapshot: %w", err)
 	}

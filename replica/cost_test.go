@@ -65,7 +65,7 @@ func TestCost_OfAnEdit(t *testing.T) {
 	allocs := testing.AllocsPerRun(99, commit)
 	last := commits[len(commits)-1]
 	t.Logf("%d syncs, %d log bytes, %.0f allocations", syncs, last.LogBytes, allocs)
-	if syncs != 100 || len(commits) != 100 || last.Pages != 0 || last.LogBytes > 3000 || allocs > 900 {
+	if syncs != 100 || len(commits) != 100 || last.Pages != 0 || last.LogBytes > 3000 || allocs > 450 {
 		t.Errorf("100 edits took %d syncs and %d commits, each with %d pages, %d log bytes and %.0f allocations", syncs, len(commits), last.Pages, last.LogBytes, allocs)
 	}
 }

@@ -42,14 +42,10 @@ func (f *trackingView) reset() {
 	clear(f.deps)
 }
 
-// Record tracks a read of the record, whether or not it exists. One decision decodes each record only once.
+// Record tracks a read of the record, whether or not it exists.
 func (f *trackingView) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	k := store.RecordKey{Entity: e, ID: id}
-	if rec := f.records[k]; rec != nil {
-		return rec, nil
-	}
 	rec, err := f.Reader.Record(e, id)
-	f.records[k] = rec
+	f.records[store.RecordKey{Entity: e, ID: id}] = rec
 	return rec, err
 }
 

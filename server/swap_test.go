@@ -186,3 +186,27 @@ func TestSwap_PreservesFileOwner(t *testing.T) {
 		return nil
 	})
 }
+
+// The latest commits of a master that crashed are only in its write-ahead log.
+func TestPromote_KeepsTheWriteAheadLog(t *testing.T) {
+	t.Parallel()
+	s, _ := newStoppedMaster(t)
+	db, err := store.Open(s.Path("master.db"), store.Options{WriteAheadLog: true})
+	must(t, err)
+	must(t, db.Update(func(tx *store.Tx) error { return tx.SetMeta("last commit", []byte("kept")) }))
+	s.Dir = cloneDir(t, s.Dir)
+	must(t, db.Close())
+
+	_, err = recovery.Promote(t.Context(), s, testEnv)
+	must(t, err)
+	db, err = store.Open(s.Path("master.db"), store.Options{ReadOnly: true})
+	must(t, err)
+	defer db.Close()
+	must(t, db.View(func(tx *store.Tx) error {
+		got, err := tx.Meta("last commit")
+		if string(got) != "kept" {
+			t.Errorf("the promoted master has %q", got)
+		}
+		return err
+	}))
+}

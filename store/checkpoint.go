@@ -34,11 +34,12 @@ func (f *file) readLogPosition() (pos logPosition, err error) {
 	return pos, err
 }
 
-// Checkpoint moves the commits in the write-ahead log to the bbolt file. It blocks writers meanwhile. The
-// journal does this by itself as the log grows, and when it is closed.
-func (j *Journal) Checkpoint() error { return j.checkpoint() }
-
-func (f *file) checkpoint() error {
+// Checkpoint moves the commits in the write-ahead log, if there is one, to the bbolt file. It blocks writers
+// meanwhile. The file does this by itself as the log grows, and when it is closed.
+func (f *file) Checkpoint() error {
+	if f.wal == nil {
+		return nil
+	}
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
 	if err := f.ensureWritable("checkpoint"); err != nil || f.bolt == nil || f.opts.ReadOnly {
@@ -62,10 +63,13 @@ func (w *wal) checkpointAll(salt uint64) error {
 	}
 	w.salt = salt
 	if w.segments[0] != nil {
-		w.segments[0].used = 0
+		w.rewind()
 	}
 	return nil
 }
+
+// rewind reuses the active segment, whose records must all be in bbolt.
+func (w *wal) rewind() { w.segments[0].rewind(2 * maxBacklog * w.checkpointBytes()) }
 
 // freeze replaces the active buffer with an empty one. There must be no frozen buffer.
 func (w *wal) freeze() *snapshot {
@@ -79,7 +83,7 @@ func (w *wal) freeze() *snapshot {
 func (w *wal) beginCheckpoint() {
 	s := w.freeze()
 	w.segments[0], w.segments[1] = w.segments[1], w.segments[0]
-	w.segments[0].used = 0
+	w.rewind()
 	pos := logPosition{w.salt, s.commit}
 	if w.f.opts.Disk != nil { // hooks run in the goroutine of the operation
 		_ = w.settle(w.f.writeCheckpoint(s.frozen, pos))
@@ -215,6 +219,6 @@ func (j *Journal) UpdateAlone(fn func(*JournalTx) error) error {
 		if !running {
 			return err
 		}
-		_ = j.checkpoint() // even if it fails, none is running afterward
+		_ = j.Checkpoint() // even if it fails, none is running afterward
 	}
 }

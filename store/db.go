@@ -44,6 +44,11 @@ func (db *DB) View(fn func(*Tx) error) error {
 	if err != nil {
 		return err
 	}
+	return tx.Finish(fn)
+}
+
+// Finish runs fn and rolls the transaction back. A damaged page results in an error with code corrupt.
+func (tx *Tx) Finish(fn func(*Tx) error) error {
 	defer tx.Rollback()
 	return tx.recoverCorruption(func() error { return fn(tx) })
 }
@@ -80,6 +85,24 @@ func (db *DB) Begin(writable bool) (*Tx, error) {
 	return tx, nil
 }
 
+// BeginCopy starts a read transaction for [Tx.WriteTo]. It waits for the writable transaction to end, and
+// moves the write-ahead log into the file.
+func (db *DB) BeginCopy() (*Tx, error) {
+	db.writerMu.Lock()
+	defer db.writerMu.Unlock()
+	if err := db.ensureWritable("copy"); err != nil {
+		return nil, err
+	}
+	if err := db.stopLog(); err != nil {
+		return nil, db.wrapError("copy", err)
+	}
+	tx, err := db.Begin(false)
+	if err == nil {
+		tx.copyable = db.wal == nil || db.wal.salt == 0
+	}
+	return tx, err
+}
+
 // Replace replaces this file with the one at newPath, which must be a closed base file on the same volume.
 // It waits for open transactions and blocks new ones until it is done. A crash leaves either the old file
 // or the new one. If newPath is unusable, the old file stays. Derived rows written by another version are
@@ -89,7 +112,7 @@ func (db *DB) Replace(newPath string) error {
 		return db.wrapError("replace", err)
 	}
 	o := db.opts
-	o.OnCommit = nil
+	o.OnCommit, o.WriteAheadLog = nil, false
 	next, err := Open(newPath, o)
 	if err != nil {
 		return err

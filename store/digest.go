@@ -296,9 +296,9 @@ func (tx *Tx) Digest(t crm.TerritoryID) (Digest, error) {
 // snapshotID returns the ID of the last committed transaction that this one sees.
 func (tx *Tx) snapshotID() int {
 	if tx.Writable() {
-		return tx.bolt.ID() - 1
+		return tx.id - 1
 	}
-	return tx.bolt.ID()
+	return tx.id
 }
 
 // Territories yields, in order, the territories that have a record, live or

@@ -28,7 +28,8 @@ type Options struct {
 	OnCommit        func(CommitStats) // called after each commit, in the committing goroutine
 	OnSyncFailure   func(error)       // called in the writing goroutine when the sync of a visible write fails, and with nil after recovery
 	MaxHistoryBytes int               // bytes of field history that a base file keeps, dropping the oldest first; 0 means DefaultMaxHistoryBytes
-	CheckpointBytes int               // size of a journal's write-ahead log at which a checkpoint begins; 0 means DefaultCheckpointBytes
+	WriteAheadLog   bool              // commit to a write-ahead log, which suits many small commits; always on for a journal
+	CheckpointBytes int               // size of the write-ahead log at which a checkpoint begins; 0 means DefaultCheckpointBytes
 	Disk            *Disk             // fault injection hooks for tests; nil in production
 }
 
@@ -41,7 +42,7 @@ type file struct {
 	kind fileKind
 	opts Options
 
-	wal    *wal   // nil for a base file
+	wal    *wal   // nil if commits go straight to bbolt
 	onSwap func() // optional; called after the file is replaced, before the new one is visible
 
 	writerMu sync.Mutex   // held by the writable transaction, and while the file is replaced
@@ -91,12 +92,8 @@ func openFile(path string, k fileKind, o Options) (*file, error) {
 			return nil, err
 		}
 	}
-	if k == journalFile {
-		w := &wal{f: f}
-		if err := f.finishOpen(w.load); err != nil {
-			return nil, err
-		}
-		f.wal = w
+	if err := f.finishOpen(f.openLog); err != nil {
+		return nil, err
 	}
 	if !o.ReadOnly {
 		f.removeTempFiles()

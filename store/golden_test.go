@@ -138,7 +138,7 @@ func rawDump(t *testing.T, f *file) string {
 			if nested := at.Bucket(k); nested != nil {
 				return walk(fmt.Sprintf("%s/%x", name, k), nested)
 			}
-			if string(k) == "layout" || string(k) == "log" { // the first changes with the built-in entities, and the second has a random salt
+			if string(k) == "layout" || string(k) == "log" || string(k) == "history" { // the layout changes with the built-in entities, and the log has a random salt
 				return nil
 			}
 			fmt.Fprintf(&b, "  %x = %x\n", k, v)

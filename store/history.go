@@ -102,17 +102,19 @@ func (tx *Tx) eraseHistoryByScan(records map[RecordKey]bool) error {
 	})
 }
 
-// trimHistory deletes the oldest rows while the history exceeds its size limit. The size is stored as the
-// bucket's sequence number.
+// trimHistory deletes the oldest rows while the history exceeds its size limit.
 func (tx *Tx) trimHistory() error {
 	if tx.historyGrowth == 0 {
 		return nil
 	}
-	b := tx.history()
-	size := int(b.bolt.Sequence()) + tx.historyGrowth
+	stored, err := tx.number(bucketState, "history")
+	if err != nil {
+		return err
+	}
+	size := int(stored) + tx.historyGrowth
 	limit := cmp.Or(tx.f.opts.MaxHistoryBytes, DefaultMaxHistoryBytes)
 	excess := size - limit
-	err := tx.dropHistory(func(key, v []byte) (drop, more bool) {
+	err = tx.dropHistory(func(key, v []byte) (drop, more bool) {
 		drop = excess > 0
 		excess -= len(key) + len(v)
 		return drop, drop
@@ -120,9 +122,9 @@ func (tx *Tx) trimHistory() error {
 	if err != nil {
 		return err
 	}
-	size = int(b.bolt.Sequence()) + tx.historyGrowth
+	size = int(stored) + tx.historyGrowth
 	tx.historyGrowth = 0
-	return tx.f.wrapError("write history", b.bolt.SetSequence(uint64(max(size, 0))))
+	return tx.setNumber(bucketState, "history", uint64(max(size, 0)))
 }
 
 // dropHistory passes the history rows to pick, oldest first. It deletes each row for which pick sets drop,

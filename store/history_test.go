@@ -96,8 +96,8 @@ func TestHistory_DropWithCorruptRow(t *testing.T) {
 	valueRef{bucketHistory, nil, historyKey(9, k)}.flip(t, db.file)
 	update(t, db, func(tx *Tx) error { _, err := tx.Drop(k.Entity, k.ID); return err })
 	view(t, db, func(tx *Tx) error {
-		if key, _ := tx.history().Cursor().First(); key != nil || tx.history().bolt.Sequence() != 0 {
-			t.Errorf("after the drop the history holds %x, %d bytes", key, tx.history().bolt.Sequence())
+		if key, _ := tx.history().Cursor().First(); key != nil || historySize(t, tx) != 0 {
+			t.Errorf("after the drop the history holds %x, %d bytes", key, historySize(t, tx))
 		}
 		return nil
 	})
@@ -139,8 +139,8 @@ func TestHistory_Bounded(t *testing.T) {
 		if err := tx.history().ForEach(func(k, v []byte) error { size, rows = size+len(k)+len(v), rows+1; return nil }); err != nil {
 			return err
 		}
-		if size > 2000 || size < 1500 || size != int(tx.history().bolt.Sequence()) {
-			t.Errorf("history has %d bytes and its counter is %d; want them equal, between 1500 and 2000", size, tx.history().bolt.Sequence())
+		if size > 2000 || size < 1500 || size != historySize(t, tx) {
+			t.Errorf("history has %d bytes and its counter is %d; want them equal, between 1500 and 2000", size, historySize(t, tx))
 		}
 		if got := pastNames(t, tx, r); len(got) != rows {
 			t.Errorf("History returned %d rows, want %d", len(got), rows)
@@ -191,4 +191,14 @@ func TestRecent(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// historySize returns the stored size of the history.
+func historySize(t *testing.T, tx *Tx) int {
+	t.Helper()
+	n, err := tx.number(bucketState, "history")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return int(n)
 }

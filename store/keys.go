@@ -33,7 +33,7 @@ type bucket struct {
 // The buckets. Renaming one or changing a layout requires a new formatVersion.
 var (
 	bucketFormat         = bucket{"tradepost", `"kind" | "format" | "log"`, `"base" or "journal" | version:4 | crc:4 salt:8 commit:8`}
-	bucketState          = bucket{"state", `"rev" "timeline" "schema" "layout" "next/"entity:2`, "crc:4 number:8"}
+	bucketState          = bucket{"state", `"rev" "timeline" "schema" "layout" "history" "next/"entity:2`, "crc:4 number:8"}
 	bucketMeta           = bucket{"meta", "name", "crc:4 blob"}
 	bucketLive           = bucket{"live/entity:2", "id:16", "crc:4 record (crc over entity:2 id:16 record)"}
 	bucketDead           = bucket{"dead", "entity:2 id:16", "crc:4 record"}

@@ -31,8 +31,8 @@ import (
 // Scrub reads through the operating system's page cache, so a bad sector under a cached page is found only
 // after that page is evicted.
 func (f *file) Scrub(ctx context.Context, from []byte, budget int) (next []byte, findings []Finding, err error) {
-	if f.wal != nil && from == nil { // the round reads only the bbolt file
-		_ = f.checkpoint() // a failure is logged, and the older contents are still worth checking
+	if from == nil { // the round reads only the bbolt file
+		_ = f.Checkpoint() // a failure is logged, and the older contents are still worth checking
 	}
 	t, err := f.begin(false)
 	if err != nil {

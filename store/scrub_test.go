@@ -141,7 +141,7 @@ func checkpoint(t testing.TB, f *file) {
 	if f.wal == nil {
 		return
 	}
-	if err := f.checkpoint(); err != nil {
+	if err := f.Checkpoint(); err != nil {
 		t.Fatal(err)
 	}
 }

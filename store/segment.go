@@ -10,12 +10,12 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
-// A log record is salt:8 crc:4 commit:8 size:4 operations. The CRC covers everything after it. The salt is
+// A log record is salt:8 crc:4 commit:8 size:8 operations. The CRC covers everything after it. The salt is
 // random and changes whenever the log is started, so that neither an older record nor a stored value can pass
 // for a current record.
 const (
 	saltSize         = 8
-	recordHeaderSize = saltSize + checksumSize + 8 + 4
+	recordHeaderSize = saltSize + checksumSize + 8 + 8
 )
 
 // sealRecord fills in the header of a record.
@@ -23,7 +23,7 @@ func sealRecord(record []byte, salt uint64, commit int) {
 	body := record[saltSize+checksumSize:]
 	binary.BigEndian.PutUint64(record, salt)
 	binary.BigEndian.PutUint64(body, uint64(commit))
-	binary.BigEndian.PutUint32(body[8:], uint32(len(record)-recordHeaderSize))
+	binary.BigEndian.PutUint64(body[8:], uint64(len(record)-recordHeaderSize))
 	binary.BigEndian.PutUint32(record[saltSize:], crc32.Checksum(body, castagnoli))
 }
 
@@ -37,12 +37,12 @@ func findRecords(segment []byte, salt uint64, found map[int][]byte) {
 			return
 		}
 		body := rest[checksumSize:]
-		size := 12 + int64(binary.BigEndian.Uint32(body[8:]))
-		if size > int64(len(body)) || crc32.Checksum(body[:size], castagnoli) != binary.BigEndian.Uint32(rest) {
+		ops, size := body[16:], binary.BigEndian.Uint64(body[8:])
+		if size > uint64(len(ops)) || crc32.Checksum(body[:16+size], castagnoli) != binary.BigEndian.Uint32(rest) {
 			segment = rest
 			continue
 		}
-		found[int(binary.BigEndian.Uint64(body))], segment = body[12:size], body[size:]
+		found[int(binary.BigEndian.Uint64(body))], segment = ops[:size], ops[size:]
 	}
 }
 
@@ -72,6 +72,13 @@ func openSegment(path string) (*segment, error) {
 	return &segment{file: file, size: info.Size()}, nil
 }
 
+// rewind starts the segment over. If a very large commit has grown it beyond keep bytes, it frees the rest.
+func (s *segment) rewind(keep int64) {
+	if s.used = 0; s.size > keep && s.file.Truncate(keep) == nil {
+		s.size = keep
+	}
+}
+
 // append writes a record without syncing it. After an error the record is incomplete, and the next one
 // overwrites it. maxSize is Options.MaxSize.
 //
@@ -83,7 +90,7 @@ func (s *segment) append(record []byte, maxSize int) error {
 		if maxSize > 0 && size > int64(maxSize) {
 			return berrors.ErrMaxSizeReached
 		}
-		if _, err := s.file.WriteAt(make([]byte, size-s.size), s.size); err != nil {
+		if _, err := s.file.WriteAt(make([]byte, size-end), end); err != nil {
 			return err
 		}
 		s.size = size

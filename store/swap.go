@@ -8,7 +8,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
-// Close waits for open transactions and closes the file. Later calls do nothing. It first moves a journal's
+// Close waits for open transactions and closes the file. Later calls do nothing. It first moves the
 // write-ahead log into the file. If that fails, the log stays for the next open, and nothing is lost.
 func (f *file) Close() error {
 	f.writerMu.Lock()
@@ -42,12 +42,15 @@ func (f *file) replace(newPath string) error {
 		if err := f.ensureWritable("replace"); err != nil {
 			return err
 		}
+		if err := f.stopLog(); err != nil {
+			return err
+		}
 		return f.swapFile(newPath)
 	}))
 }
 
 // swapFile replaces the open file with the one at newPath, which must be verified and synced. The caller
-// must hold f.writerMu.
+// must hold f.writerMu, and neither file may have a write-ahead log.
 func (f *file) swapFile(newPath string) error {
 	f.swapMu.Lock()
 	defer f.swapMu.Unlock()
@@ -80,10 +83,8 @@ func (f *file) Compact() error {
 	if err := f.ensureWritable("compact"); err != nil {
 		return err
 	}
-	if f.wal != nil && f.bolt != nil && !f.opts.ReadOnly {
-		if err := f.wal.stop(); err != nil {
-			return f.wrapError("compact", err)
-		}
+	if err := f.stopLog(); err != nil {
+		return f.wrapError("compact", err)
 	}
 	return f.wrapError("compact", f.opts.Disk.runWithHooks(DiskCompact, f.path, func() error {
 		path := f.path + ".compact"

@@ -22,6 +22,8 @@ type Tx struct {
 	db     *DB
 	reader Reader // a Reader without an overlay, used to implement crm.View
 
+	copyable bool // the bbolt transaction holds everything; see DB.BeginCopy
+
 	schema           *crm.Schema // the schema that all rows in this transaction match
 	schemaGeneration uint64      // number of times that the file's schema has changed; the key of the schema cache
 	schemaStale      bool        // a metadata record changed since schema was built
@@ -62,7 +64,7 @@ func (tx *Tx) Commit() error {
 		_ = tx.Rollback()
 		return err
 	}
-	tx.db.digests.noteChanged(maps.Keys(tx.sums), tx.bolt.ID())
+	tx.db.digests.noteChanged(maps.Keys(tx.sums), tx.id)
 	generation, schema := tx.schemaGeneration, tx.schema
 	if err := tx.commit(); err != nil {
 		return err
@@ -223,8 +225,11 @@ func (tx *Tx) writeCounts() error {
 }
 
 // WriteTo writes the transaction's snapshot to w as a valid base file. The copy includes freed
-// pages with their old contents.
+// pages with their old contents. If the file has a write-ahead log, tx must come from [DB.BeginCopy].
 func (tx *Tx) WriteTo(w io.Writer) (int64, error) {
+	if tx.snapshot != nil && !tx.copyable {
+		return 0, tx.f.wrapError("copy", errors.New("the latest commits are in the write-ahead log"))
+	}
 	n, err := tx.bolt.WriteTo(w)
 	return n, tx.f.wrapError("copy", err)
 }

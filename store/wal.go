@@ -6,12 +6,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"sync/atomic"
-
-	berrors "go.etcd.io/bbolt/errors"
 )
 
 // DefaultCheckpointBytes is the default of Options.CheckpointBytes.
@@ -44,9 +41,33 @@ type snapshot struct {
 	epoch          int  // incremented before any write of the active buffer reaches bbolt
 }
 
-// LogPaths returns the paths of the write-ahead log of the journal at path. The files exist from the first
-// commit until the journal is closed. While they exist, they are part of the journal.
+// LogPaths returns the paths of the write-ahead log of the file at path. They exist from the first commit
+// until the file is closed, and are part of it meanwhile.
 func LogPaths(path string) [2]string { return [2]string{path + ".wal0", path + ".wal1"} }
+
+// openLog loads the write-ahead log that a crash has left. If the file is to be used without one, it moves the
+// log's commits to bbolt.
+func (f *file) openLog() error {
+	w := &wal{f: f}
+	if err := w.load(); err != nil {
+		return err
+	}
+	switch {
+	case f.kind == journalFile || f.opts.WriteAheadLog || f.opts.ReadOnly && w.salt != 0:
+		f.wal = w
+	case w.salt != 0:
+		return w.stop()
+	}
+	return nil
+}
+
+// stopLog makes the bbolt file complete by itself; see wal.stop. The caller must hold f.writerMu.
+func (f *file) stopLog() error {
+	if f.wal == nil || f.bolt == nil || f.opts.ReadOnly {
+		return nil
+	}
+	return f.wal.stop()
+}
 
 // load replaces the snapshot with what the bbolt file and the segments hold.
 func (w *wal) load() error {
@@ -186,9 +207,6 @@ func (w *wal) prepare() error {
 
 // commit makes d durable and then visible. If the sync fails, d is visible too, because a crash may keep it.
 func (w *wal) commit(d *draft) error {
-	if len(d.record) > math.MaxInt32 {
-		return berrors.ErrValueTooLarge
-	}
 	next, active := *w.current.Load(), w.segments[0]
 	next.active, next.commit = d.buffer, next.commit+1
 	sealRecord(d.record, w.salt, next.commit)

@@ -20,8 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// crashCopy copies the files of an open journal, as a kill would leave them, and returns the copy's path.
-func crashCopy(t *testing.T, j *Journal) string {
+// crashCopy copies the files of an open file, as a kill would leave them, and returns the copy's path.
+func crashCopy(t *testing.T, j *file) string {
 	t.Helper()
 	j.writerMu.Lock()
 	defer j.writerMu.Unlock()
@@ -145,7 +145,7 @@ func TestWAL_MatchesAMap(t *testing.T) {
 			case 18:
 				must(j.Checkpoint())
 			case 20:
-				path := crashCopy(t, j)
+				path := crashCopy(t, j.file)
 				must(j.Close())
 				j = openJournalAt(t, path, o)
 			}
@@ -207,7 +207,7 @@ func TestWAL_DamagedLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			j := openJournal(t)
 			appendEntries(t, j, 1, 3)
-			path := crashCopy(t, j)
+			path := crashCopy(t, j.file)
 			if err := c.damage(LogPaths(path)[0]); err != nil {
 				t.Fatal(err)
 			}
@@ -253,8 +253,80 @@ func TestWAL_FailingCheckpointsBoundTheLogAndLoseNothing(t *testing.T) {
 	if err := appendEntry(j, next); crm.CodeOf(err) != crm.CodeDiskFull {
 		t.Errorf("Update: %v", err)
 	}
-	wantOutbox(t, openJournalAt(t, crashCopy(t, j), Options{ReadOnly: true}), int(next)-1)
+	wantOutbox(t, openJournalAt(t, crashCopy(t, j.file), Options{ReadOnly: true}), int(next)-1)
 	full = false
 	appendEntries(t, j, next, next+20)
-	wantOutbox(t, openJournalAt(t, crashCopy(t, j), Options{NoSync: true}), int(next)+20)
+	wantOutbox(t, openJournalAt(t, crashCopy(t, j.file), Options{NoSync: true}), int(next)+20)
+}
+
+// openLoggedBase opens a base file with a write-ahead log that holds its schema and the account Acme.
+func openLoggedBase(t *testing.T) *DB {
+	t.Helper()
+	db, err := Open(filepath.Join(t.TempDir(), "master.db"), Options{WriteAheadLog: true, NoSync: true, InitialMmap: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	put(t, db, metadataRecords(1, accountEntity())...)
+	put(t, db, account(1, crm.FirstTerritory, 2, "Acme"))
+	return db
+}
+
+func TestLog_OfABaseIsReadByEveryOpener(t *testing.T) {
+	db := openLoggedBase(t)
+	for name, o := range map[string]Options{"read-only": {ReadOnly: true}, "with a log": {WriteAheadLog: true}, "without a log": {}} {
+		path := crashCopy(t, db.file)
+		reopened, err := Open(path, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkBase(t, reopened)
+		if got := accountNames(t, reopened); got != "Acme" {
+			t.Errorf("%s: the accounts are %q", name, got)
+		}
+		err = reopened.Close()
+		if _, statErr := os.Stat(LogPaths(path)[0]); err != nil || o.ReadOnly != (statErr == nil) {
+			t.Errorf("%s: close: %v; the log afterward: %v", name, err, statErr)
+		}
+	}
+}
+
+func TestLog_ACopyIsCompleteOrRefused(t *testing.T) {
+	db := openLoggedBase(t)
+	var image bytes.Buffer
+	copyImage := func(tx *Tx) error { _, err := tx.WriteTo(&image); return err }
+	if err := db.View(copyImage); err == nil {
+		t.Fatal("a plain read transaction copied the file without its log")
+	}
+	tx, err := db.BeginCopy()
+	if err != nil {
+		t.Fatal(err)
+	}
+	put(t, db, account(2, crm.FirstTerritory, 3, "Later"))
+	path := filepath.Join(t.TempDir(), "copy.db")
+	if err := errors.Join(tx.Finish(copyImage), os.WriteFile(path, image.Bytes(), 0o600), db.Replace(path)); err != nil {
+		t.Fatal(err)
+	}
+	put(t, db, account(3, crm.FirstTerritory, 3, "Newer"))
+	if got := accountNames(t, openBaseAt(t, crashCopy(t, db.file))); got != "Acme Newer" {
+		t.Errorf("after the file was replaced by its copy, the accounts are %q", got)
+	}
+}
+
+func TestLog_WipeRemovesDeletedBytes(t *testing.T) {
+	db := openLoggedBase(t)
+	for _, v := range [][]byte{[]byte("a secret"), nil} {
+		update(t, db, func(tx *Tx) error { return tx.SetMeta("note", v) })
+	}
+	holdsSecret := func() bool {
+		segments := LogPaths(db.path)
+		return slices.ContainsFunc(append(segments[:], db.path), func(path string) bool {
+			data, _ := os.ReadFile(path) // a segment may be missing
+			return bytes.Contains(data, []byte("a secret"))
+		})
+	}
+	before := holdsSecret()
+	if err := db.Wipe(t.Context()); err != nil || !before || holdsSecret() {
+		t.Errorf("wipe: %v; the files hold the secret before: %v, after: %v", err, before, holdsSecret())
+	}
 }

@@ -17,8 +17,8 @@ const (
 	wipeReaderTimeout = 100 * time.Millisecond
 )
 
-// Wipe overwrites the file's free pages with zeros, so that no bytes of previously deleted data remain.
-// Use it for files that are too large to compact (see [file.Compact]) while they are in use: it blocks
+// Wipe overwrites the file's free pages with zeros and removes its write-ahead log, so that no bytes of previously
+// deleted data remain. Use it for files that are too large to compact (see [file.Compact]) while they are in use: it blocks
 // writers for one short step at a time and never blocks readers. If a reader still holds an older
 // snapshot, it fails with code unavailable and should be retried.
 func (f *file) Wipe(ctx context.Context) error {
@@ -40,6 +40,9 @@ func (f *file) wipeStep(from int) (more bool, err error) {
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
 	if err := f.ensureWritable("wipe"); err != nil {
+		return false, err
+	}
+	if err := f.stopLog(); err != nil {
 		return false, err
 	}
 	f.swapMu.RLock()

@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A master's files are replaced atomically, even if the process or the machine crashes.
@@ -66,7 +67,8 @@ func (sw *Swap) Steps(s config.Settings) (steps []func() error) {
 	step(func() error {
 		return errors.Join(os.MkdirAll(s.Path(sw.PreviousDir), 0o700), ChownToDirOwner(s, sw.PreviousDir))
 	})
-	for _, name := range []string{"quarantined", "incoming.db"} { // the restored files have no equivalent of these, so they are only moved aside
+	segments := store.LogPaths("master.db")
+	for _, name := range []string{"quarantined", "incoming.db", segments[0], segments[1]} { // the restored files have no equivalent of these, so they are only moved aside
 		if PathExists(s.Path(name)) {
 			addRename(s.Path(name), s.Path(sw.PreviousDir, name))
 		}

@@ -62,11 +62,26 @@ func Promote(ctx context.Context, s config.Settings, env config.Env) (datadir.Re
 	if err := checkPromotable(path); err != nil {
 		return datadir.Restored{}, err
 	}
+	if err := absorbLog(path); err != nil {
+		return datadir.Restored{}, err
+	}
 	info, err := os.Stat(path)
 	if err != nil {
 		return datadir.Restored{}, datadir.Errorf("promote", path, "%v", err)
 	}
 	return startNewTimeline(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, "", env)
+}
+
+// absorbLog moves the write-ahead log of a master that crashed into its database file, which can then be copied.
+func absorbLog(path string) error {
+	if datadir.Missing(store.LogPaths(path)[0]) {
+		return nil
+	}
+	db, err := store.Open(path, store.Options{})
+	if err != nil {
+		return err
+	}
+	return db.Close()
 }
 
 // checkPromotable returns an error unless the database at path exists and contains data.

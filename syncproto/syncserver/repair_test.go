@@ -821,14 +821,7 @@ func TestRepair_CorruptMaster(t *testing.T) {
 	r := m.firstAccount()
 	m.disconnect()
 	corruptPath, healthyPath := m.fsm.DB().Path(), filepath.Join(t.TempDir(), "healthy.db")
-	m.viewMaster(func(tx *store.Tx) error {
-		f, err := os.Create(healthyPath)
-		if err != nil {
-			return err
-		}
-		_, err = tx.WriteTo(f)
-		return errors.Join(err, f.Close())
-	})
+	copyMaster(m.t, m.fsm, healthyPath)
 	index, seq, chain := m.index, m.seq, m.chain
 	m.reopenMaster(healthyPath)
 	db, err := bolt.Open(corruptPath, 0o600, nil)

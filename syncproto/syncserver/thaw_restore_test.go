@@ -1,6 +1,7 @@
 package syncserver_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,17 +9,32 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
+
+// copyMaster writes the committed state of a master to a file.
+func copyMaster(t testing.TB, fsm *master.FSM, path string) {
+	t.Helper()
+	err := fsm.ViewCopy(func(tx *store.Tx) error {
+		f, err := os.Create(path)
+		if err != nil {
+			return err
+		}
+		_, err = tx.WriteTo(f)
+		return errors.Join(err, f.Close())
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // saveBackup copies the masters' file and returns the path of the copy.
 func (w *fixture) saveBackup() string {
 	w.t.Helper()
 	path := filepath.Join(w.t.TempDir(), "saved.db")
-	raw, err := os.ReadFile(w.fsm.DB().Path())
-	w.must(err)
-	w.must(os.WriteFile(path, raw, 0o600))
+	copyMaster(w.t, w.fsm, path)
 	return path
 }
 

@@ -279,7 +279,7 @@ func TestThaw_DiskFromBeforeRestore(t *testing.T) {
 			w := newCounterFixture(t)
 			original, cloneDir := w.dir, w.copyDisk()
 			saved := backup{filepath.Join(t.TempDir(), "backup.db"), w.fsm.Head(), w.index, w.seq, w.chain}
-			copyFile(t, saved.path, w.fsm.DB().Path())
+			copyMaster(w.t, w.fsm, saved.path)
 			w.commitIncrements(3)
 			w.must(w.connect())
 			w.must(w.pump())

@@ -35,7 +35,7 @@ func copyFile(t testing.TB, to, from string) {
 func (w *tree) backup() backup {
 	w.t.Helper()
 	b := backup{filepath.Join(w.t.TempDir(), "backup.db"), w.fsm.Head(), w.index, w.seq, w.chain}
-	copyFile(w.t, b.path, w.fsm.DB().Path())
+	copyMaster(w.t, w.fsm, b.path)
 	return b
 }
 

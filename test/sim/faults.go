@@ -316,7 +316,7 @@ func (sim *simulation) backup(words []string) error {
 		if m == nil || !m.up {
 			return
 		}
-		err := m.fsm.DB().View(func(tx *store.Tx) error {
+		err := m.fsm.ViewCopy(func(tx *store.Tx) error {
 			f, err := os.Create(filepath.Join(sim.dir, "backup.db"))
 			if err != nil {
 				return err

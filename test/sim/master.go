@@ -103,6 +103,9 @@ func (m *masterNode) stop(orderly bool) error {
 	if orderly {
 		return m.fsm.Close()
 	}
+	wasDead := m.disk.dead
+	m.disk.dead = true // a crashed process cannot move the write-ahead log into the file
+	defer func() { m.disk.dead = wasDead }()
 	return m.fsm.Abandon()
 }
 
