@@ -38,6 +38,7 @@ func (r *Replica) syncJournal(c *change) error {
 		c.fullRebase = c.fullRebase || overlayStale
 		sliced := c.newSlicedRebase()
 		for done := false; !done; {
+			r.journal.Throttle()
 			err := r.journal.Update(func(j *store.JournalTx) error {
 				if n, err := j.Pending(); err != nil || n == 0 && !j.HasOverlay() && !c.replacesBase() && !sliced.started {
 					return cmp.Or(err, errNothingToWrite)

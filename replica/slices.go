@@ -8,7 +8,7 @@ import (
 )
 
 // defaultSliceSize is the default of Config.SliceSize.
-const defaultSliceSize = 64
+const defaultSliceSize = 16
 
 // A slicedRebase updates the journal after a change of the base in several short transactions, so that local
 // edits need not wait for all of it.

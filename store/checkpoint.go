@@ -89,9 +89,21 @@ func (w *wal) beginCheckpoint() {
 		_ = w.settle(w.f.writeCheckpoint(s.frozen, pos))
 		return
 	}
-	result := make(chan error, 1)
-	w.running = result
-	go func() { result <- w.f.writeCheckpoint(s.frozen, pos) }()
+	result, ended, next := make(chan error, 1), make(chan struct{}), *s
+	w.running, next.checkpointEnded = result, ended
+	w.current.Store(&next)
+	go func() {
+		defer close(ended)
+		result <- w.f.writeCheckpoint(s.frozen, pos)
+	}()
+}
+
+// Throttle waits for the background checkpoint if the next one is already due. Bulk writers call it between
+// transactions, with none open. The log then never gets so far ahead that all commits must wait.
+func (j *Journal) Throttle() {
+	if s := j.wal.current.Load(); s.checkpointEnded != nil && s.activeBytes >= j.wal.checkpointBytes() {
+		<-s.checkpointEnded
+	}
 }
 
 // collect waits for the background checkpoint, if there is one. The caller must have no open transaction,

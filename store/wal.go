@@ -12,7 +12,7 @@ import (
 )
 
 // DefaultCheckpointBytes is the default of Options.CheckpointBytes.
-const DefaultCheckpointBytes = 2 << 20
+const DefaultCheckpointBytes = 8 << 20
 
 // A wal is the write-ahead log of a file. A commit appends one record and syncs once, where a bbolt commit
 // rewrites a page or more of every bucket that it changes and syncs twice. The writes stay in a buffer until a
@@ -34,11 +34,13 @@ type wal struct {
 
 // A snapshot is the committed state that bbolt may not have yet. It is immutable.
 type snapshot struct {
-	active, frozen buffer
-	commit         int  // number of the last commit
-	hasFrozen      bool // a checkpoint is running or has failed
-	frozenCommit   int  // number of the last commit in frozen
-	epoch          int  // incremented before any write of the active buffer reaches bbolt
+	active, frozen  buffer
+	commit          int             // number of the last commit
+	hasFrozen       bool            // a checkpoint is running or has failed
+	frozenCommit    int             // number of the last commit in frozen
+	activeBytes     int64           // size of the records of active
+	checkpointEnded <-chan struct{} // closed when the background checkpoint of frozen has ended; may be nil
+	epoch           int             // incremented before any write of the active buffer reaches bbolt
 }
 
 // LogPaths returns the paths of the write-ahead log of the file at path. They exist from the first commit
@@ -183,7 +185,7 @@ func (w *wal) checkpointBytes() int64 {
 
 // maxBacklog is the size of the active segment, in multiples of Options.CheckpointBytes, at which commits wait
 // for the checkpoint of the frozen one. It bounds memory use and the work after a crash.
-const maxBacklog = 4
+const maxBacklog = 2
 
 // prepare runs before a writable transaction opens its snapshot. It starts the log, or begins or waits for a
 // checkpoint, if necessary. If it fails, the transaction can read and write but not commit.
@@ -208,7 +210,7 @@ func (w *wal) prepare() error {
 // commit makes d durable and then visible. If the sync fails, d is visible too, because a crash may keep it.
 func (w *wal) commit(d *draft) error {
 	next, active := *w.current.Load(), w.segments[0]
-	next.active, next.commit = d.buffer, next.commit+1
+	next.active, next.commit, next.activeBytes = d.buffer, next.commit+1, next.activeBytes+int64(len(d.record))
 	sealRecord(d.record, w.salt, next.commit)
 	if err := active.append(d.record, w.f.opts.MaxSize); err != nil {
 		return err
