@@ -23,6 +23,7 @@ type rebaser struct {
 	grants          siteGrants
 	lineage         crm.Lineage // lineage of the base
 	decidedSeq      crm.Seq     // mutations up to this one are in the base, even if they are still in the outbox
+	confirmedSeq    crm.Seq     // the outbox is known to have no mutations up to this one
 	confirmed       []crm.Seq   // the mutations that confirm moved to the tail
 	needsCompaction bool        // a confirmed mutation must be redacted; see hasOrphans
 }
@@ -87,7 +88,7 @@ func (f *rebaser) confirm(seq crm.Seq, rev crm.Rev) ([][]store.RecordKey, error)
 		}
 		keys = append(keys, touched)
 	}
-	_, err = f.j.Confirm(seq, rev)
+	_, err = f.j.ConfirmAfter(f.confirmedSeq, seq, rev)
 	return keys, err
 }
 
@@ -96,7 +97,7 @@ func (f *rebaser) confirm(seq crm.Seq, rev crm.Rev) ([][]store.RecordKey, error)
 // moves out before its creation is confirmed. The base never had the record, so nothing else triggers a
 // scan of the tail.
 func (f *rebaser) hasOrphans(last crm.Seq) (bool, error) {
-	for e, err := range f.j.Outbox(0) {
+	for e, err := range f.j.Outbox(f.confirmedSeq) {
 		if err != nil || e.Seq > last {
 			return false, err
 		}
@@ -117,7 +118,7 @@ func (f *rebaser) hasOrphans(last crm.Seq) (bool, error) {
 
 // pendingSeqs returns the sequence numbers in the outbox up to last.
 func (f *rebaser) pendingSeqs(last crm.Seq) ([]crm.Seq, error) {
-	return f.firstPending(0, last, math.MaxInt)
+	return f.firstPending(f.confirmedSeq, last, math.MaxInt)
 }
 
 // firstPending returns the first n sequence numbers in the outbox that are in (since, last].

@@ -25,9 +25,10 @@ type slicedRebase struct {
 	reapplyAll bool    // every pending mutation may be affected
 	visited    crm.Seq // with reapplyAll, the mutations up to this one have been reapplied
 
-	started   bool
-	matches   map[store.RecordKey]bool // results of matchesOverlay
-	reapplied map[crm.Seq]bool         // kept only with reapplyAll
+	confirmedSeq crm.Seq // the last mutation that a slice has confirmed
+	started      bool
+	matches      map[store.RecordKey]bool // results of matchesOverlay
+	reapplied    map[crm.Seq]bool         // kept only with reapplyAll
 }
 
 func (c *change) newSlicedRebase() *slicedRebase {
@@ -38,15 +39,16 @@ func (c *change) newSlicedRebase() *slicedRebase {
 // step runs the next slice and reports whether it was the last. If its transaction does not commit, only a
 // full rebase can continue.
 func (s *slicedRebase) step(f *rebaser) (done bool, err error) {
-	s.started, f.decidedSeq = true, s.decidedSeq
+	s.started, f.decidedSeq, f.confirmedSeq = true, s.decidedSeq, s.confirmedSeq
 	changed, budget := s.takeChanged()
-	decided, err := f.firstPending(0, s.decidedSeq, budget)
+	decided, err := f.firstPending(s.confirmedSeq, s.decidedSeq, budget)
 	if err != nil {
 		return false, err
 	}
 	var confirmed [][]store.RecordKey
 	if budget -= len(decided); len(decided) > 0 {
-		if confirmed, err = f.confirm(decided[len(decided)-1], s.rev); err != nil {
+		s.confirmedSeq = decided[len(decided)-1]
+		if confirmed, err = f.confirm(s.confirmedSeq, s.rev); err != nil {
 			return false, err
 		}
 	}

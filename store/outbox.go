@@ -196,7 +196,13 @@ func (tx *JournalTx) Entry(seq crm.Seq) (Entry, EntryLocation, error) {
 // Confirm moves all entries up to seq from the outbox to the tail, marks them as committed at or before
 // rev, and returns their number.
 func (tx *JournalTx) Confirm(seq crm.Seq, rev crm.Rev) (int, error) {
-	n, size, last := 0, 0, crm.Seq(0)
+	return tx.ConfirmAfter(0, seq, rev)
+}
+
+// ConfirmAfter is like Confirm for a caller that has already confirmed the entries up to since. Until the next
+// checkpoint, a read from the start of the outbox must step over all of those.
+func (tx *JournalTx) ConfirmAfter(since, seq crm.Seq, rev crm.Rev) (int, error) {
+	n, size, last := 0, 0, since
 	for {
 		e, ok, err := tx.firstOutboxEntry(last) // seeking from the start would rescan every entry already moved
 		if err != nil {

@@ -79,6 +79,13 @@ func (tx *JournalTx) updateOverlayRows(s *crm.Schema, k RecordKey, old, updated 
 		return tx.rebuildRows(s)
 	}
 	e := s.EntityByID(k.Entity)
+	switch {
+	case old == nil:
+		old = tx.rows.takeDropped(k)
+	case updated == nil:
+		tx.rows.dropLater(e, old)
+		return nil
+	}
 	return tx.rows.replace(k.Entity, e, old, e, updated)
 }
 

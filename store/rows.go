@@ -185,6 +185,8 @@ type rowTable struct {
 	lists map[rowBucket]*rowList
 	err   error // error from flushing a bucket before a read
 
+	dropped map[crm.EntityID]map[crm.RecordID]droppedRecord // records whose rows are yet to be deleted; see dropLater
+
 	rowMaker
 	old, updated []row     // scratch space for replace
 	values       [2][]byte // scratch space for fieldDiffers
@@ -277,6 +279,7 @@ func (t *rowTable) open(name rowBucket) *table {
 // bucket flushes and returns the bucket of the space for reading, or nil if it does not exist. For
 // spaceIndex, e and index select the bucket.
 func (t *rowTable) bucket(s space, e crm.EntityID, index uint16) *table {
+	t.deleteDroppedRows(rowBucketOf(s, e, index).entity)
 	l := t.list(s, e, index)
 	if len(l.buffered) > 0 {
 		t.err = errors.Join(t.err, t.write(rowBucket{s, index, e}, l))
@@ -286,6 +289,7 @@ func (t *rowTable) bucket(s space, e crm.EntityID, index uint16) *table {
 
 // flush writes all buffered changes.
 func (t *rowTable) flush() error {
+	t.deleteDroppedRows(0)
 	err := t.err
 	for name, l := range t.lists {
 		if err == nil && len(l.buffered) > 0 {
@@ -348,6 +352,44 @@ func (t *rowTable) replace(e crm.EntityID, old *crm.Entity, before *crm.Record, 
 		t.updated = t.appendRows(t.updated, updated, after)
 	}
 	return t.applyRowDiff(e, t.old, t.updated)
+}
+
+// A droppedRecord is a removed record with the entity definition that its rows were built with.
+type droppedRecord struct {
+	entity *crm.Entity
+	record *crm.Record
+}
+
+// dropLater deletes the rows of r when they are next read or flushed. A rebase drops records and puts most of
+// them back nearly unchanged, and takeDropped then lets it write only the difference.
+func (t *rowTable) dropLater(e *crm.Entity, r *crm.Record) {
+	if t.dropped == nil {
+		t.dropped = map[crm.EntityID]map[crm.RecordID]droppedRecord{}
+	}
+	if t.dropped[r.Entity] == nil {
+		t.dropped[r.Entity] = map[crm.RecordID]droppedRecord{}
+	}
+	t.dropped[r.Entity][r.ID] = droppedRecord{e, r}
+}
+
+// takeDropped cancels dropLater and returns the record, or nil if its rows are already deleted.
+func (t *rowTable) takeDropped(k RecordKey) *crm.Record {
+	r := t.dropped[k.Entity][k.ID].record
+	delete(t.dropped[k.Entity], k.ID)
+	return r
+}
+
+// deleteDroppedRows completes dropLater for the records of entity e, or for all records if e is 0.
+func (t *rowTable) deleteDroppedRows(e crm.EntityID) {
+	for id, records := range t.dropped {
+		if e != 0 && id != e {
+			continue
+		}
+		delete(t.dropped, id)
+		for _, d := range records {
+			t.err = errors.Join(t.err, t.replace(id, d.entity, d.record, nil, nil))
+		}
+	}
 }
 
 // onlyFieldsDiffer reports whether both records are live and have the same root.
@@ -446,6 +488,7 @@ func (t *rowTable) feedRow(s space, territory crm.TerritoryID, rev crm.Rev, k Re
 
 // clear removes all rows except feed rows.
 func (t *rowTable) clear() error {
+	t.dropped = nil
 	for name := range t.lists {
 		if !slices.Contains(feedSpaces[:], name.space) {
 			delete(t.lists, name)
