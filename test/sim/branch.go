@@ -478,7 +478,7 @@ func (b *branchNode) digests() map[crm.TerritoryID]store.Digest {
 
 // recordOpening records what the journal holds after Open.
 func (b *branchNode) recordOpening() {
-	o := Opening{At: b.sim.scheduler.now, Disk: b.diskID, JournalEdits: b.journalEdits(), StopReason: b.stopReason, CommittedSeq: b.rep.Status().CommittedSeq}
+	o := Opening{Index: len(b.sim.history.Openings), At: b.sim.scheduler.now, Disk: b.diskID, JournalEdits: b.journalEdits(), StopReason: b.stopReason, CommittedSeq: b.rep.Status().CommittedSeq}
 	b.position = Position{}
 	b.sim.history.Openings = append(b.sim.history.Openings, o)
 	b.sim.check(onOpening)

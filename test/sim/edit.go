@@ -36,23 +36,24 @@ func editOfActor(actor string) EditID {
 
 // An Edit is a change that a user submitted to a node.
 type Edit struct {
-	ID           EditID
-	At           time.Duration
-	Node         crm.NodeID
-	Disk         DiskID
-	NodeTimeline uint64  // timeline that the branch was in; 0 at a master
-	NodeRev      crm.Rev // latest revision that the branch had; 0 at a master
-	Operation    string  // the verb and entity of the first op, such as "ship order"
-	Undoes       EditID  // the edit that it reverts; 0 if it is not an undo
-	Ops          []crm.Op
-	Guards       []crm.Guard
-	Screens      map[store.RecordKey]Screen // what the author saw of each record
-	Acked        bool                       // the author received the local acknowledgment or the outcome
-	Seq          crm.Seq                    // the sequence number at the time of the acknowledgment
-	RefusalCode  crm.Code                   // why it was not acknowledged
-	ExemptReason string                     // why the edit is exempt from needing an outcome; "" if it must have one
-	Numbers      []string                   // document numbers that the node assigned
-	Forged       bool                       // submitted by an impersonator of the node
+	ID             EditID
+	At             time.Duration
+	Node           crm.NodeID
+	Disk           DiskID
+	NodeTimeline   uint64  // timeline that the branch was in; 0 at a master
+	NodeRev        crm.Rev // latest revision that the branch had; 0 at a master
+	Operation      string  // the verb and entity of the first op, such as "ship order"
+	Undoes         EditID  // the edit that it reverts; 0 if it is not an undo
+	Ops            []crm.Op
+	Guards         []crm.Guard
+	Screens        map[store.RecordKey]Screen // what the author saw of each record
+	Acked          bool                       // the author received the local acknowledgment or the outcome
+	OpeningsBefore int                        // length of History.Openings when a branch acknowledged it; orders events of the same instant
+	Seq            crm.Seq                    // the sequence number at the time of the acknowledgment
+	RefusalCode    crm.Code                   // why it was not acknowledged
+	ExemptReason   string                     // why the edit is exempt from needing an outcome; "" if it must have one
+	Numbers        []string                   // document numbers that the node assigned
+	Forged         bool                       // submitted by an impersonator of the node
 }
 
 // A DiskID identifies one disk of a node: the original, a clone, or either of them after a rollback.

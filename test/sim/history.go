@@ -85,6 +85,7 @@ type Position struct {
 
 // An Opening is the state of a replica's journal at the end of Open.
 type Opening struct {
+	Index        int // in History.Openings
 	At           time.Duration
 	Disk         DiskID
 	JournalEdits map[EditID]bool // the edits in the outbox or the tail

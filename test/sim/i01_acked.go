@@ -15,7 +15,7 @@ func ackedSurvivesLast(h *History) error {
 
 func (o Opening) holdsAcked(h *History) error {
 	for e := range h.acked() {
-		if e.Disk != o.Disk || e.At > o.At || o.JournalEdits[e.ID] {
+		if e.Disk != o.Disk || e.At > o.At || e.OpeningsBefore > o.Index || o.JournalEdits[e.ID] {
 			continue
 		}
 		if d := h.SurvivingDecision(e.ID); d == nil || d.At > o.At {
