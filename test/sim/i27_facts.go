@@ -92,7 +92,7 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			continue
 		case i == 0 && f.isRepeated(s):
 			return nil
-		case i > 0 && f.isSetAgainBy(s, d) && !f.isStored(s): // also while the record is hidden
+		case i > 0 && (f.isSetAgainBy(s, d) && !f.isStored(s) || f.isDeletedBy(s, d)): // also while the record is hidden
 			return nil
 		case item != nil && s.record(keyOf(item)) == item:
 			continue
@@ -125,6 +125,13 @@ func (f fact) isStored(s state) bool {
 // even if the value stays the same, as it does when a link to a merged record leads to the survivor.
 func (f fact) isSetAgainBy(s state, d *Decision) bool {
 	return f.field != nil && d.Mutation != nil && tookEffect(d) && isSetLater(d.Mutation.Ops, f.op, f.field.ID) && s.hadSeen(s.Edit(d.Edit), f.edit)
+}
+
+// isDeletedBy reports whether d deletes the fact's record for an author who had seen the fact.
+func (f fact) isDeletedBy(s state, d *Decision) bool {
+	deletes := func(op crm.Op) bool { return op.Kind == crm.OpDelete && recordOf(op) == recordOf(f.op) }
+	r := s.record(recordOf(f.op))
+	return r != nil && r.Deleted && d.Mutation != nil && tookEffect(d) && slices.ContainsFunc(d.Mutation.Ops, deletes) && s.hadSeen(s.Edit(d.Edit), f.edit)
 }
 
 // isMergedAwayBy reports whether d merges the fact's record into one with the same value, for an author who had
