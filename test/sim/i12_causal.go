@@ -14,7 +14,8 @@ import (
 //
 // Cases in which the node cannot prove what the author saw are exempt, at the cost of a spurious conflict
 // (docs/internals/design/0002-sync-verification.md). These are edits from a rolled-back or renumbered disk,
-// and values seen before a restore of the masters that are not in the common part of both timelines.
+// values seen before a restore of the masters that are not in the common part of both timelines, and values
+// of other nodes that a pending merge had copied.
 func causalEditWins(h *History) error {
 	return h.eachFieldChange(func(c fieldChange) error {
 		if c.before == nil || c.edit.Disk.Rollbacks > 0 || c.decision.Seq != c.edit.Seq || !c.sawPrevious() || !c.provablySeen() || c.field.ConflictPolicy() == crm.AddWins || c.field.ConflictPolicy() == crm.Counter {
@@ -60,6 +61,9 @@ func (c fieldChange) advanced() bool {
 
 // provablySeen reports whether the masters can determine that the author saw the previous value.
 func (c fieldChange) provablySeen() bool {
+	if shown := c.screen.Stamps[c.field.ID]; shown.Rev == crm.Pending && shown.Node != c.edit.Node {
+		return false
+	}
 	authorTimeline, l := c.decision.Mutation.Timeline, c.timeline.Lineage
 	if authorTimeline == 0 {
 		return len(l.Forks) == 0 // the mutation does not specify its timeline
