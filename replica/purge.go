@@ -273,6 +273,12 @@ const minShrinkBytes = 16 << 20
 
 // shrinkJournal releases the free space that an outage left in the journal.
 func (r *Replica) shrinkJournal() error {
+	if r.journal.Stats().Bytes < minShrinkBytes {
+		return nil
+	}
+	if err := r.journal.Checkpoint(); err != nil { // deletions free their pages only then
+		return err
+	}
 	if s := r.journal.Stats(); s.FreeBytes < minShrinkBytes || s.FreeBytes < s.Bytes/2 {
 		return nil
 	}

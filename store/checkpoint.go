@@ -34,18 +34,43 @@ func (f *file) readLogPosition() (pos logPosition, err error) {
 	return pos, err
 }
 
-// Checkpoint moves the commits in the write-ahead log, if there is one, to the bbolt file. It blocks writers
+// Checkpoint moves the commits in the write-ahead log, if there is one, to the bbolt file. Writers continue
 // meanwhile. The file does this by itself as the log grows, and when it is closed.
 func (f *file) Checkpoint() error {
-	if f.wal == nil {
+	w := f.wal
+	if w == nil {
 		return nil
+	}
+	err := f.afterCheckpoint(func() error {
+		switch {
+		case w.segments[0] == nil:
+			return w.checkpointAll(w.salt)
+		case w.current.Load().activeBytes > 0:
+			w.beginCheckpoint()
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return f.afterCheckpoint(func() error { return nil })
+}
+
+// afterCheckpoint waits for the background checkpoint, and then calls do with f.writerMu held and no frozen buffer.
+func (f *file) afterCheckpoint(do func() error) error {
+	if ended := f.wal.current.Load().checkpointEnded; ended != nil {
+		<-ended
 	}
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
 	if err := f.ensureWritable("checkpoint"); err != nil || f.bolt == nil || f.opts.ReadOnly {
 		return err
 	}
-	return f.wrapError("checkpoint", f.wal.checkpointAll(f.wal.salt))
+	err := f.wal.finishCheckpoint()
+	if err == nil {
+		err = do()
+	}
+	return f.wrapError("checkpoint", err)
 }
 
 // checkpointAll moves both buffers to bbolt. Later records will have the given salt.
@@ -58,7 +83,10 @@ func (w *wal) checkpointAll(salt uint64) error {
 	}
 	// The segments keep their roles until this succeeds, so the active one may hold records of both buffers.
 	s := w.freeze()
-	if err := w.settle(w.f.writeCheckpoint(s.frozen, logPosition{salt, s.commit})); err != nil {
+	writeErr := w.f.writeErr
+	w.f.writeErr = errSyncInterrupted // if a Disk hook panics, the file's salt is unknown and the segments must stay
+	err := w.f.writeCheckpoint(s.frozen, logPosition{salt, s.commit})
+	if w.f.writeErr = writeErr; w.settle(err) != nil {
 		return err
 	}
 	w.salt = salt
@@ -231,6 +259,6 @@ func (j *Journal) UpdateAlone(fn func(*JournalTx) error) error {
 		if !running {
 			return err
 		}
-		_ = j.Checkpoint() // even if it fails, none is running afterward
+		_ = j.afterCheckpoint(func() error { return nil }) // even if it fails, none is running afterward
 	}
 }

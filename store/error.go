@@ -33,6 +33,8 @@ func (f *file) wrapError(op string, err error) error {
 	switch {
 	case isDiskFull(err):
 		e.Code, e.Message = crm.CodeDiskFull, fmt.Sprintf("the disk is full; free up space on the volume of %s; nothing was acknowledged", filepath.Dir(f.path))
+	case errors.Is(err, errCheckpointUnsynced):
+		e.Code, e.Message = crm.CodeUnavailable, "disk sync failed; nothing was changed; check the disk"
 	case errors.Is(err, bolterr.ErrTimeout):
 		e.Code, e.Message = crm.CodeLocked, "another process has the file open; stop it first"
 	case errors.Is(err, bolterr.ErrDatabaseNotOpen):
