@@ -11,7 +11,7 @@ import (
 // See [store.Subscribers] for when the channel is closed.
 func (m *Master) Subscribe(ctx context.Context) <-chan crm.Change { return m.changes.Subscribe(ctx) }
 
-// changeLoop reads the changes of each bbolt commit, publishes them to subscribers and updates the
+// changeLoop reads the changes of each database commit, publishes them to subscribers and updates the
 // conflict metrics.
 func (m *Master) changeLoop(ctx context.Context) error {
 	lastRev := m.raftNode.head()

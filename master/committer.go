@@ -98,7 +98,7 @@ func (m *Master) Commit(ctx context.Context, req crm.Request) (crm.Receipt, erro
 }
 
 // precheck rejects an invalid edit without a Raft round trip. Recently applied entries may not be
-// committed to bbolt yet, so a failed check is repeated once they are.
+// committed to the database yet, so a failed check is repeated once they are.
 func (m *Master) precheck(ctx context.Context, req crm.Request) error {
 	if _, err := m.Try(ctx, req); err == nil {
 		return nil

@@ -18,7 +18,7 @@
 //
 //   - The committed state is a function of the Raft log. It does not depend on clocks, randomness or map
 //     order.
-//   - The index of the last applied entry is written in the same bbolt transaction as the entry's effects.
+//   - The index of the last applied entry is written in the same database transaction as the entry's effects.
 //   - A mutation is applied once, no matter how often it is submitted.
 //   - A replica whose disk is missing its own latest committed edit gets a new incarnation before it can
 //     push, and every older copy is fenced.
@@ -26,7 +26,7 @@
 //
 // # Concurrency
 //
-// Raft applies entries in one goroutine. Readers see them once they are committed to bbolt, at most about
+// Raft applies entries in one goroutine. Readers see them once they are committed to the database, at most about
 // 20 ms later.
 //
 // Lock order: FSM.mu, then FSM.stateMu. links.mu, reports.mu and lag.mu are leaf locks: nothing blocks while

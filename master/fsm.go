@@ -25,7 +25,7 @@ const (
 	metaCluster = "cluster"      // cluster ID
 )
 
-// maxMutationsPerTx is the number of mutations at which the open bbolt transaction is committed.
+// maxMutationsPerTx is the number of mutations at which the open database transaction is committed.
 const maxMutationsPerTx = 4096
 
 // An FSMConfig configures an FSM. Path is required.
@@ -42,7 +42,7 @@ type FSMConfig struct {
 
 // An FSMObserver receives events from an FSM. Each func may be nil and must not block.
 type FSMObserver struct {
-	Commit   func(time.Duration)                          // duration of a bbolt commit
+	Commit   func(time.Duration)                          // duration of a database commit
 	Outcome  func(o crm.Outcome, received time.Time)      // a mutation was applied; received is when the leader received it
 	Frozen   func(node crm.NodeID, reason string)         // a node was frozen
 	Panicked func(node crm.NodeID, seq crm.Seq, what any) // a decision panicked and the mutation was rejected
@@ -70,7 +70,7 @@ func (c FSMConfig) withDefaults() FSMConfig {
 // on Raft and starts no goroutines. Its methods are safe for concurrent use, but entries must come from
 // one goroutine.
 //
-// A bbolt transaction costs several fsyncs and the log is already durable, so many entries share one
+// A database transaction costs an fsync and the log is already durable, so many entries share one
 // transaction, which stays open until Flush. An outcome is known as soon as its entry is evaluated, and
 // readers see it after the commit. After a crash in between, the entry is replayed from the log.
 // Invariant: metaApplied is written in the same transaction as the effects it covers, so no entry is
@@ -102,7 +102,7 @@ type FSM struct {
 // A position identifies an entry in the Raft log.
 type position struct{ index, term uint64 }
 
-// published is the state as of the last bbolt commit.
+// published is the state as of the last database commit.
 type published struct {
 	at               position
 	rev              crm.Rev
@@ -189,13 +189,13 @@ func (f *FSM) ViewCopy(fn func(*store.Tx) error) error {
 	return tx.Finish(fn)
 }
 
-// Head returns the last revision committed to bbolt.
+// Head returns the last revision committed to the database.
 func (f *FSM) Head() crm.Rev { return f.published().rev }
 
-// Evaluated returns the last revision evaluated, whether or not it is committed to bbolt.
+// Evaluated returns the last revision evaluated, whether or not it is committed to the database.
 func (f *FSM) Evaluated() crm.Rev { return crm.Rev(f.evaluated.Load()) }
 
-// Applied returns the index of the last entry committed to bbolt.
+// Applied returns the index of the last entry committed to the database.
 func (f *FSM) Applied() uint64 { return f.published().at.index }
 
 // Changed returns a channel that is closed at the next commit. Call it before Head to avoid missing a
@@ -229,7 +229,7 @@ func (f *FSM) Apply(index, term uint64, entry []byte) ApplyResult {
 	return result
 }
 
-// Flush commits the evaluated entries to bbolt. A failure halts the FSM.
+// Flush commits the evaluated entries to the database. A failure halts the FSM.
 func (f *FSM) Flush() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -371,7 +371,7 @@ func (f *FSM) begin() (err error) {
 	return err
 }
 
-// commit makes the evaluated entries durable in bbolt. The caller must hold mu.
+// commit makes the evaluated entries durable in the database. The caller must hold mu.
 func (f *FSM) commit() error {
 	if f.tx == nil {
 		return nil

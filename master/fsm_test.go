@@ -40,7 +40,7 @@ func newTestFSM(t *testing.T) *testFSM {
 
 func (b *testFSM) open() {
 	b.t.Helper()
-	data, err := store.Open(b.path, store.Options{NoSync: true})
+	data, err := store.Open(b.path, store.Options{NoSync: true, WriteAheadLog: true})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ type guardedLog struct {
 	raftlog.Store
 	cfg      raftNodeConfig
 	watch    *watchdog
-	applied  func() position // the last position that the FSM has committed to bbolt
+	applied  func() position // the last position that the FSM has committed to the database
 	isLeader func() bool
 	fatal    func(error)
 

@@ -70,7 +70,7 @@ type raftNodeConfig struct {
 
 	RunOperation func(context.Context, operation) (operationResult, error) // handles operations from other masters; optional
 
-	CommitEvery        time.Duration // maximum delay before an evaluated entry is committed to bbolt, except during a backlog; default 20 ms
+	CommitEvery        time.Duration // maximum delay before an evaluated entry is committed to the database, except during a backlog; default 20 ms
 	DiskStallTimeout   time.Duration // a disk operation that takes longer is fatal; default 10 s
 	CheckpointInterval time.Duration // time between state hash comparisons while entries are applied; default 10 s
 	TrailingLogs       uint64        // entries kept after a snapshot for lagging followers; default 65,536
@@ -80,7 +80,7 @@ type raftNodeConfig struct {
 
 // An observer receives events and measurements from a raftNode. Each func may be nil and must not block.
 type observer struct {
-	Commit   func(time.Duration)                          // duration of a bbolt commit
+	Commit   func(time.Duration)                          // duration of a database commit
 	Append   func(time.Duration)                          // duration of an append to the Raft log
 	Batch    func(entries, mutations int)                 // size of a batch from Raft
 	Apply    func(time.Duration)                          // time to evaluate a batch
@@ -395,7 +395,7 @@ func (l *raftNode) leaderChanged() <-chan struct{} {
 	return l.leaderChangedCh
 }
 
-// db returns the database. Readers see it as of the last bbolt commit. A snapshot from the leader may
+// db returns the database. Readers see it as of the last database commit. A snapshot from the leader may
 // replace its contents at any time.
 func (l *raftNode) db() *store.DB { return l.data }
 
@@ -418,17 +418,17 @@ func (l *raftNode) isAbandoned(restored uint64) bool {
 		(restored == 0 || slices.ContainsFunc(lineage.Forks, func(f crm.Fork) bool { return f.Timeline == restored }))
 }
 
-// head returns the last revision committed to bbolt.
+// head returns the last revision committed to the database.
 func (l *raftNode) head() crm.Rev { return l.fsm.published().rev }
 
-// evaluated returns the last revision evaluated, whether or not it is committed to bbolt.
+// evaluated returns the last revision evaluated, whether or not it is committed to the database.
 func (l *raftNode) evaluated() crm.Rev { return crm.Rev(l.fsm.evaluated.Load()) }
 
-// changed returns a channel that is closed at the next bbolt commit. Call it before head to avoid missing
+// changed returns a channel that is closed at the next database commit. Call it before head to avoid missing
 // a commit.
 func (l *raftNode) changed() <-chan struct{} { return l.fsm.published().changed }
 
-// waitRev blocks until revision rev is committed to bbolt.
+// waitRev blocks until revision rev is committed to the database.
 func (l *raftNode) waitRev(ctx context.Context, rev crm.Rev) error {
 	return l.fsm.wait(ctx, fmt.Sprintf("rev %d", rev), func(p published) bool { return p.rev >= rev })
 }

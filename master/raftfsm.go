@@ -194,5 +194,5 @@ func (f *fsm) requestImmediateCommit() {
 	}
 }
 
-// close commits the evaluated entries to bbolt. Raft must have stopped.
+// close commits the evaluated entries to the database. Raft must have stopped.
 func (f *fsm) close() error { return f.commitAll() }

@@ -628,7 +628,7 @@
   type: histogram
   labels: [db]
   roles: [master, replica]
-  help: Time to write and sync a bbolt transaction.
+  help: Time to write and sync a database transaction.
 - name: tradepost_store_damage_total
   type: counter
   labels: [db]
@@ -648,7 +648,7 @@
   type: histogram
   labels: [db]
   roles: [master, replica]
-  help: Time that a bbolt transaction waits for the disk.
+  help: Time that a database transaction waits for the disk.
 - name: tradepost_store_oldest_read_tx_seconds
   type: gauge
   labels: [db]

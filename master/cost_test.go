@@ -1,0 +1,32 @@
+package master
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+func TestCost_ACommitSyncsOnceAndWritesNoPages(t *testing.T) {
+	b := newTestFSM(t)
+	if err := b.fsm.Close(); err != nil {
+		t.Fatal(err)
+	}
+	var last store.CommitStats
+	var err error
+	syncs := 0
+	b.fsm.FSM, err = OpenFSM(FSMConfig{Path: b.path, Store: store.Options{OnCommit: func(s store.CommitStats) { last = s },
+		Disk: &store.Disk{Sync: func(string) error { syncs++; return nil }}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := firstWriter()
+	for _, code := range []string{"north", "south"} { // the first commit also starts the log
+		syncs = 0
+		b.mustAccept(m, territoryOp(code))
+		err = errors.Join(err, b.Flush())
+	}
+	if err != nil || syncs != 1 || last.Pages != 0 || last.LogBytes == 0 {
+		t.Errorf("the commit took %d syncs, %d pages and %d log bytes: %v", syncs, last.Pages, last.LogBytes, err)
+	}
+}
