@@ -38,15 +38,17 @@ type Conn struct {
 	version    atomic.Uint32 // negotiated from the preambles
 	closed     atomic.Bool
 
-	sendMu  sync.Mutex // protects w, enc, scratch and sendErr; may be held while writing
+	sendMu  sync.Mutex // protects w, enc, scratch, sent and sendErr; may be held while writing
 	w       *bufio.Writer
 	enc     *zstd.Encoder // nil before the first write and after Close
 	scratch []byte
+	sent    patchBases
 	sendErr error
 
-	recvMu  sync.Mutex    // protects dec, recvErr and in.err; held while reading
-	dec     *zstd.Decoder // nil before the preamble was read and after Close
-	recvErr error
+	recvMu   sync.Mutex    // protects dec, received, recvErr and in.err; held while reading
+	dec      *zstd.Decoder // nil before the preamble was read and after Close
+	received patchBases
+	recvErr  error
 }
 
 // NewConn returns a Conn over rw. It does no I/O yet.
@@ -128,6 +130,7 @@ func describeFrames(frames []Frame) string {
 // call.
 func (c *Conn) encode(frames []Frame) ([]byte, error) {
 	group := c.scratch[:0]
+	sent := c.sent // the peer receives none of the frames if one is invalid
 	for _, f := range frames {
 		const prefixSize = binary.MaxVarintLen32
 		start := len(group)
@@ -136,9 +139,11 @@ func (c *Conn) encode(frames []Frame) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		framed = append(framed[:start+prefixSize], sent.shrink(framed[start+prefixSize:])...)
 		head := binary.AppendUvarint(framed[start:start], uint64(len(framed)-start-prefixSize))
 		group = append(framed[:start+len(head)], framed[start+prefixSize:]...)
 	}
+	c.sent = sent
 	if c.scratch = group; cap(group) > maxScratch {
 		c.scratch = nil
 	}
@@ -200,6 +205,9 @@ func (c *Conn) read() (Frame, error) {
 	b, err := readFrame(c.dec, int(n))
 	if err != nil {
 		return nil, c.readError("frame", err, false)
+	}
+	if b, err = c.received.expand(b); err != nil {
+		return nil, err
 	}
 	return DecodeFrame(b)
 }

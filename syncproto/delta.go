@@ -1,6 +1,7 @@
 package syncproto
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -11,8 +12,10 @@ import (
 // record entered its territory after the cursor, because the replica may then not have it. Code that
 // brings back a record that replicas may have dropped (a restore after the tombstone was trimmed) must
 // update Record.Entered.
+//
+// If a cell links to the record's root, the delta's Root refers to that cell; see rootReference.
 func Delta(r *crm.Record, cursor crm.Rev) (delta *crm.Record, partial bool) {
-	if r.Entered > cursor {
+	if _, ambiguous := referencedField(r.Root); ambiguous || r.Entered > cursor {
 		return r, false
 	}
 	p := *r
@@ -25,7 +28,28 @@ func Delta(r *crm.Record, cursor crm.Rev) (delta *crm.Record, partial bool) {
 	if len(p.Cells) == len(r.Cells) {
 		return r, false
 	}
+	if r.Root != r.ID && !r.Root.IsZero() { // otherwise the root is not encoded
+		if i := slices.IndexFunc(r.Cells, func(c crm.Cell) bool { return c.Value.Equal(crm.LinkValue(r.Root)) }); i >= 0 {
+			p.Root = rootReference(r.Cells[i].Field)
+		}
+	}
 	return &p, true
+}
+
+// rootReference returns the Root that stands for the link in field f of the merged record: 14 bytes 0xff, then
+// the field ID. Unlike a random ID, it compresses to almost nothing.
+func rootReference(f crm.FieldID) (id crm.RecordID) {
+	for i := range id {
+		id[i] = 0xff
+	}
+	binary.BigEndian.PutUint16(id[14:], uint16(f))
+	return id
+}
+
+// referencedField is the inverse of rootReference. ok is false if root is an ordinary ID.
+func referencedField(root crm.RecordID) (f crm.FieldID, ok bool) {
+	f = crm.FieldID(binary.BigEndian.Uint16(root[14:]))
+	return f, root == rootReference(f)
 }
 
 func changedAfter(c crm.Cell, cursor crm.Rev) bool {
@@ -52,5 +76,8 @@ func MergePartial(base, delta *crm.Record) *crm.Record {
 		r.Cells = append(r.Cells, c)
 	}
 	r.Cells = append(r.Cells, old...)
+	if f, ok := referencedField(r.Root); ok {
+		r.Root = r.Value(f).Link() // if base is corrupt, the digest shows it
+	}
 	return &r
 }

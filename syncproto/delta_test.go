@@ -49,6 +49,19 @@ func TestDelta(t *testing.T) {
 	}
 }
 
+func TestDelta_RefersToLinkedRoot(t *testing.T) {
+	root := crm.RecordID{2}
+	r := &crm.Record{ID: crm.RecordID{1}, Root: root, Entered: 10, Cells: []crm.Cell{{Field: 16, Value: crm.LinkValue(root), Stamp: stampAt(10)}, textCell(17, "a", 20)}}
+	delta, _ := Delta(r, 10)
+	if merged := MergePartial(r, delta); delta.Root != rootReference(16) || merged.Root != root {
+		t.Errorf("the root was sent as %x and merged as %x", delta.Root, merged.Root)
+	}
+	r.Root = rootReference(16)
+	if _, partial := Delta(r, 10); partial {
+		t.Error("Delta returned a partial record although its root would be read as a reference")
+	}
+}
+
 func TestMergePartial_WithoutBase(t *testing.T) {
 	if got := MergePartial(nil, &crm.Record{}); got != nil {
 		t.Errorf("MergePartial with a nil base = %+v, want nil", got)
@@ -90,7 +103,8 @@ func mustRecord(t *rapid.T, b []byte) *crm.Record {
 	return r
 }
 
-// applyRandomChange edits one to three fields, and may also delete, restore or move the record.
+// applyRandomChange edits one to three fields, and may also delete, restore or move the record, or change
+// its root.
 func applyRandomChange(t *rapid.T, r *crm.Record, rev crm.Rev) {
 	r.Stamp, r.Schema = stampAt(rev), rev/3
 	switch rapid.IntRange(0, 9).Draw(t, "change") {
@@ -98,9 +112,14 @@ func applyRandomChange(t *rapid.T, r *crm.Record, rev crm.Rev) {
 		r.Deleted = !r.Deleted
 	case 1:
 		r.Territory, r.Entered = r.Territory+1, rev
+	case 2, 3:
+		r.Root = rapid.SampledFrom([]crm.RecordID{{}, r.ID, {2}, {3}, rootReference(16)}).Draw(t, "root")
 	}
 	for range rapid.IntRange(1, 3).Draw(t, "cells") {
 		cell := textCell(crm.FieldID(rapid.IntRange(16, 22).Draw(t, "field")), rapid.StringMatching("[a-z]{1,5}").Draw(t, "text"), rev)
+		if rapid.Bool().Draw(t, "is link") {
+			cell.Value = crm.LinkValue(crm.RecordID{rapid.ByteRange(1, 3).Draw(t, "link")})
+		}
 		i, found := slices.BinarySearchFunc(r.Cells, cell.Field, func(c crm.Cell, f crm.FieldID) int { return int(c.Field) - int(f) })
 		if found {
 			r.Cells[i] = cell

@@ -89,9 +89,9 @@ func mustAppend(tb testing.TB, f Frame) []byte {
 }
 
 // The test measures the average wire size of a group of changes over 32 rounds. The limits are the sizes
-// measured when the format was designed, plus 10%.
+// measured when the format was designed, plus 5 to 10%.
 func TestConn_BytesOfSmallChanges(t *testing.T) {
-	for _, tt := range []struct{ changes, push, feed int64 }{{1, 72, 108}, {16, 910, 930}, {256, 13_700, 13_600}} {
+	for _, tt := range []struct{ changes, push, feed int64 }{{1, 72, 96}, {16, 910, 930}, {256, 13_700, 13_600}} {
 		t.Run(fmt.Sprint(tt.changes), func(t *testing.T) {
 			e, push, feed := newEditGenerator(), NewConn(discardTransport{}), NewConn(discardTransport{})
 			const rounds = 32
