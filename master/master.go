@@ -62,6 +62,8 @@ type Config struct {
 	// SendKeys sends a node the field encryption keys for the given territories, or for all territories if the
 	// slice is nil. SendKeys is nil if this master has no keys.
 	SendKeys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	// KeyFingerprint is as in syncserver.Config.
+	KeyFingerprint func() uint64
 	// ServeFleet handles a node's health report or WAN probe. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
@@ -198,7 +200,7 @@ func (m *Master) sessionConfig() syncserver.Config {
 			return nodeOf(id), self
 		},
 		LeaderChanged: m.raftNode.leaderChanged, HeadAge: m.staleness, OnProgress: m.receiveReport, OnCorruption: func(err error) { m.checkCorruption(err) }, Now: m.cfg.Now, Jitter: m.jitter, Logger: m.log,
-		Observe: m.cfg.Metrics.sessionObserver(),
+		KeyFingerprint: m.cfg.KeyFingerprint, Observe: m.cfg.Metrics.sessionObserver(),
 	}
 }
 

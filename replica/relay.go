@@ -18,7 +18,7 @@ import (
 )
 
 // A Relay configures a replica to serve downstream nodes from its base. All fields except ServeKeys,
-// ServeFleet and PartSize are required.
+// ServeFleet, KeyFingerprint and PartSize are required.
 type Relay struct {
 	Listen  func() (net.Listener, error) // opens the sync port, without TLS
 	Address string                       // host:port at which other nodes reach the sync port
@@ -31,7 +31,8 @@ type Relay struct {
 	// ServeFleet handles a downstream node's status report or network probe. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
-	PartSize int // as in syncserver.Config
+	KeyFingerprint func() uint64 // as in syncserver.Config
+	PartSize       int           // as in syncserver.Config
 }
 
 func (c *Relay) validate() error {
@@ -76,7 +77,7 @@ func (r *Replica) openRelay() (err error) {
 	l.server = serving.New(serving.Config{
 		Cluster: r.cfg.ID.Cluster, DB: r.base, Protocol: r.cfg.Protocol, Relay: r.cfg.ID.Node, PartSize: l.cfg.PartSize, Upstream: forwarder{l}, Ready: l.ready, HeadAge: l.headAge,
 		Head: func() crm.Rev { return r.position().rev }, Changed: r.stateChanged.wait,
-		Leader: func() (crm.NodeID, bool) { return 0, false }, LeaderChanged: l.linkChanged.wait,
+		Leader: func() (crm.NodeID, bool) { return 0, false }, LeaderChanged: l.linkChanged.wait, KeyFingerprint: l.cfg.KeyFingerprint,
 		OnProgress: l.recordProgress, OnCorruption: func(err error) { _ = r.handleCorruption(err) }, Now: r.cfg.Now, Jitter: r.randomDelay, Logger: r.cfg.Logger, Observe: r.cfg.Metrics.relayObserver(),
 	})
 	r.relay = l

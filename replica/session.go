@@ -34,6 +34,7 @@ type session struct {
 	repairs     chan *syncproto.Repair    // apply → send
 	headNeeded  chan struct{}             // callers of Read → send: request the masters' latest revision now
 	timedOut    atomic.Bool               // no frame arrived for three heartbeat intervals
+	keyVersion  atomic.Uint32             // from the upstream's last heartbeat
 	closeReason chan error                // reason for a locally initiated close
 	ended       chan struct{}             // closed when run has returned
 
@@ -248,8 +249,9 @@ func (s *session) requestHead() error {
 // handleHeartbeat processes a heartbeat reply, or queues a heartbeat request for send to answer.
 func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
 	now := s.r.cfg.Now()
+	s.keyVersion.Store(f.KeyVersion)
 	if !f.Reply {
-		f.T2 = now.UnixMilli()
+		f.T2, f.KeyVersion = now.UnixMilli(), 0
 		select {
 		case s.heartbeats <- f:
 		default:
@@ -266,6 +268,17 @@ func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
 	if s.peerIsMaster() && s.r.shouldLeaveIsolated(f.AgeMillis, now) {
 		s.requestClose(errIsolated)
 	}
+}
+
+// KeyVersion returns a value that changes when the upstream has other encryption keys for this node. It returns
+// 0 if that is unknown, as it is without a session.
+func (r *Replica) KeyVersion() uint32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.link.session == nil {
+		return 0
+	}
+	return r.link.session.keyVersion.Load()
 }
 
 // peerIsMaster reports whether the upstream is a master. Only a master is checked for isolation from the

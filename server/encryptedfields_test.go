@@ -131,7 +131,7 @@ func testEncryptedFields(t *testing.T) {
 	must(t, master.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		return r.AddRoot(testEnv.WithDefaults().Rand, time.Now())
 	}))
-	must(t, branch.keySync.fetch(ctx, branch.upstreamAddr())) // skip the wait of up to 30 seconds for the next fetch
+	must(t, branch.keySync.fetch(ctx, branch.upstreamAddr())) // skip the wait for the next heartbeat
 	eventually(t, func() error {
 		for _, ref := range [][3]string{{"account", customer.Item.ID, "bank_account"}, {"contact", contactID, "national_id"}} {
 			rec := master.record(t, ref[0], ref[1])

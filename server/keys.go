@@ -69,14 +69,43 @@ func (k *keySync) serve(c net.Conn, peerID crm.NodeID, territories []crm.Territo
 	return k.node.gossipKeys.serve(c, territories == nil)
 }
 
+// fingerprint returns a value that changes with the keyrings that serve reads.
+func (k *keySync) fingerprint() uint64 {
+	return k.node.keys.Fingerprint() ^ k.node.gossipKeys.keys.Fingerprint()
+}
+
 const (
 	// keyPollInterval is the interval between checks for key maintenance work.
 	keyPollInterval = time.Second
-	// keyFetchInterval is the interval between requests for new keys.
+	// keyFetchInterval is the interval between requests for new keys if no key version is known, as on a master.
 	keyFetchInterval = 30 * time.Second
+	// keyRefetchInterval is the interval between requests while the upstream's key version stays the same. It is
+	// long because each request costs a TLS handshake. It only covers a change that the version missed.
+	keyRefetchInterval = time.Hour
 	// keyFetchTimeout bounds one request for keys, including the response.
 	keyFetchTimeout = 20 * time.Second
 )
+
+// A keySource identifies the keys that a replica's upstream offers. It is zero on a master and while offline.
+type keySource struct {
+	addr    string
+	version uint32 // 0 if unknown
+}
+
+func (k *keySync) source() keySource {
+	if k.node.replica == nil {
+		return keySource{}
+	}
+	return keySource{k.node.upstreamAddr(), k.node.replica.KeyVersion()}
+}
+
+// fetchInterval returns the time between requests while the source stays the same.
+func (s keySource) fetchInterval() time.Duration {
+	if s.version == 0 {
+		return keyFetchInterval
+	}
+	return keyRefetchInterval
+}
 
 // Run keeps the keyring up to date until ctx ends. It applies erasures and fetches new keys. On the leader
 // of a new cluster, it creates the first keys.
@@ -85,8 +114,8 @@ func (k *keySync) Run(ctx context.Context) error {
 	tick := time.NewTicker(keyPollInterval)
 	defer tick.Stop()
 	var changes <-chan crm.Change
-	var fetchedAt time.Time
-	var lastUpstream string
+	var fetchedAt, diskKeyCheckedAt time.Time
+	var fetchedFrom keySource
 	erasuresPending := true // there may be unapplied erasures
 	for {
 		if changes == nil {
@@ -99,13 +128,17 @@ func (k *keySync) Run(ctx context.Context) error {
 				erasuresPending = false
 			}
 		}
-		if upstream := n.upstreamAddr(); upstream != lastUpstream || n.keys.CheckCanEncrypt() != nil || n.env.Now().Sub(fetchedAt) >= keyFetchInterval {
-			if err := k.fetch(ctx, upstream); err != nil {
+		if source := k.source(); source != fetchedFrom || n.keys.CheckCanEncrypt() != nil || n.env.Now().Sub(fetchedAt) >= source.fetchInterval() {
+			if err := k.fetch(ctx, source.addr); err != nil {
 				n.log().Debug("failed to fetch field encryption keys", "error", err)
 			} else {
-				lastUpstream, fetchedAt = upstream, n.env.Now()
+				now := n.env.Now()
+				fetchedFrom, fetchedAt, diskKeyCheckedAt = source, now, now
 				n.rotateDiskKey()
 			}
+		} else if now := n.env.Now(); now.Sub(diskKeyCheckedAt) >= keyFetchInterval { // a new root becomes active some time after it arrives
+			diskKeyCheckedAt = now
+			n.rotateDiskKey()
 		}
 		for waiting := true; waiting; {
 			select {

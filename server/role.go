@@ -48,7 +48,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		SyncAddress: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync), RaftAddress: config.Advertised(n.settings.Advertise.Raft, n.settings.Listen.Raft),
 		HTTPAddress: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
 		Preset:      n.settings.RaftTiming, LogStore: n.settings.RaftLog, Protocol: n.env.Protocol, Gossip: g, AuditHead: n.auditHeadFunc(),
-		MissingBuiltins: catalog.UpgradeRequests, SendKeys: n.keySync.serve, ServeFleet: n.servePeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
+		MissingBuiltins: catalog.UpgradeRequests, SendKeys: n.keySync.serve, KeyFingerprint: n.keySync.fingerprint, ServeFleet: n.servePeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
 	})
 	if err == nil {
 		n.registerAutopilotMetrics()
@@ -81,12 +81,13 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 		return nil
 	}
 	return &replica.Relay{
-		Listen:     func() (net.Listener, error) { return n.env.Listen(n.settings.Listen.Sync) },
-		Address:    config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
-		TLS:        auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
-		Link:       auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
-		ServeKeys:  n.keySync.serve,
-		ServeFleet: n.servePeer,
+		Listen:         func() (net.Listener, error) { return n.env.Listen(n.settings.Listen.Sync) },
+		Address:        config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
+		TLS:            auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
+		Link:           auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
+		ServeKeys:      n.keySync.serve,
+		KeyFingerprint: n.keySync.fingerprint,
+		ServeFleet:     n.servePeer,
 	}
 }
 

@@ -122,6 +122,9 @@ type Heartbeat struct {
 	Reply bool // false in a request
 
 	AgeMillis uint32 // set only in a reply; see Welcome.AgeMillis
+	// KeyVersion changes when the encryption keys that the replica may fetch from the sender change. It is 0 if
+	// unknown, and has no meaning in a heartbeat from a replica.
+	KeyVersion uint32
 }
 
 // Kind returns KindHeartbeat.
@@ -135,6 +138,7 @@ func (f *Heartbeat) fields(c *codec) {
 	c.rev("head", &f.Head)
 	c.flag("reply", &f.Reply)
 	number(c, "age_ms", &f.AgeMillis)
+	number(c, "key_version", &f.KeyVersion)
 }
 
 // Refused ends the session with a permanent error, such as the wrong cluster, a node ID that does not

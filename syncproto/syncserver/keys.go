@@ -1,6 +1,9 @@
 package syncserver
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
@@ -21,4 +24,22 @@ func (s *Server) KeyTerritories(id auth.Identity) ([]crm.TerritoryID, error) {
 		out = append(out, g.Territory)
 	}
 	return out, nil
+}
+
+// keyVersion returns Heartbeat.KeyVersion for a replica: a hash of this node's keys and of the replica's
+// territories. After an error it returns 0, so the replica requests the keys and that request reports it.
+func (s *Server) keyVersion(id auth.Identity) uint32 {
+	if s.cfg.KeyFingerprint == nil {
+		return 0
+	}
+	territories, err := s.KeyTerritories(id)
+	if err != nil {
+		return 0
+	}
+	b := binary.BigEndian.AppendUint64(nil, s.cfg.KeyFingerprint())
+	for _, t := range territories {
+		b = binary.BigEndian.AppendUint32(b, uint32(t))
+	}
+	sum := sha256.Sum256(b)
+	return binary.BigEndian.Uint32(sum[:])
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -48,7 +49,7 @@ func (o *outflow) due(now time.Time) ([]syncproto.Frame, error) {
 		if err := o.checkVersion(); err != nil {
 			return nil, err
 		}
-		out = append(out, &syncproto.Heartbeat{T1: now.UnixMilli(), Head: o.srv.cfg.Head()})
+		out = append(out, &syncproto.Heartbeat{T1: now.UnixMilli(), Head: o.srv.cfg.Head(), KeyVersion: o.keyVersion()})
 	}
 	if r := o.repairs.due(now); r != nil {
 		o.rewind(r)
@@ -149,6 +150,10 @@ func (o *outflow) next(now time.Time) time.Time {
 // heartbeatReply turns a heartbeat request, received at q.T2, into its reply.
 func (o *outflow) heartbeatReply(q *syncproto.Heartbeat, now time.Time) *syncproto.Heartbeat {
 	q.Reply, q.T3, q.Head = true, now.UnixMilli(), o.srv.cfg.Head()
-	q.AgeMillis = o.srv.headAgeMillis()
+	q.AgeMillis, q.KeyVersion = o.srv.headAgeMillis(), o.keyVersion()
 	return q
+}
+
+func (o *outflow) keyVersion() uint32 {
+	return o.srv.keyVersion(auth.Identity{Role: auth.RoleReplica, Site: o.feed.site, Node: uint32(o.feed.node)})
 }

@@ -36,6 +36,10 @@ type Config struct {
 	// refer to, and the time of last contact in Unix milliseconds.
 	OnProgress func(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64)
 
+	// KeyFingerprint returns a value that changes with this node's encryption keys. If it is nil, heartbeats
+	// have no key version.
+	KeyFingerprint func() uint64
+
 	// OnCorruption, if not nil, is called when the feed finds corruption in DB.
 	OnCorruption func(error)
 

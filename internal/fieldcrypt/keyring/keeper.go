@@ -35,6 +35,8 @@ type Keeper struct {
 	ring atomic.Pointer[fieldcrypt.Ring]
 	mu   sync.Mutex // serializes changes to the ring
 
+	fingerprint atomic.Uint64 // of ring
+
 	upstreamDigest [sha256.Size]byte // of the last ring that an in-memory keyring received; guarded by mu
 
 	ephemeralOnce sync.Once
@@ -64,7 +66,7 @@ func Open(cfg Config) (*Keeper, error) {
 		return nil, &crm.Error{Code: cmp.Or(codeOf(err), crm.CodeCorrupt), Op: "open keyring", Item: cfg.Path,
 			Message: "cannot read the field encryption keys; restore the saved " + KeyFile + ", or move this file away so that the keys are fetched from another master", Err: err}
 	}
-	k.ring.Store(ring)
+	k.setRing(ring)
 	return k, nil
 }
 
@@ -104,9 +106,23 @@ func (k *Keeper) Update(fn func(*fieldcrypt.Ring) (*fieldcrypt.Ring, error)) err
 			return &crm.Error{Code: crm.CodeUnavailable, Op: "save keyring", Item: k.cfg.Path, Message: "the keys were not changed", Err: err}
 		}
 	}
-	k.ring.Store(ring)
+	k.setRing(ring)
 	return nil
 }
+
+// setRing stores the ring before its fingerprint, so that a node that sees the new fingerprint fetches the new
+// ring.
+func (k *Keeper) setRing(ring *fieldcrypt.Ring) {
+	var sum [sha256.Size]byte
+	if ring != nil {
+		sum = sha256.Sum256(ring.Encode())
+	}
+	k.ring.Store(ring)
+	k.fingerprint.Store(binary.BigEndian.Uint64(sum[:]))
+}
+
+// Fingerprint returns the first 8 bytes of the SHA-256 of the current keyring, or 0 if there is none.
+func (k *Keeper) Fingerprint() uint64 { return k.fingerprint.Load() }
 
 // activationDelay is how long a new root waits before it becomes active. By then the other masters have
 // it, so losing one master's disk cannot make values unreadable.

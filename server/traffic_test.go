@@ -1,0 +1,147 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+)
+
+// A linkMeter counts the bytes that the master (down) and the replica (up) write to each other, including TLS
+// and 52 bytes of TCP/IP headers per write.
+type linkMeter struct{ down, up atomic.Int64 }
+
+type meteredConn struct {
+	net.Conn
+	bytes *atomic.Int64
+}
+
+func (c meteredConn) Write(b []byte) (int, error) {
+	c.bytes.Add(int64(len(b)) + 52)
+	return c.Conn.Write(b)
+}
+
+type meteredListener struct {
+	net.Listener
+	bytes *atomic.Int64
+}
+
+func (l meteredListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return meteredConn{c, l.bytes}, err
+}
+
+// newMeteredPair is like newPair, and must be called in virtual time. It returns after the replica's first
+// announcements.
+func newMeteredPair(t *testing.T) (hq, branch *testNode, m *linkMeter) {
+	m = &linkMeter{}
+	dial, listen := testEnv.Dial, testEnv.Listen
+	testEnv.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		c, err := dial(ctx, addr)
+		return meteredConn{c, &m.up}, err
+	}
+	testEnv.Listen = func(addr string) (net.Listener, error) {
+		l, err := listen(addr)
+		return meteredListener{l, &m.down}, err
+	}
+	hq, branch = newPair(t)
+	time.Sleep(time.Minute) // virtual time
+	return hq, branch, m
+}
+
+// during returns the bytes sent in each direction while fn runs and for d afterwards.
+func (m *linkMeter) during(d time.Duration, fn func()) (down, up int64) {
+	down, up = m.down.Load(), m.up.Load()
+	fn()
+	time.Sleep(d) // virtual time
+	return m.down.Load() - down, m.up.Load() - up
+}
+
+// median leaves out the samples that include a health report, a probe or a heartbeat.
+func median(samples []int64) int64 { return slices.Sorted(slices.Values(samples))[len(samples)/2] }
+
+func TestTraffic_IdleMinute(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		_, branch, m := newMeteredPair(t)
+		cursor := branch.replica.Status().Cursor
+		var down, up [11]int64
+		for i := range down {
+			down[i], up[i] = m.during(time.Minute, func() {})
+		}
+		t.Logf("bytes per minute: down %v, up %v", down, up)
+		if limit := int64(15 * 60); median(down[:]) > limit || median(up[:]) > limit {
+			t.Errorf("an idle minute costs %d bytes down and %d up, want at most %d", median(down[:]), median(up[:]), limit)
+		}
+		if got := branch.replica.Status().Cursor; got != cursor {
+			t.Errorf("the revision went from %d to %d", cursor, got)
+		}
+	})
+}
+
+func TestTraffic_OneChangedField(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch, m := newMeteredPair(t)
+		ctx, wait := t.Context(), client.Wait(10*time.Second)
+		var contacts []string
+		for i := range 11 {
+			account, err := hq.api.Create(ctx, "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "iberia"}, wait)
+			must(t, err)
+			contact, err := hq.api.Create(ctx, "contact", api.Fields{"last_name": "Reis", "account": account.Item.ID}, wait)
+			must(t, err)
+			contacts = append(contacts, contact.Item.ID)
+			time.Sleep(time.Second) // virtual time, so that the IDs differ in their timestamps
+		}
+		rng := rand.New(rand.NewPCG(1, 2))
+		var sizes []int64
+		for _, id := range contacts {
+			cursor := branch.replica.Status().Cursor
+			down, _ := m.during(time.Second, func() {
+				_, err := hq.api.Patch(ctx, "contact", id, "", api.Fields{"phone": fmt.Sprintf("+351%09d", rng.IntN(1e9))}, wait)
+				must(t, err)
+			})
+			if branch.replica.Status().Cursor == cursor {
+				t.Fatal("the change did not reach the branch")
+			}
+			sizes = append(sizes, down)
+		}
+		t.Logf("bytes per change: %v", sizes)
+		if got := median(sizes); got > 150 {
+			t.Errorf("one changed field costs %d bytes, want at most 150", got)
+		}
+	})
+}
+
+// A replica that no longer polls for keys still receives them promptly.
+func TestKeys_FetchedWhenTheyChange(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch, _ := newMeteredPair(t)
+		addRoot := func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+			return r.AddRoot(testEnv.WithDefaults().Rand, time.Now().Add(time.Hour))
+		}
+		for name, change := range map[string]func() error{
+			"field key":  func() error { return hq.keys.Update(addRoot) },
+			"gossip key": func() error { return hq.gossipKeys.keys.Update(addRoot) },
+			"grant": func() error {
+				_, err := hq.api.AddTerritory(t.Context(), "nordic", "Nordic", 0)
+				must(t, err)
+				_, err = hq.api.ChangeSite(t.Context(), "lisbon", api.SiteChange{Grant: []string{"nordic"}}, 0)
+				return err
+			},
+		} {
+			field, gossip := branch.keys.Fingerprint(), branch.gossipKeys.keys.Fingerprint()
+			must(t, change())
+			time.Sleep(12 * time.Second) // virtual time: one heartbeat interval and one poll
+			if branch.keys.Fingerprint() == field && branch.gossipKeys.keys.Fingerprint() == gossip {
+				t.Errorf("the branch has the same keys after a new %s", name)
+			}
+		}
+	})
+}
