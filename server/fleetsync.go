@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"compress/gzip"
 	"context"
 	"crypto/tls"
@@ -13,6 +14,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/jobs"
@@ -22,11 +24,21 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// The status exchange runs over auth.ALPNFleet. The client sends its own status and that of its downstream
-// nodes, and the server responds with the status of all nodes that it knows. Each message is a gzipped
-// JSON array of status reports.
+// The status exchange runs over auth.ALPNFleet. The client sends a replyKind, then its own status and that of
+// its downstream nodes. The server responds for all nodes that it knows. Each message is a gzipped JSON array
+// of status reports.
+
+// A replyKind is the first byte of a status exchange, and selects what the response contains.
+type replyKind byte
 
 const (
+	replyAges    replyKind = 'a' // only the node and the age of each report
+	replyReports replyKind = 'r' // whole reports
+)
+
+const (
+	// refreshTimeout is how long a client of a replica waits for the other nodes' reports.
+	refreshTimeout = 2 * time.Second
 	// exchangeTimeout bounds one exchange.
 	exchangeTimeout = 20 * time.Second
 	// maxExchangeSize is the maximum size of one message, in bytes of JSON.
@@ -36,13 +48,17 @@ const (
 	maxReportSize = 4 << 10
 )
 
-// A fleetSync exchanges status reports with other nodes.
-type fleetSync struct{ node *Node }
+// A fleetSync exchanges status reports with other nodes. A replica receives the other nodes' reports when it
+// connects and when a client needs them. Otherwise its idle traffic would grow by a report for every node.
+type fleetSync struct {
+	node       *Node
+	refreshes  chan chan struct{} // refresh → Run, which closes the inner channel when it is done
+	hasReports atomic.Bool        // the last response had whole reports
+}
 
 // Run reports this node's status to the upstream node or to the other masters, until ctx ends.
 func (f *fleetSync) Run(ctx context.Context) error {
 	n := f.node
-	config := auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	var lastExchange time.Time
@@ -53,44 +69,95 @@ func (f *fleetSync) Run(ctx context.Context) error {
 			lastBlocker, interval = blocker, 0
 		}
 		if upstream := n.upstreamAddr(); upstream != lastUpstream || n.env.Now().Sub(lastExchange) >= interval {
+			reply := f.periodicReply()
 			if upstream != lastUpstream {
-				interval = 0
+				interval, reply = 0, replyReports
 			}
 			lastUpstream, lastExchange, interval = upstream, n.env.Now(), n.nodeReports.nextInterval(n.master == nil, interval)
 			addrs := []string{upstream}
 			if n.master != nil {
 				addrs = n.otherMasterAddrs(ctx)
 			}
-			for _, addr := range addrs {
-				if addr == "" {
-					continue
-				}
-				if err := f.exchange(ctx, addr, config); err != nil {
-					n.log().Debug("status exchange failed", "address", addr, "error", err)
-				}
-			}
+			f.exchangeWithEach(ctx, addrs, reply)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+		case done := <-f.refreshes:
+			if !f.hasReports.Load() {
+				f.exchangeWithEach(ctx, []string{n.upstreamAddr()}, replyReports)
+			}
+			close(done)
+		}
+	}
+}
+
+// periodicReply returns the response that this node needs when no client is waiting.
+func (f *fleetSync) periodicReply() replyKind {
+	if f.node.master != nil {
+		return replyReports
+	}
+	return replyAges
+}
+
+// refresh makes a connected replica fetch the other nodes' reports, unless its last exchange returned them.
+// If that takes longer than timeout, refresh returns and the exchange continues.
+func (f *fleetSync) refresh(ctx context.Context, timeout time.Duration) {
+	if f.hasReports.Load() || f.node.upstreamAddr() == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	done := make(chan struct{})
+	select {
+	case f.refreshes <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
+
+func (f *fleetSync) exchangeWithEach(ctx context.Context, addrs []string, reply replyKind) {
+	for _, addr := range addrs {
+		if addr == "" {
+			continue
+		}
+		if err := f.exchange(ctx, addr, reply); err != nil {
+			f.node.log().Debug("status exchange failed", "address", addr, "error", err)
 		}
 	}
 }
 
 // exchange runs the client side of a status exchange with the node at addr.
-func (f *fleetSync) exchange(ctx context.Context, addr string, config *tls.Config) error {
+func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) error {
+	n := f.node
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
-	return withTLSConn(ctx, addr, config, f.node.env, func(c *tls.Conn) error {
+	return withTLSConn(ctx, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet), n.env, func(c *tls.Conn) error {
 		id, err := auth.PeerIdentity(c.ConnectionState())
 		if err != nil {
+			return err
+		}
+		if _, err := c.Write([]byte{byte(reply)}); err != nil {
 			return err
 		}
 		if err := f.send(ctx, c, true); err != nil {
 			return err
 		}
-		return f.receive(ctx, c, crm.NodeID(id.Node), false)
+		list, err := f.receive(ctx, c, crm.NodeID(id.Node))
+		if err != nil {
+			return err
+		}
+		if reply == replyAges {
+			n.nodeReports.mergeAges(list, n.id.Node, n.env.Now())
+		} else {
+			n.nodeReports.merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
+		}
+		f.hasReports.Store(reply == replyReports)
+		return nil
 	})
 }
 
@@ -99,10 +166,24 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
-	if err := f.receive(ctx, c, from, true); err != nil {
+	var reply [1]byte
+	if _, err := io.ReadFull(c, reply[:]); err != nil {
 		return err
 	}
-	return f.send(ctx, c, false)
+	list, err := f.receive(ctx, c, from)
+	if err != nil {
+		return err
+	}
+	n := f.node
+	n.nodeReports.merge(list, from, n.id.Node, true, n.env.Now())
+	switch replyKind(reply[0]) {
+	case replyAges:
+		return writeReports(c, append(n.nodeReports.ages(n.env.Now()), statusReport{Node: n.id.Node}))
+	case replyReports:
+		f.refresh(ctx, exchangeTimeout/2) // a relay may have only the ages
+		return f.send(ctx, c, false)
+	}
+	return fmt.Errorf("read status reports: reply kind %q is unknown", reply[0])
 }
 
 func (f *fleetSync) send(ctx context.Context, c io.Writer, downstream bool) error {
@@ -112,24 +193,26 @@ func (f *fleetSync) send(ctx context.Context, c io.Writer, downstream bool) erro
 		return err
 	}
 	now := n.env.Now()
-	z := gzip.NewWriter(c)
-	err = json.NewEncoder(z).Encode(append(n.nodeReports.list(now, downstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(), Health: ownHealth}))
-	return errors.Join(err, z.Close())
+	return writeReports(c, append(n.nodeReports.list(now, downstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(), Health: ownHealth}))
 }
 
-func (f *fleetSync) receive(ctx context.Context, c io.Reader, from crm.NodeID, downstream bool) error {
-	n := f.node
+func writeReports(c io.Writer, list []statusReport) error {
+	w := bufio.NewWriter(c) // each of gzip's small writes would be a packet
+	z := gzip.NewWriter(w)
+	return errors.Join(json.NewEncoder(z).Encode(list), z.Close(), w.Flush())
+}
+
+func (f *fleetSync) receive(ctx context.Context, c io.Reader, from crm.NodeID) ([]statusReport, error) {
 	known, err := f.knownNodes(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	known[from] = true
 	list, err := readReports(c, known)
 	if err != nil {
-		return fmt.Errorf("read status reports: %w", err)
+		return nil, fmt.Errorf("read status reports: %w", err)
 	}
-	n.nodeReports.merge(list, from, n.id.Node, downstream, n.env.Now())
-	return nil
+	return list, nil
 }
 
 // knownNodes returns the nodes that have a record in the local store.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -115,5 +116,46 @@ func testFleetBothNodesReport(t *testing.T) {
 			}
 			return nil
 		})
+	}
+}
+
+// An idle replica receives the other nodes' reports only when a client lists the nodes, but always knows
+// which nodes still report.
+func TestFleet_ReplicaFetchesReportsOnDemand(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, lisbon := newPair(t)
+		time.Sleep(3*maxReportInterval + 2*time.Minute) // virtual time
+		if list := lisbon.nodeReports.list(time.Now(), false); len(list) != 1 || list[0].age() < 3*maxReportInterval {
+			t.Errorf("the idle replica has the reports %+v, want only the one that it received when it connected", list)
+		}
+		if problems := lisbon.nodeProblems(); len(problems) > 0 {
+			t.Errorf("the idle replica sees the problems %v", problems)
+		}
+		members, err := lisbon.members(t.Context())
+		must(t, err)
+		for _, m := range members {
+			if age := time.Since(m.LastReport); age > time.Second {
+				t.Errorf("the report of node %d is %s old", m.Node, age)
+			}
+		}
+		if got := lisbon.nodeReports.overdue(time.Now().Add(3*maxReportInterval+time.Second), true); !slices.Equal(got, []crm.NodeID{hq.id.Node}) {
+			t.Errorf("overdue after three missed reports: got %v, want the master", got)
+		}
+	})
+}
+
+func TestFleet_BytesOfAges(t *testing.T) {
+	const nodes = 200
+	rng, now := rand.New(rand.NewPCG(1, 2)), time.Now()
+	var cache reportCache
+	for id := range crm.NodeID(nodes) {
+		age := rng.Int64N(maxReportInterval.Milliseconds())
+		cache.merge([]statusReport{{Node: id + 2, AtMillis: now.UnixMilli() - age, AgeMillis: age, Health: api.NodeHealth{Connected: true, DiskUsed: rng.Int64N(1e9)}}}, id+2, 1, true, now)
+	}
+	var b bytes.Buffer
+	must(t, writeReports(&b, cache.ages(now)))
+	t.Logf("%d bytes for %d nodes", b.Len(), nodes)
+	if b.Len() > 8*nodes {
+		t.Errorf("the ages of %d reports take %d bytes, want at most 8 for each", nodes, b.Len())
 	}
 }

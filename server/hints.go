@@ -38,11 +38,9 @@ func (n *Node) discoveryHints(fleet discovery.Fleet, site string) map[crm.NodeID
 // nodeProblems returns the reasons why nodes may be unavailable. It ignores "not ready" reports from other
 // nodes, which are already stale when they arrive. A client gets a node's readiness from that node.
 func (n *Node) nodeProblems() map[crm.NodeID]string {
-	out, now := map[crm.NodeID]string{}, n.env.Now()
-	for _, report := range n.nodeReports.list(now, false) {
-		if now.Sub(report.reportedAt) > n.nodeReports.offlineAfter(n.master == nil || report.Health.Upstream != "" || report.Health.LastError != "") {
-			out[report.Node] = "no recent status report"
-		}
+	out := map[crm.NodeID]string{}
+	for _, id := range n.nodeReports.overdue(n.env.Now(), n.master == nil) {
+		out[id] = "no recent status report"
 	}
 	for _, g := range n.gossipMembers() {
 		if g.State != gossip.Alive {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
@@ -25,8 +26,16 @@ func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 	}
 	list, err := listMembers(ctx)
 	byNode := withGossip(list, n.gossipMembers())
+	var refresh sync.WaitGroup
+	refresh.Go(func() { n.fleetSync.refresh(ctx, refreshTimeout) })
 	liveness := n.liveness(ctx)
+	refresh.Wait()
 	now := n.env.Now()
+	for _, report := range n.nodeReports.ages(now) {
+		m := byNode[report.Node]
+		m.Node, m.LastSeen = report.Node, slices.MaxFunc([]time.Time{m.LastSeen, now.Add(-report.age())}, time.Time.Compare)
+		byNode[report.Node] = m
+	}
 	for _, report := range n.nodeReports.list(now, false) {
 		m := byNode[report.Node]
 		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.reportedAt

@@ -24,15 +24,7 @@ func TestRelay_NeedsSignInFor(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		hq, lisbon := newPair(t)
-		_, err := hq.api.AddSite(ctx, api.NewSite{Name: "madrid", Territories: []string{"iberia"}}, 0)
-		must(t, err)
-		token, err := hq.api.CreateJoinToken(ctx, "madrid", "replica", time.Hour)
-		must(t, err)
-		settings := newTestSettings(t, filepath.Join(t.TempDir(), "madrid"))
-		settings.Relay = true
-		_, err = Join(ctx, settings, auth.RoleReplica, token.Token, testEnv)
-		must(t, err)
-		relay := startNode(t, settings)
+		relay := startRelay(t, hq)
 
 		// All nodes are equally near, so Lisbon uses the relay only if it cannot reach the master.
 		var masterBlocked atomic.Bool
@@ -73,7 +65,7 @@ func TestRelay_NeedsSignInFor(t *testing.T) {
 		wantNoLeaks(t, relay.settings.Dir, storedSecrets(t, hq, ana)...)
 		wantUnserved("lisbon")
 
-		_, err = hq.api.ChangeSite(ctx, "madrid", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &[]string{"lisbon"}}}, waitCommitted)
+		_, err := hq.api.ChangeSite(ctx, "madrid", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &[]string{"lisbon"}}}, waitCommitted)
 		must(t, err)
 		connectThroughRelay()
 		wantUnserved()
@@ -84,6 +76,60 @@ func TestRelay_NeedsSignInFor(t *testing.T) {
 			t.Errorf("the branch has %q through the relay, want %q", got, want)
 		}
 	})
+}
+
+// A relay passes on new keys, and fetches the reports that a downstream node requests.
+func TestRelay_FetchesOnDemand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: restarts a node")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		hq, lisbon := newPair(t)
+		relay := startRelay(t, hq)
+		awaitBranch(t, hq, relay)
+		awaitBranch(t, hq, lisbon)
+		lisbon.stop()
+		env := testEnv
+		env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if addr == hq.settings.Listen.Sync {
+				return nil, errors.New("no route to the master")
+			}
+			return testEnv.Dial(ctx, addr)
+		}
+		lisbon = startNodeWithEnv(t, lisbon.settings, env)
+		awaitUpstream(t, lisbon, relay)
+		time.Sleep(time.Minute) // virtual time
+
+		before := lisbon.keys.Fingerprint()
+		must(t, hq.keys.AddRoot())
+		time.Sleep(24 * time.Second) // virtual time: one heartbeat interval and one poll for each level
+		if lisbon.keys.Fingerprint() == before {
+			t.Error("the new key did not reach the branch")
+		}
+
+		members, err := lisbon.members(t.Context())
+		must(t, err)
+		for _, m := range members {
+			if age := time.Since(m.LastReport); age > time.Second {
+				t.Errorf("the report of node %d is %s old", m.Node, age)
+			}
+		}
+	})
+}
+
+// startRelay starts a relay at the new site madrid.
+func startRelay(t *testing.T, hq *testNode) *testNode {
+	t.Helper()
+	ctx := t.Context()
+	_, err := hq.api.AddSite(ctx, api.NewSite{Name: "madrid", Territories: []string{"iberia"}}, 0)
+	must(t, err)
+	token, err := hq.api.CreateJoinToken(ctx, "madrid", "replica", time.Hour)
+	must(t, err)
+	settings := newTestSettings(t, filepath.Join(t.TempDir(), "madrid"))
+	settings.Relay = true
+	_, err = Join(ctx, settings, auth.RoleReplica, token.Token, testEnv)
+	must(t, err)
+	return startNode(t, settings)
 }
 
 // awaitUpstream waits until the branch is connected to upstream.

@@ -25,19 +25,25 @@ const (
 // A statusReport is a node's report of its own health.
 type statusReport struct {
 	Node      crm.NodeID     `json:"node"`
-	AtMillis  int64          `json:"at"`  // Unix milliseconds by the reporting node's clock; orders its reports
-	AgeMillis int64          `json:"age"` // milliseconds since the report was created, as estimated by the node that forwards it
-	Health    api.NodeHealth `json:"health"`
+	AtMillis  int64          `json:"at,omitzero"` // Unix milliseconds by the reporting node's clock; orders its reports
+	AgeMillis int64          `json:"age"`         // milliseconds since the report was created, as estimated by the node that forwards it
+	Health    api.NodeHealth `json:"health,omitzero"`
 
 	reportedAt     time.Time // when the report was created, by this node's clock
 	fromDownstream bool      // received from a downstream node, directly or through a relay
 }
 
+// age returns the report's age, within bounds that a forged value cannot overflow.
+func (r statusReport) age() time.Duration {
+	return time.Duration(min(max(0, r.AgeMillis), 2*reportRetention.Milliseconds())) * time.Millisecond
+}
+
 // A reportCache holds the latest status report of each other node. It is informational only and is never
 // used to admit or reject a node.
 type reportCache struct {
-	mu     sync.Mutex // protects byNode
+	mu     sync.Mutex // protects the maps
 	byNode map[crm.NodeID]statusReport
+	latest map[crm.NodeID]time.Time // when each node last reported; a replica may not have that report
 }
 
 // merge stores the reports that peer sent to this node (self). fromDownstream says whether peer is a
@@ -51,14 +57,54 @@ func (c *reportCache) merge(list []statusReport, peer, self crm.NodeID, fromDown
 		c.byNode = map[crm.NodeID]statusReport{}
 	}
 	for _, report := range list {
-		report.AtMillis, report.AgeMillis = min(report.AtMillis, now.UnixMilli()), min(max(0, report.AgeMillis), 2*reportRetention.Milliseconds())
+		report.AtMillis = min(report.AtMillis, now.UnixMilli())
 		if report.Node == self || report.Node != peer && report.AtMillis <= c.byNode[report.Node].AtMillis {
 			continue
 		}
-		report.reportedAt, report.fromDownstream = now.Add(-time.Duration(report.AgeMillis)*time.Millisecond), fromDownstream
+		report.reportedAt, report.fromDownstream = now.Add(-report.age()), fromDownstream
 		c.byNode[report.Node] = report
+		c.recordTime(report.Node, report.reportedAt)
 	}
+	c.expire(now)
+}
+
+// mergeAges stores the times of the reports in list, which an upstream node's ages returned.
+func (c *reportCache) mergeAges(list []statusReport, self crm.NodeID, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, report := range list {
+		if report.Node != self {
+			c.recordTime(report.Node, now.Add(-report.age()))
+		}
+	}
+	c.expire(now)
+}
+
+// recordTime records that a node reported at the given time. The caller must hold mu.
+func (c *reportCache) recordTime(node crm.NodeID, at time.Time) {
+	if c.latest == nil {
+		c.latest = map[crm.NodeID]time.Time{}
+	}
+	if at.After(c.latest[node]) {
+		c.latest[node] = at
+	}
+}
+
+// expire drops what is older than reportRetention. The caller must hold mu.
+func (c *reportCache) expire(now time.Time) {
 	maps.DeleteFunc(c.byNode, func(_ crm.NodeID, report statusReport) bool { return now.Sub(report.reportedAt) > reportRetention })
+	maps.DeleteFunc(c.latest, func(_ crm.NodeID, at time.Time) bool { return now.Sub(at) > reportRetention })
+}
+
+// ages returns the age of each other node's last report, sorted by node ID. Only Node and AgeMillis are set.
+func (c *reportCache) ages(now time.Time) []statusReport {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var out []statusReport
+	for _, id := range slices.Sorted(maps.Keys(c.latest)) {
+		out = append(out, statusReport{Node: id, AgeMillis: max(0, now.Sub(c.latest[id])).Milliseconds()})
+	}
+	return out
 }
 
 // list returns the reports of other nodes, sorted by node ID. If onlyDownstream is true, it returns only
@@ -82,17 +128,30 @@ func (c *reportCache) list(now time.Time, onlyDownstream bool) []statusReport {
 func (c *reportCache) nextInterval(isReplica bool, previous time.Duration) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	minInterval := baseReportInterval + time.Duration(len(c.byNode))*reportIntervalPerNode
 	if !isReplica {
-		return minInterval
+		return c.minInterval()
 	}
-	return max(minInterval, min(2*previous, maxReportInterval))
+	return max(c.minInterval(), min(2*previous, maxReportInterval))
 }
 
-// offlineAfter returns how long a node can go without reporting before it is shown as offline.
-func (c *reportCache) offlineAfter(isReplica bool) time.Duration {
-	if isReplica {
-		return 3 * maxReportInterval
+// minInterval returns the interval between a master's reports. The caller must hold mu.
+func (c *reportCache) minInterval() time.Duration {
+	return baseReportInterval + time.Duration(len(c.latest))*reportIntervalPerNode
+}
+
+// overdue returns the nodes that have missed three reports. isReplica says whether this node is a replica,
+// which learns of a master's reports only at its own interval.
+func (c *reportCache) overdue(now time.Time, isReplica bool) (out []crm.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, at := range c.latest {
+		interval := c.minInterval()
+		if h := c.byNode[id].Health; isReplica || h.Upstream != "" || h.LastError != "" {
+			interval = maxReportInterval
+		}
+		if now.Sub(at) > 3*interval {
+			out = append(out, id)
+		}
 	}
-	return 3 * c.nextInterval(false, 0)
+	return out
 }

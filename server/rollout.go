@@ -8,7 +8,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
@@ -149,7 +148,7 @@ func (r *rolloutAgent) reportToLeader(ctx context.Context) error {
 	if addr == "" {
 		return nil
 	}
-	return n.fleetSync.exchange(ctx, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet))
+	return n.fleetSync.exchange(ctx, addr, n.fleetSync.periodicReply())
 }
 
 func (r *rolloutAgent) health(ctx context.Context) (rollout.Health, error) {
