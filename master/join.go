@@ -223,6 +223,9 @@ func (plan joinPlan) buildRequest(tok *crm.Record, version crm.Version, req *syn
 		{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}, {Field: crm.NodeCity, Value: crm.TextValue(req.City)},
 		{Field: crm.NodeRaftAddr, Value: crm.TextValue(req.Raft)},
 	}
+	if req.Protocol != 0 {
+		cells = append(cells, crm.Input{Field: crm.NodeProtocol, Value: crm.IntegerValue(int64(req.Protocol))})
+	}
 	if !plan.isVoter {
 		cells = append(cells, crm.Input{Field: crm.NodeSuffrage, Value: crm.ChoiceValue("nonvoter")})
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -39,7 +40,7 @@ func Join(ctx context.Context, s config.Settings, role auth.Role, joinString str
 		return datadir.Identity{}, err
 	}
 	req := &syncproto.Join{TokenID: parsed.Token.ID, Secret: parsed.Token.Secret, CSR: csr, Role: string(role), City: s.City,
-		HTTP: config.Advertised(s.Advertise.HTTP, s.Listen.HTTP)}
+		HTTP: config.Advertised(s.Advertise.HTTP, s.Listen.HTTP), Protocol: cmp.Or(env.Protocol, syncproto.MaxVersion)}
 	if role.AssignedRole() == auth.RoleMaster || s.Relay {
 		req.Sync = config.Advertised(s.Advertise.Sync, s.Listen.Sync)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 )
 
@@ -86,6 +87,18 @@ func TestTraffic_IdleMinute(t *testing.T) {
 	})
 }
 
+func TestTraffic_JoinRecordsProtocol(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		_, branch, _ := newMeteredPair(t)
+		membership, err := branch.replica.Membership()
+		must(t, err)
+		rec := branch.record(t, "node", membership.Nodes[branch.id.Node].Record.String())
+		if c := rec.Cell(crm.NodeProtocol); c == nil || c.Stamp != rec.Cell(crm.NodeRole).Stamp {
+			t.Errorf("the protocol version was not recorded by the join: %+v", c)
+		}
+	})
+}
+
 func TestTraffic_OneChangedField(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch, m := newMeteredPair(t)
@@ -113,8 +126,8 @@ func TestTraffic_OneChangedField(t *testing.T) {
 			sizes = append(sizes, down)
 		}
 		t.Logf("bytes per change: %v", sizes)
-		if got := median(sizes); got > 150 {
-			t.Errorf("one changed field costs %d bytes, want at most 150", got)
+		if got := median(sizes); got > 140 {
+			t.Errorf("one changed field costs %d bytes, want at most 140", got)
 		}
 	})
 }

@@ -22,6 +22,8 @@ type Join struct {
 	Sync    string // host:port at which other nodes reach this one; "" if unreachable
 	HTTP    string
 	Raft    string // masters only
+
+	Protocol uint16 // the newest protocol version that the node supports; 0 if it reports that later
 }
 
 // Kind returns KindJoin.
@@ -42,6 +44,7 @@ func (f *Join) fields(c *codec) {
 	c.text("sync", &f.Sync, maxAddress)
 	c.text("http", &f.HTTP, maxAddress)
 	c.text("raft", &f.Raft, maxAddress)
+	number(c, "protocol", &f.Protocol)
 }
 
 // Joined is the reply that admits a node.
