@@ -27,22 +27,22 @@ func (a *accumulator) grow(slots int) { a.cells = extend(a.cells, slots) }
 
 // add accumulates the selected rows of a block. offsets[i] is a row's offset in the block, and slots[i] is
 // its slot.
-func (a *accumulator) add(from, size int, offsets, slots []uint32) {
+func (a *accumulator) add(rows, offsets, slots []uint32) {
 	if a.term == nil {
 		return
 	}
-	v := a.term.evalBlock(from, size)
+	v := a.term.evalBlock(rows)
 	if v.present == nil && v.wide == nil && (a.measure.Fn == Sum || a.measure.Fn == Avg) {
 		a.addSumsFast(v.v, offsets, slots)
 		return
 	}
 	for i, slot := range slots {
-		switch row := offsets[i]; {
-		case v.present != nil && !v.present[row]:
-		case v.wide != nil && v.wide[row] && a.measure.Fn != Count:
-			a.addBig(slot, a.term.exact(uint32(from)+row))
+		switch at := offsets[i]; {
+		case v.present != nil && !v.present[at]:
+		case v.wide != nil && v.wide[at] && a.measure.Fn != Count:
+			a.addBig(slot, a.term.exact(rows[at]))
 		default:
-			a.addOne(slot, v.v[row])
+			a.addOne(slot, v.v[at])
 		}
 	}
 }

@@ -40,7 +40,7 @@ func benchTables(b *testing.B, schema *crm.Schema, defs ...*Report) *Tables {
 		ts.Put(e, benchID(e, n), func(f crm.FieldID) crm.Value { return values[entity.FieldByID(f).Name] })
 	}
 	for n := range benchOrders {
-		put(orderID, n, map[string]crm.Value{"account": crm.LinkValue(benchID(accountID, r.IntN(benchAccounts))), "order_date": crm.DateDays(19000 + int64(n)*1095/benchOrders),
+		put(orderID, n, map[string]crm.Value{"account": crm.LinkValue(benchID(accountID, r.IntN(benchAccounts))), "order_date": crm.DateDays(19000 + r.Int64N(1095)),
 			"region": crm.ChoiceValue(fmt.Sprint("region ", r.IntN(12))), "status": crm.ChoiceValue(statuses[r.IntN(5)]), "freight": crm.DecimalValue(r.Int64N(10_000), 2, "EUR")})
 	}
 	for n := range benchRates {

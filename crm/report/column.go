@@ -39,7 +39,8 @@ type column struct {
 	// Used if kind is links.
 	links   []uint32 // by row: the linked row of target, or 0 if there is none
 	target  *table
-	visible []uint32 // a copy of links with 0 for each link to a hidden record; nil if all targets are visible
+	visible []uint32   // a copy of links with 0 for each link to a hidden record; nil if all targets are visible
+	sources []rowRange // by row of target: a range that contains every row that links to it; may be shorter than target
 
 	owner *Tables
 }
@@ -103,6 +104,8 @@ func (c *column) set(row uint32, v crm.Value) {
 		target := uint32(0)
 		if !v.IsNull() {
 			target = c.target.row(v.Link()) // may grow c.links, if the link is to its own entity
+			c.sources = extend(c.sources, int(target)+1)
+			c.sources[target].include(row)
 		}
 		c.links[row] = target
 	}
@@ -203,6 +206,15 @@ func (c *column) visibleLinks() []uint32 {
 	return c.links
 }
 
+// follow returns the visible target of each of the rows, in buf.
+func (c *column) follow(rows, buf []uint32) []uint32 {
+	targets, out := c.visibleLinks(), buf[:len(rows)]
+	for i, row := range rows {
+		out[i] = targets[row]
+	}
+	return out
+}
+
 func (c *column) isNull(row uint32) bool { return c.present[row/64]>>(row%64)&1 == 0 }
 
 // value returns the stored value. Decimals are at the column's scale.
@@ -239,7 +251,7 @@ func intValue(k crm.Kind, n int64) crm.Value {
 
 // bytes estimates the column's memory use.
 func (c *column) bytes() int {
-	n := 8*cap(c.ints) + 8*cap(c.present) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 96*len(c.oversized) + 120*len(c.dict)
+	n := 8*cap(c.ints) + 8*cap(c.present) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 8*cap(c.sources) + 96*len(c.oversized) + 120*len(c.dict)
 	for _, v := range c.dict {
 		n += len(v.Str())
 	}

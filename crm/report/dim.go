@@ -123,10 +123,12 @@ func (d *dim) enumerate() {
 	d.cardinality = len(d.values)
 }
 
-// fill writes the codes of len(out) rows, starting at row from.
-func (d *dim) fill(from int, out []uint32) {
+// fill writes the codes of rows to out, which has the same length.
+func (d *dim) fill(rows, out []uint32) {
 	if d.lookup == nil {
-		copy(out, d.codes[from:])
+		for i, row := range rows {
+			out[i] = d.codes[row]
+		}
 		if d.spellings != nil {
 			d.spellings.unify(out)
 		}
@@ -134,8 +136,9 @@ func (d *dim) fill(from int, out []uint32) {
 	}
 	c := d.col
 	days := d.days
-	for i, v := range c.ints[from : from+len(out)] {
-		if c.isNull(uint32(from + i)) {
+	for i, row := range rows {
+		v := c.ints[row]
+		if c.isNull(row) {
 			out[i] = 0
 			continue
 		}

@@ -7,10 +7,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 )
 
-// blockSize is the number of rows processed at once. It is small enough for intermediate results to stay
-// in the fastest CPU cache.
-const blockSize = 1024
-
 // A vec holds the values of an expression for the rows of a block, unscaled.
 type vec struct {
 	v       []int64
@@ -32,6 +28,7 @@ type term struct {
 	leftFactor, rightFactor int64 // multipliers that align the operands to scale; 0 means more than 10^18
 	v                       []int64
 	present, wide           []bool
+	targets                 []uint32 // buffer for the rows that link leads to
 }
 
 // bind compiles x for the rows of t.
@@ -41,7 +38,7 @@ func (t *table) bind(x *Expr) *term {
 	case x.Path != nil:
 		n.col = t.column(x.Path.Field, x.Path.Part)
 		if x.Path.Link != nil {
-			n.link = t.column(x.Path.Link, "")
+			n.link, n.targets = t.column(x.Path.Link, ""), make([]uint32, blockSize)
 			n.col = n.link.target.column(x.Path.Field, x.Path.Part)
 		}
 		n.scale = int(n.col.scale)
@@ -78,19 +75,20 @@ func scaleFactor(digits int) int64 {
 	return pow10[digits]
 }
 
-// evalBlock evaluates size rows, starting at row from. The result is valid until the next call.
-func (n *term) evalBlock(from, size int) vec {
+// evalBlock evaluates the rows of a block. The result is valid until the next call.
+func (n *term) evalBlock(rows []uint32) vec {
+	size := len(rows)
 	switch {
 	case n.converter != nil:
-		return n.converter.evalBlock(from, size, n.v, n.wide)
+		return n.converter.evalBlock(rows, n.v, n.wide)
 	case n.link != nil:
-		return n.gather(from, size)
+		return n.gather(n.link.follow(rows, n.targets))
 	case n.col != nil:
-		return n.load(from, size)
+		return n.load(rows)
 	case n.op == 0:
 		return vec{v: n.v[:size]}
 	}
-	l, r := n.l.evalBlock(from, size), n.r.evalBlock(from, size)
+	l, r := n.l.evalBlock(rows), n.r.evalBlock(rows)
 	out := vec{v: n.v[:size], present: n.bothPresent(l.present, r.present, size)}
 	overflow := n.compute(l.v, r.v, out.v)
 	if l.wide != nil || r.wide != nil {
@@ -102,22 +100,20 @@ func (n *term) evalBlock(from, size int) vec {
 	return out
 }
 
-// load reads rows from a column of the primary table.
-func (n *term) load(from, size int) vec {
-	out := vec{v: n.col.ints[from : from+size]}
-	if !n.col.allPresent(from, size) {
-		out.present = n.present[:size]
-		for i := range out.present {
-			out.present[i] = !n.col.isNull(uint32(from + i))
-		}
+// load reads the rows of a block from a column of the primary table.
+func (n *term) load(rows []uint32) vec {
+	first, last := int(rows[0]), int(rows[len(rows)-1])
+	if len(n.col.oversized) > 0 || !n.col.allPresent(first, last-first+1) {
+		return n.gather(rows)
 	}
-	if len(n.col.oversized) > 0 {
-		out.wide = n.wide[:size]
-		for i := range out.wide {
-			_, out.wide[i] = n.col.oversized[uint32(from+i)]
-		}
+	if last-first+1 == len(rows) {
+		return vec{v: n.col.ints[first : last+1]}
 	}
-	return out
+	ints, v := n.col.ints, n.v[:len(rows)]
+	for i, row := range rows {
+		v[i] = ints[row]
+	}
+	return vec{v: v}
 }
 
 // allPresent reports whether none of the rows is null.
@@ -137,18 +133,17 @@ func (c *column) allPresent(from, size int) bool {
 	return true
 }
 
-// gather reads rows of a column one link away.
-func (n *term) gather(from, size int) vec {
-	out := vec{v: n.v[:size], present: n.present[:size]}
-	targets := n.link.visibleLinks()[from : from+size]
-	for i, target := range targets {
-		out.v[i] = n.col.ints[target]
-		out.present[i] = !n.col.isNull(target)
+// gather reads rows of the column, in any order.
+func (n *term) gather(rows []uint32) vec {
+	out := vec{v: n.v[:len(rows)], present: n.present[:len(rows)]}
+	for i, row := range rows {
+		out.v[i] = n.col.ints[row]
+		out.present[i] = !n.col.isNull(row)
 	}
 	if len(n.col.oversized) > 0 {
-		out.wide = n.wide[:size]
-		for i, target := range targets {
-			_, out.wide[i] = n.col.oversized[target]
+		out.wide = n.wide[:len(rows)]
+		for i, row := range rows {
+			_, out.wide[i] = n.col.oversized[row]
 		}
 	}
 	return out

@@ -32,7 +32,7 @@ type conversion struct {
 	factors           []derive.Factor
 	unratedByCurrency map[uint16]*Unrated
 
-	from        int      // first row of the current block
+	rows        []uint32 // the current block
 	codes       []uint32 // day codes of the block's rows
 	factorIndex []int32  // indexes into factors, by offset in the block
 }
@@ -59,7 +59,9 @@ func (r *run) newConversion(def *Conversion) *conversion {
 	c.days = newDim(t.column(def.Date.Field, ""), Day, r.def.Calendar)
 	if c.link != nil {
 		c.linkedDayCodes = make([]uint32, len(t.ids))
-		c.days.fill(0, c.linkedDayCodes)
+		for rows := range allRows(0, len(t.ids)) {
+			c.days.fill(rows, c.linkedDayCodes[rows[0]:][:len(rows)])
+		}
 	}
 	rates := r.ts.exchangeRates(def)
 	for _, currency := range r.ts.currencies {
@@ -89,23 +91,20 @@ func (ts *Tables) exchangeRates(def *Conversion) *derive.Rates {
 }
 
 // resolveRates finds the exchange rate of each row in a block, and excludes the rows that have none.
-func (r *run) resolveRates(from int, slots []int32) {
+func (r *run) resolveRates(rows []uint32, slots []int32) {
 	c := r.conv
-	c.from = from
+	c.rows = rows
 	codes := c.codes[:len(slots)]
 	if c.link == nil {
-		c.days.fill(from, codes)
+		c.days.fill(rows, codes)
 	} else {
-		for i, target := range c.link.visibleLinks()[from : from+len(slots)] {
+		for i, target := range c.link.follow(rows, codes) {
 			codes[i] = c.linkedDayCodes[target]
 		}
 	}
 	for i := range slots {
 		c.factorIndex[i] = noConversion
-		if slots[i] < 0 {
-			continue
-		}
-		switch currency, hasAmount, mixed := r.rowCurrency(uint32(from + i)); {
+		switch currency, hasAmount, mixed := r.rowCurrency(rows[i]); {
 		case mixed:
 			r.mixedCurrencyCount++
 			slots[i] = excluded
@@ -184,9 +183,9 @@ func (c *conversion) convertTerm(x *term) *term {
 		converter: &termConverter{conversion: c, term: x, digits: digits, scale: scale, termMultiplier: scaleFactor(scale - x.scale), minorMultiplier: scaleFactor(scale - digits)}}
 }
 
-// evalBlock evaluates size rows, starting at row from, into v and wide.
-func (x *termConverter) evalBlock(from, size int, v []int64, wide []bool) vec {
-	in := x.term.evalBlock(from, size)
+// evalBlock evaluates the rows of a block into v and wide.
+func (x *termConverter) evalBlock(rows []uint32, v []int64, wide []bool) vec {
+	in, size := x.term.evalBlock(rows), len(rows)
 	out, overflow := vec{v: v[:size], present: in.present}, false
 	for i, n := range in.v {
 		fits := in.wide == nil || !in.wide[i]
@@ -255,7 +254,8 @@ func shiftDecimal(f derive.Factor, digits int) derive.Factor {
 // exact evaluates one row of the block with arbitrary precision.
 func (x *termConverter) exact(row uint32) *big.Int {
 	n := x.term.exact(row)
-	factorIndex := x.factorIndex[int(row)-x.from]
+	offset, _ := slices.BinarySearch(x.rows, row)
+	factorIndex := x.factorIndex[offset]
 	switch {
 	case n == nil:
 		return nil

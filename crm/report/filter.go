@@ -2,13 +2,93 @@ package report
 
 import (
 	"math"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A mask evaluates a filter for len(out) rows of a table, starting at row from.
-type mask func(from int, out []bool)
+// A mask evaluates a condition for rows of a table, into out[i] for rows[i].
+type mask func(rows []uint32, out []bool)
+
+// A filter is a conjunction of conditions on one table. Each condition is evaluated only for the rows that
+// passed the earlier ones.
+type filter struct {
+	ranges []valueRange // at most one per column; evaluated first, because they are the cheapest
+	masks  []mask
+	pass   []bool // buffer for the masks
+}
+
+// A valueRange is the condition that a column is not null and within lo and hi, inclusive.
+type valueRange struct {
+	col    *column
+	lo, hi int64
+}
+
+// add adds the condition n on the rows of t. onLinkTarget is as in [table.mask].
+func (f *filter) add(t *table, n *query.Node, onLinkTarget bool) {
+	if n.Path != nil && n.Op != query.Ne && !n.Test(crm.Value{}) {
+		if c := t.column(n.Path.Field, n.Path.Part); c.kind == integers || c.kind == decimals {
+			if lo, hi, ok := c.interval(n); ok {
+				f.addRange(valueRange{c, lo, hi})
+				return
+			}
+		}
+	}
+	f.masks = append(f.masks, t.mask(n, onLinkTarget))
+}
+
+func (f *filter) addRange(r valueRange) {
+	for i, old := range f.ranges {
+		if old.col == r.col {
+			f.ranges[i] = valueRange{r.col, max(old.lo, r.lo), min(old.hi, r.hi)}
+			return
+		}
+	}
+	f.ranges = append(f.ranges, r)
+}
+
+// apply removes the rows that fail the filter, in place.
+func (f *filter) apply(rows []uint32) []uint32 {
+	for _, r := range f.ranges {
+		rows = r.apply(rows)
+	}
+	for _, m := range f.masks {
+		f.pass = extend(f.pass, len(rows))
+		pass := f.pass[:len(rows)]
+		m(rows, pass)
+		k := 0
+		for i, row := range rows {
+			rows[k] = row
+			k += oneIf(pass[i])
+		}
+		rows = rows[:k]
+	}
+	return rows
+}
+
+func (r valueRange) apply(rows []uint32) []uint32 {
+	if r.lo > r.hi {
+		return nil
+	}
+	ints, width, k := r.col.ints, uint64(r.hi-r.lo), 0
+	for _, row := range rows {
+		rows[k] = row
+		k += oneIf(uint64(ints[row]-r.lo) <= width)
+	}
+	if r.lo > 0 || r.hi < 0 { // null is stored as 0
+		return rows[:k]
+	}
+	return slices.DeleteFunc(rows[:k], r.col.isNull)
+}
+
+// oneIf compiles to no branch, so the speed of a loop that counts with it does not depend on the data.
+func oneIf(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
 
 // conjuncts returns the parts of the filter that must all hold.
 func conjuncts(x *query.Expr) []*query.Node {
@@ -47,8 +127,8 @@ func (t *table) mask(n *query.Node, onLinkTarget bool) mask {
 		return t.joinedMask(n, onLinkTarget)
 	case n.Op == query.Not:
 		child := t.mask(n.Children[0], onLinkTarget)
-		return func(from int, out []bool) {
-			child(from, out)
+		return func(rows []uint32, out []bool) {
+			child(rows, out)
 			for i, v := range out {
 				out[i] = !v
 			}
@@ -60,10 +140,14 @@ func (t *table) mask(n *query.Node, onLinkTarget bool) mask {
 // linkedMask evaluates n once per row of the link's target and looks up the results.
 func (t *table) linkedMask(n *query.Node, link *column) mask {
 	passes := make([]bool, len(link.target.ids))
-	link.target.mask(n, true)(0, passes)
-	return func(from int, out []bool) {
-		for i, target := range link.visibleLinks()[from : from+len(out)] {
-			out[i] = passes[target]
+	m := link.target.mask(n, true)
+	for rows := range allRows(0, len(passes)) {
+		m(rows, passes[rows[0]:][:len(rows)])
+	}
+	targets := link.visibleLinks()
+	return func(rows []uint32, out []bool) {
+		for i, row := range rows {
+			out[i] = passes[targets[row]]
 		}
 	}
 }
@@ -75,12 +159,12 @@ func (t *table) joinedMask(n *query.Node, onLinkTarget bool) mask {
 	}
 	and := n.Op == query.And
 	var buf []bool
-	return func(from int, out []bool) {
-		children[0](from, out)
+	return func(rows []uint32, out []bool) {
+		children[0](rows, out)
 		buf = extend(buf, len(out))
 		for _, child := range children[1:] {
 			childResult := buf[:len(out)]
-			child(from, childResult)
+			child(rows, childResult)
 			for i, v := range childResult {
 				if and {
 					out[i] = out[i] && v
@@ -105,13 +189,13 @@ func (c *column) mask(n *query.Node) mask {
 		return c.fallbackMask(n)
 	}
 	negate, onNull := n.Op == query.Ne, n.Test(crm.Value{})
-	return func(from int, out []bool) {
-		for i, v := range c.ints[from : from+len(out)] {
-			if c.isNull(uint32(from + i)) {
+	return func(rows []uint32, out []bool) {
+		for i, row := range rows {
+			if c.isNull(row) {
 				out[i] = onNull
 				continue
 			}
-			out[i] = (v >= lo && v <= hi) != negate
+			out[i] = (c.ints[row] >= lo && c.ints[row] <= hi) != negate
 		}
 	}
 }
@@ -122,9 +206,9 @@ func (c *column) dictMask(n *query.Node) mask {
 	for code, v := range c.dict {
 		passes[code] = n.Test(v)
 	}
-	return func(from int, out []bool) {
-		for i, code := range c.codes[from : from+len(out)] {
-			out[i] = passes[code]
+	return func(rows []uint32, out []bool) {
+		for i, row := range rows {
+			out[i] = passes[c.codes[row]]
 		}
 	}
 }
@@ -142,18 +226,18 @@ func (c *column) linksMask(n *query.Node) mask {
 			passes[row] = !defaultResult
 		}
 	}
-	return func(from int, out []bool) {
-		for i, target := range c.links[from : from+len(out)] {
-			out[i] = passes[target]
+	return func(rows []uint32, out []bool) {
+		for i, row := range rows {
+			out[i] = passes[c.links[row]]
 		}
 	}
 }
 
 // fallbackMask tests each value individually.
 func (c *column) fallbackMask(n *query.Node) mask {
-	return func(from int, out []bool) {
-		for i := range out {
-			out[i] = n.Test(c.value(uint32(from + i)))
+	return func(rows []uint32, out []bool) {
+		for i, row := range rows {
+			out[i] = n.Test(c.value(row))
 		}
 	}
 }

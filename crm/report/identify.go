@@ -51,7 +51,7 @@ func (d *dim) isPersonal() bool {
 }
 
 // add adds the selected rows of a block, like [accumulator.add].
-func (s *sample) add(from int, offsets, slots []uint32) {
+func (s *sample) add(block, offsets, slots []uint32) {
 	var targets []uint32
 	if s.side.link != nil {
 		targets = s.side.link.visibleLinks()
@@ -61,7 +61,7 @@ func (s *sample) add(from int, offsets, slots []uint32) {
 		if rows[smallGroup] != 0 {
 			continue
 		}
-		row := uint32(from) + offsets[i]
+		row := block[offsets[i]]
 		if targets != nil {
 			row = targets[row]
 		}

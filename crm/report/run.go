@@ -1,6 +1,7 @@
 package report
 
 import (
+	"iter"
 	"math"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -11,7 +12,7 @@ import (
 // the measures to that slot.
 //
 // Filters and groups that depend only on a linked record are computed first, once per row of the linked
-// table; see side.
+// table; see side. If few of those rows pass, the scan visits only the rows that may link to them.
 type run struct {
 	ts           *Tables
 	def          *Report
@@ -26,16 +27,20 @@ type run struct {
 
 	counts             []int64 // records by slot
 	mixedCurrencyCount int
+	visited            int // rows of the primary table that the scan read
 }
 
 // A side is one side of a join: the primary table or the target table of one link, with the filters and
 // groups that read only that table.
 type side struct {
-	link        *column // nil for the primary table
-	table       *table
-	masks       []mask
-	dims        []sideDim
-	slotOffsets []int32 // for a link target, by row: its part of the slot number (the sum of codes × strides), or excluded
+	link   *column // nil for the primary table
+	table  *table
+	filter filter
+	dims   []sideDim
+
+	// Used for a link target.
+	slotOffsets []int32 // by row: 1 + its part of the slot number (the sum of codes × strides), or 0 if it fails the filter
+	candidates  rowSet  // includes every row of the primary table that links to a row that passes; nil if there are many
 }
 
 // A sideDim is a dim with its index in the report.
@@ -44,8 +49,8 @@ type sideDim struct {
 	index int
 }
 
-// excluded marks a row that is left out of the report. It stays negative when a slot number is added to
-// it, because slot numbers are below -excluded.
+// excluded marks a row that is left out of the report because of its currency. It stays negative when a
+// currency code is added to it.
 const excluded = math.MinInt32 / 4
 
 // Run computes the report. Errors are of type [crm.Error], with code internal if Extend was not called
@@ -78,7 +83,7 @@ func (r *run) plan() {
 		if single {
 			s = r.side(link)
 		}
-		s.masks = append(s.masks, s.table.mask(n, s.link != nil))
+		s.filter.add(s.table, n, s.link != nil)
 	}
 	currencies := 1
 	switch {
@@ -140,25 +145,53 @@ func (n *term) appendMoneyTerms(out []*term) []*term {
 	return out
 }
 
-// computeSlotOffsets computes slotOffsets for every row of a link's target table.
+// computeSlotOffsets filters a link's target table, and sets slotOffsets and candidates.
 func (s *side) computeSlotOffsets(sp *space) {
 	s.slotOffsets = make([]int32, len(s.table.ids))
-	codes := make([]uint32, blockSize)
-	pass := make([]bool, blockSize)
-	for from := 0; from < len(s.slotOffsets); from += blockSize {
-		sums := s.slotOffsets[from:min(from+blockSize, len(s.slotOffsets))]
-		if sp.dense {
-			s.addCodes(sp, from, sums, codes)
+	s.candidates = newRowSet(len(s.link.links))
+	budget := len(s.link.links) / 4 // beyond this, collecting candidates costs more than it saves
+	codes, sums := make([]uint32, blockSize), make([]int32, blockSize)
+	for rows := range allRows(0, len(s.slotOffsets)) {
+		rows = s.filter.apply(rows)
+		s.sumCodes(sp, rows, sums[:len(rows)], codes)
+		for i, row := range rows {
+			s.slotOffsets[row] = 1 + sums[i]
 		}
-		s.excludeFiltered(from, sums, pass)
+		if s.slotOffsets[0] != 0 { // rows without a visible target pass, and sources does not list them
+			s.candidates = nil
+		}
+		if s.candidates != nil {
+			budget = s.addCandidates(rows, budget)
+		}
 	}
 }
 
-// addCodes adds codes × strides of the side's dims to the slots.
-func (s *side) addCodes(sp *space, from int, slots []int32, codes []uint32) {
+// addCandidates adds the rows that may link to the targets, and returns what is left of the budget of rows.
+// It gives up the candidates if the budget runs out.
+func (s *side) addCandidates(targets []uint32, budget int) int {
+	for _, target := range targets {
+		if int(target) >= len(s.link.sources) {
+			break
+		}
+		rows := s.link.sources[target]
+		if budget -= int(rows.end - rows.start); budget < 0 {
+			s.candidates = nil
+			break
+		}
+		s.candidates.add(rows)
+	}
+	return budget
+}
+
+// sumCodes sets the slots to the sum of codes × strides of the side's dims, or to 0 in a sparse space.
+func (s *side) sumCodes(sp *space, rows []uint32, slots []int32, codes []uint32) {
+	clear(slots)
+	if !sp.dense {
+		return
+	}
 	for _, d := range s.dims {
 		c := codes[:len(slots)]
-		d.fill(from, c)
+		d.fill(rows, c)
 		stride := int32(sp.strides[d.index])
 		for i, code := range c {
 			slots[i] += int32(code) * stride
@@ -166,38 +199,36 @@ func (s *side) addCodes(sp *space, from int, slots []int32, codes []uint32) {
 	}
 }
 
-// excludeFiltered sets the slot to excluded for each row that fails one of the side's filters.
-func (s *side) excludeFiltered(from int, slots []int32, pass []bool) {
-	for _, m := range s.masks {
-		p := pass[:len(slots)]
-		m(from, p)
-		for i, ok := range p {
-			if !ok {
-				slots[i] = excluded
-			}
-		}
+// join removes the rows of the primary table whose target fails the side's filter, in place.
+func (s *side) join(rows []uint32) []uint32 {
+	targets, offsets, k := s.link.visibleLinks(), s.slotOffsets, 0
+	for _, row := range rows {
+		rows[k] = row
+		k += oneIf(offsets[targets[row]] != 0)
 	}
+	return rows[:k]
 }
 
 // A scratch holds the buffers for one block.
 type scratch struct {
 	slots         []int32
 	codes         []uint32
-	pass          []bool
 	offsets       []uint32   // block offsets of the included rows
 	includedSlots []uint32   // their slots
 	byDim         [][]uint32 // for a sparse space: codes by dim, with the currency last
 }
 
 func (r *run) scan() {
-	buf := &scratch{slots: make([]int32, blockSize), codes: make([]uint32, blockSize), pass: make([]bool, blockSize), offsets: make([]uint32, blockSize), includedSlots: make([]uint32, blockSize)}
+	buf := &scratch{slots: make([]int32, blockSize), codes: make([]uint32, blockSize), offsets: make([]uint32, blockSize), includedSlots: make([]uint32, blockSize)}
 	for range len(r.dims) + 1 {
 		buf.byDim = append(buf.byDim, make([]uint32, blockSize))
 	}
-	for from := 1; from < len(r.primary.ids); from += blockSize {
-		size := min(blockSize, len(r.primary.ids)-from)
-		r.computeSlots(buf, from, size)
-		r.accumulateBlock(buf, from, size)
+	for rows := range r.blocks() {
+		r.visited += len(rows)
+		if rows = r.selectRows(rows); len(rows) > 0 {
+			r.computeSlots(buf, rows)
+			r.accumulateBlock(buf, rows)
+		}
 	}
 	for _, d := range r.dims {
 		if d.spellings != nil {
@@ -206,47 +237,64 @@ func (r *run) scan() {
 	}
 }
 
-// computeSlots computes the slot of each row in a block, or excluded for a row that is left out. In a
-// sparse space all slots are 0 at this stage.
-func (r *run) computeSlots(buf *scratch, from, size int) {
-	slots := buf.slots[:size]
-	clear(slots)
-	base := r.sides[0]
-	if r.space.dense {
-		base.addCodes(r.space, from, slots, buf.codes)
-	}
-	base.excludeFiltered(from, slots, buf.pass)
-	if r.primary.liveCount < len(r.primary.ids)-1 {
-		for i, live := range r.primary.live[from : from+size] {
-			if !live {
-				slots[i] = excluded
-			}
+// blocks returns the rows of the primary table that may pass the filter.
+func (r *run) blocks() iter.Seq[[]uint32] {
+	for _, s := range r.sides[1:] {
+		if s.candidates != nil {
+			return s.candidates.blocks()
 		}
 	}
+	return allRows(1, len(r.primary.ids))
+}
+
+// selectRows removes the rows that are not live or fail a filter, in place.
+func (r *run) selectRows(rows []uint32) []uint32 {
+	rows = r.sides[0].filter.apply(rows)
 	for _, s := range r.sides[1:] {
-		for i, target := range s.link.visibleLinks()[from : from+size] {
-			slots[i] = max(slots[i]+s.slotOffsets[target], excluded)
+		rows = s.join(rows)
+	}
+	if r.primary.liveCount == len(r.primary.ids)-1 {
+		return rows
+	}
+	live, k := r.primary.live, 0
+	for _, row := range rows {
+		rows[k] = row
+		k += oneIf(live[row])
+	}
+	return rows[:k]
+}
+
+// computeSlots computes the slot of each selected row, or excluded for a row that is left out because of
+// its currency. In a sparse space all slots are 0 at this stage.
+func (r *run) computeSlots(buf *scratch, rows []uint32) {
+	slots := buf.slots[:len(rows)]
+	r.sides[0].sumCodes(r.space, rows, slots, buf.codes)
+	for _, s := range r.sides[1:] {
+		targets, offsets := s.link.visibleLinks(), s.slotOffsets
+		for i, row := range rows {
+			slots[i] += offsets[targets[row]] - 1
 		}
 	}
 	switch {
 	case r.conv != nil:
-		r.resolveRates(from, slots)
+		r.resolveRates(rows, slots)
 	case len(r.moneyTerms) > 0:
-		r.addCurrency(buf, from, slots)
+		r.addCurrency(buf, rows, slots)
 	}
 }
 
 // addCurrency adds each row's currency code to its slot, and excludes the rows that have several
 // currencies. The currency is the last dim, so its stride is 1.
-func (r *run) addCurrency(buf *scratch, from int, slots []int32) {
+func (r *run) addCurrency(buf *scratch, rows []uint32, slots []int32) {
 	if single := r.moneyTerms[0]; len(r.moneyTerms) == 1 && single.link == nil && r.space.dense {
-		for i, code := range single.col.currency[from : from+len(slots)] {
-			slots[i] += int32(code)
+		currency := single.col.currency
+		for i, row := range rows {
+			slots[i] += int32(currency[row])
 		}
 		return
 	}
 	codes := buf.byDim[len(r.dims)][:len(slots)]
-	r.resolveCurrencies(from, slots, codes)
+	r.resolveCurrencies(rows, slots, codes)
 	if r.space.dense {
 		for i, code := range codes {
 			slots[i] += int32(code)
@@ -256,12 +304,9 @@ func (r *run) addCurrency(buf *scratch, from int, slots []int32) {
 
 // resolveCurrencies finds each row's currency from all the money fields read, and excludes rows that have
 // more than one.
-func (r *run) resolveCurrencies(from int, slots []int32, codes []uint32) {
-	for i := range slots {
-		if slots[i] < 0 {
-			continue
-		}
-		code, _, mixed := r.rowCurrency(uint32(from + i))
+func (r *run) resolveCurrencies(rows []uint32, slots []int32, codes []uint32) {
+	for i, row := range rows {
+		code, _, mixed := r.rowCurrency(row)
 		codes[i] = uint32(code)
 		if mixed {
 			r.mixedCurrencyCount++
@@ -291,9 +336,9 @@ func (r *run) rowCurrency(row uint32) (code uint16, hasAmount, mixed bool) {
 }
 
 // accumulateBlock adds the rows of a block that are not excluded to their slots.
-func (r *run) accumulateBlock(buf *scratch, from, size int) {
+func (r *run) accumulateBlock(buf *scratch, rows []uint32) {
 	k := 0
-	for i, slot := range buf.slots[:size] {
+	for i, slot := range buf.slots[:len(rows)] {
 		buf.offsets[k], buf.includedSlots[k] = uint32(i), uint32(slot)
 		if slot >= 0 {
 			k++
@@ -304,7 +349,7 @@ func (r *run) accumulateBlock(buf *scratch, from, size int) {
 	}
 	at, includedSlots := buf.offsets[:k], buf.includedSlots[:k]
 	if !r.space.dense {
-		r.fillCodes(buf, from, size)
+		r.fillCodes(buf, rows)
 		r.space.assignSlots(buf.byDim, at, includedSlots)
 	}
 	r.grow(r.space.slotCount())
@@ -312,32 +357,29 @@ func (r *run) accumulateBlock(buf *scratch, from, size int) {
 		r.counts[slot]++
 	}
 	for _, a := range r.accumulators {
-		a.add(from, size, at, includedSlots)
+		a.add(rows, at, includedSlots)
 	}
 	for _, s := range r.samples {
-		s.add(from, at, includedSlots)
+		s.add(rows, at, includedSlots)
 	}
 	for _, s := range r.sides {
 		for _, d := range s.dims {
 			if d.spellings != nil {
-				d.spellings.count(s.link, from, at)
+				d.spellings.count(s.link, rows, at)
 			}
 		}
 	}
 }
 
 // fillCodes writes the codes of every dim for a sparse space.
-func (r *run) fillCodes(buf *scratch, from, size int) {
+func (r *run) fillCodes(buf *scratch, rows []uint32) {
 	for _, s := range r.sides {
+		sideRows := rows
+		if s.link != nil {
+			sideRows = s.link.follow(rows, buf.codes)
+		}
 		for _, d := range s.dims {
-			out := buf.byDim[d.index][:size]
-			if s.link == nil {
-				d.fill(from, out)
-				continue
-			}
-			for i, target := range s.link.visibleLinks()[from : from+size] {
-				d.fill(int(target), out[i:i+1])
-			}
+			d.fill(sideRows, buf.byDim[d.index][:len(rows)])
 		}
 	}
 }

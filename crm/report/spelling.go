@@ -84,19 +84,19 @@ func (s *spellings) unify(codes []uint32) {
 	}
 }
 
-// count counts the spellings of the rows at the given offsets from row from of the primary table. link
+// count counts the spellings of the rows at the given offsets in a block of the primary table. link
 // leads from there to the column's table, or is nil.
-func (s *spellings) count(link *column, from int, offsets []uint32) {
+func (s *spellings) count(link *column, rows, offsets []uint32) {
 	codes := s.col.codes
 	if link == nil {
 		for _, offset := range offsets {
-			s.counts[codes[from+int(offset)]]++
+			s.counts[codes[rows[offset]]]++
 		}
 		return
 	}
-	targets := link.visibleLinks()[from:]
+	targets := link.visibleLinks()
 	for _, offset := range offsets {
-		s.counts[codes[targets[offset]]]++
+		s.counts[codes[targets[rows[offset]]]]++
 	}
 }
 
