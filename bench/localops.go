@@ -15,7 +15,7 @@ var localOperations = section{
 	name:  "local",
 	title: "Reads, reports and writes at a replica",
 	operations: []string{opPoint, opPointView, opPointHTTP, opAuditPoint, opAuditList, opAuditBytes, opListIndexed, opListUnindexed, opList, opPage, opSearchName, opSearchShort, opSearchTypo, opSearchPhone, opOverview, opSegment, opRevenue, opMonth, opPipeline,
-		opRevenueCold, opMonthCold, opPipelineCold, opRevenueChanged, opCommit},
+		opRevenueCold, opMonthCold, opMonthAfterWarmUp, opPipelineCold, opRevenueChanged, opCommit},
 	measure: (*bench).measureLocalOperations,
 }
 

@@ -82,6 +82,9 @@ func (k *fixture) measureReports(ctx context.Context, want expectedTotals) error
 			return err
 		}
 	}
+	if err := k.measureAfterWarmUp(ctx, reportCases(want), reportCases(want)[1]); err != nil {
+		return err
+	}
 	k.note("report columns hold %d MiB", columns.Stats().Bytes>>20)
 	return k.measureAfterEdit(ctx, reportCases(want)[0], columns)
 }

@@ -247,6 +247,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	}
 	if n.http != nil {
 		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.reports.Run)
+		loops = append(loops, func(ctx context.Context) error { return n.reports.KeepWarm(ctx, n.settings.Path("columns.json")) })
 		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.listener) }, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
 	}
 	return loops

@@ -39,6 +39,8 @@ type Columns struct {
 	scans         atomic.Int64
 	recordsReread atomic.Int64
 
+	keysChanged chan struct{} // see KeysChanged
+
 	mu   sync.Mutex // protects sets
 	sets map[crm.EntityID]*columnSet
 }
@@ -48,7 +50,7 @@ func NewColumns(limit int64) *Columns {
 	if limit == 0 {
 		limit = DefaultColumnBytes
 	}
-	return &Columns{limitBytes: limit, sets: map[crm.EntityID]*columnSet{}}
+	return &Columns{limitBytes: limit, keysChanged: make(chan struct{}, 1), sets: map[crm.EntityID]*columnSet{}}
 }
 
 // ColumnStats holds the statistics of a Columns cache.
@@ -125,7 +127,7 @@ func (c *Columns) setFor(e crm.EntityID) *columnSet {
 	defer c.mu.Unlock()
 	s := c.sets[e]
 	if s == nil {
-		s = &columnSet{owner: c}
+		s = &columnSet{owner: c, entity: e}
 		c.sets[e] = s
 	}
 	return s
@@ -163,32 +165,26 @@ func (c *Columns) nextToEvict() *columnSet {
 // and changeLog.mu.
 type columnSet struct {
 	owner    *Columns
+	entity   crm.EntityID
 	lastUsed atomic.Int64 // value of Columns.runs when the set was last used
 	bytes    atomic.Int64 // size of tables, readable without mu; 0 if tables is nil
 
 	mu                  sync.RWMutex       // protects the fields below; runs hold the read lock
 	tables              *report.Tables     // nil if not loaded
 	loadedState         readerState        // the state that tables reflects
-	loadedColumns       map[columnKey]bool // the columns that tables has
+	loadedColumns       map[ColumnKey]bool // the columns that tables has
 	entities            map[crm.EntityID]bool
 	measuredBytes       int64 // last measured size of tables, in bytes
 	writesSinceMeasured int   // records written since measuredBytes was updated
 	visibility          visibilityCache
 }
 
-// A columnKey is a report.Need expressed with IDs instead of pointers, so that it compares equal across
-// Schema values of one generation.
-type columnKey struct {
-	entity crm.EntityID
-	field  crm.FieldID // 0 if only the record IDs are needed
-	part   string
-}
-
-func columnKeyOf(n report.Need) columnKey {
-	if n.Field == nil {
-		return columnKey{entity: n.Entity.ID}
+func (s *columnSet) keyOf(n report.Need) ColumnKey {
+	k := ColumnKey{Report: s.entity, Entity: n.Entity.ID, Part: n.Part}
+	if n.Field != nil {
+		k.Field = n.Field.ID
 	}
-	return columnKey{n.Entity.ID, n.Field.ID, n.Part}
+	return k
 }
 
 // writesPerSizeCheck is the number of record writes between size measurements of a set.
@@ -219,7 +215,7 @@ func (s *columnSet) runReport(ctx context.Context, rd *Reader, def *report.Repor
 
 func (s *columnSet) hasColumns(needs []report.Need) bool {
 	for _, n := range needs {
-		if !s.loadedColumns[columnKeyOf(n)] {
+		if !s.loadedColumns[s.keyOf(n)] {
 			return false
 		}
 	}
@@ -231,34 +227,34 @@ func (s *columnSet) refreshAndRun(ctx context.Context, rd *Reader, state readerS
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	wasLoaded := s.tables != nil
-	if err := s.refresh(ctx, rd.unrestricted(), state, def); err != nil {
+	if err := s.refresh(ctx, rd.unrestricted(), state, def.Needs()); err != nil {
 		return nil, err
 	}
 	if wasLoaded && s.bytes.Load() > s.owner.limitBytes {
 		s.releaseTables()
-		if err := s.refresh(ctx, rd.unrestricted(), state, def); err != nil {
+		if err := s.refresh(ctx, rd.unrestricted(), state, def.Needs()); err != nil {
 			return nil, err
 		}
 	}
 	return s.runReport(ctx, rd, def)
 }
 
-// refresh updates the tables to the Reader's state and adds the columns that the report needs. It detaches
+// refresh updates the tables to the Reader's state and adds the needed columns. It detaches
 // the tables while it works, so that an error or a panic on a corrupt page cannot leave them partly
 // updated.
-func (s *columnSet) refresh(ctx context.Context, rd *Reader, state readerState, def *report.Report) error {
+func (s *columnSet) refresh(ctx context.Context, rd *Reader, state readerState, needs []report.Need) error {
 	ts := s.tables
 	changes, ok := s.loadedState.changesBetween(state)
 	s.releaseTables()
 	if ts == nil || !ok {
 		ts, changes = report.NewTables(rd.Schema()), nil
-		s.loadedColumns, s.entities = map[columnKey]bool{}, map[crm.EntityID]bool{}
+		s.loadedColumns, s.entities = map[ColumnKey]bool{}, map[crm.EntityID]bool{}
 		s.visibility.reset()
 	}
 	if err := s.reread(ctx, rd, ts, changes); err != nil {
 		return err
 	}
-	if err := s.addColumns(ctx, rd, ts, def.Needs()); err != nil {
+	if err := s.addColumns(ctx, rd, ts, needs); err != nil {
 		return err
 	}
 	s.tables, s.loadedState = ts, state
@@ -321,19 +317,38 @@ func (s *columnSet) addColumns(ctx context.Context, rd *Reader, ts *report.Table
 		}
 	}
 	for _, n := range needs {
-		s.loadedColumns[columnKeyOf(n)] = true
+		if k := s.keyOf(n); !s.loadedColumns[k] {
+			s.loadedColumns[k] = true
+			s.owner.notifyKeysChanged()
+		}
 	}
 	return nil
 }
 
-// fillTables loads all live records of the entity into ts.
+// recordsPerRelease is the number of records that a column load reads between releases of mapped pages.
+const recordsPerRelease = 1 << 14
+
+// fillTables loads all live records of the entity into ts. The columns then stand in for the records, so a
+// large load releases the pages that it mapped as it goes.
 func (r *Reader) fillTables(ctx context.Context, ts *report.Tables, e *crm.Entity) error {
 	var raw crm.Raw
-	get := raw.Value
-	return r.forEachRawRecord(ctx, e.ID, &raw, func(id crm.RecordID) error {
+	get, n := raw.Value, 0
+	release := func() {
+		if !r.base.Writable() { // the size of a writable transaction can exceed the mapping
+			releaseMappedPages(r.base.bolt.DB(), r.base.bolt.Size())
+		}
+	}
+	err := r.forEachRawRecord(ctx, e.ID, &raw, func(id crm.RecordID) error {
 		ts.Put(e.ID, id, get)
+		if n++; n%recordsPerRelease == 0 {
+			release()
+		}
 		return nil
 	})
+	if n > recordsPerRelease {
+		release()
+	}
+	return err
 }
 
 // forEachRawRecord loads each live record of the entity into raw and calls fn with its ID.
