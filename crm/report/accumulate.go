@@ -25,35 +25,35 @@ type cell struct {
 
 func (a *accumulator) grow(slots int) { a.cells = extend(a.cells, slots) }
 
-// add accumulates the selected rows of a block. offsets[i] is a row's offset in the block, and slots[i] is
-// its slot.
-func (a *accumulator) add(rows, offsets, slots []uint32) {
+// add accumulates the rows of a block. slots[i] is the slot of rows[i].
+func (a *accumulator) add(rows, slots []uint32) {
 	if a.term == nil {
 		return
 	}
 	v := a.term.evalBlock(rows)
 	if v.present == nil && v.wide == nil && (a.measure.Fn == Sum || a.measure.Fn == Avg) {
-		a.addSumsFast(v.v, offsets, slots)
+		a.addSumsFast(v.v, slots)
 		return
 	}
 	for i, slot := range slots {
-		switch at := offsets[i]; {
-		case v.present != nil && !v.present[at]:
-		case v.wide != nil && v.wide[at] && a.measure.Fn != Count:
-			a.addBig(slot, a.term.exact(rows[at]))
+		switch {
+		case v.present != nil && !v.present[i]:
+		case v.wide != nil && v.wide[i] && a.measure.Fn != Count:
+			a.addBig(slot, a.term.exact(rows[i]))
 		default:
-			a.addOne(slot, v.v[at])
+			a.addOne(slot, v.v[i])
 		}
 	}
 }
 
 // addSumsFast is the fast path of addOne for sums whose values are all non-null and fit in 64 bits.
-func (a *accumulator) addSumsFast(v []int64, offsets, slots []uint32) {
+func (a *accumulator) addSumsFast(v []int64, slots []uint32) {
+	cells, v := a.cells, v[:len(slots)]
 	for i, slot := range slots {
-		c := &a.cells[slot]
-		sum, fits := add(c.num, v[offsets[i]])
+		c := &cells[slot]
+		sum, fits := add(c.num, v[i])
 		if !fits {
-			a.addOne(slot, v[offsets[i]])
+			a.addOne(slot, v[i])
 			continue
 		}
 		c.num = sum

@@ -90,10 +90,9 @@ func (ts *Tables) exchangeRates(def *Conversion) *derive.Rates {
 	return rates
 }
 
-// resolveRates finds the exchange rate of each row in a block, and excludes the rows that have none.
-func (r *run) resolveRates(rows []uint32, slots []int32) {
+// resolveRates finds the exchange rate of each row in a block, and removes the rows that have none, in place.
+func (r *run) resolveRates(rows, slots []uint32) (_, _ []uint32) {
 	c := r.conv
-	c.rows = rows
 	codes := c.codes[:len(slots)]
 	if c.link == nil {
 		c.days.fill(rows, codes)
@@ -102,21 +101,24 @@ func (r *run) resolveRates(rows []uint32, slots []int32) {
 			codes[i] = c.linkedDayCodes[target]
 		}
 	}
-	for i := range slots {
-		c.factorIndex[i] = noConversion
-		switch currency, hasAmount, mixed := r.rowCurrency(rows[i]); {
+	k := 0
+	for i, row := range rows {
+		factorIndex := int32(noConversion)
+		switch currency, hasAmount, mixed := r.rowCurrency(row); {
 		case mixed:
 			r.mixedCurrencyCount++
-			slots[i] = excluded
+			continue
 		case hasAmount && currency != c.targetCode:
-			factorIndex := c.lookUpFactor(codes[i], currency)
-			if factorIndex == noRate {
+			if factorIndex = c.lookUpFactor(codes[i], currency); factorIndex == noRate {
 				c.recordUnrated(codes[i], currency)
-				slots[i], factorIndex = excluded, noConversion
+				continue
 			}
-			c.factorIndex[i] = factorIndex
 		}
+		rows[k], slots[k], c.factorIndex[k] = row, slots[i], factorIndex
+		k++
 	}
+	c.rows = rows[:k]
+	return rows[:k], slots[:k]
 }
 
 // lookUpFactor returns the index in c.factors of the factor for a day code and a currency code, or noRate.

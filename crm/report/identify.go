@@ -50,8 +50,8 @@ func (d *dim) isPersonal() bool {
 	return d.col.kind == dictEncoded && (p.Kind() == crm.Email || p.Kind() == crm.Phone || slices.Contains(p.Entity.Title, p.Field.Name) || d.cardinality > maxCategories)
 }
 
-// add adds the selected rows of a block, like [accumulator.add].
-func (s *sample) add(block, offsets, slots []uint32) {
+// add adds the rows of a block, like [accumulator.add].
+func (s *sample) add(block, slots []uint32) {
 	var targets []uint32
 	if s.side.link != nil {
 		targets = s.side.link.visibleLinks()
@@ -61,7 +61,7 @@ func (s *sample) add(block, offsets, slots []uint32) {
 		if rows[smallGroup] != 0 {
 			continue
 		}
-		row := block[offsets[i]]
+		row := block[i]
 		if targets != nil {
 			row = targets[row]
 		}

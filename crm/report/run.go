@@ -2,7 +2,6 @@ package report
 
 import (
 	"iter"
-	"math"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -39,8 +38,9 @@ type side struct {
 	dims   []sideDim
 
 	// Used for a link target.
-	slotOffsets []int32 // by row: 1 + its part of the slot number (the sum of codes × strides), or 0 if it fails the filter
-	candidates  rowSet  // includes every row of the primary table that links to a row that passes; nil if there are many
+	slotOffsets []uint32 // by row: 1 + its part of the slot number (the sum of codes × strides), or 0 if it fails the filter
+	passing     []uint32 // the rows that pass the filter, if selective
+	selective   bool     // few rows pass the filter
 }
 
 // A sideDim is a dim with its index in the report.
@@ -48,10 +48,6 @@ type sideDim struct {
 	*dim
 	index int
 }
-
-// excluded marks a row that is left out of the report because of its currency. It stays negative when a
-// currency code is added to it.
-const excluded = math.MinInt32 / 4
 
 // Run computes the report. Errors are of type [crm.Error], with code internal if Extend was not called
 // with the report's needs, or too_large if a result does not fit in a Value.
@@ -145,89 +141,93 @@ func (n *term) appendMoneyTerms(out []*term) []*term {
 	return out
 }
 
-// computeSlotOffsets filters a link's target table, and sets slotOffsets and candidates.
+// selectiveDivisor says what few rows are: at most 1/selectiveDivisor of a table. With more, finding the rows
+// to scan costs more than it saves.
+const selectiveDivisor = 4
+
+// computeSlotOffsets filters a link's target table, and sets slotOffsets, passing and selective.
 func (s *side) computeSlotOffsets(sp *space) {
-	s.slotOffsets = make([]int32, len(s.table.ids))
-	s.candidates = newRowSet(len(s.link.links))
-	budget := len(s.link.links) / 4 // beyond this, collecting candidates costs more than it saves
-	codes, sums := make([]uint32, blockSize), make([]int32, blockSize)
+	s.slotOffsets = make([]uint32, len(s.table.ids))
+	codes, buf := make([]uint32, blockSize), make([]uint32, blockSize)
+	s.selective = true
 	for rows := range allRows(0, len(s.slotOffsets)) {
 		rows = s.filter.apply(rows)
-		s.sumCodes(sp, rows, sums[:len(rows)], codes)
+		sums := buf[:len(rows)]
+		clear(sums)
+		s.addCodes(sp, rows, sums, codes)
 		for i, row := range rows {
 			s.slotOffsets[row] = 1 + sums[i]
 		}
-		if s.slotOffsets[0] != 0 { // rows without a visible target pass, and sources does not list them
-			s.candidates = nil
-		}
-		if s.candidates != nil {
-			budget = s.addCandidates(rows, budget)
+		if s.selective = s.selective && len(s.passing)+len(rows) <= len(s.slotOffsets)/selectiveDivisor; s.selective {
+			s.passing = append(s.passing, rows...)
 		}
 	}
 }
 
-// addCandidates adds the rows that may link to the targets, and returns what is left of the budget of rows.
-// It gives up the candidates if the budget runs out.
-func (s *side) addCandidates(targets []uint32, budget int) int {
-	for _, target := range targets {
+// candidates returns a set that includes every row of the primary table whose target passes the filter, or nil
+// if that set is not small.
+func (s *side) candidates() rowSet {
+	if !s.selective || s.slotOffsets[0] != 0 { // sources does not list the rows without a visible target
+		return nil
+	}
+	set, budget := newRowSet(len(s.link.links)), len(s.link.links)/selectiveDivisor
+	for _, target := range s.passing {
 		if int(target) >= len(s.link.sources) {
 			break
 		}
 		rows := s.link.sources[target]
 		if budget -= int(rows.end - rows.start); budget < 0 {
-			s.candidates = nil
-			break
+			return nil
 		}
-		s.candidates.add(rows)
+		set.add(rows)
 	}
-	return budget
+	return set
 }
 
-// sumCodes sets the slots to the sum of codes × strides of the side's dims, or to 0 in a sparse space.
-func (s *side) sumCodes(sp *space, rows []uint32, slots []int32, codes []uint32) {
-	clear(slots)
+// addCodes adds codes × strides of the side's dims to the slots. It does nothing in a sparse space.
+func (s *side) addCodes(sp *space, rows, slots, codes []uint32) {
 	if !sp.dense {
 		return
 	}
 	for _, d := range s.dims {
 		c := codes[:len(slots)]
 		d.fill(rows, c)
-		stride := int32(sp.strides[d.index])
+		stride := uint32(sp.strides[d.index])
 		for i, code := range c {
-			slots[i] += int32(code) * stride
+			slots[i] += code * stride
 		}
 	}
 }
 
-// join removes the rows of the primary table whose target fails the side's filter, in place.
-func (s *side) join(rows []uint32) []uint32 {
+// join adds the slot offset of each row's target to its slot, and removes the rows whose target fails the
+// side's filter, in place.
+func (s *side) join(rows, slots []uint32) (_, _ []uint32) {
 	targets, offsets, k := s.link.visibleLinks(), s.slotOffsets, 0
-	for _, row := range rows {
-		rows[k] = row
-		k += oneIf(offsets[targets[row]] != 0)
+	slots = slots[:len(rows)]
+	for i, row := range rows {
+		offset := offsets[targets[row]]
+		rows[k], slots[k] = row, slots[i]+offset-1
+		k += oneIf(offset != 0)
 	}
-	return rows[:k]
+	return rows[:k], slots[:k]
 }
 
 // A scratch holds the buffers for one block.
 type scratch struct {
-	slots         []int32
-	codes         []uint32
-	offsets       []uint32   // block offsets of the included rows
-	includedSlots []uint32   // their slots
-	byDim         [][]uint32 // for a sparse space: codes by dim, with the currency last
+	slots []uint32
+	codes []uint32
+	byDim [][]uint32 // for a sparse space: codes by dim, with the currency last
 }
 
 func (r *run) scan() {
-	buf := &scratch{slots: make([]int32, blockSize), codes: make([]uint32, blockSize), offsets: make([]uint32, blockSize), includedSlots: make([]uint32, blockSize)}
+	buf := &scratch{slots: make([]uint32, blockSize), codes: make([]uint32, blockSize)}
 	for range len(r.dims) + 1 {
 		buf.byDim = append(buf.byDim, make([]uint32, blockSize))
 	}
-	for rows := range r.blocks() {
-		r.visited += len(rows)
-		if rows = r.selectRows(rows); len(rows) > 0 {
-			r.computeSlots(buf, rows)
-			r.accumulateBlock(buf, rows)
+	for block := range r.blocks() {
+		r.visited += len(block)
+		if rows, slots := r.selectRows(buf, block); len(rows) > 0 {
+			r.accumulateBlock(buf, rows, slots)
 		}
 	}
 	for _, d := range r.dims {
@@ -240,23 +240,38 @@ func (r *run) scan() {
 // blocks returns the rows of the primary table that may pass the filter.
 func (r *run) blocks() iter.Seq[[]uint32] {
 	for _, s := range r.sides[1:] {
-		if s.candidates != nil {
-			return s.candidates.blocks()
+		if set := s.candidates(); set != nil {
+			return set.blocks()
 		}
 	}
 	return allRows(1, len(r.primary.ids))
 }
 
-// selectRows removes the rows that are not live or fail a filter, in place.
-func (r *run) selectRows(rows []uint32) []uint32 {
-	rows = r.sides[0].filter.apply(rows)
+// selectRows removes the rows that the report leaves out from the block, in place, and returns the rest with
+// their slots. In a sparse space all slots are 0 at this stage.
+func (r *run) selectRows(buf *scratch, block []uint32) (rows, slots []uint32) {
+	rows = r.primary.liveRows(r.sides[0].filter.apply(block))
+	slots = buf.slots[:len(rows)]
+	clear(slots)
 	for _, s := range r.sides[1:] {
-		rows = s.join(rows)
+		rows, slots = s.join(rows, slots)
 	}
-	if r.primary.liveCount == len(r.primary.ids)-1 {
+	r.sides[0].addCodes(r.space, rows, slots, buf.codes)
+	switch {
+	case r.conv != nil:
+		return r.resolveRates(rows, slots)
+	case len(r.moneyTerms) > 0:
+		return r.addCurrency(buf, rows, slots)
+	}
+	return rows, slots
+}
+
+// liveRows removes the rows that are not live, in place.
+func (t *table) liveRows(rows []uint32) []uint32 {
+	if t.liveCount == len(t.ids)-1 {
 		return rows
 	}
-	live, k := r.primary.live, 0
+	live, k := t.live, 0
 	for _, row := range rows {
 		rows[k] = row
 		k += oneIf(live[row])
@@ -264,55 +279,30 @@ func (r *run) selectRows(rows []uint32) []uint32 {
 	return rows[:k]
 }
 
-// computeSlots computes the slot of each selected row, or excluded for a row that is left out because of
-// its currency. In a sparse space all slots are 0 at this stage.
-func (r *run) computeSlots(buf *scratch, rows []uint32) {
-	slots := buf.slots[:len(rows)]
-	r.sides[0].sumCodes(r.space, rows, slots, buf.codes)
-	for _, s := range r.sides[1:] {
-		targets, offsets := s.link.visibleLinks(), s.slotOffsets
-		for i, row := range rows {
-			slots[i] += offsets[targets[row]] - 1
-		}
-	}
-	switch {
-	case r.conv != nil:
-		r.resolveRates(rows, slots)
-	case len(r.moneyTerms) > 0:
-		r.addCurrency(buf, rows, slots)
-	}
-}
-
-// addCurrency adds each row's currency code to its slot, and excludes the rows that have several
-// currencies. The currency is the last dim, so its stride is 1.
-func (r *run) addCurrency(buf *scratch, rows []uint32, slots []int32) {
+// addCurrency adds each row's currency code to its slot, and removes the rows that have several currencies,
+// in place. The currency is the last dim, so its stride is 1.
+func (r *run) addCurrency(buf *scratch, rows, slots []uint32) (_, _ []uint32) {
 	if single := r.moneyTerms[0]; len(r.moneyTerms) == 1 && single.link == nil && r.space.dense {
 		currency := single.col.currency
 		for i, row := range rows {
-			slots[i] += int32(currency[row])
+			slots[i] += uint32(currency[row])
 		}
-		return
+		return rows, slots
 	}
-	codes := buf.byDim[len(r.dims)][:len(slots)]
-	r.resolveCurrencies(rows, slots, codes)
-	if r.space.dense {
-		for i, code := range codes {
-			slots[i] += int32(code)
-		}
-	}
-}
-
-// resolveCurrencies finds each row's currency from all the money fields read, and excludes rows that have
-// more than one.
-func (r *run) resolveCurrencies(rows []uint32, slots []int32, codes []uint32) {
+	codes, k := buf.byDim[len(r.dims)], 0
 	for i, row := range rows {
 		code, _, mixed := r.rowCurrency(row)
-		codes[i] = uint32(code)
 		if mixed {
 			r.mixedCurrencyCount++
-			slots[i] = excluded
+			continue
 		}
+		rows[k], slots[k], codes[k] = row, slots[i], uint32(code)
+		if r.space.dense {
+			slots[k] += uint32(code)
+		}
+		k++
 	}
+	return rows[:k], slots[:k]
 }
 
 // rowCurrency returns the currency code of the row's amounts (0 if they have no currency), whether the row
@@ -335,37 +325,27 @@ func (r *run) rowCurrency(row uint32) (code uint16, hasAmount, mixed bool) {
 	return code, hasAmount, false
 }
 
-// accumulateBlock adds the rows of a block that are not excluded to their slots.
-func (r *run) accumulateBlock(buf *scratch, rows []uint32) {
-	k := 0
-	for i, slot := range buf.slots[:len(rows)] {
-		buf.offsets[k], buf.includedSlots[k] = uint32(i), uint32(slot)
-		if slot >= 0 {
-			k++
-		}
-	}
-	if k == 0 {
-		return
-	}
-	at, includedSlots := buf.offsets[:k], buf.includedSlots[:k]
+// accumulateBlock adds each row to its slot.
+func (r *run) accumulateBlock(buf *scratch, rows, slots []uint32) {
 	if !r.space.dense {
 		r.fillCodes(buf, rows)
-		r.space.assignSlots(buf.byDim, at, includedSlots)
+		r.space.assignSlots(buf.byDim, slots)
 	}
 	r.grow(r.space.slotCount())
-	for _, slot := range includedSlots {
-		r.counts[slot]++
+	counts := r.counts
+	for _, slot := range slots {
+		counts[slot]++
 	}
 	for _, a := range r.accumulators {
-		a.add(rows, at, includedSlots)
+		a.add(rows, slots)
 	}
 	for _, s := range r.samples {
-		s.add(rows, at, includedSlots)
+		s.add(rows, slots)
 	}
 	for _, s := range r.sides {
 		for _, d := range s.dims {
 			if d.spellings != nil {
-				d.spellings.count(s.link, rows, at)
+				d.spellings.count(s.link, rows)
 			}
 		}
 	}

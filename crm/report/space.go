@@ -60,12 +60,12 @@ func (s *space) slotCount() int {
 	return len(s.levels[len(s.levels)-1].pairs)
 }
 
-// assignSlots sets slots[i] to the slot of the row at offsets[i] in the block, given the codes by dim.
-func (s *space) assignSlots(codes [][]uint32, offsets, slots []uint32) {
-	for i, offset := range offsets {
+// assignSlots sets slots[i] to the slot of row i of the block, given the codes by dim.
+func (s *space) assignSlots(codes [][]uint32, slots []uint32) {
+	for i := range slots {
 		slot := uint32(0)
 		for j := range s.levels {
-			slot = s.levels[j].number(slot, codes[j][offset])
+			slot = s.levels[j].number(slot, codes[j][i])
 		}
 		slots[i] = slot
 	}

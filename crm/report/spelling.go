@@ -84,19 +84,19 @@ func (s *spellings) unify(codes []uint32) {
 	}
 }
 
-// count counts the spellings of the rows at the given offsets in a block of the primary table. link
+// count counts the spellings of a block of the primary table. link
 // leads from there to the column's table, or is nil.
-func (s *spellings) count(link *column, rows, offsets []uint32) {
+func (s *spellings) count(link *column, rows []uint32) {
 	codes := s.col.codes
 	if link == nil {
-		for _, offset := range offsets {
-			s.counts[codes[rows[offset]]]++
+		for _, row := range rows {
+			s.counts[codes[row]]++
 		}
 		return
 	}
 	targets := link.visibleLinks()
-	for _, offset := range offsets {
-		s.counts[codes[targets[rows[offset]]]]++
+	for _, row := range rows {
+		s.counts[codes[targets[row]]]++
 	}
 }
 
