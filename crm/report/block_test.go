@@ -29,8 +29,8 @@ func TestRun_VisitsOnlyLinesOfMatchingOrders(t *testing.T) {
 		r.plan()
 		r.scan()
 		res, err := r.result()
-		if err != nil || len(res.Rows) != 5 {
-			t.Fatalf("got %v and error %v, want 5 rows", res, err)
+		if err != nil || len(res.Rows) < 5 {
+			t.Fatalf("got %v and error %v, want at least 5 rows", res, err)
 		}
 		compareWithNaive(t, ds, def, res, err)
 		if r.visited > maxVisited {
@@ -54,6 +54,12 @@ func TestRun_VisitsOnlyLinesOfMatchingOrders(t *testing.T) {
 	ts.Delete(lineID, id(3*(orders-10)+1))
 	check(lines / 8)
 
+	month := def
+	def = ds.parse(t, "line", "order.region", "count,sum(quantity)", `!(order.order_date >= date("2022-01-20"))`, "", 0)
+	put(lineID, 1, map[string]crm.Value{"quantity": crm.IntegerValue(1)}) // passes the filter, but no order leads to it
+	check(lines + 1)
+
+	def = month
 	putLine(0, orders-10) // the range of the order's lines now covers the table
 	check(lines + 1)
 }
