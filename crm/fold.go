@@ -19,7 +19,7 @@ func FoldText(s string) string {
 	b.Grow(len(s))
 	pendingSpace := false
 	for _, r := range s {
-		if unicode.IsSpace(r) {
+		if unicode.IsSpace(r) || r == 0 { // 0 ends an index key
 			pendingSpace = b.Len() > 0
 			continue
 		}

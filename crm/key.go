@@ -70,8 +70,7 @@ func absU64(n int64) uint64 {
 	return uint64(n)
 }
 
-// appendTextKey appends the folded text and a 0 terminator; folding never
-// yields a 0 byte because values hold no control characters.
+// appendTextKey appends the folded text and a 0 terminator; folding never yields a 0 byte.
 func appendTextKey(dst []byte, s string) []byte {
 	return append(append(dst, Truncate(FoldText(s), maxKeyText)...), 0)
 }

@@ -31,11 +31,18 @@ type Record struct {
 
 // Cell returns the field's cell, or nil if it was never set.
 func (r *Record) Cell(f FieldID) *Cell {
-	i, ok := slices.BinarySearchFunc(r.Cells, f, func(c Cell, f FieldID) int { return cmp.Compare(c.Field, f) })
-	if !ok {
-		return nil
+	low, high := 0, len(r.Cells) // slices.BinarySearchFunc would copy each cell that it compares
+	for low < high {
+		switch mid := (low + high) / 2; {
+		case r.Cells[mid].Field < f:
+			low = mid + 1
+		case r.Cells[mid].Field > f:
+			high = mid
+		default:
+			return &r.Cells[mid]
+		}
 	}
-	return &r.Cells[i]
+	return nil
 }
 
 // Value returns the field's value, or Null if it was never set. System fields that have no cell are
@@ -189,19 +196,28 @@ func appendCellValue(dst []byte, c *Cell, stamps []Stamp) []byte {
 
 // DecodeRecord decodes what AppendRecord wrote under the given key. It never panics on corrupt input.
 func DecodeRecord(entity EntityID, id RecordID, b []byte) (*Record, error) {
+	r := new(Record)
+	if err := r.Decode(entity, id, b); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// Decode is like [DecodeRecord], but overwrites r and the array of its Cells. r is undefined after an error.
+func (r *Record) Decode(entity EntityID, id RecordID, b []byte) error {
 	d := decoder{s: string(b)}
-	r := &Record{Entity: entity, ID: id}
+	*r = Record{Entity: entity, ID: id, Cells: r.Cells}
 	d.header(r)
 	var buf [typicalMaxStamps]Stamp
 	stamps := d.stamps(buf[:0])
-	r.Cells = d.cells(stamps)
+	r.Cells = d.cells(r.Cells, stamps)
 	if len(stamps) > 0 {
 		r.Stamp = stamps[0]
 	}
 	if err := d.finish(); err != nil {
-		return nil, fmt.Errorf("record %s: %w", id, err)
+		return fmt.Errorf("record %s: %w", id, err)
 	}
-	return r, nil
+	return nil
 }
 
 func (d *decoder) header(r *Record) {
@@ -239,15 +255,20 @@ func (d *decoder) stamps(out []Stamp) []Stamp {
 	return out
 }
 
-// cells decodes the cell table and the values that follow it. A copy of the decoder reads the table while
-// d reads the values.
-func (d *decoder) cells(stamps []Stamp) []Cell {
+// cells decodes the cell table and the values that follow it, into out if it has room. A copy of the decoder
+// reads the table while d reads the values.
+func (d *decoder) cells(out []Cell, stamps []Stamp) []Cell {
 	n := d.count(3)
 	table := *d
 	for range 3 * n {
 		d.uvarint()
 	}
-	out := make([]Cell, n)
+	if out == nil || cap(out) < n {
+		out = make([]Cell, n)
+	} else {
+		out = out[:n]
+		clear(out)
+	}
 	prev := uint64(0)
 	for i := range out {
 		delta := table.uvarint()

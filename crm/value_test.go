@@ -82,7 +82,7 @@ func TestKey_NullFirstAndDecimalsByNumber(t *testing.T) {
 func TestFoldText(t *testing.T) {
 	for in, want := range map[string]string{
 		"Häusler": "hausler", "ŁÓDŹ": "lodz", "Straße": "strasse", "  Two   words ": "two words", "Ærø": "aero", "plain": "plain",
-		"Αθήνα": "αθηνα", "Чайковский": "чаиковскии", "東京": "東京", "e\u0301te\u0301": "ete", "İstanbul": "istanbul", "": "",
+		"Αθήνα": "αθηνα", "Чайковский": "чаиковскии", "東京": "東京", "e\u0301te\u0301": "ete", "İstanbul": "istanbul", "": "", "a\x00b": "a b",
 	} {
 		if got := FoldText(in); got != want {
 			t.Errorf("FoldText(%q) = %q, want %q", in, got, want)

@@ -172,7 +172,7 @@ func BenchmarkRead(b *testing.B) {
 }
 
 // BenchmarkBootstrap measures a bootstrap at several part sizes, including fsyncs. The records are
-// activities of 1,000 accounts, with ten index rows and five words each.
+// activities of 1,000 accounts, with seven index rows and five words each.
 func BenchmarkBootstrap(b *testing.B) {
 	const records = 100_000
 	definitions, items := bootstrapItems(b, records)
@@ -211,6 +211,9 @@ func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart i
 	start := time.Now()
 	for n := 0; n < len(items); n += 1000 {
 		deliver(crm.Rev(n+2), items[n:min(n+1000, len(items))])
+	}
+	if err := r.base.BuildRows(); err != nil {
+		b.Fatal(err)
 	}
 	return time.Since(start)
 }

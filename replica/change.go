@@ -26,6 +26,7 @@ type change struct {
 	requestedBuckets buckets // buckets of the repair request that this final batch responds to
 
 	tx                *store.Tx
+	decoded           crm.Record        // scratch space for recordAfter
 	changedKeys       []store.RecordKey // dependency keys of the changed records
 	fullRebase        bool              // records changed that changedKeys does not list, so rebuild the overlay
 	reapplyAll        bool              // settings changed that any decision may depend on, such as the schema or the site
@@ -53,6 +54,9 @@ type dropped struct {
 // finish applies everything up to a final batch in one base transaction. It then removes the decided
 // mutations from the outbox and rebases the rest.
 func (c *change) finish() error {
+	if err := c.buildRows(); err != nil {
+		return fmt.Errorf("index the records up to revision %d: %w", c.batch.To, err)
+	}
 	start := c.r.cfg.Now()
 	var err error
 	if c.r.position().isSwitching() {

@@ -90,6 +90,8 @@ func (c *change) writeItem(it *syncproto.Item) error {
 // If the item is a delta, there is no local record, and the territory is being resent in full, then the
 // record has moved out. The delta predates the resend, which would have replaced it if the record were still
 // in the territory.
+//
+// The result is valid until the next call.
 func (c *change) recordAfter(it *syncproto.Item, old *crm.Record) (*crm.Record, error) {
 	if it.Kind == syncproto.ItemLeft {
 		if it.Territory != 0 && old != nil && (old.Territory != it.Territory || old.Stamp.Rev > it.Rev) {
@@ -97,8 +99,8 @@ func (c *change) recordAfter(it *syncproto.Item, old *crm.Record) (*crm.Record, 
 		}
 		return nil, nil
 	}
-	rec, err := crm.DecodeRecord(it.Entity, it.ID, it.Body)
-	if err != nil {
+	rec := &c.decoded
+	if err := rec.Decode(it.Entity, it.ID, it.Body); err != nil {
 		return nil, badBatch("%v", err)
 	}
 	if rec.Deleted != (it.Kind == syncproto.ItemDeleted) {

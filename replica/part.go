@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // writePart stores one part of a catch-up. It normally writes to the staging area, so that readers see the
 // old revision until the catch-up is complete. During a bootstrap there are no readers, so it writes
-// directly to the base.
+// directly to the base, and leaves the indexes to buildRows.
 func (c *change) writePart() error {
 	direct := c.batch.From == 0
 	err := c.tryPart(direct, direct)
@@ -26,12 +27,30 @@ func (c *change) writePart() error {
 	return nil
 }
 
+// buildRows builds the indexes that the parts of a bootstrap left out. An unreadable record is a divergence,
+// which restarts the bootstrap.
+func (c *change) buildRows() error {
+	if c.batch.From > 0 {
+		return nil
+	}
+	err := c.r.base.BuildRows()
+	if crm.CodeOf(err) == crm.CodeCorrupt {
+		return &divergence{cause: err.Error()}
+	}
+	return err
+}
+
 // tryPart writes the items to the base if direct is set, and otherwise to the staging area. Entity and
 // field definitions are always staged unless applyMetadata is set, because a partial catalog may not be a
 // valid schema.
 func (c *change) tryPart(direct, applyMetadata bool) error {
 	return c.r.base.Update(func(tx *store.Tx) error {
 		c.tx, c.changed, c.changedKeys = tx, nil, nil
+		if direct {
+			if err := tx.DeferRows(); err != nil {
+				return err
+			}
+		}
 		if applyMetadata {
 			if err := c.putStagedMetadata(); err != nil {
 				return err

@@ -10,8 +10,7 @@ import (
 )
 
 // defaultPartItems is the default of Config.PartItems. Each item uses about 2 KB of memory until its
-// transaction ends. Larger parts share fsyncs and index pages, but there is no further gain beyond 20,000
-// items.
+// transaction ends. Larger parts share fsyncs.
 const defaultPartItems = 20_000
 
 // maxPartBytes limits the size of a part in bytes, because records may be large.
@@ -24,6 +23,7 @@ type pull struct {
 	repairs          repairTracker
 	tracksDownstream bool             // this session has started to carry downstream node state
 	part             []syncproto.Item // buffered items of non-final batches
+	lastBatch        *syncproto.Batch // the last batch added to part
 	partBytes        int              // size of part in bytes
 	fullTerritories  []crm.TerritoryID
 	resentBuckets    buckets
@@ -52,12 +52,17 @@ func (p *pull) handleBatch(b *syncproto.Batch) error {
 	if err := p.r.checkResumable(b); err != nil {
 		return err
 	}
+	if b.Final && b.From == 0 && pos.stagedRev > 0 && len(p.part) > 0 {
+		// The items of a part are indexed in bulk, which is cheaper than indexing them with the final batch.
+		if err := p.takeChange().writePart(); err != nil {
+			return err
+		}
+	}
 	p.add(b)
 	if !b.Final && len(p.part) < p.r.cfg.PartItems && p.partBytes < maxPartBytes {
 		return nil
 	}
-	c := &change{r: p.r, batch: b, items: p.part, fullTerritories: p.fullTerritories, resentBuckets: p.resentBuckets, outcomes: p.outcomes, requestedBuckets: p.repairs.requested, protocolVersion: p.protocolVersion, tracksDownstream: p.tracksDownstream}
-	p.discardPart()
+	c := p.takeChange()
 	if !b.Final {
 		return c.writePart()
 	}
@@ -69,7 +74,14 @@ func (p *pull) handleBatch(b *syncproto.Batch) error {
 	return p.handleResult(c, err)
 }
 
+// takeChange empties the buffered part and returns it as a change.
+func (p *pull) takeChange() *change {
+	defer p.discardPart()
+	return &change{r: p.r, batch: p.lastBatch, items: p.part, fullTerritories: p.fullTerritories, resentBuckets: p.resentBuckets, outcomes: p.outcomes, requestedBuckets: p.repairs.requested, protocolVersion: p.protocolVersion, tracksDownstream: p.tracksDownstream}
+}
+
 func (p *pull) add(b *syncproto.Batch) {
+	p.lastBatch = b
 	p.part = append(p.part, b.Items...)
 	for i := range b.Items {
 		p.partBytes += b.Items[i].Size()
@@ -89,7 +101,7 @@ func (p *pull) add(b *syncproto.Batch) {
 
 // discardPart discards the buffered part.
 func (p *pull) discardPart() {
-	p.part, p.partBytes, p.fullTerritories, p.resentBuckets, p.outcomes = nil, 0, nil, nil, nil
+	p.part, p.lastBatch, p.partBytes, p.fullTerritories, p.resentBuckets, p.outcomes = nil, nil, 0, nil, nil, nil
 }
 
 func badBatch(format string, args ...any) error {

@@ -18,7 +18,8 @@
 //
 //   - A record is in the live or the dead bucket, never both, and has a row at its Stamp.Rev in its
 //     territory's feed or tombstone_feed bucket.
-//   - The index, word and root rows are exactly those required by the schema in the same file.
+//   - The index, word and root rows are exactly those required by the schema in the same file, except
+//     between [Tx.DeferRows] and [DB.BuildRows].
 //   - A territory's digest matches its live records.
 //
 // [Tx.Check] verifies all of these in one pass. Scrub verifies checksums and digests incrementally while

@@ -14,6 +14,21 @@ func (tx *Tx) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return s.record, err
 }
 
+// EncodedRecord returns a copy of the live record as [crm.AppendRecord] encodes it, or nil if there is none.
+// It verifies the checksum but does not decode the record.
+func (tx *Tx) EncodedRecord(e crm.EntityID, id crm.RecordID) ([]byte, error) {
+	k := RecordKey{e, id}
+	v := tx.liveValue(k)
+	if v == nil {
+		return nil, nil
+	}
+	body, err := verifyChecksum(tx.recordKey(k), v)
+	if err != nil {
+		return nil, tx.f.corruptRecordError(k, err)
+	}
+	return bytes.Clone(body), nil
+}
+
 // A storedRecord is a record with the bytes it was decoded from, which stay valid until the next write.
 type storedRecord struct {
 	record *crm.Record // nil: there is none
@@ -41,7 +56,15 @@ func (tx *Tx) liveValue(k RecordKey) []byte {
 
 // decode decodes a value from the live or dead bucket.
 func (tx *Tx) decode(k RecordKey, v []byte, dead bool) (storedRecord, error) {
-	r, body, err := tx.decodeRecord(k, v)
+	return tx.decodeInto(new(crm.Record), k, v, dead)
+}
+
+// decodeInto is like decode, but reuses the memory of r.
+func (tx *Tx) decodeInto(r *crm.Record, k RecordKey, v []byte, dead bool) (storedRecord, error) {
+	body, err := verifyChecksum(tx.recordKey(k), v)
+	if err == nil {
+		err = r.Decode(k.Entity, k.ID, body)
+	}
 	if err == nil && r.Deleted != dead {
 		err = fmt.Errorf("unexpected deleted flag %v", r.Deleted)
 	}

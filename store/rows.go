@@ -127,10 +127,13 @@ func (m *rowMaker) rowsOfIndex(out []row, e *crm.Entity, x *crm.Index, r *crm.Re
 		return out
 	}
 	if len(x.Fields) == 1 && f.Kind == crm.Choices {
+		start := len(out)
 		for _, elem := range first.Set() {
 			out = append(out, m.indexRow(x.ID, crm.AppendKey(m.keys.buffer(), crm.ChoicesValue(elem)), r.ID))
 		}
-		return out
+		// Elements that differ only in case or accents share a row.
+		slices.SortFunc(out[start:], compareRows)
+		return out[:start+len(slices.CompactFunc(out[start:], func(a, b row) bool { return bytes.Equal(a.key, b.key) }))]
 	}
 	key := crm.AppendKey(m.keys.buffer(), first)
 	for _, name := range x.Fields[1:] {
@@ -494,7 +497,7 @@ func (t *rowTable) clear() error {
 			delete(t.lists, name)
 		}
 	}
-	for _, b := range []bucket{bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords} {
+	for _, b := range derivedBuckets {
 		if err := t.t.clearBucket(b); err != nil {
 			return err
 		}

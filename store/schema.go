@@ -111,7 +111,19 @@ func (tx *Tx) reloadSchema() error {
 	if err != nil {
 		return err
 	}
-	old := tx.schema
+	if err := tx.reindexAll(tx.schema, updated); err != nil {
+		return err
+	}
+	tx.schema = updated
+	tx.schemaGeneration++
+	return tx.setNumber(bucketState, "schema", tx.schemaGeneration)
+}
+
+// reindexAll rewrites the file's rows from one schema to another, unless they are yet to be built.
+func (tx *Tx) reindexAll(old, updated *crm.Schema) error {
+	if layout, err := tx.number(bucketState, "layout"); err != nil || layout == noRowLayout {
+		return err
+	}
 	for _, e := range updated.Entities {
 		if err := tx.reindex(e.ID, old.EntityByID(e.ID), e); err != nil {
 			return err
@@ -123,11 +135,6 @@ func (tx *Tx) reloadSchema() error {
 				return err
 			}
 		}
-	}
-	tx.schema = updated
-	tx.schemaGeneration++
-	if err := tx.setNumber(bucketState, "schema", tx.schemaGeneration); err != nil {
-		return err
 	}
 	return tx.setNumber(bucketState, "layout", rowLayout(updated))
 }
@@ -156,6 +163,9 @@ func (tx *Tx) reindex(id crm.EntityID, old, updated *crm.Entity) error {
 
 // replaceRows updates the rows of one record. One of old and updated may be nil.
 func (tx *Tx) replaceRows(old, updated *crm.Record) error {
+	if tx.rowsDeferred {
+		return nil
+	}
 	id := crm.EntityID(0)
 	if updated != nil {
 		id = updated.Entity
@@ -273,32 +283,6 @@ func rowLayout(s *crm.Schema) uint64 {
 	return h.Sum64()
 }
 
-// upgradeRows rebuilds all derived rows if the file was written by a binary with different indexes on the
-// built-in entities.
-func (db *DB) upgradeRows() error {
-	current := false
-	err := db.View(func(tx *Tx) (err error) { current, err = tx.rowsCurrent(); return err })
-	if err != nil || current {
-		return err
-	}
-	return db.Update(func(tx *Tx) error {
-		if err := tx.rows.clear(); err != nil {
-			return err
-		}
-		for _, e := range tx.entities() {
-			for r, err := range tx.scanWithTombstones(e) {
-				if err != nil {
-					return err
-				}
-				if err := tx.rows.replace(e, nil, nil, tx.schema.EntityByID(e), r); err != nil {
-					return err
-				}
-			}
-		}
-		return tx.setNumber(bucketState, "layout", rowLayout(tx.schema))
-	})
-}
-
 // rowsCurrent reports whether the stored rows match the layout that this binary derives from the schema.
 func (tx *Tx) rowsCurrent() (bool, error) {
 	layout, err := tx.number(bucketState, "layout")
@@ -331,6 +315,12 @@ func (tx *Tx) scanWithTombstones(e crm.EntityID) iter.Seq2[*crm.Record, error] {
 				return
 			}
 		}
+		tx.scanTombstones(e)(yield)
+	}
+}
+
+func (tx *Tx) scanTombstones(e crm.EntityID) iter.Seq2[*crm.Record, error] {
+	return func(yield func(*crm.Record, error) bool) {
 		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketDead)}, prefixRange(entityKey(e)), false)
 		for ; len(c.key) == recordKeySize; c.next() {
 			s, err := tx.decode(recordKeyAt(c.key), c.value, true)

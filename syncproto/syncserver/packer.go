@@ -11,7 +11,8 @@ type packer struct {
 	*Feed
 	tx        *store.Tx
 	batch     *syncproto.Batch
-	remaining int // remaining space, in bytes
+	remaining int      // remaining space, in bytes
+	reached   position // the last feed entry handled; territoryFeed.sentUpTo catches up when addItems returns
 }
 
 // addOwnOutcomes adds the outcomes of the replica's mutations since the cursor, except for mutations that
@@ -49,6 +50,7 @@ func (p *packer) addItems() error {
 		return err
 	}
 	defer m.stop()
+	defer func() { p.markSentUpTo(p.reached) }()
 	for m.more() {
 		at, entry := m.head()
 		it, ok, err := p.item(at.territory, entry)
@@ -63,7 +65,7 @@ func (p *packer) addItems() error {
 			p.batch.Items = append(p.batch.Items, it)
 		}
 		p.Feed.pendingDigests[at.territory] = true
-		p.markSentUpTo(at)
+		p.reached = at
 		if err := m.next(); err != nil {
 			return err
 		}
@@ -93,11 +95,16 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 	if beforeCursor && (entry.MovedOut || !repairing) {
 		return it, false, nil
 	}
+	it = syncproto.Item{Kind: syncproto.ItemRecord, Entity: entry.Entity, ID: entry.ID}
+	if state.sendInFull && !entry.MovedOut { // a live record is sent as it is stored
+		if it.Body, err = p.tx.EncodedRecord(entry.Entity, entry.ID); it.Body != nil || err != nil {
+			return it, err == nil, err
+		}
+	}
 	r, err := p.tx.Record(entry.Entity, entry.ID)
 	if err != nil {
 		return it, false, err
 	}
-	it = syncproto.Item{Kind: syncproto.ItemRecord, Entity: entry.Entity, ID: entry.ID}
 	switch {
 	case entry.MovedOut:
 		if entry.Rev <= state.skipRemovalsUpTo || r != nil && p.alreadySent(r) && !p.downstream.isRelay {
@@ -127,7 +134,11 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 // enough that the feed will send it later, because the grant may be revoked first.
 func (p *packer) alreadySent(r *crm.Record) bool {
 	state := p.territories[r.Territory]
-	return state != nil && !(r.Deleted && r.Stamp.Rev <= state.skipRemovalsUpTo) && position{r.Stamp.Rev, r.Entity, r.ID, r.Territory}.compare(state.sentUpTo) <= 0
+	if state == nil || r.Deleted && r.Stamp.Rev <= state.skipRemovalsUpTo {
+		return false
+	}
+	at := position{r.Stamp.Rev, r.Entity, r.ID, r.Territory}
+	return at.compare(state.sentUpTo) <= 0 || at.compare(p.reached) <= 0
 }
 
 // addDigests adds the digests of the territories that changed since their digest was last sent.

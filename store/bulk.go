@@ -1,0 +1,192 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"os"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+	berrors "go.etcd.io/bbolt/errors"
+)
+
+// A bulkWriter writes a new bbolt file from sorted keys. It builds each B+ tree from the leaves up and
+// writes every page once, in file order. bbolt has no such interface, and its Put searches the tree and
+// allocates for every key. The page format is the one that [checkFile] reads.
+//
+// After an error it writes nothing more, and finish returns the error.
+type bulkWriter struct {
+	file     *os.File // empty at first
+	out      *fileStream
+	pageSize int
+	maxSize  int    // bytes; 0: no limit
+	pages    uint64 // pages written
+	page     []byte // scratch space for writePage
+	err      error
+}
+
+// A bulkWriter begins the file with two meta pages and an empty freelist, without which bbolt would read the
+// whole file to find its free pages.
+const (
+	freelistPage = 2
+	flagMeta     = 0x04
+	flagFreelist = 0x10
+)
+
+var errKeyOrder = errors.New("keys are out of order")
+
+// newBulkWriter returns a writer on which the caller must call finish or abort.
+func newBulkWriter(file *os.File, o Options) *bulkWriter {
+	w := &bulkWriter{file: file, out: newFileStream(file, o.NoSync), pageSize: os.Getpagesize(), maxSize: o.MaxSize}
+	for _, flags := range []uint16{flagMeta, flagMeta, flagFreelist} {
+		w.writePage(flags, 0, nil, nil)
+	}
+	return w
+}
+
+// writePage writes a page, with as many overflow pages as it needs, and returns its number.
+func (w *bulkWriter) writePage(flags uint16, count int, elements, data []byte) uint64 {
+	id, size := w.pages, pageHeaderSize+len(elements)+len(data)
+	overflow := (size - 1) / w.pageSize
+	p := nativeEndian.AppendUint16(nativeEndian.AppendUint64(w.page[:0], id), flags)
+	p = nativeEndian.AppendUint32(nativeEndian.AppendUint16(p, uint16(count)), uint32(overflow))
+	w.page = append(append(append(p, elements...), data...), make([]byte, (overflow+1)*w.pageSize-size)...)
+	w.pages += uint64(overflow + 1)
+	if w.err == nil && w.maxSize > 0 && w.pages > uint64(w.maxSize/w.pageSize) {
+		w.err = berrors.ErrMaxSizeReached
+	}
+	if w.err == nil {
+		_, w.err = w.out.Write(w.page)
+	}
+	return id
+}
+
+// A bucketRef locates a bucket that has been written.
+type bucketRef struct{ root, sequence uint64 }
+
+// finish writes the top-level buckets' names and the meta pages. It does not sync or close the file.
+func (w *bulkWriter) finish(buckets map[string]bucketRef) error {
+	names := treeWriter{w: w}
+	for _, name := range slices.Sorted(maps.Keys(buckets)) {
+		names.putBucket([]byte(name), buckets[name])
+	}
+	root := names.finish()
+	w.err = errors.Join(w.err, w.out.Close())
+	for txid := uint64(0); txid < 2 && w.err == nil; txid++ {
+		var meta []byte
+		for _, n := range []uint32{boltMagic, boltVersion, uint32(w.pageSize), 0} {
+			meta = nativeEndian.AppendUint32(meta, n)
+		}
+		for _, n := range []uint64{root.root, root.sequence, freelistPage, w.pages, txid} {
+			meta = nativeEndian.AppendUint64(meta, n)
+		}
+		h := fnv.New64a()
+		h.Write(meta)
+		_, w.err = w.file.WriteAt(nativeEndian.AppendUint64(meta, h.Sum64()), int64(txid)*int64(w.pageSize)+pageHeaderSize)
+	}
+	return w.err
+}
+
+// abort stops writing, and leaves the file invalid. After finish it does nothing.
+func (w *bulkWriter) abort() { _ = w.out.Close() }
+
+// copyBucket writes a copy of b and its nested buckets. replacements has new values for some of b's keys.
+func (w *bulkWriter) copyBucket(b *bolt.Bucket, replacements map[string][]byte) bucketRef {
+	t, c := treeWriter{w: w}, b.Cursor()
+	for k, v := c.First(); k != nil && w.err == nil; k, v = c.Next() {
+		if replacement, ok := replacements[string(k)]; ok {
+			v = replacement
+		}
+		if v == nil {
+			t.putBucket(k, w.copyBucket(b.Bucket(k), nil))
+		} else {
+			t.put(k, v)
+		}
+	}
+	return bucketRef{t.finish().root, b.Sequence()}
+}
+
+// A treeWriter writes one bucket. Keys must be added in ascending order, and are not retained. Several
+// treeWriters of a file may be in use at a time, by one goroutine.
+type treeWriter struct {
+	w        *bulkWriter
+	levels   []*openPage // the last page of each level, from the leaves up
+	elements []byte      // scratch space for write
+}
+
+// An openPage holds the elements of a page that is not written yet.
+type openPage struct {
+	elements []pageElement
+	data     []byte // the key and value of each element
+}
+
+// A pageElement is an element of an openPage; see parseElement.
+type pageElement struct {
+	start, keySize, valueSize uint32 // start is the key's offset in data
+	flags                     uint32 // in a leaf page
+	child                     uint64 // in a branch page
+}
+
+func (p *openPage) key(i int) []byte { return p.data[p.elements[i].start:][:p.elements[i].keySize] }
+
+func (t *treeWriter) put(key, value []byte) { t.add(0, pageElement{}, key, value) }
+
+func (t *treeWriter) putBucket(name []byte, b bucketRef) {
+	t.add(0, pageElement{flags: flagBucketElement}, name, nativeEndian.AppendUint64(nativeEndian.AppendUint64(nil, b.root), b.sequence))
+}
+
+// add adds an element to a level. bbolt requires two elements in every branch page, so a page is written
+// only when two are left for the next one: the one that made it too full, and e.
+func (t *treeWriter) add(level int, e pageElement, key, value []byte) {
+	if level == len(t.levels) {
+		t.levels = append(t.levels, new(openPage))
+	}
+	p := t.levels[level]
+	n := len(p.elements)
+	if n > 0 && bytes.Compare(p.key(n-1), key) >= 0 && t.w.err == nil {
+		t.w.err = fmt.Errorf("%w at level %d", errKeyOrder, level)
+	}
+	if n > 2 && float64(pageHeaderSize+n*elementSize+len(p.data)) > sequentialFillPercent*float64(t.w.pageSize) {
+		last := p.elements[n-1]
+		t.writeChild(level, &openPage{p.elements[:n-1], p.data[:last.start]})
+		p.data, last.start = append(p.data[:0], p.data[last.start:]...), 0
+		p.elements = append(p.elements[:0], last)
+	}
+	e.start, e.keySize, e.valueSize = uint32(len(p.data)), uint32(len(key)), uint32(len(value))
+	p.elements, p.data = append(p.elements, e), append(append(p.data, key...), value...)
+}
+
+// writeChild writes a page that is not the root and adds it to its parent.
+func (t *treeWriter) writeChild(level int, p *openPage) {
+	t.add(level+1, pageElement{child: t.write(level, p)}, p.key(0), nil)
+}
+
+func (t *treeWriter) write(level int, p *openPage) uint64 {
+	b, flags := t.elements[:0], uint16(flagLeaf)
+	for i, e := range p.elements {
+		offset := uint32((len(p.elements)-i)*elementSize) + e.start
+		if level == 0 {
+			b = nativeEndian.AppendUint32(nativeEndian.AppendUint32(b, e.flags), offset)
+			b = nativeEndian.AppendUint32(nativeEndian.AppendUint32(b, e.keySize), e.valueSize)
+		} else {
+			b, flags = nativeEndian.AppendUint64(nativeEndian.AppendUint32(nativeEndian.AppendUint32(b, offset), e.keySize), e.child), flagBranch
+		}
+	}
+	t.elements = b
+	return t.w.writePage(flags, len(p.elements), b, p.data)
+}
+
+// finish writes the remaining pages.
+func (t *treeWriter) finish() bucketRef {
+	if len(t.levels) == 0 {
+		return bucketRef{root: t.write(0, new(openPage))}
+	}
+	level := 0
+	for ; level+1 < len(t.levels); level++ {
+		t.writeChild(level, t.levels[level])
+	}
+	return bucketRef{root: t.write(level, t.levels[level])}
+}
