@@ -134,7 +134,7 @@ func (d *decoder) varint() int64 {
 // bytes each.
 func (d *decoder) count(size int) int {
 	n := d.uvarint()
-	if n > uint64(len(d.s)/size) {
+	if have := uint64(len(d.s)); n > have || n*uint64(size) > have {
 		d.fail("count %d is more than %d bytes can hold", n, len(d.s))
 		return 0
 	}
@@ -142,7 +142,12 @@ func (d *decoder) count(size int) int {
 }
 
 func (d *decoder) string() string {
-	s := d.take(d.count(1))
+	var s string
+	if in := d.s; len(in) > 0 && in[0] < 0x80 && int(in[0]) < len(in) { // a one-byte length
+		s, d.s = in[1:1+in[0]], in[1+in[0]:]
+	} else {
+		s = d.take(d.count(1))
+	}
 	if !utf8.ValidString(s) {
 		d.fail("text is not UTF-8")
 	}
@@ -155,9 +160,16 @@ func (d *decoder) id() RecordID {
 	return id
 }
 
-func (d *decoder) value() Value {
-	v := Value{kind: Kind(d.byte())}
-	switch v.kind {
+func (d *decoder) value() (v Value) {
+	if d.valueInto(&v); d.err != nil {
+		return Value{}
+	}
+	return v
+}
+
+// valueInto decodes a value in place. v must be zero, and is undefined after an error.
+func (d *decoder) valueInto(v *Value) {
+	switch v.kind = Kind(d.byte()); v.kind {
 	case Null:
 	case Integer, Date, Instant:
 		v.num = d.varint()
@@ -185,10 +197,6 @@ func (d *decoder) value() Value {
 	default:
 		d.fail("kind %d", v.kind)
 	}
-	if d.err != nil {
-		return Value{}
-	}
-	return v
 }
 
 func (d *decoder) strings() []string {

@@ -23,7 +23,7 @@ func FoldText(s string) string {
 			pendingSpace = b.Len() > 0
 			continue
 		}
-		if unicode.Is(unicode.Mn, r) {
+		if r >= utf8.RuneSelf && unicode.Is(unicode.Mn, r) {
 			continue
 		}
 		if pendingSpace {

@@ -27,7 +27,12 @@ type rawCell struct {
 // Reset points r at the record that AppendRecord wrote to b. It detects corruption in the header and cell
 // table, but not in the values; see Err. It accepts everything that DecodeRecord accepts.
 func (r *Raw) Reset(entity EntityID, id RecordID, b []byte) error {
-	d := decoder{s: string(b)}
+	return r.ResetString(entity, id, string(b))
+}
+
+// ResetString is like Reset, but does not copy the encoding.
+func (r *Raw) ResetString(entity EntityID, id RecordID, encoded string) error {
+	d := decoder{s: encoded}
 	r.record = Record{Entity: entity, ID: id}
 	r.cells, r.err = r.cells[:0], nil
 	d.header(&r.record)
@@ -66,9 +71,8 @@ func (d *decoder) firstStamp() Stamp {
 func (d *decoder) cellOffsets(out []rawCell) []rawCell {
 	field, end := uint64(0), uint64(0)
 	for range d.count(3) {
-		field += d.uvarint()
-		d.uvarint()
-		size := d.uvarint()
+		delta, _, size := d.cellEntry()
+		field += delta
 		if field > 1<<16-1 || size > uint64(len(d.s)) {
 			d.fail("invalid cell: field ID %d, size %d bytes", field, size)
 			return out

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -196,8 +197,14 @@ func appendCellValue(dst []byte, c *Cell, stamps []Stamp) []byte {
 
 // DecodeRecord decodes what AppendRecord wrote under the given key. It never panics on corrupt input.
 func DecodeRecord(entity EntityID, id RecordID, b []byte) (*Record, error) {
+	return DecodeFields(entity, id, string(b), nil)
+}
+
+// DecodeFields is like [DecodeRecord]. If fields is not nil, it skips the cells of all other fields, unless the
+// record has pending edits, because its version then depends on all cells. Text values refer to encoded.
+func DecodeFields(entity EntityID, id RecordID, encoded string, fields []FieldID) (*Record, error) {
 	r := new(Record)
-	if err := r.Decode(entity, id, b); err != nil {
+	if err := r.decode(entity, id, encoded, fields); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -205,15 +212,22 @@ func DecodeRecord(entity EntityID, id RecordID, b []byte) (*Record, error) {
 
 // Decode is like [DecodeRecord], but overwrites r and the array of its Cells. r is undefined after an error.
 func (r *Record) Decode(entity EntityID, id RecordID, b []byte) error {
-	d := decoder{s: string(b)}
+	return r.decode(entity, id, string(b), nil)
+}
+
+func (r *Record) decode(entity EntityID, id RecordID, encoded string, fields []FieldID) error {
+	d := decoder{s: encoded}
 	*r = Record{Entity: entity, ID: id, Cells: r.Cells}
 	d.header(r)
 	var buf [typicalMaxStamps]Stamp
 	stamps := d.stamps(buf[:0])
-	r.Cells = d.cells(r.Cells, stamps)
 	if len(stamps) > 0 {
 		r.Stamp = stamps[0]
 	}
+	if r.Stamp.Rev == Pending {
+		fields = nil
+	}
+	r.Cells = d.cells(r.Cells, fields, stamps)
 	if err := d.finish(); err != nil {
 		return fmt.Errorf("record %s: %w", id, err)
 	}
@@ -255,49 +269,69 @@ func (d *decoder) stamps(out []Stamp) []Stamp {
 	return out
 }
 
-// cells decodes the cell table and the values that follow it, into out if it has room. A copy of the decoder
-// reads the table while d reads the values.
-func (d *decoder) cells(out []Cell, stamps []Stamp) []Cell {
+// cells decodes the cell table and the values that follow it, into out if it has room. If fields is not nil, it
+// skips the cells of other fields. A copy of the decoder reads the table while d reads the values.
+func (d *decoder) cells(out []Cell, fields []FieldID, stamps []Stamp) []Cell {
 	n := d.count(3)
-	table := *d
-	for range 3 * n {
-		d.uvarint()
+	room := n
+	if fields != nil {
+		room = min(n, len(fields))
 	}
-	if out == nil || cap(out) < n {
-		out = make([]Cell, n)
+	if out == nil || cap(out) < room {
+		out = make([]Cell, 0, room)
 	} else {
-		out = out[:n]
-		clear(out)
+		clear(out[:room])
+		out = out[:0]
 	}
-	prev := uint64(0)
-	for i := range out {
-		delta := table.uvarint()
-		prev += delta
-		if prev > 1<<16-1 || i > 0 && delta == 0 {
+	table := *d
+	for range n {
+		d.cellEntry()
+	}
+	field := uint64(0)
+	for i := 0; i < n && d.err == nil; i++ {
+		delta, stamp, size := table.cellEntry()
+		field += delta
+		switch {
+		case delta > math.MaxUint16 || field > math.MaxUint16 || i > 0 && delta == 0:
 			d.fail("fields out of order")
+		case stamp >= uint64(len(stamps)):
+			d.fail("stamp %d of %d", stamp, len(stamps))
+		case size > uint64(len(d.s)):
+			d.fail("need %d bytes, have %d", size, len(d.s))
+		case fields != nil && !slices.Contains(fields, FieldID(field)):
+			d.s = d.s[size:]
+		default:
+			out = out[:len(out)+1]
+			c := &out[len(out)-1]
+			c.Field, c.Stamp = FieldID(field), stamps[stamp]
+			d.cell(c, int(size), stamps)
 		}
-		c := &out[i]
-		c.Field = FieldID(prev)
-		table.stampAt(&c.Stamp, stamps)
-		d.cell(c, int(min(table.uvarint(), 1<<30)), stamps)
-	}
-	if table.err != nil && d.err == nil {
-		d.err = table.err
 	}
 	return out
 }
 
+// cellEntry reads one entry of the cell table; see appendCells.
+func (d *decoder) cellEntry() (fieldDelta, stamp, size uint64) {
+	if s := d.s; len(s) >= 3 && s[0]|s[1]|s[2] < 0x80 {
+		d.s = s[3:]
+		return uint64(s[0]), uint64(s[1]), uint64(s[2])
+	}
+	return d.uvarint(), d.uvarint(), d.uvarint()
+}
+
+// cell decodes the value of c from the next size bytes, which must exist.
 func (d *decoder) cell(c *Cell, size int, stamps []Stamp) {
-	sub := decoder{s: d.take(size), err: d.err}
-	c.Value = sub.value()
+	sub := decoder{s: d.s[:size]}
+	d.s = d.s[size:]
+	sub.valueInto(&c.Value)
 	if n := len(c.Value.set); n > 0 {
 		c.Elems = make([]Stamp, n)
 	}
 	for i := range c.Elems {
 		sub.stampAt(&c.Elems[i], stamps)
 	}
-	if err := sub.finish(); err != nil && d.err == nil {
-		d.err = err
+	if len(sub.s) > 0 || sub.err != nil {
+		d.s, d.err = "", sub.finish()
 	}
 }
 
