@@ -29,9 +29,10 @@ const (
 )
 
 const (
-	maxSearchWords        = 8     // query words used; the rest are ignored
-	maxSearchRows         = 8_000 // index rows read for the query word with the fewest matches; whole-word matches come first
-	maxDirectMatchRecords = 200   // with this many candidates or fewer, further words are matched against the records instead of the index
+	maxSearchWords         = 8     // query words used; the rest are ignored
+	maxSearchRows          = 8_000 // index rows read for the query word with the fewest matches; whole-word matches come first
+	maxDirectMatchRecords  = 200   // with this many candidates or fewer, further words are matched against the records instead of the index
+	wordRowsPerRecordMatch = 200   // index rows that can be skipped in the time it takes to match one record
 )
 
 // A SearchQuery is a search text, with its meaning as a phone number at the user's location.
@@ -163,11 +164,15 @@ func (r *Reader) matchAllTerms(words []term, wanted map[crm.EntityID]bool) (map[
 		return map[RecordKey]int{}, nil
 	}
 	words = r.rarestFirst(words)
-	scores := r.searchTerm(words[0], wanted, nil)
+	scores := r.searchTerm(words[0], wanted)
 	for _, w := range words[1:] {
 		if len(scores) > maxDirectMatchRecords {
-			scores = r.searchTerm(w, wanted, scores)
-		} else if err := r.searchRecords(w, scores); err != nil {
+			if narrowed, ok := r.narrowByIndex(w, scores); ok {
+				scores = narrowed
+				continue
+			}
+		}
+		if err := r.searchRecords(w, scores); err != nil {
 			return nil, err
 		}
 	}
@@ -203,29 +208,45 @@ func (r *Reader) entitySet(entities []*crm.Entity) map[crm.EntityID]bool {
 	return out
 }
 
-// searchTerm returns the records that match the term, with their scores. If prevScores is not nil, it
-// returns only records in prevScores and adds their previous scores.
-func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, prevScores map[RecordKey]int) map[RecordKey]int {
+// searchTerm returns the records that the first maxSearchRows rows of the term match, with their scores.
+func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool) map[RecordKey]int {
 	var matches []candidate
-	var filter *idFilter
-	if prevScores != nil {
-		filter = new(idFilter)
-		for k := range prevScores {
-			filter.add(k.ID)
+	n := 0
+	for _, word := range t {
+		for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); n < maxSearchRows && m.next(); n++ {
+			if wanted[m.key.Entity] {
+				matches = append(matches, candidate{m.key, rowScore(word, m.sortKey, m.value)})
+			}
 		}
 	}
-	n := 0
+	return bestScores(matches)
+}
+
+// narrowByIndex returns the records in scores that match the term, with the term's score added. It gives
+// up and returns false once matching the records themselves would have been faster, so that its cost does
+// not depend on how common the term is.
+func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int) (map[RecordKey]int, bool) {
+	filter := &idFilter{skipsLeft: len(scores) * wordRowsPerRecordMatch}
+	for k := range scores {
+		filter.add(k.ID)
+	}
+	var matches []candidate
 	for _, word := range t {
 		m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word)))
 		for m.filter = filter; m.next(); {
-			if n++; prevScores == nil && n > maxSearchRows {
-				break
+			if filter.skipsLeft == 0 {
+				return nil, false
 			}
-			if previous, ok := prevScores[m.key]; ok || prevScores == nil && wanted[m.key.Entity] {
+			if previous, ok := scores[m.key]; ok {
 				matches = append(matches, candidate{m.key, previous + rowScore(word, m.sortKey, m.value)})
 			}
 		}
 	}
+	return bestScores(matches), true
+}
+
+// bestScores returns the highest score of each record.
+func bestScores(matches []candidate) map[RecordKey]int {
 	best := make(map[RecordKey]int, len(matches)) // growing the map would take longer than reading the rows
 	for _, c := range matches {
 		best[c.key] = max(best[c.key], c.score)
@@ -235,7 +256,10 @@ func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, prevScores map
 
 // An idFilter is a Bloom filter of record IDs with one hash function. It has about 3% false positives at
 // maxSearchRows IDs, and is several times faster than a map.
-type idFilter [1 << 12]uint64
+type idFilter struct {
+	bits      [1 << 12]uint64
+	skipsLeft int // after that many rejections, the filter passes every ID, which returns control to its user
+}
 
 // position returns the word and the bit for an ID, by multiplicative hashing.
 func (*idFilter) position(id crm.RecordID) (word, bit uint64) {
@@ -246,12 +270,16 @@ func (*idFilter) position(id crm.RecordID) (word, bit uint64) {
 
 func (f *idFilter) add(id crm.RecordID) {
 	word, bit := f.position(id)
-	f[word] |= bit
+	f.bits[word] |= bit
 }
 
 func (f *idFilter) mayContain(id crm.RecordID) bool {
 	word, bit := f.position(id)
-	return f[word]&bit != 0
+	if f.bits[word]&bit != 0 || f.skipsLeft == 0 {
+		return true
+	}
+	f.skipsLeft--
+	return false
 }
 
 // searchRecords adds the term's score to each record in scores and removes the records that do not match
