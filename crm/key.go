@@ -3,6 +3,7 @@ package crm
 import (
 	"encoding/binary"
 	"math/bits"
+	"unicode/utf8"
 )
 
 // maxKeyText is the maximum length in bytes of the folded text in an index key. Texts that share a prefix
@@ -79,4 +80,16 @@ func appendTextKey(dst []byte, s string) []byte {
 // folded form of s.
 func AppendTextPrefix(dst []byte, k Kind, s string) []byte {
 	return append(append(dst, byte(k)), Truncate(FoldText(s), maxKeyText)...)
+}
+
+// HasExactKey reports whether every value of f that has the index key of v is equal to v. It may return
+// false although that is so.
+func (f *Field) HasExactKey(v Value) bool {
+	switch v.kind {
+	case Integer, Instant, Date, Bool, Link:
+		return true
+	case Text, Choice:
+		return !f.IsIdentifier() && len(FoldText(v.str)) <= maxKeyText-utf8.UTFMax // shorter than any truncated text
+	}
+	return false
 }

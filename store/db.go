@@ -12,6 +12,7 @@ type DB struct {
 	*file
 	schemas schemaCache
 	digests digestCache
+	records recordCache
 }
 
 // Open opens the base file at path, creating it if needed. Errors include the path and a suggested fix.
@@ -128,6 +129,7 @@ func (db *DB) Replace(newPath string) error {
 func (db *DB) resetCaches() {
 	db.schemas.reset()
 	db.digests.reset()
+	db.records.reset()
 }
 
 // A schemaCache keeps the schema of the newest committed generation.

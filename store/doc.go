@@ -10,7 +10,8 @@
 //
 // The journal commits to a write-ahead log ([LogPaths]), and moves the writes to bbolt in the background.
 //
-// A [Reader] merges the base and the overlay into the view that users see.
+// A [Reader] merges the base and the overlay into the view that users see. Its lists share a cache of
+// up to 16 MiB of records per base file.
 //
 // # Invariants
 //
@@ -23,8 +24,8 @@
 //   - A territory's digest matches its live records.
 //
 // [Tx.Check] verifies all of these in one pass. Scrub verifies checksums and digests incrementally while
-// the file is in use. Values that cannot be recomputed have a checksum that is verified on every read; a
-// mismatch is a [crm.Error] with code corrupt.
+// the file is in use. Values that cannot be recomputed have a checksum that is verified on every read from
+// the file; a mismatch is a [crm.Error] with code corrupt.
 //
 // # Concurrency
 //

@@ -14,9 +14,9 @@ import (
 
 // A Page is one page of a list.
 type Page struct {
-	Records []*crm.Record
-	Next    string // cursor of the next page; "" if this is the last
-	Scanned int    // number of records examined
+	Records []*crm.Record // shared with other transactions; clone one before modifying it
+	Next    string        // cursor of the next page; "" if this is the last
+	Scanned int           // number of records examined
 }
 
 // List returns one page of the records that match q. Records are ordered by the sort fields, nulls
@@ -26,8 +26,8 @@ type Page struct {
 //
 // If an index serves the filter or order, the cost is proportional to the page size. Otherwise List reads
 // all records that the best index selects. An offset costs about 0.1 µs per skipped record, plus reading
-// the record if there is a filter. The error has code invalid if the cursor belongs to another list, or if
-// the offset exceeds MaxOffset and no index serves the order.
+// the record if the index does not decide the filter. The error has code invalid if the cursor belongs to
+// another list, or if the offset exceeds MaxOffset and no index serves the order.
 func (r *Reader) List(q query.List) (Page, error) {
 	o := orderOf(q, r.base.Schema().EntityByID(q.Entity.ID))
 	from, err := o.parseCursor(q.Cursor)
@@ -39,6 +39,9 @@ func (r *Reader) List(q query.List) (Page, error) {
 	}
 	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize()}
 	p := l.choosePlan()
+	l.filter = q.Where.Residual(p.fixedFields)
+	l.showsAll = r.ShowsAll(q.Entity.ID)
+	l.matchesAll = l.showsAll && l.filter == nil
 	if !p.ordered && q.Offset > MaxOffset {
 		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset", Message: "the offset is too large for a sort order without an index; add a filter or sort by another field"}
 	}
@@ -129,24 +132,37 @@ func (o order) parseCursor(s string) ([]byte, error) {
 
 // A lister collects one page of a list.
 type lister struct {
-	r           *Reader
-	q           query.List
-	order       order
-	from        []byte // sort key to resume after; nil on the first page
-	pageSize    int
-	hits        []hit // in sort order; holds up to pageSize+1 hits, to detect whether there is a next page
-	scanned     int
-	filteredOut int // scanned records that the filter rejected
-	raw         crm.Raw
+	r        *Reader
+	q        query.List
+	order    order
+	from     []byte // sort key to resume after; nil on the first page
+	pageSize int
+	hits     []hit // in sort order; holds up to pageSize+1 hits, to detect whether there is a next page
+	scanned  int
+	raw      crm.Raw
+
+	filter     *query.Expr // the conditions of q.Where that the plan's index does not decide
+	showsAll   bool        // all records of the entity are visible
+	matchesAll bool        // all records of the plan are visible and pass the filter
 }
 
-// A hit is a candidate record for the page. It is decoded lazily.
+// A hit is a candidate record for the page. Only those on the page are decoded.
 type hit struct {
 	sortKey   []byte // set only by lister.collectAndSort
 	key       RecordKey
-	body      []byte      // valid until the transactions end
 	inOverlay bool        // the record is in the overlay
+	cacheable bool        // the record belongs in the recordCache
+	body      []byte      // valid until the transactions end; nil if the record is from the cache
+	bodyCopy  string      // "" if there is none yet
 	record    *crm.Record // nil: not decoded yet
+}
+
+// encoded returns a copy of the body, which the filter and the decoded record share.
+func (h *hit) encoded() string {
+	if h.bodyCopy == "" {
+		h.bodyCopy = string(h.body)
+	}
+	return h.bodyCopy
 }
 
 // collectInOrder collects the first matching records of a plan that yields them in order.
@@ -172,13 +188,11 @@ func (l *lister) collectInOrder(p plan) error {
 // record.
 const indexRowsPerRecordRead = 20
 
-// skipOffset skips the records before the page. If there is no filter and all records are visible, it does
-// not read them.
+// skipOffset skips the records before the page. If all records match, it does not read them.
 func (l *lister) skipOffset(m *merge) error {
-	matchesAll := l.q.Where == nil && l.r.ShowsAll(l.q.Entity.ID)
 	skipped := 0
 	for remaining := l.q.Offset; remaining > 0 && m.next(); {
-		if matchesAll && !(m.inOverlay && m.holdsRecords) { // the overlay bucket also holds deleted records
+		if l.matchesAll && !(m.inOverlay && m.holdsRecords) { // the overlay bucket also holds deleted records
 			remaining--
 			skipped++
 			continue
@@ -208,8 +222,8 @@ func (l *lister) collectAndSort(p plan) error {
 		if h.sortKey, err = l.sortKeyOf(&h); err != nil {
 			return err
 		}
-		if l.q.Offset > 0 {
-			h.record = nil // most will be skipped, so free the decoded record
+		if l.q.Offset > 0 && h.body != nil {
+			h.bodyCopy = "" // most will be skipped, so free the copy
 		}
 		if bytes.Compare(h.sortKey, l.from) > 0 {
 			l.addHit(h)
@@ -222,11 +236,10 @@ func (l *lister) collectAndSort(p plan) error {
 
 // sortKeyOf returns the sort key of h, which must be the latest result of match.
 func (l *lister) sortKeyOf(h *hit) ([]byte, error) {
-	if h.record != nil {
-		return l.order.sortKey(h.key.ID, h.record.Value), nil
-	}
-	if err := l.loadRaw(h); err != nil {
-		return nil, err
+	if l.matchesAll { // otherwise match has loaded it
+		if err := l.loadRaw(h); err != nil {
+			return nil, err
+		}
 	}
 	return l.order.sortKey(h.key.ID, l.raw.Peek), l.wrapCorrupt(h, l.raw.Err())
 }
@@ -245,44 +258,72 @@ func (l *lister) sortAndTrim() {
 	l.hits = slices.Delete(l.hits, min(len(l.hits), l.q.Offset+l.pageSize+1), len(l.hits))
 }
 
-// match returns the current record of m and whether it passes the filter.
+// match returns the current record of m and whether it is visible and passes the filter.
 func (l *lister) match(m *merge) (h hit, ok bool, err error) {
 	l.scanned++
-	body, err := l.r.bodyAt(m)
-	if err != nil || body == nil {
+	if h, ok, err = l.load(m); !ok || l.matchesAll {
+		return h, ok, err
+	}
+	if err := l.loadRaw(&h); err != nil {
 		return h, false, err
 	}
-	h = hit{key: m.key, body: body, inOverlay: m.inOverlay}
-	if l.q.Where == nil {
-		return h, true, nil
-	}
-	value := l.raw.Peek
-	if l.filteredOut <= l.scanned/4 {
-		// Most records pass the filter, so it is cheaper to decode them right away.
-		if h.record, err = l.decode(&h); err != nil {
+	if !l.showsAll {
+		if ok, err := l.r.isVisible(h.key, &l.raw); !ok || err != nil {
 			return h, false, err
 		}
-		value = h.record.Value
-	} else if err := l.loadRaw(&h); err != nil {
+	}
+	if ok, err = l.matchesFilter(); err != nil {
 		return h, false, err
 	}
-	ok, err = l.matchesFilter(value)
-	if h.record == nil && err == nil {
-		err = l.wrapCorrupt(&h, l.raw.Err())
-	}
-	if !ok {
-		l.filteredOut++
-	}
-	return h, ok, err
+	return h, ok, l.wrapCorrupt(&h, l.raw.Err())
 }
 
-// matchesFilter reports whether a record with the given field values matches the filter.
-func (l *lister) matchesFilter(value func(crm.FieldID) crm.Value) (ok bool, err error) {
-	ok = l.q.Where.Match(func(p *query.Path) crm.Value {
-		if p.Link == nil {
-			return p.PartOf(value(p.Field.ID))
+// maxCachedPerList limits the records for which one list uses the recordCache, so that a long scan does not
+// displace the records of other lists.
+const maxCachedPerList = 1000
+
+// load returns the current record of m, or false if it is deleted in the overlay.
+func (l *lister) load(m *merge) (h hit, ok bool, err error) {
+	h = hit{key: m.key, inOverlay: m.inOverlay, cacheable: !m.inOverlay && !m.holdsRecords && l.scanned <= maxCachedPerList}
+	base := l.r.base
+	if h.cacheable {
+		if cached, ok := base.db.records.get(base.transaction, h.key); ok {
+			h.bodyCopy, h.record = cached.encoded, cached.decoded
+			return h, true, nil
 		}
-		target, lerr := l.r.linkTarget(p.Entity.ID, value(p.Link.ID).Link())
+	}
+	if h.body, err = l.r.unscopedBodyAt(m); h.body == nil {
+		return h, false, err
+	}
+	if h.cacheable = h.cacheable && len(h.body) <= maxCachedRecordBytes; h.cacheable {
+		base.db.records.put(base.transaction, h.key, cachedRecord{encoded: h.encoded()})
+	}
+	return h, true, nil
+}
+
+// decode returns the record of h. If it is not cacheable, it has only the given fields, or all if fields is
+// nil.
+func (l *lister) decode(h *hit, fields []crm.FieldID) (*crm.Record, error) {
+	if h.record != nil {
+		return h.record, nil
+	}
+	if h.cacheable {
+		fields = nil
+	}
+	rec, err := crm.DecodeFields(h.key.Entity, h.key.ID, h.encoded(), fields)
+	if base := l.r.base; err == nil && h.cacheable {
+		base.db.records.put(base.transaction, h.key, cachedRecord{encoded: h.encoded(), decoded: rec})
+	}
+	return rec, l.wrapCorrupt(h, err)
+}
+
+// matchesFilter reports whether the record in l.raw matches the filter.
+func (l *lister) matchesFilter() (ok bool, err error) {
+	ok = l.filter.Match(func(p *query.Path) crm.Value {
+		if p.Link == nil {
+			return p.PartOf(l.raw.Peek(p.Field.ID))
+		}
+		target, lerr := l.r.linkTarget(p.Entity.ID, l.raw.Peek(p.Link.ID).Link())
 		if lerr != nil {
 			err = lerr
 		}
@@ -293,12 +334,7 @@ func (l *lister) matchesFilter(value func(crm.FieldID) crm.Value) (ok bool, err 
 
 // loadRaw loads the hit into l.raw.
 func (l *lister) loadRaw(h *hit) error {
-	return l.wrapCorrupt(h, l.raw.Reset(h.key.Entity, h.key.ID, h.body))
-}
-
-func (l *lister) decode(h *hit) (*crm.Record, error) {
-	rec, err := crm.DecodeRecord(h.key.Entity, h.key.ID, h.body)
-	return rec, l.wrapCorrupt(h, err)
+	return l.wrapCorrupt(h, l.raw.ResetString(h.key.Entity, h.key.ID, h.encoded()))
 }
 
 func (l *lister) wrapCorrupt(h *hit, err error) error {
@@ -338,21 +374,37 @@ func (l *lister) page() (Page, error) {
 	if n > 0 {
 		p.Records = make([]*crm.Record, n)
 	}
+	fields := l.neededFields()
 	for i := range p.Records {
-		h := &l.hits[i]
-		if h.record == nil {
-			var err error
-			if h.record, err = l.decode(h); err != nil {
-				return Page{}, err
-			}
+		rec, err := l.decode(&l.hits[i], fields)
+		if err != nil {
+			return Page{}, err
 		}
-		if p.Records[i] = h.record; l.r.scope != nil {
-			l.r.scope.StripHidden(h.record)
+		if s := l.r.scope; s != nil && s.HidesFields(rec.Entity) {
+			rec = s.StripHidden(rec.Clone())
 		}
+		p.Records[i] = rec
 	}
 	if len(l.hits) > n && n > 0 {
 		last := p.Records[n-1]
 		p.Next = l.order.cursor(l.order.sortKey(last.ID, last.Value))
 	}
 	return p, nil
+}
+
+// neededFields returns the fields that the caller and the next cursor need, or nil for all.
+func (l *lister) neededFields() []crm.FieldID {
+	if l.q.Fields == nil {
+		return nil
+	}
+	ids := make([]crm.FieldID, 0, len(l.q.Fields)+len(l.order.keys))
+	for _, f := range l.q.Fields {
+		ids = append(ids, f.ID)
+	}
+	for _, k := range l.order.keys {
+		if !slices.Contains(ids, k.Field.ID) {
+			ids = append(ids, k.Field.ID)
+		}
+	}
+	return ids
 }

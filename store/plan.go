@@ -12,9 +12,17 @@ import (
 type plan struct {
 	index         *crm.Index // nil for a full scan in ID order
 	ranges        []keyRange
-	prefixLengths []int // for each range, the length of the key prefix fixed by equality bounds
-	ordered       bool  // yields records in the requested order
-	selective     bool  // the ranges exclude some records
+	prefixLengths []int    // for each range, the length of the key prefix fixed by equality bounds
+	ordered       bool     // yields records in the requested order
+	selective     bool     // the ranges exclude some records
+	boundFields   []string // the leading index fields that the ranges restrict
+	fixedFields   []string // those of boundFields that equality bounds restrict
+}
+
+// subsumes reports whether p is at least as good as other whatever the data: it applies all of other's
+// bounds, and is ordered if other is.
+func (p plan) subsumes(other plan) bool {
+	return (p.ordered || !other.ordered) && !slices.ContainsFunc(other.boundFields, func(name string) bool { return !slices.Contains(p.boundFields, name) })
 }
 
 // maxRanges limits the key ranges generated from the values of `in` conditions. A condition that would
@@ -31,59 +39,94 @@ const smallScanRows = 100
 
 // choosePlan chooses a query plan. It prefers the most selective index if that selects few records, then
 // an index in the requested order, whose scan can stop once the page is full, and otherwise falls back to
-// the most selective index. Rows are counted only if there is a choice.
+// the most selective index. Rows are counted only to choose between plans of which none subsumes another.
 func (l *lister) choosePlan() plan {
-	all := plan{ordered: len(l.order.keys) == 0}
-	orderedPlan := all
-	var candidates []plan
-	bounds := l.q.Where.Bounds()
-	for i := range l.q.Entity.Indexes {
-		p := l.indexPlan(&l.q.Entity.Indexes[i], bounds)
-		if p.ordered && (!orderedPlan.ordered || p.selective && !orderedPlan.selective) {
-			orderedPlan = p
-		}
-		if p.selective {
-			candidates = append(candidates, p)
-		}
+	plans := l.candidatePlans()
+	if len(plans) == 1 {
+		return plans[0]
 	}
-	if orderedPlan.selective && len(candidates) == 1 {
-		return orderedPlan
+	best, rows := l.mostSelective(plans)
+	if rows <= maxCountedRows && (best.ordered || l.cheaperThanOrderedScan(rows)) {
+		return best
 	}
-	best, bestRows := all, maxCountedRows+1
-	for _, p := range candidates {
-		if n := l.countRows(p, bestRows); n < bestRows || best.index == nil {
-			best, bestRows = p, n
-		}
-	}
-	if orderedPlan.ordered && !l.cheaperThanOrderedScan(best, bestRows) {
-		return orderedPlan
+	// An ordered plan that is not selective remains only if it is the only ordered one.
+	if i := slices.IndexFunc(plans, func(p plan) bool { return p.ordered }); i >= 0 {
+		return plans[i]
 	}
 	return best
 }
 
-// cheaperThanOrderedScan reports whether reading all rows of p costs less than an ordered scan that stops
-// at a full page. With evenly distributed matches, that scan reads pageSize × total ÷ rows records.
-func (l *lister) cheaperThanOrderedScan(p plan, rows int) bool {
-	if p.index == nil || rows > maxCountedRows {
-		return false
-	}
-	all, err := l.r.base.Count(l.q.Entity.ID)
-	return err != nil || rows <= smallScanRows || rows*rows <= l.pageSize*all
-}
-
-// countRows returns the number of index rows that the plan selects in the base, up to limit.
-func (l *lister) countRows(p plan, limit int) int {
-	n := 0
-	b := l.r.base.rows.bucket(spaceIndex, l.q.Entity.ID, p.index.ID)
-	if b == nil {
-		return 0
-	}
-	for _, rng := range p.ranges {
-		for c := newRowCursor(rowSource{bucket: b}, rng, false); c.key != nil && n < limit; c.next() {
-			n++
+// candidatePlans returns the plans that no other subsumes. If there are several, at least one is selective.
+func (l *lister) candidatePlans() []plan {
+	plans := []plan{{ordered: len(l.order.keys) == 0}}
+	bounds := l.q.Where.Bounds()
+	for i := range l.q.Entity.Indexes {
+		x := &l.q.Entity.Indexes[i]
+		if !hasBound(bounds, x.Fields[0]) && !l.sortedBy(x.Fields) {
+			continue
+		}
+		p := l.indexPlan(x, bounds)
+		if !slices.ContainsFunc(plans, func(other plan) bool { return other.subsumes(p) }) {
+			plans = append(slices.DeleteFunc(plans, p.subsumes), p)
 		}
 	}
-	return n
+	return plans
+}
+
+func hasBound(bounds []query.Bound, field string) bool {
+	return slices.ContainsFunc(bounds, func(b query.Bound) bool { return b.Field.Name == field })
+}
+
+// cheaperThanOrderedScan reports whether reading that many rows costs less than an ordered scan that stops
+// at a full page. With evenly distributed matches, that scan reads pageSize × total ÷ rows records.
+func (l *lister) cheaperThanOrderedScan(rows int) bool {
+	if rows <= smallScanRows {
+		return true
+	}
+	all, err := l.r.base.Count(l.q.Entity.ID)
+	return err != nil || rows*rows <= l.pageSize*all
+}
+
+// mostSelective returns the selective plan with the fewest rows in the base, and their number. It counts
+// the rows of all plans in step, so the cost depends only on the smallest. If all have more than
+// maxCountedRows, it returns the first plan and maxCountedRows+1.
+func (l *lister) mostSelective(plans []plan) (best plan, rows int) {
+	var counters []rowCounter
+	for i, p := range plans {
+		if p.selective {
+			counters = append(counters, rowCounter{plan: &plans[i], ranges: p.ranges, bucket: l.r.base.rows.bucket(spaceIndex, l.q.Entity.ID, p.index.ID)})
+		}
+	}
+	for ; rows <= maxCountedRows; rows++ {
+		for i := range counters {
+			if !counters[i].next() {
+				return *counters[i].plan, rows
+			}
+		}
+	}
+	return *counters[0].plan, rows
+}
+
+// A rowCounter steps through the base's rows of a plan.
+type rowCounter struct {
+	plan   *plan
+	bucket *table     // nil if the index has no rows
+	ranges []keyRange // those not yet begun
+	cursor *rowCursor
+}
+
+// next reports whether there is another row.
+func (c *rowCounter) next() bool {
+	if c.cursor != nil {
+		c.cursor.next()
+	}
+	for c.cursor == nil || c.cursor.key == nil {
+		if c.bucket == nil || len(c.ranges) == 0 {
+			return false
+		}
+		c.cursor, c.ranges = newRowCursor(rowSource{bucket: c.bucket}, c.ranges[0], false), c.ranges[1:]
+	}
+	return true
 }
 
 // indexPlan returns the plan for index x: equality bounds on its leading fields, then a range on the next
@@ -99,12 +142,12 @@ func (l *lister) indexPlan(x *crm.Index, bounds []query.Bound) plan {
 		}
 		prefixes, rest, p.selective = extended, rest[1:], true
 	}
+	fixed := x.Fields[:len(x.Fields)-len(rest)]
+	p.boundFields, p.fixedFields = fixed, fixed
 	p.ordered = l.sortedBy(rest) && !l.startsWithSet(rest)
 	if p.ordered && hasCollated(l.order.entity, rest) {
 		// Only the collated index is in order, but it cannot serve a bound on a collated field.
-		fixed := x.Fields[:len(x.Fields)-len(rest)]
-		narrowed := slices.ContainsFunc(bounds, func(b query.Bound) bool { return b.Field.Name == rest[0] })
-		if p.ordered = !narrowed && !hasCollated(l.order.entity, fixed); p.ordered {
+		if p.ordered = !hasBound(bounds, rest[0]) && !hasCollated(l.order.entity, fixed); p.ordered {
 			p.index = &crm.Index{ID: x.ID + collatedIndex, Fields: x.Fields}
 		}
 	}
@@ -112,7 +155,9 @@ func (l *lister) indexPlan(x *crm.Index, bounds []query.Bound) plan {
 		rng := prefixRange(prefix)
 		if len(rest) > 0 {
 			narrowedRange := narrowRange(rng, prefix, bounds, rest[0])
-			p.selective = p.selective || !bytes.Equal(narrowedRange.lo, rng.lo) || !bytes.Equal(narrowedRange.hi, rng.hi)
+			if !bytes.Equal(narrowedRange.lo, rng.lo) || !bytes.Equal(narrowedRange.hi, rng.hi) {
+				p.selective, p.boundFields = true, x.Fields[:len(fixed)+1]
+			}
 			rng = narrowedRange
 		}
 		p.ranges, p.prefixLengths = append(p.ranges, rng), append(p.prefixLengths, len(prefix))

@@ -31,7 +31,6 @@ type Reader struct {
 	limit access.TerritoryLimit // of deferred work that was authored at a branch; otherwise nil
 
 	breakGlass *crm.Record // the actor's active break-glass grant, or nil
-	raw        crm.Raw     // scratch space for isBodyVisible
 
 	linkTargets        map[RecordKey]*crm.Record // cache of records that filters reached through a link
 	rebuiltOverlayRows map[crm.EntityID][]row    // built by rebuildOverlayRows if the journal's rows do not match the base's schema
@@ -235,6 +234,8 @@ type merge struct {
 	value       []byte
 	inOverlay   bool // the record is in the overlay
 	currentList int  // index of the list that holds the current row; initially -1
+
+	raw crm.Raw // scratch space for isBodyVisible
 }
 
 type mergeList struct {
@@ -420,6 +421,18 @@ func (r *Reader) recordAt(m *merge) (*crm.Record, error) {
 // bodyAt returns the encoding of the current live record of m, or nil if it is deleted in the overlay or
 // not visible. The result is valid until the transactions end.
 func (r *Reader) bodyAt(m *merge) ([]byte, error) {
+	body, err := r.unscopedBodyAt(m)
+	if body == nil {
+		return nil, err
+	}
+	if ok, err := r.isBodyVisible(m, body); !ok {
+		return nil, err
+	}
+	return body, nil
+}
+
+// unscopedBodyAt is like bodyAt, but also returns a record that is not visible.
+func (r *Reader) unscopedBodyAt(m *merge) ([]byte, error) {
 	v, f := m.value, r.base.f
 	switch {
 	case m.inOverlay && !m.holdsRecords:
@@ -444,9 +457,6 @@ func (r *Reader) bodyAt(m *merge) ([]byte, error) {
 	}
 	if err != nil {
 		return nil, r.corruptRecordError(m.key, m.inOverlay, err)
-	}
-	if ok, err := r.isBodyVisible(m, body); !ok {
-		return nil, err
 	}
 	return body, nil
 }

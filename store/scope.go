@@ -158,10 +158,10 @@ func (r *Reader) isBodyVisible(m *merge, body []byte) (bool, error) {
 	if r.ShowsAll(m.key.Entity) {
 		return true, nil
 	}
-	if err := r.raw.Reset(m.key.Entity, m.key.ID, body); err != nil {
+	if err := m.raw.Reset(m.key.Entity, m.key.ID, body); err != nil {
 		return false, r.corruptRecordError(m.key, m.inOverlay, err)
 	}
-	return r.isVisible(m.key, &r.raw)
+	return r.isVisible(m.key, &m.raw)
 }
 
 // countVisible returns the number of visible records in m, up to limit. A limit of 0 counts all.

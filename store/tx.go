@@ -66,6 +66,7 @@ func (tx *Tx) Commit() error {
 		return err
 	}
 	tx.db.digests.noteChanged(maps.Keys(tx.sums), tx.id)
+	tx.db.records.invalidate(tx.transaction)
 	generation, schema := tx.schemaGeneration, tx.schema
 	if err := tx.commit(); err != nil {
 		return err

@@ -240,10 +240,15 @@ func (s *Scope) VisibilityDependsOn(e, changedEntityID crm.EntityID) bool {
 	return true
 }
 
+// HidesFields reports whether any field of the entity is hidden.
+func (s *Scope) HidesFields(e crm.EntityID) bool {
+	return s.schema.EntityByID(e) != s.view.Schema().EntityByID(e)
+}
+
 // StripHidden removes hidden fields from a readable record, or from one of its history entries.
 func (s *Scope) StripHidden(r *crm.Record) *crm.Record {
-	e := s.schema.EntityByID(r.Entity)
-	if e != s.view.Schema().EntityByID(r.Entity) {
+	if s.HidesFields(r.Entity) {
+		e := s.schema.EntityByID(r.Entity)
 		r.Cells = slices.DeleteFunc(r.Cells, func(c crm.Cell) bool { return e.FieldByID(c.Field) == nil })
 	}
 	return r

@@ -1,9 +1,13 @@
 package query
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // A Bound is a condition that every matching record meets and that an index on the field can serve. Bounds
-// are necessary but not sufficient, so the caller must still call Match.
+// are necessary but not sufficient, so the caller must still call Match; see [Expr.Residual].
 //
 // Op is Eq, In, Lt, Le, Gt, Ge or Prefix. For a Choices field, Eq holds one element that the set must
 // contain. Prefix holds a value of the field's kind, for use with crm.AppendTextPrefix. Values compare
@@ -22,21 +26,63 @@ func (x *Expr) Bounds() []Bound {
 	if x == nil {
 		return nil
 	}
-	if x.root.Op != And {
-		return x.root.appendBound(nil)
-	}
 	var out []Bound
-	for _, k := range x.root.Children {
+	for _, k := range x.conjuncts() {
 		out = k.appendBound(out)
 	}
 	return out
 }
 
-func (n *Node) appendBound(out []Bound) []Bound {
+// conjuncts returns the top-level && conditions.
+func (x *Expr) conjuncts() []*Node {
+	if x.root.Op == And {
+		return x.root.Children
+	}
+	return []*Node{x.root}
+}
+
+// Residual returns the conditions that remain to be tested on a record that an index has selected, or nil
+// if there are none. fixed names the fields whose index keys are known to meet an Eq or In bound of x. The
+// result is only for [Expr.Match].
+func (x *Expr) Residual(fixed []string) *Expr {
+	if x == nil || len(fixed) == 0 {
+		return x
+	}
+	all := x.conjuncts()
+	var rest []*Node
+	for _, n := range all {
+		// With several conditions on a field, it is unknown which one the index applied.
+		sameField := func(other *Node) bool { return other != n && other.ownField() == n.ownField() }
+		if !n.isExactEquality() || !slices.Contains(fixed, n.Path.Field.Name) || slices.ContainsFunc(all, sameField) {
+			rest = append(rest, n)
+		}
+	}
+	if rest == nil {
+		return nil
+	}
+	return &Expr{root: &Node{Op: And, Children: rest}}
+}
+
+// isExactEquality reports whether n is an equality that index keys alone can decide.
+func (n *Node) isExactEquality() bool {
+	f := n.ownField()
+	return f != nil && (n.Op == Eq || n.Op == In) && !slices.ContainsFunc(n.Values, func(v crm.Value) bool { return !f.HasExactKey(v) })
+}
+
+// ownField returns the field that n tests, or nil unless that is a whole, unencrypted field of the record
+// itself.
+func (n *Node) ownField() *crm.Field {
 	if n.Path == nil || n.Path.Link != nil || n.Path.Part != "" || n.matchEncrypted != nil {
+		return nil
+	}
+	return n.Path.Field
+}
+
+func (n *Node) appendBound(out []Bound) []Bound {
+	f := n.ownField()
+	if f == nil {
 		return out
 	}
-	f := n.Path.Field
 	for _, v := range n.Values {
 		if f.Money && v.Kind() == crm.Decimal && v.Currency() == "" {
 			return out

@@ -59,6 +59,8 @@ func (n *Node) equal(v crm.Value, i int) bool {
 	switch {
 	case v.Kind() != w.Kind():
 		return false
+	case n.folded != nil && v.Str() == w.Str(): // saves folding v
+		return true
 	case w.Kind() == crm.Phone:
 		return bytes.Equal(crm.AppendKey(nil, v), crm.AppendKey(nil, w))
 	case w.Kind() == crm.Link:

@@ -22,6 +22,10 @@ type List struct {
 	Limit  int   // records per page; see PageSize
 	Cursor string
 	Offset int // number of records to skip before the page
+
+	// Fields, if not nil, lists the fields that the caller will read. The records may lack any other, so they
+	// must not be used for edits or permission checks.
+	Fields []*crm.Field
 }
 
 // PageSize returns Limit capped at MaxLimit, or DefaultLimit if Limit is not positive.
