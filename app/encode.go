@@ -219,8 +219,13 @@ func appendID(dst []byte, id crm.RecordID) []byte {
 	return dst
 }
 
+// appendInstant appends a time such as 2026-03-02T15:04:05.000Z. It adds the milliseconds itself, because
+// package time formats RFC3339 several times faster than any other layout.
 func appendInstant(dst []byte, ms int64) []byte {
-	return time.UnixMilli(ms).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z")
+	t := time.UnixMilli(ms).UTC()
+	dst = t.AppendFormat(dst, time.RFC3339)
+	n := t.Nanosecond() / 1e6
+	return append(dst[:len(dst)-len("Z")], '.', byte('0'+n/100), byte('0'+n/10%10), byte('0'+n%10), 'Z')
 }
 
 // safeBytes marks the bytes that need no escaping in a JSON string. In addition to what JSON requires, <,

@@ -97,7 +97,7 @@ func (v Version) appendSeq(dst []byte) []byte {
 }
 
 // String returns what AppendTo appends.
-func (v Version) String() string { return string(v.AppendTo(nil)) }
+func (v Version) String() string { return string(v.AppendTo(make([]byte, 0, 48))) }
 
 // ParseVersion parses the output of String, and no other form. It refuses a version without a timeline:
 // that form identifies neither the node nor the timeline, so it could cover values that the reader never

@@ -13,6 +13,8 @@ type DB struct {
 	schemas schemaCache
 	digests digestCache
 	records recordCache
+
+	rev, timeline, schemaGeneration memo[uint64]
 }
 
 // Open opens the base file at path, creating it if needed. Errors include the path and a suggested fix.

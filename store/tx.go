@@ -44,7 +44,7 @@ var _ crm.View = (*Tx)(nil)
 
 // Rev returns the latest revision on a master or the cursor on a replica. It is 0 in a new file.
 func (tx *Tx) Rev() (crm.Rev, error) {
-	n, err := tx.number(bucketState, "rev")
+	n, err := tx.stateNumber(&tx.db.rev, "rev")
 	return crm.Rev(n), err
 }
 
@@ -52,7 +52,7 @@ func (tx *Tx) Rev() (crm.Rev, error) {
 func (tx *Tx) SetRev(rev crm.Rev) error { return tx.setNumber(bucketState, "rev", uint64(rev)) }
 
 // Timeline returns the ID of the cluster timeline that Rev belongs to.
-func (tx *Tx) Timeline() (uint64, error) { return tx.number(bucketState, "timeline") }
+func (tx *Tx) Timeline() (uint64, error) { return tx.stateNumber(&tx.db.timeline, "timeline") }
 
 // SetTimeline stores the ID of the cluster timeline that Rev belongs to.
 func (tx *Tx) SetTimeline(t uint64) error { return tx.setNumber(bucketState, "timeline", t) }

@@ -48,6 +48,9 @@ func (s *Server) setCookie(w http.ResponseWriter, r *http.Request, name, secret 
 }
 
 func (s *Server) cookie(r *http.Request, name string) string {
+	if len(r.Header["Cookie"]) == 0 { // saves building the name
+		return ""
+	}
 	c, err := r.Cookie(s.cookieName(r, name))
 	if err != nil {
 		return ""

@@ -18,12 +18,16 @@ func (p trustedProxies) isTrusted(a netip.Addr) bool {
 // appends its peer's address to X-Forwarded-For, and the client can forge earlier entries. The list is
 // therefore read from right to left, up to the first untrusted address.
 func (p trustedProxies) resolveClientAddr(r *http.Request) {
+	forwardedFor := r.Header["X-Forwarded-For"]
+	if len(forwardedFor) == 0 {
+		return
+	}
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	clientAddr := peer.Addr().Unmap()
 	if err != nil || !p.isTrusted(clientAddr) {
 		return
 	}
-	hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
+	hops := strings.Split(strings.Join(forwardedFor, ","), ",")
 	for _, text := range slices.Backward(hops) {
 		a, ok := parseHop(text)
 		if !ok {

@@ -187,6 +187,18 @@ func TestNew_RejectsIncompleteConfig(t *testing.T) {
 	}
 }
 
+func TestPointRead_Allocations(t *testing.T) {
+	s := newTestServer(t, nil)
+	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "hot", "description": "A customer of ours"})
+	r := httptest.NewRequest("GET", "/api/v1/account/"+created.Item.ID, nil)
+	r.Header.Set("Authorization", "Bearer "+s.token)
+	w := discardWriter{http.Header{}}
+	const limit = 63
+	if n := testing.AllocsPerRun(100, func() { s.server.Server.ServeHTTP(w, r) }); n > limit || w.header.Get("Etag") == "" {
+		t.Errorf("%v allocations, want at most %d; headers %v", n, limit, w.header)
+	}
+}
+
 // Reading a single record should cost little more than a handler that writes a fixed response. Compare the
 // two with benchstat; the budget is a ratio of 0.6.
 func BenchmarkPointRead(b *testing.B) {

@@ -1,0 +1,36 @@
+package store
+
+import "sync/atomic"
+
+// A memo caches a small value that nearly every read transaction needs, until the next commit to the file.
+// Opening a bucket for such a value costs about as much as reading a record. It is safe for concurrent use.
+type memo[T any] struct {
+	latest atomic.Pointer[memoEntry[T]]
+}
+
+type memoEntry[T any] struct {
+	version fileVersion
+	value   T
+}
+
+// get returns the result of load, which must depend only on the contents of the file as t sees them. Errors
+// are not cached.
+func (m *memo[T]) get(t *transaction, load func() (T, error)) (T, error) {
+	if t.writable {
+		return load()
+	}
+	version := t.fileVersion()
+	if e := m.latest.Load(); e != nil && e.version == version {
+		return e.value, nil
+	}
+	value, err := load()
+	if err == nil {
+		m.latest.Store(&memoEntry[T]{version, value})
+	}
+	return value, err
+}
+
+// stateNumber returns a number from the state bucket, through its memo.
+func (tx *Tx) stateNumber(m *memo[uint64], name string) (uint64, error) {
+	return m.get(tx.transaction, func() (uint64, error) { return tx.number(bucketState, name) })
+}
