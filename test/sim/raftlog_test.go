@@ -144,6 +144,8 @@ func TestRaftLog_NoLeaderWithoutMajority(t *testing.T) {
 func TestMaster_ReplaysUnflushedEntries(t *testing.T) {
 	sim := mustSimulation(t, 1)
 	m := sim.masters[2]
+	sim.propose(sim.masters[0]) // the first entry starts the write-ahead log before it is applied
+	sim.run(sim.scheduler.now + time.Second)
 	m.disk.crashPoint = &crashPoint{mode: dieBefore}
 	sim.propose(sim.masters[0])
 	sim.run(sim.scheduler.now + time.Second)
