@@ -46,12 +46,13 @@ func (dr *Draft) CloseCollision(item *crm.Record) {
 }
 
 // UpdateCollision updates a review item from OpenCollision after a partial repair; c is the remaining
-// collision. The item stays open even if the mutation applies one of its remedies.
+// collision, which may break another invariant. The item stays open even if the mutation applies one of its remedies.
 func (dr *Draft) UpdateCollision(item *crm.Record, c Collision) {
 	item = dr.d.edit(item)
 	if item.Value(crm.ReviewStatus).Str() == "resolved" {
 		dr.d.put(item, crm.ReviewStatus, crm.ChoiceValue("open"))
 		dr.d.put(item, crm.ReviewResolution, crm.Value{})
 	}
+	dr.d.put(item, crm.ReviewInvariant, crm.TextValue(c.Invariant))
 	dr.d.describeCollision(item, c)
 }

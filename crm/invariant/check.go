@@ -198,18 +198,49 @@ func (c *checker) report(inv *invariant, subject record, worse, others []breach)
 	if err != nil {
 		return err
 	}
-	remaining := slices.DeleteFunc(others, func(b breach) bool {
-		return item == nil || b.record.Ref() != subject.Ref() && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.e, b.record.ID))
-	})
+	remaining := listedBy(item, subject, others)
 	switch {
 	case len(worse) > 0:
 		return c.Collide(inv.collision(subject, append(worse, remaining...)))
 	case len(remaining) > 0:
 		c.UpdateCollision(item, inv.collision(subject, remaining))
 	case item != nil:
-		c.CloseCollision(item)
+		return c.closeRepaired(item, inv, subject)
 	}
 	return nil
+}
+
+// closeRepaired closes the review item of a repaired invariant. If the item also stood for a breach of a covered
+// invariant that remains, it stays open and describes that breach instead. Whether the edits were concurrent is no
+// longer known, so it is enough that they come from two nodes.
+func (c *checker) closeRepaired(item *crm.Record, repaired *invariant, subject record) error {
+	for i := range table {
+		inv := &table[i]
+		if !slices.Contains(inv.coveredBy, repaired.name) {
+			continue
+		}
+		remaining := slices.DeleteFunc(listedBy(item, subject, inv.breaches(c.after, subject)), func(b breach) bool { return !b.fromTwoNodes() })
+		if len(remaining) == 0 {
+			continue
+		}
+		switch own, err := c.OpenCollision(inv.name, subject.Ref()); {
+		case err != nil:
+			return err
+		case own == nil:
+			c.UpdateCollision(item, inv.collision(subject, remaining))
+			return nil
+		}
+	}
+	c.CloseCollision(item)
+	return nil
+}
+
+// listedBy returns the breaches whose record is the subject of the review item or is related to it. The item may
+// be nil.
+func listedBy(item *crm.Record, subject record, breaches []breach) []breach {
+	return slices.DeleteFunc(breaches, func(b breach) bool {
+		return item == nil || b.record.Ref() != subject.Ref() && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.e, b.record.ID))
+	})
 }
 
 // collision builds the collision to report for the breaches of one subject.

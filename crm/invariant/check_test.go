@@ -284,6 +284,7 @@ func TestCheck_RepairLeavesUnrelatedCollisionsOpen(t *testing.T) {
 		{"delete the order, reprice and invoice", edits{reprice, "delete order/o", bill("i", 2)}, "restore order/o", "fulfilled_at_order_price"},
 		{"delete the order, hold and invoice", edits{hold, "delete order/o", bill("i", 2)}, "restore order/o", "held_order_unfulfilled"},
 		{"hold, ship and delete the order", edits{hold, ship("s", 2), "delete order/o"}, "restore order/o", "held_order_unfulfilled"},
+		{"two full shipments", edits{shipAll("s"), shipAll("t")}, "edit order_line/1 quantity=20; edit order_line/2 quantity=20", "recorded_once"},
 		{"cancel and two invoices", edits{cancel, bill("i", 2), bill("j", 2)}, "edit order/o status=confirmed", "recorded_once"},
 		{"delete the account, cancel and ship", edits{cancel + "; delete account/acme", ship("s", 4)}, "edit order/o status=confirmed", "deleted_parent"},
 	} {
@@ -292,6 +293,38 @@ func TestCheck_RepairLeavesUnrelatedCollisionsOpen(t *testing.T) {
 			fx.must(tc.repair)
 			if got := fx.onlyItem().Value(crm.ReviewInvariant).Str(); got != tc.want {
 				fx.Errorf("the open item is about %s, want %s", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestCheck_RepairKeepsTheItemOpenForACoveredBreach(t *testing.T) {
+	c := newCluster(t)
+	for _, tc := range []struct {
+		name          string
+		meet          edits
+		repairs, want []string // the invariant of the open item after each repair; "" if there is none
+	}{
+		{"payment and one credit twice", edits{pay("p", 90), credit("c", 1), credit("d", 1)},
+			edits{"delete payment/p", "edit credit_note/d status=void"}, []string{"recorded_once", ""}},
+		{"credit and one payment twice", edits{credit("c", 5), pay("p", 40), pay("q", 40)},
+			edits{"edit credit_note/c status=void", "delete payment/q"}, []string{"recorded_once", ""}},
+		{"one site repeats a credit", edits{credit("c", 1) + ";" + credit("d", 1), pay("p", 90)},
+			edits{"delete payment/p"}, []string{""}},
+	} {
+		c.run(t, tc.name, func(fx *fixture) {
+			fx.must(bill("i", 10))
+			fx.meet(tc.meet...)
+			fx.onlyItem()
+			for i, repair := range tc.repairs {
+				fx.must(repair)
+				got := ""
+				if fx.items() != nil {
+					got = fx.onlyItem().Value(crm.ReviewInvariant).Str()
+				}
+				if got != tc.want[i] {
+					fx.Fatalf("after %q, the open item is about %q, want %q", repair, got, tc.want[i])
+				}
 			}
 		})
 	}

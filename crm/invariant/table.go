@@ -20,8 +20,8 @@ type invariant struct {
 	// only if concurrent or forbidden edits caused it; see breach.sides.
 	byEdits bool
 	// coveredBy lists earlier invariants in the table that describe the same problem. If the mutation is reported
-	// for one of them, it is not reported for this one. All other breaches get separate review items, because
-	// repairing one breach would otherwise close the item for both.
+	// for one of them, it is not reported for this one until that one is repaired; see checker.closeRepaired. All
+	// other breaches get separate review items.
 	coveredBy []string
 	// onlyAfter, if not nil, limits the check to mutations that change one of these entities. This avoids reads
 	// that would make a replica rebase unrelated pending edits.
@@ -46,6 +46,13 @@ type breach struct {
 	// if the mutation's stamp is in forbidden.
 	sides     [2][]crm.Stamp
 	forbidden []crm.Stamp
+}
+
+// fromTwoNodes reports whether the two sides have edits that different nodes accepted.
+func (b breach) fromTwoNodes() bool {
+	return slices.ContainsFunc(b.sides[0], func(one crm.Stamp) bool {
+		return !one.Derived() && slices.ContainsFunc(b.sides[1], func(other crm.Stamp) bool { return !other.Derived() && other.Node != one.Node })
+	})
 }
 
 var (
