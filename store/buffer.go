@@ -91,29 +91,22 @@ func applyOps(t *itemTree, ops []byte) {
 // inOrder yields the writes of a committed bucket in key order. It is cheaper than items if nothing has read the
 // bucket yet.
 func (b *bucketBuffer) inOrder(yield func(item) bool) {
-	if b.tree != nil || b.sorted.Load() != nil {
+	if b.tree != nil || b.sorted.Load() != nil || len(b.unsorted) > minOpSize*maxSortedKeys {
 		b.items().Scan(yield)
 		return
 	}
-	type op struct{ start, keyStart, keyEnd int } // offsets in unsorted
-	var ops []op
+	var ops []span // where each operation begins, and where its key is
 	for rest := b.unsorted; len(rest) > 0; {
 		start := len(b.unsorted) - len(rest)
 		key, afterKey, _ := cutSized(rest[1:])
 		keyEnd := len(b.unsorted) - len(afterKey)
-		ops = append(ops, op{start, keyEnd - len(key), keyEnd})
+		ops = append(ops, span{uint32(start), uint32(keyEnd - len(key)), uint32(keyEnd)})
 		_, rest, _ = cutSized(afterKey)
 	}
-	keyOf := func(o op) []byte { return b.unsorted[o.keyStart:o.keyEnd] }
-	slices.SortFunc(ops, func(x, y op) int {
-		if order := bytes.Compare(keyOf(x), keyOf(y)); order != 0 {
-			return order
-		}
-		return x.start - y.start
-	})
-	for i, o := range ops {
-		kind, key, value, _, _ := cutOp(b.unsorted[o.start:])
-		if kind == opUndo || i+1 < len(ops) && bytes.Equal(key, keyOf(ops[i+1])) {
+	order := sortKeys(b.unsorted, ops)
+	for i, entry := range order {
+		kind, key, value, _, _ := cutOp(b.unsorted[ops[positionOf(entry)].start:])
+		if kind == opUndo || i+1 < len(order) && bytes.Equal(key, ops[positionOf(order[i+1])].key(b.unsorted)) {
 			continue
 		}
 		if kind == opDelete {
@@ -135,6 +128,9 @@ const (
 	opUndo  // deletes a key that only the buffer has, so that cursors need not skip it later
 	opClear // deletes the contents of the top-level bucket named key
 )
+
+// minOpSize is the size of a put or a deletion with a key of one byte and no value.
+const minOpSize = 4
 
 // appendOp appends kind:1 key_size:uvarint key value_size:uvarint value.
 func appendOp[T string | []byte](dst []byte, kind opKind, key, value T) []byte {

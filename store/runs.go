@@ -34,14 +34,9 @@ var errRunCorrupt = errors.New("a temporary file changed after it was written")
 // collector nothing.
 type runBuilder struct {
 	data []byte // each row as a group with one member
-	rows []runRow
-
-	order, spare []uint64 // scratch space for sort
-	run          []byte   // the result of finish
+	rows []span // their keys are those of the groups
+	run  []byte // the result of finish
 }
-
-// A runRow locates a row in runBuilder.data.
-type runRow struct{ start, keyEnd, end uint32 }
 
 // size returns the memory that the rows need to be sorted, in bytes.
 func (b *runBuilder) size() int { return len(b.data) + len(b.rows)*(12+8+8) }
@@ -55,88 +50,23 @@ func (b *runBuilder) add(e crm.EntityID, r row) {
 	b.data = append(append(b.data, byte(r.space), byte(e>>8), byte(e), byte(r.index>>8), byte(r.index)), r.key...)
 	keyEnd := len(b.data) - idSize
 	b.data = append(append(b.data, byte(len(r.value))), r.value...)
-	b.rows = append(b.rows, runRow{uint32(start), uint32(keyEnd), uint32(len(b.data))})
+	b.rows = append(b.rows, span{uint32(start), uint32(start), uint32(keyEnd)})
 }
-
-// A sort entry has digitSize bytes of a row's key above its position in runBuilder.rows, which limits a run to
-// 2²⁴ rows.
-const (
-	digitSize    = 5
-	positionBits = 64 - 8*digitSize
-)
 
 // row returns the group key and the member of a sort entry.
 func (b *runBuilder) row(entry uint64) (key, member []byte) {
-	r := b.rows[entry&(1<<positionBits-1)]
-	return b.data[r.start:r.keyEnd], b.data[r.keyEnd:r.end]
-}
-
-// sort sorts entries whose keys agree in their first depth bytes. It is a stable radix sort, most significant
-// digit first (Knuth, The Art of Computer Programming, section 5.2.5). Comparing whole keys is several times
-// slower, because they have long common prefixes.
-func (b *runBuilder) sort(entries []uint64, depth int) {
-	for i, e := range entries {
-		key, _ := b.row(e)
-		rest := key[min(depth, len(key)):]
-		digit := binary.BigEndian.Uint64(rest[:8])        // the member follows the key
-		digit &^= 1<<(64-8*min(len(rest), digitSize)) - 1 // so clear what lies beyond the key or the digit
-		entries[i] = digit | e&(1<<positionBits-1)
+	i := positionOf(entry)
+	end := uint32(len(b.data))
+	if i+1 < len(b.rows) {
+		end = b.rows[i+1].start
 	}
-	sortByDigit(entries, b.spare[:len(entries)])
-	for len(entries) > 0 {
-		n := 1
-		for n < len(entries) && entries[n]>>positionBits == entries[0]>>positionBits {
-			n++
-		}
-		if n > 1 {
-			if key, _ := b.row(entries[0]); len(key) > depth+digitSize {
-				b.sort(entries[:n], depth+digitSize)
-			}
-		}
-		entries = entries[n:]
-	}
-}
-
-// sortByDigit sorts entries that are in order of position, with a counting sort for each byte in which their
-// digits differ. spare must have the same length.
-func sortByDigit(entries, spare []uint64) {
-	if len(entries) < 128 {
-		slices.Sort(entries)
-		return
-	}
-	var differences uint64
-	for _, e := range entries {
-		differences |= e ^ entries[0]
-	}
-	for shift := uint(positionBits); shift < 64; shift += 8 {
-		if byte(differences>>shift) == 0 {
-			continue
-		}
-		var next [256]int32
-		for _, e := range entries {
-			next[byte(e>>shift)]++
-		}
-		total := int32(0)
-		for i, n := range next {
-			next[i], total = total, total+n
-		}
-		for _, e := range entries {
-			spare[next[byte(e>>shift)]] = e
-			next[byte(e>>shift)]++
-		}
-		copy(entries, spare)
-	}
+	return b.rows[i].key(b.data), b.data[b.rows[i].keyEnd:end]
 }
 
 // finish returns the encoded run, which is valid until the next call, and empties the builder.
 func (b *runBuilder) finish() []byte {
-	b.order, b.spare = slices.Grow(b.order[:0], len(b.rows)), slices.Grow(b.spare[:0], len(b.rows))
-	for i := range b.rows {
-		b.order = append(b.order, uint64(i))
-	}
-	b.sort(b.order, 0)
 	run := slices.Grow(b.run[:0], len(b.data))
-	for rest := b.order; len(rest) > 0; {
+	for rest := sortKeys(b.data, b.rows); len(rest) > 0; {
 		groupKey, _ := b.row(rest[0])
 		start := len(run)
 		run = append(append(run, make([]byte, groupHeaderSize)...), groupKey...)
