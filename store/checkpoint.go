@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 
 	bolt "go.etcd.io/bbolt"
 )
@@ -187,7 +188,7 @@ func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
 		id := tx.ID()
 		err = f.recoverCorruption(func() error {
 			position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
-			if err := errors.Join(b.writeTo(tx), tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position))); err != nil {
+			if err := errors.Join(b.writeTo(tx, f.kind), tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position))); err != nil {
 				return err
 			}
 			return tx.Commit()
@@ -203,7 +204,7 @@ func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
 }
 
 // writeTo applies the buffer's writes to bbolt. Applying them twice has the same result.
-func (b buffer) writeTo(tx *bolt.Tx) error {
+func (b buffer) writeTo(tx *bolt.Tx, kind fileKind) error {
 	for name := range b.cleared {
 		if err := recreateBucket(tx, []byte(name)); err != nil {
 			return err
@@ -223,15 +224,26 @@ func (b buffer) writeTo(tx *bolt.Tx) error {
 		if writes.fillPercent != 0 {
 			dst.FillPercent = writes.fillPercent
 		}
-		for it := range writes.inOrder {
-			if it.value == nil {
-				err = dst.Delete(it.key)
-			} else {
-				err = dst.Put(it.key, it.value)
-			}
-			if err != nil {
-				return err
-			}
+		write := writeEach
+		if kind.isPacked(path.top) {
+			write = writePacked
+		}
+		if err := write(dst, writes.inOrder); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func writeEach(dst *bolt.Bucket, writes iter.Seq[item]) (err error) {
+	for it := range writes {
+		if it.value == nil {
+			err = dst.Delete(it.key)
+		} else {
+			err = dst.Put(it.key, it.value)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

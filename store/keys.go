@@ -11,7 +11,7 @@ import (
 
 // formatVersion is the version of the layout below, for both files. Files of any other version are
 // rejected.
-const formatVersion = 6
+const formatVersion = 7
 
 // fileKind is the type of a file: base or journal.
 type fileKind string

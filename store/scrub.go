@@ -144,6 +144,12 @@ func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
 		if string(path[0]) != top {
 			top, rule = string(path[0]), bucketRuleOf(s.t.f.kind, path[0])
 		}
+		if s.t.f.kind.isPacked(top) {
+			if err := checkBlock(k, v, rule); err != nil {
+				return s.reportf(bucket{name: top}, fmt.Sprintf("%x", k), "%v", err)
+			}
+			return s.ctx.Err()
+		}
 		if rule == nil {
 			return s.ctx.Err()
 		}

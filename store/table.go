@@ -17,6 +17,7 @@ type table struct {
 	t      *transaction
 	path   bucketPath
 	bolt   *bolt.Bucket // nil if only the buffers have the bucket, or if one of them has cleared it
+	packed bool         // bolt holds blocks of rows; see packed.go
 	cursor *bolt.Cursor // reused by lookups; bbolt's Get creates a cursor per call
 	frozen *bucketBuffer
 	active *bucketBuffer // as of the start of a read transaction
@@ -36,6 +37,7 @@ func (t *transaction) openTable(path bucketPath, b *bolt.Bucket) *table {
 	if t.snapshot == nil {
 		return open
 	}
+	open.packed = t.f.kind.isPacked(path.top)
 	active, frozen := t.activeBuffer(), t.snapshot.frozen
 	if active.cleared[path.top] || frozen.cleared[path.top] {
 		open.bolt = nil
@@ -103,7 +105,11 @@ func (t *table) seekBolt(key []byte) (k, v []byte) {
 	if t.cursor == nil {
 		t.cursor = t.bolt.Cursor()
 	}
-	return t.cursor.Seek(key)
+	if k, v = t.cursor.Seek(key); t.packed {
+		it := findRow(v, key)
+		return it.key, it.value
+	}
+	return k, v
 }
 
 // Put sets a key. The caller must not modify value until the transaction ends.
@@ -226,7 +232,10 @@ type cursor interface {
 // Cursor returns a cursor that is not positioned yet.
 func (t *table) Cursor() cursor {
 	var c cursor = emptyCursor{}
-	if t.bolt != nil {
+	switch {
+	case t.bolt != nil && t.packed:
+		c = &packedCursor{blocks: t.bolt.Cursor()}
+	case t.bolt != nil:
 		c = t.bolt.Cursor()
 	}
 	layers := t.layers()

@@ -83,14 +83,19 @@ func wantOutbox(t *testing.T, j *Journal, want int) {
 
 // TestWAL_MatchesAMap compares a bucket with a map through commits, rollbacks, checkpoints and crashes.
 func TestWAL_MatchesAMap(t *testing.T) {
+	t.Run("plain", func(t *testing.T) { testMatchesAMap(t, bucketTombstoneLinks) })
+	t.Run("packed", func(t *testing.T) { testMatchesAMap(t, bucketWords) })
+}
+
+func testMatchesAMap(t *testing.T, tested bucket) {
 	keys := rapid.StringMatching(`[a-e][a-f]?`)
 	rapid.Check(t, func(rt *rapid.T) {
-		o := Options{NoSync: true, CheckpointBytes: 200}
+		o := Options{NoSync: true, CheckpointBytes: 2000}
 		j := openJournalAt(t, filepath.Join(t.TempDir(), "journal.db"), o)
 		defer func() { j.Close() }()
 		committed := map[string]string{}
 		check := func(tx *JournalTx, want map[string]string) {
-			from, b := keys.Draw(rt, "from"), tx.topBucket(bucketWords)
+			from, b := keys.Draw(rt, "from"), tx.topBucket(tested)
 			var up, down []string
 			for c := newRowCursor(rowSource{bucket: b}, keyRange{lo: []byte(from)}, false); c.key != nil; c.next() {
 				up = append(up, string(c.key)+"="+string(c.value))
@@ -124,16 +129,16 @@ func TestWAL_MatchesAMap(t *testing.T) {
 				for range rapid.IntRange(0, 8).Draw(rt, "writes") {
 					switch k, n := keys.Draw(rt, "key"), rapid.IntRange(0, 20).Draw(rt, "write"); {
 					case n < 12:
-						next[k] = strings.Repeat("v", n)
-						must(tx.put(bucketWords, []byte(k), []byte(next[k])))
+						next[k] = strings.Repeat("v", n*n*maxBlockBytes/200)
+						must(tx.put(tested, []byte(k), []byte(next[k])))
 					case n < 18:
 						delete(next, k)
-						must(tx.delete(bucketWords, []byte(k)))
+						must(tx.delete(tested, []byte(k)))
 					case n < 20:
 						check(tx, next)
 					default:
 						clear(next)
-						must(tx.clearBucket(bucketWords))
+						must(tx.clearBucket(tested))
 					}
 				}
 				if rapid.IntRange(0, 4).Draw(rt, "end") < 4 {

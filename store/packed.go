@@ -1,0 +1,208 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"iter"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+)
+
+// A packed bucket stores many rows in each bbolt value. A block is a sequence of key_size:uvarint key
+// value_size:uvarint value in key order, and its bbolt key is that of its last row.
+//
+// bbolt searches its tree for each key that it inserts, and an edit has dozens of small rows. Those of one
+// checkpoint are mostly adjacent, such as the rows of a common word, so they share a search and take less space.
+// Only checkpoints write blocks, so only a file that always has a write-ahead log can have packed buckets.
+
+// maxBlockBytes is the size above which a block is split. Larger blocks make a lookup and a lone insert slower.
+const maxBlockBytes = 768
+
+// isPacked reports whether a top-level bucket, or the buckets nested in it, are packed.
+func (k fileKind) isPacked(top string) bool {
+	return k == journalFile && slices.Contains(packedBuckets, top)
+}
+
+var packedBuckets = []string{bucketIndex.top(), bucketRoots.top(), bucketWords.top(), bucketTouch.top()}
+
+// cutRow decodes the first row of a block. The key is nil at the end of the block. A damaged row ends the block
+// too: packed rows are derived data, and a check finds those that are missing.
+func cutRow(block []byte) (it item, rest []byte) {
+	key, rest, ok := cutSized(block)
+	if !ok || len(key) == 0 {
+		return item{}, nil
+	}
+	value, rest, ok := cutSized(rest)
+	if !ok {
+		return item{}, nil
+	}
+	return item{key, value}, rest
+}
+
+// checkBlock validates a block with the given bbolt key, and its rows unless rule is nil.
+func checkBlock(key, block []byte, rule *bucketRule) error {
+	var last item
+	for len(block) > 0 {
+		it, rest := cutRow(block)
+		if bytes.Compare(it.key, last.key) <= 0 {
+			return errors.New("a row of the block is damaged or out of order")
+		}
+		if rule != nil {
+			if err := rule.check(it.key, it.value); err != nil {
+				return err
+			}
+		}
+		last, block = it, rest
+	}
+	if !bytes.Equal(last.key, key) {
+		return errors.New("the block does not end with the row that its key names")
+	}
+	return nil
+}
+
+// findRow returns the first row of a block whose key is at least key.
+func findRow(block, key []byte) item {
+	for {
+		it, rest := cutRow(block)
+		if it.key == nil || bytes.Compare(it.key, key) >= 0 {
+			return it
+		}
+		block = rest
+	}
+}
+
+// A packedCursor iterates over the rows of a packed bucket.
+type packedCursor struct {
+	blocks *bolt.Cursor
+	rows   []item // of the current block
+	at     int    // index in rows
+}
+
+func (c *packedCursor) First() (k, v []byte) { return c.Seek(nil) }
+
+func (c *packedCursor) Last() (k, v []byte) {
+	c.load(c.blocks.Last())
+	c.at = len(c.rows)
+	return c.Prev()
+}
+
+func (c *packedCursor) Seek(key []byte) (k, v []byte) {
+	if !c.load(c.blocks.Seek(key)) {
+		return nil, nil
+	}
+	c.at, _ = slices.BinarySearchFunc(c.rows, key, func(it item, key []byte) int { return bytes.Compare(it.key, key) })
+	c.at--
+	return c.Next()
+}
+
+func (c *packedCursor) Next() (k, v []byte) {
+	for c.at++; c.at >= len(c.rows); c.at = 0 {
+		if !c.load(c.blocks.Next()) {
+			return nil, nil
+		}
+	}
+	return c.rows[c.at].key, c.rows[c.at].value
+}
+
+func (c *packedCursor) Prev() (k, v []byte) {
+	for c.at--; c.at < 0; c.at = len(c.rows) - 1 {
+		if !c.load(c.blocks.Prev()) {
+			return nil, nil
+		}
+	}
+	return c.rows[c.at].key, c.rows[c.at].value
+}
+
+// load decodes a block, and reports whether there is one.
+func (c *packedCursor) load(key, block []byte) bool {
+	c.rows, c.at = c.rows[:0], 0
+	for it, rest := cutRow(block); it.key != nil; it, rest = cutRow(rest) {
+		if c.rows == nil {
+			c.rows = make([]item, 0, maxBlockBytes/24)
+		}
+		c.rows = append(c.rows, it)
+	}
+	return key != nil
+}
+
+// writePacked applies writes, which must be in key order, to a packed bucket.
+func writePacked(dst *bolt.Bucket, writes iter.Seq[item]) error {
+	m := blockMerger{dst: dst, cursor: dst.Cursor()}
+	for it := range writes {
+		if err := m.write(it); err != nil {
+			return err
+		}
+	}
+	return m.closeBlock()
+}
+
+// A blockMerger merges writes into one block at a time.
+type blockMerger struct {
+	dst    *bolt.Bucket
+	cursor *bolt.Cursor
+	arena  arena // bbolt retains values until the transaction ends
+
+	open    bool
+	oldKey  []byte // key of the open block; nil if the writes come after all blocks
+	oldRows []byte // its rows that are not merged yet
+	rows    []item // the merged rows that are not written yet
+	size    int    // their approximate encoded size
+	scratch []byte
+}
+
+func (m *blockMerger) write(it item) error {
+	if m.oldKey != nil && bytes.Compare(it.key, m.oldKey) > 0 {
+		if err := m.closeBlock(); err != nil {
+			return err
+		}
+	}
+	if !m.open {
+		m.open = true
+		m.oldKey, m.oldRows = m.cursor.Seek(it.key)
+	}
+	for old, rest := cutRow(m.oldRows); old.key != nil; old, rest = cutRow(rest) {
+		order := bytes.Compare(old.key, it.key)
+		if order > 0 {
+			break
+		}
+		if m.oldRows = rest; order < 0 {
+			m.keep(old)
+		}
+	}
+	if it.value != nil {
+		m.keep(it)
+	}
+	return nil
+}
+
+func (m *blockMerger) keep(it item) {
+	m.rows, m.size = append(m.rows, it), m.size+2+len(it.key)+len(it.value)
+}
+
+// closeBlock replaces the open block with the merged rows, in blocks of about equal size.
+func (m *blockMerger) closeBlock() error {
+	for old, rest := cutRow(m.oldRows); old.key != nil; old, rest = cutRow(rest) {
+		m.keep(old)
+	}
+	if m.oldKey != nil && (len(m.rows) == 0 || !bytes.Equal(m.rows[len(m.rows)-1].key, m.oldKey)) {
+		if err := m.dst.Delete(m.oldKey); err != nil {
+			return err
+		}
+	}
+	blockSize, block := m.size/(m.size/maxBlockBytes+1), m.scratch[:0]
+	for i, it := range m.rows {
+		block = append(binary.AppendUvarint(block, uint64(len(it.key))), it.key...)
+		block = append(binary.AppendUvarint(block, uint64(len(it.value))), it.value...)
+		if len(block) < blockSize && i < len(m.rows)-1 {
+			continue
+		}
+		if err := m.dst.Put(it.key, m.arena.clone(block)); err != nil {
+			return err
+		}
+		block = block[:0]
+	}
+	m.open, m.oldKey, m.oldRows, m.rows, m.size, m.scratch = false, nil, nil, m.rows[:0], 0, block
+	return nil
+}
