@@ -186,24 +186,28 @@ func (tx *Tx) scanShare(e crm.EntityID, s share) iter.Seq2[*crm.Record, error] {
 func writeRows(w *bulkWriter, groups iter.Seq2[rowGroup, error], written map[string]bucketRef) error {
 	trees := map[string]*treeWriter{} // by the part of a group's key that names its bucket
 	var key []byte
+	words := blockWriter{tree: &treeWriter{w: w}}
 	for g, err := range groups {
 		if err := cmp.Or(err, w.err); err != nil {
 			return err
 		}
-		t := trees[string(g.key[:groupBucketSize])]
-		if t == nil {
-			t = &treeWriter{w: w}
-			trees[string(g.key[:groupBucketSize])] = t
+		put := words.put
+		if name := string(g.key[:groupBucketSize]); space(name[0]) != spaceWords {
+			if trees[name] == nil {
+				trees[name] = &treeWriter{w: w}
+			}
+			put = trees[name].put
 		}
 		for rest := g.members; len(rest) > 0; {
 			end := idSize + 1 + int(rest[idSize])
 			key = append(append(key[:0], g.key[groupBucketSize:]...), rest[:idSize]...)
-			t.put(key, rest[idSize+1:end])
+			put(key, rest[idSize+1:end])
 			rest = rest[end:]
 		}
 	}
 	indexes := &treeWriter{w: w}
-	tops := map[bucket]*treeWriter{bucketIndex: indexes}
+	words.flush()
+	tops := map[bucket]*treeWriter{bucketIndex: indexes, bucketWords: words.tree}
 	for _, name := range slices.Sorted(maps.Keys(trees)) {
 		if s := space(name[0]); s == spaceIndex {
 			indexes.putBucket([]byte(name[1:]), trees[name].finish())

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"iter"
 
 	bolt "go.etcd.io/bbolt"
 )
@@ -224,25 +223,7 @@ func (b buffer) writeTo(tx *bolt.Tx, kind fileKind) error {
 		if writes.fillPercent != 0 {
 			dst.FillPercent = writes.fillPercent
 		}
-		write := writeEach
-		if kind.isPacked(path.top) {
-			write = writePacked
-		}
-		if err := write(dst, writes.inOrder); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func writeEach(dst *bolt.Bucket, writes iter.Seq[item]) (err error) {
-	for it := range writes {
-		if it.value == nil {
-			err = dst.Delete(it.key)
-		} else {
-			err = dst.Put(it.key, it.value)
-		}
-		if err != nil {
+		if err := writeSorted(dst, kind.isPacked(path.top), writes.inOrder); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,8 @@ import (
 
 // PutOverlay stores a record with its pending mutations applied. A deleted record in the overlay hides the
 // one in the base. s is the schema of the base and determines the record's derived rows, such as index
-// entries. Like [Tx.Put], it also replaces an unreadable record.
+// entries. Like [Tx.Put], it also replaces an unreadable record. The caller must not modify r until the
+// transaction ends.
 func (tx *JournalTx) PutOverlay(s *crm.Schema, r *crm.Record) error {
 	k := RecordKey{r.Entity, r.ID}
 	old, _, err := tx.loadForReplace(k)
@@ -55,6 +56,9 @@ func (tx *JournalTx) ClearOverlay() error {
 // loadForReplace returns the overlay record that is about to be replaced or dropped, and whether one
 // exists. If the record is unreadable, it deletes the record's rows and returns nil and true.
 func (tx *JournalTx) loadForReplace(k RecordKey) (old *crm.Record, ok bool, err error) {
+	if dropped := tx.rows.dropped[k.Entity][k.ID]; dropped != nil {
+		return dropped.successor, dropped.successor != nil, nil
+	}
 	old, err = tx.Overlay(k.Entity, k.ID)
 	if crm.CodeOf(err) != crm.CodeCorrupt {
 		return old, old != nil, err
@@ -79,14 +83,15 @@ func (tx *JournalTx) updateOverlayRows(s *crm.Schema, k RecordKey, old, updated 
 		return tx.rebuildRows(s)
 	}
 	e := s.EntityByID(k.Entity)
-	switch {
-	case old == nil:
-		old = tx.rows.takeDropped(k)
-	case updated == nil:
+	switch dropped := tx.rows.dropped[k.Entity][k.ID]; {
+	case dropped != nil:
+		dropped.successor = updated
+	case old != nil && updated == nil:
 		tx.rows.dropLater(e, old)
-		return nil
+	default:
+		return tx.rows.replace(k.Entity, e, old, e, updated)
 	}
-	return tx.rows.replace(k.Entity, e, old, e, updated)
+	return nil
 }
 
 // rowsCurrent reports whether the overlay's rows were built for the row layout of s.

@@ -14,18 +14,24 @@ import (
 // value_size:uvarint value in key order, and its bbolt key is that of its last row.
 //
 // bbolt searches its tree for each key that it inserts, and an edit has dozens of small rows. Those of one
-// checkpoint are mostly adjacent, such as the rows of a common word, so they share a search and take less space.
-// Only checkpoints write blocks, so only a file that always has a write-ahead log can have packed buckets.
+// checkpoint or bulk write are mostly adjacent, such as the rows of a common word, so they share a search and take
+// less space.
 
 // maxBlockBytes is the size above which a block is split. Larger blocks make a lookup and a lone insert slower.
 const maxBlockBytes = 768
 
-// isPacked reports whether a top-level bucket, or the buckets nested in it, are packed.
+// isPacked reports whether a top-level bucket, or the buckets nested in it, are packed. The base's indexes are
+// not, because lists seek in them much more often than edits change them.
 func (k fileKind) isPacked(top string) bool {
-	return k == journalFile && slices.Contains(packedBuckets, top)
+	return top == bucketWords.name || k == journalFile && slices.Contains(packedInJournal, top)
 }
 
-var packedBuckets = []string{bucketIndex.top(), bucketRoots.top(), bucketWords.top(), bucketTouch.top()}
+var packedInJournal = []string{bucketIndex.top(), bucketRoots.top(), bucketTouch.top()}
+
+func appendRow(block, key, value []byte) []byte {
+	block = append(binary.AppendUvarint(block, uint64(len(key))), key...)
+	return append(binary.AppendUvarint(block, uint64(len(value))), value...)
+}
 
 // cutRow decodes the first row of a block. The key is nil at the end of the block. A damaged row ends the block
 // too: packed rows are derived data, and a check finds those that are missing.
@@ -127,11 +133,19 @@ func (c *packedCursor) load(key, block []byte) bool {
 	return key != nil
 }
 
-// writePacked applies writes, which must be in key order, to a packed bucket.
-func writePacked(dst *bolt.Bucket, writes iter.Seq[item]) error {
+// writeSorted applies writes to a bucket. Their keys must be ascending.
+func writeSorted(dst *bolt.Bucket, packed bool, writes iter.Seq[item]) (err error) {
 	m := blockMerger{dst: dst, cursor: dst.Cursor()}
 	for it := range writes {
-		if err := m.write(it); err != nil {
+		switch {
+		case packed:
+			err = m.write(it)
+		case it.value == nil:
+			err = dst.Delete(it.key)
+		default:
+			err = dst.Put(it.key, it.value)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -142,7 +156,6 @@ func writePacked(dst *bolt.Bucket, writes iter.Seq[item]) error {
 type blockMerger struct {
 	dst    *bolt.Bucket
 	cursor *bolt.Cursor
-	arena  arena // bbolt retains values until the transaction ends
 
 	open    bool
 	oldKey  []byte // key of the open block; nil if the writes come after all blocks
@@ -193,16 +206,36 @@ func (m *blockMerger) closeBlock() error {
 	}
 	blockSize, block := m.size/(m.size/maxBlockBytes+1), m.scratch[:0]
 	for i, it := range m.rows {
-		block = append(binary.AppendUvarint(block, uint64(len(it.key))), it.key...)
-		block = append(binary.AppendUvarint(block, uint64(len(it.value))), it.value...)
+		block = appendRow(block, it.key, it.value)
 		if len(block) < blockSize && i < len(m.rows)-1 {
 			continue
 		}
-		if err := m.dst.Put(it.key, m.arena.clone(block)); err != nil {
+		if err := m.dst.Put(it.key, bytes.Clone(block)); err != nil {
 			return err
 		}
 		block = block[:0]
 	}
 	m.open, m.oldKey, m.oldRows, m.rows, m.size, m.scratch = false, nil, nil, m.rows[:0], 0, block
 	return nil
+}
+
+// A blockWriter writes a new packed bucket. Keys must be added in ascending order, and are not retained.
+type blockWriter struct {
+	tree           *treeWriter
+	block, lastKey []byte
+}
+
+func (w *blockWriter) put(key, value []byte) {
+	if len(w.block)+len(key)+len(value) > maxBlockBytes {
+		w.flush()
+	}
+	w.block, w.lastKey = appendRow(w.block, key, value), append(w.lastKey[:0], key...)
+}
+
+// flush writes the current block, if it has any rows.
+func (w *blockWriter) flush() {
+	if len(w.block) > 0 {
+		w.tree.put(w.lastKey, w.block)
+		w.block = w.block[:0]
+	}
 }

@@ -182,13 +182,14 @@ func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
 
 // A rowTable manages the derived rows of one file. Changes are buffered until their bucket is read or the
 // transaction commits, and are then written in key order. bbolt splits pages only at commit, so each
-// out-of-order insert into a growing page would cost time proportional to the page's size.
+// out-of-order insert into a growing page would cost time proportional to the page's size. In a file with a
+// write-ahead log, changes go straight to the draft, which does the same.
 type rowTable struct {
 	t     *transaction
 	lists map[rowBucket]*rowList
 	err   error // error from flushing a bucket before a read
 
-	dropped map[crm.EntityID]map[crm.RecordID]droppedRecord // records whose rows are yet to be deleted; see dropLater
+	dropped map[crm.EntityID]map[crm.RecordID]*droppedRecord // records whose rows are yet to be updated; see dropLater
 
 	rowMaker
 	old, updated []row     // scratch space for replace
@@ -226,9 +227,7 @@ type rowList struct {
 type rowChange struct {
 	keyHead  uint64 // first 8 bytes of key, for fast comparison
 	position uint32 // position in the buffer; the last change to a row wins
-	delete   bool
-	key      []byte
-	value    []byte
+	item
 }
 
 // sameRow reports whether both changes apply to the same row.
@@ -282,7 +281,7 @@ func (t *rowTable) open(name rowBucket) *table {
 // bucket flushes and returns the bucket of the space for reading, or nil if it does not exist. For
 // spaceIndex, e and index select the bucket.
 func (t *rowTable) bucket(s space, e crm.EntityID, index uint16) *table {
-	t.deleteDroppedRows(rowBucketOf(s, e, index).entity)
+	t.updateDroppedRows(rowBucketOf(s, e, index).entity)
 	l := t.list(s, e, index)
 	if len(l.buffered) > 0 {
 		t.err = errors.Join(t.err, t.write(rowBucket{s, index, e}, l))
@@ -292,7 +291,7 @@ func (t *rowTable) bucket(s space, e crm.EntityID, index uint16) *table {
 
 // flush writes all buffered changes.
 func (t *rowTable) flush() error {
-	t.deleteDroppedRows(0)
+	t.updateDroppedRows(0)
 	err := t.err
 	for name, l := range t.lists {
 		if err == nil && len(l.buffered) > 0 {
@@ -319,22 +318,18 @@ func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 		l.table.FillPercent = sequentialFillPercent
 	}
 	slices.SortFunc(l.buffered, compareChanges)
+	err = l.table.writeSorted(l.lastChanges)
+	l.buffered = nil
+	return t.t.f.wrapError("write rows", err)
+}
+
+// lastChanges yields the last change to each row. The buffer must be sorted.
+func (l *rowList) lastChanges(yield func(item) bool) {
 	for i, c := range l.buffered {
-		switch {
-		case i+1 < len(l.buffered) && c.sameRow(l.buffered[i+1]):
-		case i > 0 && c.sameRow(l.buffered[i-1]) && l.table.hasRow(c):
-			// The row was deleted and put back unchanged, as happens in a rebase.
-		case c.delete:
-			err = l.table.Delete(c.key)
-		default:
-			err = l.table.Put(c.key, c.value)
-		}
-		if err != nil {
-			return t.t.f.wrapError("write rows", err)
+		if (i+1 == len(l.buffered) || !c.sameRow(l.buffered[i+1])) && !yield(c.item) {
+			return
 		}
 	}
-	l.buffered = nil
-	return nil
 }
 
 // replace updates the rows of one record of entity e. It replaces the rows of before, built with the
@@ -359,38 +354,32 @@ func (t *rowTable) replace(e crm.EntityID, old *crm.Entity, before *crm.Record, 
 
 // A droppedRecord is a removed record with the entity definition that its rows were built with.
 type droppedRecord struct {
-	entity *crm.Entity
-	record *crm.Record
+	entity    *crm.Entity
+	record    *crm.Record
+	successor *crm.Record // what has been put in its place since; may be nil
 }
 
 // dropLater deletes the rows of r when they are next read or flushed. A rebase drops records and puts most of
-// them back nearly unchanged, and takeDropped then lets it write only the difference.
+// them back, edit by edit, until they are nearly unchanged. Only the final difference is written.
 func (t *rowTable) dropLater(e *crm.Entity, r *crm.Record) {
 	if t.dropped == nil {
-		t.dropped = map[crm.EntityID]map[crm.RecordID]droppedRecord{}
+		t.dropped = map[crm.EntityID]map[crm.RecordID]*droppedRecord{}
 	}
 	if t.dropped[r.Entity] == nil {
-		t.dropped[r.Entity] = map[crm.RecordID]droppedRecord{}
+		t.dropped[r.Entity] = map[crm.RecordID]*droppedRecord{}
 	}
-	t.dropped[r.Entity][r.ID] = droppedRecord{e, r}
+	t.dropped[r.Entity][r.ID] = &droppedRecord{entity: e, record: r}
 }
 
-// takeDropped cancels dropLater and returns the record, or nil if its rows are already deleted.
-func (t *rowTable) takeDropped(k RecordKey) *crm.Record {
-	r := t.dropped[k.Entity][k.ID].record
-	delete(t.dropped[k.Entity], k.ID)
-	return r
-}
-
-// deleteDroppedRows completes dropLater for the records of entity e, or for all records if e is 0.
-func (t *rowTable) deleteDroppedRows(e crm.EntityID) {
+// updateDroppedRows completes dropLater for the records of entity e, or for all records if e is 0.
+func (t *rowTable) updateDroppedRows(e crm.EntityID) {
 	for id, records := range t.dropped {
 		if e != 0 && id != e {
 			continue
 		}
 		delete(t.dropped, id)
 		for _, d := range records {
-			t.err = errors.Join(t.err, t.replace(id, d.entity, d.record, nil, nil))
+			t.err = errors.Join(t.err, t.replace(id, d.entity, d.record, d.entity, d.successor))
 		}
 	}
 }
@@ -466,22 +455,32 @@ func (t *rowTable) put(e crm.EntityID, r row) error {
 	if len(r.key) > bolt.MaxKeySize {
 		return t.t.f.wrapError("write rows", berrors.ErrKeyTooLarge)
 	}
-	name := rowBucketOf(r.space, e, r.index)
-	if d := t.t.draft; d != nil && t.lists[name] == nil { // a draft sorts its writes itself
-		d.write(d.bucket(name.path()), opPut, r.key, r.value)
+	if d := t.t.draft; d != nil {
+		d.write(d.bucket(rowBucketOf(r.space, e, r.index).path()), opPut, r.key, r.value)
 		return nil
 	}
-	t.list(r.space, e, r.index).enqueue(rowChange{key: r.key, value: r.value})
+	if r.value == nil {
+		r.value = []byte{}
+	}
+	t.list(r.space, e, r.index).enqueue(item{r.key, r.value})
 	return nil
 }
 
 func (t *rowTable) delete(e crm.EntityID, r row) {
-	t.list(r.space, e, r.index).enqueue(rowChange{key: r.key, delete: true})
+	switch d := t.t.draft; {
+	case d == nil:
+		t.list(r.space, e, r.index).enqueue(item{key: r.key})
+	case r.space == spaceWords: // searches are rare enough to step over deleted rows, so save the lookup of table.Delete
+		d.write(d.bucket(rowBucket{space: r.space}.path()), opDelete, r.key, nil)
+	default:
+		if b := t.list(r.space, e, r.index).table; b != nil {
+			t.err = errors.Join(t.err, b.Delete(r.key))
+		}
+	}
 }
 
-func (l *rowList) enqueue(c rowChange) {
-	c.keyHead, c.position = keyHead(c.key), uint32(len(l.buffered))
-	l.buffered = append(l.buffered, c)
+func (l *rowList) enqueue(it item) {
+	l.buffered = append(l.buffered, rowChange{keyHead(it.key), uint32(len(l.buffered)), it})
 }
 
 // feedRow returns a row of one of the feedSpaces.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"iter"
 	"maps"
 	"slices"
 
@@ -33,11 +34,10 @@ func (t *transaction) openTable(path bucketPath, b *bolt.Bucket) *table {
 	} else {
 		open = new(table)
 	}
-	open.t, open.path, open.bolt = t, path, b
+	open.t, open.path, open.bolt, open.packed = t, path, b, t.f.kind.isPacked(path.top)
 	if t.snapshot == nil {
 		return open
 	}
-	open.packed = t.f.kind.isPacked(path.top)
 	active, frozen := t.activeBuffer(), t.snapshot.frozen
 	if active.cleared[path.top] || frozen.cleared[path.top] {
 		open.bolt = nil
@@ -66,12 +66,6 @@ func (t *table) Get(key []byte) []byte {
 func (t *table) has(key []byte) bool {
 	_, ok := t.lookup(t.layers(), key)
 	return ok
-}
-
-// hasRow reports whether the table already contains the row that c puts.
-func (t *table) hasRow(c rowChange) bool {
-	v, ok := t.lookup(t.layers(), c.key)
-	return !c.delete && ok && bytes.Equal(v, c.value)
 }
 
 // lookup finds the key in the layers or in bbolt.
@@ -115,6 +109,8 @@ func (t *table) seekBolt(key []byte) (k, v []byte) {
 // Put sets a key. The caller must not modify value until the transaction ends.
 func (t *table) Put(key, value []byte) error {
 	switch {
+	case t.t.draft == nil && t.packed:
+		return t.writeSorted(slices.Values([]item{{key, append([]byte{}, value...)}}))
 	case t.t.draft == nil:
 		return t.writableBolt(func(b *bolt.Bucket) error { return b.Put(key, value) })
 	case len(key) == 0: // a key that bbolt rejects would make every checkpoint fail
@@ -128,7 +124,10 @@ func (t *table) Put(key, value []byte) error {
 
 // Delete removes a key, if it exists.
 func (t *table) Delete(key []byte) error {
-	if t.t.draft == nil {
+	switch {
+	case t.t.draft == nil && t.packed:
+		return t.writeSorted(slices.Values([]item{{key: key}}))
+	case t.t.draft == nil:
 		return t.writableBolt(func(b *bolt.Bucket) error { return b.Delete(key) })
 	}
 	kind := opUndo
@@ -137,6 +136,11 @@ func (t *table) Delete(key []byte) error {
 	}
 	t.write(kind, key, nil)
 	return nil
+}
+
+// writeSorted applies writes whose keys are ascending, in a file without a write-ahead log.
+func (t *table) writeSorted(writes iter.Seq[item]) error {
+	return t.writableBolt(func(b *bolt.Bucket) error { return writeSorted(b, t.packed, writes) })
 }
 
 func (t *table) writableBolt(write func(*bolt.Bucket) error) error {
