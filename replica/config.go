@@ -58,7 +58,7 @@ type Config struct {
 	DialTimeout    time.Duration // covers dialing, TLS and the handshake. Default 10 s
 	CompactEvery   time.Duration // minimum time between compactions after individual records were removed. Default 1 minute
 	PartItems      int           // maximum catch-up items buffered in memory and written in one base transaction. Default 20,000
-	SliceSize      int           // changed records and decided edits per journal transaction of a rebase; local edits wait for one. Default 16
+	SliceSize      int           // changed records and decided edits per journal transaction of a rebase, unless a local edit is waiting. Default 256
 	KeepTail       time.Duration // how long a decided mutation is kept in case restored masters need it. Default 14 days
 }
 

@@ -65,6 +65,14 @@ func (r *Replica) syncJournal(c *change) error {
 
 // syncSlice runs one slice of a rebase in the given transactions, and reports whether it was the last.
 func (r *Replica) syncSlice(j *store.JournalTx, tx *store.Tx, c *change, s *slicedRebase) (done bool, err error) {
+	for used := s.size; ; used += s.size {
+		if done, err = r.syncStep(j, tx, c, s); done || err != nil || used >= r.cfg.SliceSize || j.BlocksAWriter() {
+			return done, err
+		}
+	}
+}
+
+func (r *Replica) syncStep(j *store.JournalTx, tx *store.Tx, c *change, s *slicedRebase) (done bool, err error) {
 	rb, err := r.newRebaser(j, tx)
 	if err != nil {
 		return false, err

@@ -8,17 +8,20 @@ import (
 )
 
 // defaultSliceSize is the default of Config.SliceSize.
-const defaultSliceSize = 16
+const defaultSliceSize = 256
+
+// stepsPerSlice is how many times a full slice checks for a waiting edit.
+const stepsPerSlice = 32
 
 // A slicedRebase updates the journal after a change of the base in several short transactions, so that local
-// edits need not wait for all of it.
+// edits need not wait for all of it. Each transaction, called a slice, runs steps until an edit is waiting.
 //
-// An overlay record hides the one in the base, so between two slices the overlay is consistent but partly out
-// of date. Each slice starts from a few changed records or decided mutations and follows the rules of
+// An overlay record hides the one in the base, so between two steps the overlay is consistent but partly out
+// of date. Each step starts from a few changed records or decided mutations and follows the rules of
 // [invalidation] to the end. A mutation that reads an outdated record meanwhile has that in its dependency
-// keys, and is reapplied by the slice that updates the record. The base does not change until the last slice.
+// keys, and is reapplied by the step that updates the record. The base does not change until the last slice.
 type slicedRebase struct {
-	size       int               // changed records and mutations that one slice starts from
+	size       int               // changed records and mutations that one step starts from
 	changed    []store.RecordKey // dependency keys of the base changes that remain; see appendChangeKeys
 	decidedSeq crm.Seq
 	rev        crm.Rev
@@ -32,11 +35,11 @@ type slicedRebase struct {
 }
 
 func (c *change) newSlicedRebase() *slicedRebase {
-	return &slicedRebase{size: c.r.cfg.SliceSize, changed: c.changedKeys, decidedSeq: c.batch.DecidedSeq, rev: c.batch.To, reapplyAll: c.reapplyAll,
+	return &slicedRebase{size: max(1, c.r.cfg.SliceSize/stepsPerSlice), changed: c.changedKeys, decidedSeq: c.batch.DecidedSeq, rev: c.batch.To, reapplyAll: c.reapplyAll,
 		matches: map[store.RecordKey]bool{}, reapplied: map[crm.Seq]bool{}}
 }
 
-// step runs the next slice and reports whether it was the last. If its transaction does not commit, only a
+// step runs the next step and reports whether it was the last. If its transaction does not commit, only a
 // full rebase can continue.
 func (s *slicedRebase) step(f *rebaser) (done bool, err error) {
 	s.started, f.decidedSeq, f.confirmedSeq = true, s.decidedSeq, s.confirmedSeq
@@ -76,7 +79,7 @@ func (s *slicedRebase) step(f *rebaser) (done bool, err error) {
 	return done, nil
 }
 
-// takeChanged returns the keys of the next changed records, and the part of a slice that they leave unused.
+// takeChanged returns the keys of the next changed records, and the part of a step that they leave unused.
 func (s *slicedRebase) takeChanged() (keys []store.RecordKey, budget int) {
 	n := 0
 	for budget = s.size; n < len(s.changed); n++ {

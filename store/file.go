@@ -45,6 +45,7 @@ type file struct {
 	wal    *wal   // nil if commits go straight to bbolt
 	onSwap func() // optional; called after the file is replaced, before the new one is visible
 
+	nextMu   sync.Mutex   // held while waiting to begin a writable transaction, so that a writer cannot go twice in a row meanwhile
 	writerMu sync.Mutex   // held by the writable transaction, and while the file is replaced
 	writeErr error        // non-nil while writes are rejected; protected by writerMu
 	swapMu   sync.RWMutex // read-locked by each transaction, write-locked to replace or close the bolt field

@@ -97,6 +97,15 @@ func (tx *JournalTx) Commit() error {
 	return tx.commit()
 }
 
+// BlocksAWriter reports whether another writable transaction is waiting for this one to end.
+func (tx *JournalTx) BlocksAWriter() bool {
+	if !tx.f.nextMu.TryLock() {
+		return true
+	}
+	tx.f.nextMu.Unlock()
+	return false
+}
+
 // An Identity identifies the node that owns this journal and its position in its mutation history. It is
 // zero until the node joins a cluster.
 type Identity struct {

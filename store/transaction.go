@@ -37,7 +37,9 @@ func (f *file) begin(writable bool) (*transaction, error) {
 	t := &transaction{f: f, writable: writable, topBuckets: make([]*table, 0, 4)}
 	opened := false
 	if writable {
+		f.nextMu.Lock()
 		f.writerMu.Lock()
+		f.nextMu.Unlock()
 		defer func() {
 			if !opened { // also if a Disk hook panics
 				f.writerMu.Unlock()
