@@ -184,39 +184,36 @@ func (tx *Tx) scanShare(e crm.EntityID, s share) iter.Seq2[*crm.Record, error] {
 
 // writeRows writes derivedBuckets from sorted groups and adds them to written.
 func writeRows(w *bulkWriter, groups iter.Seq2[rowGroup, error], written map[string]bucketRef) error {
-	trees := map[string]*treeWriter{} // by the part of a group's key that names its bucket
+	trees := map[string]*blockWriter{} // by the part of a group's key that names its bucket
 	var key []byte
-	words := blockWriter{tree: &treeWriter{w: w}}
 	for g, err := range groups {
 		if err := cmp.Or(err, w.err); err != nil {
 			return err
 		}
-		put := words.put
-		if name := string(g.key[:groupBucketSize]); space(name[0]) != spaceWords {
-			if trees[name] == nil {
-				trees[name] = &treeWriter{w: w}
-			}
-			put = trees[name].put
+		t := trees[string(g.key[:groupBucketSize])]
+		if t == nil {
+			t = &blockWriter{tree: treeWriter{w: w}}
+			trees[string(g.key[:groupBucketSize])] = t
 		}
 		for rest := g.members; len(rest) > 0; {
 			end := idSize + 1 + int(rest[idSize])
 			key = append(append(key[:0], g.key[groupBucketSize:]...), rest[:idSize]...)
-			put(key, rest[idSize+1:end])
+			t.put(key, rest[idSize+1:end])
 			rest = rest[end:]
 		}
 	}
-	indexes := &treeWriter{w: w}
-	words.flush()
-	tops := map[bucket]*treeWriter{bucketIndex: indexes, bucketWords: words.tree}
-	for _, name := range slices.Sorted(maps.Keys(trees)) {
-		if s := space(name[0]); s == spaceIndex {
-			indexes.putBucket([]byte(name[1:]), trees[name].finish())
-		} else {
-			tops[s.bucket()] = trees[name]
-		}
-	}
 	for _, b := range derivedBuckets {
-		written[b.top()] = cmp.Or(tops[b], &treeWriter{w: w}).finish()
+		top := treeWriter{w: w}
+		for _, name := range slices.Sorted(maps.Keys(trees)) {
+			switch s := space(name[0]); {
+			case s.bucket() != b:
+			case s == spaceIndex:
+				top.putBucket([]byte(name[1:]), trees[name].flush().finish())
+			default:
+				top = *trees[name].flush()
+			}
+		}
+		written[b.top()] = top.finish()
 	}
 	return nil
 }

@@ -187,7 +187,7 @@ func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
 		id := tx.ID()
 		err = f.recoverCorruption(func() error {
 			position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
-			if err := errors.Join(b.writeTo(tx, f.kind), tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position))); err != nil {
+			if err := errors.Join(b.writeTo(tx), tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position))); err != nil {
 				return err
 			}
 			return tx.Commit()
@@ -203,7 +203,7 @@ func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
 }
 
 // writeTo applies the buffer's writes to bbolt. Applying them twice has the same result.
-func (b buffer) writeTo(tx *bolt.Tx, kind fileKind) error {
+func (b buffer) writeTo(tx *bolt.Tx) error {
 	for name := range b.cleared {
 		if err := recreateBucket(tx, []byte(name)); err != nil {
 			return err
@@ -223,7 +223,7 @@ func (b buffer) writeTo(tx *bolt.Tx, kind fileKind) error {
 		if writes.fillPercent != 0 {
 			dst.FillPercent = writes.fillPercent
 		}
-		if err := writeSorted(dst, kind.isPacked(path.top), writes.inOrder); err != nil {
+		if err := writeSorted(dst, isPacked(path.top), writes.inOrder); err != nil {
 			return err
 		}
 	}

@@ -141,7 +141,7 @@ func rawDump(t *testing.T, f *file) string {
 			if string(k) == "layout" || string(k) == "log" || string(k) == "history" { // the layout changes with the built-in entities, and the log has a random salt
 				return nil
 			}
-			if top, _, _ := strings.Cut(name, "/"); f.kind.isPacked(top) { // where blocks end depends on the sequence of writes
+			if top, _, _ := strings.Cut(name, "/"); isPacked(top) { // where blocks end depends on the sequence of writes
 				for it, rest := cutRow(v); it.key != nil; it, rest = cutRow(rest) {
 					fmt.Fprintf(&b, "  %x = %x\n", it.key, it.value)
 				}

@@ -20,13 +20,10 @@ import (
 // maxBlockBytes is the size above which a block is split. Larger blocks make a lookup and a lone insert slower.
 const maxBlockBytes = 768
 
-// isPacked reports whether a top-level bucket, or the buckets nested in it, are packed. The base's indexes are
-// not, because lists seek in them much more often than edits change them.
-func (k fileKind) isPacked(top string) bool {
-	return top == bucketWords.name || k == journalFile && slices.Contains(packedInJournal, top)
-}
+// isPacked reports whether a top-level bucket, or the buckets nested in it, are packed.
+func isPacked(top string) bool { return slices.Contains(packedBuckets, top) }
 
-var packedInJournal = []string{bucketIndex.top(), bucketRoots.top(), bucketTouch.top()}
+var packedBuckets = []string{bucketIndex.top(), bucketRoots.top(), bucketTombstoneLinks.top(), bucketWords.top(), bucketTouch.top()}
 
 func appendRow(block, key, value []byte) []byte {
 	block = append(binary.AppendUvarint(block, uint64(len(key))), key...)
@@ -68,69 +65,60 @@ func checkBlock(key, block []byte, rule *bucketRule) error {
 	return nil
 }
 
-// findRow returns the first row of a block whose key is at least key.
-func findRow(block, key []byte) item {
-	for {
-		it, rest := cutRow(block)
-		if it.key == nil || bytes.Compare(it.key, key) >= 0 {
-			return it
-		}
-		block = rest
-	}
-}
-
 // A packedCursor iterates over the rows of a packed bucket.
 type packedCursor struct {
-	blocks *bolt.Cursor
-	rows   []item // of the current block
-	at     int    // index in rows
+	blocks     *bolt.Cursor
+	block      []byte
+	start, end int // offsets of the current row in block
 }
 
 func (c *packedCursor) First() (k, v []byte) { return c.Seek(nil) }
 
 func (c *packedCursor) Last() (k, v []byte) {
-	c.load(c.blocks.Last())
-	c.at = len(c.rows)
+	_, c.block = c.blocks.Last()
+	c.start = len(c.block)
 	return c.Prev()
 }
 
 func (c *packedCursor) Seek(key []byte) (k, v []byte) {
-	if !c.load(c.blocks.Seek(key)) {
+	if k, c.block = c.blocks.Seek(key); k == nil {
 		return nil, nil
 	}
-	c.at, _ = slices.BinarySearchFunc(c.rows, key, func(it item, key []byte) int { return bytes.Compare(it.key, key) })
-	c.at--
-	return c.Next()
+	c.end = 0
+	for k, v = c.Next(); k != nil && bytes.Compare(k, key) < 0; {
+		k, v = c.Next()
+	}
+	return k, v
 }
 
 func (c *packedCursor) Next() (k, v []byte) {
-	for c.at++; c.at >= len(c.rows); c.at = 0 {
-		if !c.load(c.blocks.Next()) {
+	for {
+		if it, rest := cutRow(c.block[c.end:]); it.key != nil {
+			c.start, c.end = c.end, len(c.block)-len(rest)
+			return it.key, it.value
+		}
+		c.start, c.end = 0, 0
+		if k, c.block = c.blocks.Next(); k == nil {
 			return nil, nil
 		}
 	}
-	return c.rows[c.at].key, c.rows[c.at].value
 }
 
 func (c *packedCursor) Prev() (k, v []byte) {
-	for c.at--; c.at < 0; c.at = len(c.rows) - 1 {
-		if !c.load(c.blocks.Prev()) {
+	for {
+		before := c.block[:c.start]
+		c.end = 0
+		for it, rest := cutRow(before); it.key != nil; it, rest = cutRow(rest) {
+			k, v, c.start, c.end = it.key, it.value, c.end, len(before)-len(rest)
+		}
+		if k != nil {
+			return k, v
+		}
+		blockKey, block := c.blocks.Prev()
+		if c.block, c.start = block, len(block); blockKey == nil {
 			return nil, nil
 		}
 	}
-	return c.rows[c.at].key, c.rows[c.at].value
-}
-
-// load decodes a block, and reports whether there is one.
-func (c *packedCursor) load(key, block []byte) bool {
-	c.rows, c.at = c.rows[:0], 0
-	for it, rest := cutRow(block); it.key != nil; it, rest = cutRow(rest) {
-		if c.rows == nil {
-			c.rows = make([]item, 0, maxBlockBytes/24)
-		}
-		c.rows = append(c.rows, it)
-	}
-	return key != nil
 }
 
 // writeSorted applies writes to a bucket. Their keys must be ascending.
@@ -221,7 +209,7 @@ func (m *blockMerger) closeBlock() error {
 
 // A blockWriter writes a new packed bucket. Keys must be added in ascending order, and are not retained.
 type blockWriter struct {
-	tree           *treeWriter
+	tree           treeWriter
 	block, lastKey []byte
 }
 
@@ -232,10 +220,11 @@ func (w *blockWriter) put(key, value []byte) {
 	w.block, w.lastKey = appendRow(w.block, key, value), append(w.lastKey[:0], key...)
 }
 
-// flush writes the current block, if it has any rows.
-func (w *blockWriter) flush() {
+// flush writes the current block, if it has any rows, and returns the bucket's tree.
+func (w *blockWriter) flush() *treeWriter {
 	if len(w.block) > 0 {
 		w.tree.put(w.lastKey, w.block)
 		w.block = w.block[:0]
 	}
+	return &w.tree
 }

@@ -144,7 +144,7 @@ func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
 		if string(path[0]) != top {
 			top, rule = string(path[0]), bucketRuleOf(s.t.f.kind, path[0])
 		}
-		if s.t.f.kind.isPacked(top) {
+		if isPacked(top) {
 			if err := checkBlock(k, v, rule); err != nil {
 				return s.reportf(bucket{name: top}, fmt.Sprintf("%x", k), "%v", err)
 			}

@@ -34,7 +34,7 @@ func (t *transaction) openTable(path bucketPath, b *bolt.Bucket) *table {
 	} else {
 		open = new(table)
 	}
-	open.t, open.path, open.bolt, open.packed = t, path, b, t.f.kind.isPacked(path.top)
+	open.t, open.path, open.bolt, open.packed = t, path, b, isPacked(path.top)
 	if t.snapshot == nil {
 		return open
 	}
@@ -99,11 +99,10 @@ func (t *table) seekBolt(key []byte) (k, v []byte) {
 	if t.cursor == nil {
 		t.cursor = t.bolt.Cursor()
 	}
-	if k, v = t.cursor.Seek(key); t.packed {
-		it := findRow(v, key)
-		return it.key, it.value
+	if t.packed {
+		return (&packedCursor{blocks: t.cursor}).Seek(key)
 	}
-	return k, v
+	return t.cursor.Seek(key)
 }
 
 // Put sets a key. The caller must not modify value until the transaction ends.

@@ -83,7 +83,7 @@ func wantOutbox(t *testing.T, j *Journal, want int) {
 
 // TestWAL_MatchesAMap compares a bucket with a map through commits, rollbacks, checkpoints and crashes.
 func TestWAL_MatchesAMap(t *testing.T) {
-	t.Run("plain", func(t *testing.T) { testMatchesAMap(t, bucketTombstoneLinks) })
+	t.Run("plain", func(t *testing.T) { testMatchesAMap(t, bucketExpiry) })
 	t.Run("packed", func(t *testing.T) { testMatchesAMap(t, bucketWords) })
 }
 
