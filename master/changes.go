@@ -59,14 +59,13 @@ func (m *Master) changesAfter(since crm.Rev) (list []crm.Change, head crm.Rev, e
 }
 
 func (m *Master) changeOf(tx *store.Tx, e store.FeedEntry) (crm.Change, error) {
-	change := crm.Change{Entity: e.Entity, Record: e.ID, Rev: e.Rev}
-	r, err := tx.Record(e.Entity, e.ID)
-	if err != nil || r == nil {
-		return change, err
+	change := crm.Change{Entity: e.Entity, Record: e.ID, Rev: e.Rev, Deleted: e.Deleted}
+	if e.Entity != crm.EntityReview {
+		return change, nil
 	}
-	change.Deleted = r.Deleted
-	if e.Entity == crm.EntityReview {
+	r, err := tx.Record(e.Entity, e.ID)
+	if r != nil {
 		m.cfg.Metrics.countReview(r)
 	}
-	return change, nil
+	return change, err
 }

@@ -127,7 +127,7 @@ func checkUnmarked(s syncserver.Submission) error {
 // A dryRun is the dry run of one submission. It is a crm.View in which lookups by record ID see the writes
 // of the earlier mutations.
 type dryRun struct {
-	*store.Tx
+	*batchView
 	submission     syncserver.Submission
 	receivedMillis int64
 	rev            crm.Rev
@@ -140,12 +140,12 @@ func (run *dryRun) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) 
 	if r := run.written[crm.RecordRef{Entity: e, ID: id}]; r != nil {
 		return r, nil
 	}
-	return run.Tx.Record(e, id)
+	return run.batchView.Record(e, id)
 }
 
 // prepare loads the inputs, other than records, that the decisions depend on.
 func (r *dryRunner) prepare(tx *store.Tx, run *dryRun) (err error) {
-	run.Tx, run.written = tx, map[crm.RecordRef]*crm.Record{}
+	run.batchView, run.written = newBatchView(tx), map[crm.RecordRef]*crm.Record{}
 	if run.rev, err = tx.Rev(); err != nil {
 		return err
 	}

@@ -34,6 +34,8 @@ func (f *FSM) evaluate(index uint64, entry []byte) (ApplyResult, error) {
 		return ApplyResult{}, f.compareState(index, s)
 	}
 	f.entriesSinceCheckpoint.Add(1)
+	f.view = newBatchView(f.tx)
+	defer func() { f.view = nil }()
 	return f.evaluateEntry(e)
 }
 
@@ -211,7 +213,7 @@ func effectiveHLC(h crm.HLC, offsetMillis, receivedMillis int64, last crm.HLC) c
 
 func (f *FSM) writeDecision(dec crm.Decision) error {
 	for _, r := range dec.Writes {
-		if err := f.tx.Put(r); err != nil {
+		if err := f.view.Put(r); err != nil {
 			return fmt.Errorf("write record %s: %w", r.ID, err)
 		}
 		if r.Entity == crm.EntityNode || r.Entity == crm.EntitySite || r.Entity == crm.EntityTerritory {
@@ -253,7 +255,7 @@ func (f *FSM) safeDecide(m *mutation, env decide.Env) (dec crm.Decision, err err
 	case m.redacted != nil:
 		return decide.DecideRedacted(f.tx, *m.redacted, env)
 	}
-	return f.decide(f.tx, m.Mutation, env)
+	return f.decide(f.view, m.Mutation, env)
 }
 
 // rejectPoison rejects a mutation that crashed a master's process, and stores its bytes.

@@ -86,6 +86,7 @@ type FSM struct {
 
 	mu                   sync.Mutex // protects the fields below; held while evaluating and committing
 	tx                   *store.Tx  // the open write transaction; nil if everything is committed
+	view                 *batchView // of tx, while an entry is evaluated
 	uncommittedMutations int        // mutations evaluated in tx
 	lastEvaluated        position   // position of the last entry evaluated
 	rev                  crm.Rev    // revision of the last decision evaluated

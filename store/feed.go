@@ -19,6 +19,7 @@ type FeedEntry struct {
 	Entity   crm.EntityID
 	ID       crm.RecordID
 	MovedOut bool
+	Deleted  bool // the record is a tombstone
 }
 
 // Feed yields the territory's changes after revision since, ordered by revision, entity and ID. Each live
@@ -41,7 +42,7 @@ func (tx *Tx) Feed(t crm.TerritoryID, since crm.Rev) iter.Seq2[FeedEntry, error]
 				return
 			}
 			k := recordKeyAt(key)
-			if !yield(FeedEntry{crm.Rev(binary.BigEndian.Uint64(key[4:])), k.Entity, k.ID, at == 2}, nil) {
+			if !yield(FeedEntry{crm.Rev(binary.BigEndian.Uint64(key[4:])), k.Entity, k.ID, feedSpaces[at] == spaceMovedOut, feedSpaces[at] == spaceTombstoneFeed}, nil) {
 				return
 			}
 			cursors[at].next()
