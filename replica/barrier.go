@@ -25,7 +25,13 @@ func (b *readBarrier) isJournalBehind() bool { return b.journalBehindCause.Load(
 // files until it calls done. Calling done more than once is safe.
 func (b *readBarrier) enter() (done func()) {
 	b.beginMu.RLock()
-	return sync.OnceFunc(b.beginMu.RUnlock)
+	held := true
+	return func() {
+		if held {
+			held = false
+			b.beginMu.RUnlock()
+		}
+	}
 }
 
 // viewBoth calls fn with a transaction on each file, opening the journal's first. If the journal is behind

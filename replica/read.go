@@ -29,12 +29,14 @@ func (r *Replica) Read(ctx context.Context, consistency crm.Consistency, fn func
 		if err != nil {
 			return err
 		}
-		missingEdits, err := missingOwnEdits(j, tx)
-		if err != nil {
-			return err
-		}
-		if missingEdits {
-			rd.OmitIncarnation()
+		if j.HasOverlay() { // only the versions of pending records have an incarnation
+			missingEdits, err := missingOwnEdits(j, tx)
+			if err != nil {
+				return err
+			}
+			if missingEdits {
+				rd.OmitIncarnation()
+			}
 		}
 		if f, err = r.freshness(j, tx); err != nil {
 			return err

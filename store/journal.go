@@ -13,6 +13,14 @@ import (
 type Journal struct {
 	*file
 	layouts layoutCache
+	memos   journalMemos
+}
+
+// journalMemos holds the values that every read needs.
+type journalMemos struct {
+	identity   memo[Identity]
+	depth      memo[Depth]
+	hasOverlay memo[bool]
 }
 
 // A layoutCache caches the rowLayout fingerprint of the most recently used schema.
@@ -74,7 +82,7 @@ func (j *Journal) Begin(writable bool) (*JournalTx, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &JournalTx{transaction: t, layouts: &j.layouts, rows: rowTable{t: t}}, nil
+	return &JournalTx{transaction: t, layouts: &j.layouts, memos: &j.memos, rows: rowTable{t: t}}, nil
 }
 
 // A JournalTx is a transaction on the journal file. It belongs to one goroutine. The values that its methods
@@ -82,6 +90,7 @@ func (j *Journal) Begin(writable bool) (*JournalTx, error) {
 type JournalTx struct {
 	*transaction
 	layouts        *layoutCache
+	memos          *journalMemos
 	layout         uint64 // rowLayout fingerprint of the schema that the overlay's rows were built for; 0 if not read yet
 	overlayChanged bool   // this transaction changed the overlay
 	rows           rowTable
@@ -154,6 +163,10 @@ const maxClusterNameBytes = 1<<16 - 1
 
 // Identity returns the node's identity, the zero Identity before SetIdentity.
 func (tx *JournalTx) Identity() (Identity, error) {
+	return tx.memos.identity.get(tx.transaction, tx.readIdentity)
+}
+
+func (tx *JournalTx) readIdentity() (Identity, error) {
 	v, err := tx.getChecksummed(bucketJournalState, []byte("identity"))
 	if err != nil || v == nil {
 		return Identity{}, err

@@ -132,7 +132,7 @@ func (tx *JournalTx) Depth() (Depth, error) {
 
 // Pending returns the number of entries in the outbox.
 func (tx *JournalTx) Pending() (int, error) {
-	d, err := tx.DepthCounters()
+	d, err := tx.memos.depth.get(tx.transaction, tx.DepthCounters)
 	return d.Entries, err
 }
 

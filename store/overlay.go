@@ -149,8 +149,11 @@ func (tx *JournalTx) OverlayIntact() bool {
 
 // HasOverlay reports whether any record is in the overlay.
 func (tx *JournalTx) HasOverlay() bool {
-	k, _ := tx.topBucket(bucketOverlay).Cursor().First()
-	return k != nil
+	has, _ := tx.memos.hasOverlay.get(tx.transaction, func() (bool, error) {
+		k, _ := tx.topBucket(bucketOverlay).Cursor().First()
+		return k != nil, nil
+	})
+	return has
 }
 
 // HasOverlayOf reports whether the overlay has any record of entity e.
