@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 
@@ -22,6 +23,8 @@ const (
 	opaqueAfterCrashes = 2 * poisonAfterCrashes
 	// dryRunTimeout limits the evaluation of one mutation, which takes seconds for the largest accounts.
 	dryRunTimeout = 30 * time.Second
+	// mutationsPerYield is how often the dry run of a large push lets requests use its core.
+	mutationsPerYield = 64
 )
 
 // A dryRunner evaluates mutations on the leader before they are logged, to detect poison mutations.
@@ -88,6 +91,9 @@ func (r *dryRunner) nextEntry(s syncserver.Submission, receivedMillis int64) (pa
 			return err
 		}
 		for i, raw := range s.Mutations {
+			if (i+1)%mutationsPerYield == 0 {
+				runtime.Gosched()
+			}
 			if mark, err = r.dryRunMutation(&run, raw); err != nil || mark != 0 || r.timedOut {
 				safeCount = i
 				return err

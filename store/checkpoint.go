@@ -190,7 +190,7 @@ func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
 			if err := errors.Join(b.writeTo(tx), tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position))); err != nil {
 				return err
 			}
-			return tx.Commit()
+			return f.commitBolt(tx)
 		})
 		if err == nil && f.opts.usesSyncHook() {
 			err = f.sync(f.path)

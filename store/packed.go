@@ -124,7 +124,9 @@ func (c *packedCursor) Prev() (k, v []byte) {
 // writeSorted applies writes to a bucket. Their keys must be ascending.
 func writeSorted(dst *bolt.Bucket, packed bool, writes iter.Seq[item]) (err error) {
 	m := blockMerger{dst: dst, cursor: dst.Cursor()}
+	var y yielder
 	for it := range writes {
+		y.yieldEvery(rowsPerYield)
 		switch {
 		case packed:
 			err = m.write(it)

@@ -135,6 +135,7 @@ func (tx *Tx) makeLiveBucket(e crm.EntityID) (*table, error) {
 // An unreadable record is replaced too. That takes time proportional to the file size and is counted in
 // [Stats]. If pages are corrupt, it fails with code corrupt.
 func (tx *Tx) Put(r *crm.Record) error {
+	tx.puts.yieldEvery(recordsPerYield)
 	k := RecordKey{r.Entity, r.ID}
 	old, from, err := tx.loadForReplace(k)
 	if err != nil {

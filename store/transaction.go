@@ -184,7 +184,7 @@ func (t *transaction) commitToLog() (CommitStats, error) {
 // writeAndSync writes and syncs the pages of the transaction.
 func (t *transaction) writeAndSync() error {
 	f, id := t.f, t.bolt.ID()
-	if err := t.bolt.Commit(); err != nil {
+	if err := f.commitBolt(t.bolt); err != nil {
 		if f.commitVisible(id) {
 			return f.markUnsynced(err)
 		}

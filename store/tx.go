@@ -32,7 +32,8 @@ type Tx struct {
 
 	live          []liveTable
 	rows          rowTable
-	rowsDeferred  bool                               // see DeferRows
+	rowsDeferred  bool // see DeferRows
+	puts          yielder
 	scratch       []byte                             // scratch space for Put
 	sums          map[crm.TerritoryID]*territorySums // buffered digest changes by territory
 	counts        map[crm.EntityID]uint64            // counts changed and not yet written
