@@ -15,6 +15,7 @@ type DB struct {
 	records recordCache
 
 	rev, timeline, schemaGeneration memo[uint64]
+	lineage                         memo[crm.Lineage]
 }
 
 // Open opens the base file at path, creating it if needed. Errors include the path and a suggested fix.

@@ -1,6 +1,10 @@
 package store
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // metaLineage names the meta entry that holds the lineage, encoded by crm.AppendLineage.
 const metaLineage = "lineage"
@@ -8,6 +12,19 @@ const metaLineage = "lineage"
 // Lineage returns the lineage of the file's timeline, which is needed to interpret revisions of earlier
 // timelines. It has no forks if it was never set.
 func (tx *Tx) Lineage() (crm.Lineage, error) {
+	if tx.lineage == nil { // every decision needs it
+		l, err := tx.db.lineage.get(tx.transaction, tx.readLineage)
+		if err != nil {
+			return l, err
+		}
+		tx.lineage = &l
+	}
+	l := *tx.lineage
+	l.Forks = slices.Clone(l.Forks)
+	return l, nil
+}
+
+func (tx *Tx) readLineage() (crm.Lineage, error) {
 	timeline, err := tx.Timeline()
 	if err != nil {
 		return crm.Lineage{}, err

@@ -30,6 +30,7 @@ type Tx struct {
 	siteStale        bool        // a site record changed, so the sort language may have
 	schemaErr        error       // set if the changed metadata is not a valid schema; Commit returns it
 
+	lineage       *crm.Lineage // nil if it has not been read
 	live          []liveTable
 	rows          rowTable
 	rowsDeferred  bool // see DeferRows
@@ -56,7 +57,10 @@ func (tx *Tx) SetRev(rev crm.Rev) error { return tx.setNumber(bucketState, "rev"
 func (tx *Tx) Timeline() (uint64, error) { return tx.stateNumber(&tx.db.timeline, "timeline") }
 
 // SetTimeline stores the ID of the cluster timeline that Rev belongs to.
-func (tx *Tx) SetTimeline(t uint64) error { return tx.setNumber(bucketState, "timeline", t) }
+func (tx *Tx) SetTimeline(t uint64) error {
+	tx.lineage = nil
+	return tx.setNumber(bucketState, "timeline", t)
+}
 
 // Commit makes the transaction durable and always ends it. On error, none of the writes are in the file.
 // The exception is code unsynced: the writes are then visible but may not be durable. The error has code
