@@ -32,8 +32,8 @@ func newModel() *model {
 func (m *model) put(r *crm.Record) {
 	k := RecordKey{r.Entity, r.ID}
 	if old := m.records[k]; old != nil && old.Territory != r.Territory {
-		m.movedOut[moveOutMarker{old.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true}}] = true
-		delete(m.movedOut, moveOutMarker{r.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true}})
+		m.movedOut[moveOutMarker{old.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true, false}}] = true
+		delete(m.movedOut, moveOutMarker{r.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true, false}})
 	}
 	m.records[k] = r
 }
@@ -42,7 +42,7 @@ func (m *model) feed(t crm.TerritoryID, since crm.Rev) []FeedEntry {
 	var out []FeedEntry
 	for k, r := range m.records {
 		if r.Territory == t && r.Stamp.Rev > since {
-			out = append(out, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, false})
+			out = append(out, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, false, r.Deleted})
 		}
 	}
 	for at := range m.movedOut {
