@@ -12,7 +12,7 @@ const opMonthAfterWarmUp = "report one month, first run after the warm-up at sta
 
 // measureAfterWarmUp loads the columns of all reports into an empty cache, as a node does in the background
 // when it starts, and times both that warm-up and the first run of the one-month report. A report that arrives
-// during the warm-up waits for its columns, as in opMonthCold.
+// during the warm-up reads the records, as in opMonthCold.
 func (k *fixture) measureAfterWarmUp(ctx context.Context, cases []reportCase, month reportCase) error {
 	if !k.selected(opMonthAfterWarmUp) {
 		return nil
@@ -23,7 +23,7 @@ func (k *fixture) measureAfterWarmUp(ctx context.Context, cases []reportCase, mo
 			return err
 		}
 	}
-	keys := beforeRestart.Keys()
+	keys := append(beforeRestart.Keys(), beforeRestart.Deferred()...)
 	var warmUps, times []time.Duration
 	for range k.rounds {
 		columns, started := store.NewColumns(0), time.Now()

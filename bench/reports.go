@@ -104,12 +104,14 @@ func (k *fixture) runReport(ctx context.Context, rc reportCase, c *store.Columns
 
 // checkTotals returns an error if any engine's totals differ from those computed from the data set.
 func (k *fixture) checkTotals(ctx context.Context, rc reportCase, c *store.Columns) error {
-	res, err := k.runReport(ctx, rc, c)
-	if err != nil {
-		return err
-	}
-	if got := totalsOf(res); got != rc.want {
-		return fmt.Errorf("our answer is %+v, want %+v", got, rc.want)
+	for _, columns := range []*store.Columns{store.NewColumns(0), c, c} { // a first run may use an index instead
+		res, err := k.runReport(ctx, rc, columns)
+		if err != nil {
+			return err
+		}
+		if got := totalsOf(res); got != rc.want {
+			return fmt.Errorf("our answer is %+v, want %+v", got, rc.want)
+		}
 	}
 	for name, db := range k.reportDBs {
 		var got reportTotals
@@ -157,7 +159,7 @@ func cents(v crm.Value) int64 {
 	return n
 }
 
-// measureCold measures a report with an empty column cache, so that every relevant record is read.
+// measureCold measures a report with an empty column cache, so that it reads the records.
 func (k *fixture) measureCold(ctx context.Context, rc reportCase) error {
 	if !k.selected(rc.coldOperation) {
 		return nil

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -41,8 +42,9 @@ type Columns struct {
 
 	keysChanged chan struct{} // see KeysChanged
 
-	mu   sync.Mutex // protects sets
-	sets map[crm.EntityID]*columnSet
+	mu       sync.Mutex // protects sets and deferred
+	sets     map[crm.EntityID]*columnSet
+	deferred map[ColumnKey]bool // see Deferred
 }
 
 // NewColumns returns an empty cache that holds up to limit bytes. A limit of 0 means DefaultColumnBytes.
@@ -50,7 +52,7 @@ func NewColumns(limit int64) *Columns {
 	if limit == 0 {
 		limit = DefaultColumnBytes
 	}
-	return &Columns{limitBytes: limit, keysChanged: make(chan struct{}, 1), sets: map[crm.EntityID]*columnSet{}}
+	return &Columns{limitBytes: limit, keysChanged: make(chan struct{}, 1), sets: map[crm.EntityID]*columnSet{}, deferred: map[ColumnKey]bool{}}
 }
 
 // ColumnStats holds the statistics of a Columns cache.
@@ -73,8 +75,9 @@ func (c *Columns) Stats() ColumnStats {
 }
 
 // Run computes def over the records that rd shows. def must have been parsed with rd.Schema(). A run that
-// needs uncached columns scans all records involved, and other runs for that entity wait. The error comes
-// from ctx, the files or [report.Tables.Run].
+// needs uncached columns scans all records involved, and other runs for that entity wait. If an index selects
+// few records for its filter, the first such run, and any run during a scan, reads only those instead; see
+// [Columns.Deferred]. The error comes from ctx, the files or [report.Tables.Run].
 func (c *Columns) Run(ctx context.Context, rd *Reader, def *report.Report) (*report.Result, error) {
 	runNumber := c.runs.Add(1)
 	if rd.isWritable() {
@@ -82,6 +85,12 @@ func (c *Columns) Run(ctx context.Context, rd *Reader, def *report.Report) (*rep
 	}
 	s := c.setFor(def.Entity.ID)
 	s.lastUsed.Store(runNumber)
+	if s.canDeferLoad(def.Needs()) {
+		if result, ok, err := runIndexed(ctx, rd, def); ok || err != nil {
+			c.deferLoad(s, def.Needs())
+			return result, err
+		}
+	}
 	state := rd.readerState()
 	if result, done, err := s.runIfCurrent(ctx, rd, state, def); done {
 		return result, err
@@ -168,6 +177,7 @@ type columnSet struct {
 	entity   crm.EntityID
 	lastUsed atomic.Int64 // value of Columns.runs when the set was last used
 	bytes    atomic.Int64 // size of tables, readable without mu; 0 if tables is nil
+	scanning atomic.Bool  // columns are being loaded
 
 	mu                  sync.RWMutex       // protects the fields below; runs hold the read lock
 	tables              *report.Tables     // nil if not loaded
@@ -308,7 +318,9 @@ func (s *columnSet) reread(ctx context.Context, rd *Reader, ts *report.Tables, c
 
 // addColumns adds the needed columns that ts lacks and loads their values.
 func (s *columnSet) addColumns(ctx context.Context, rd *Reader, ts *report.Tables, needs []report.Need) error {
+	defer s.scanning.Store(false)
 	for _, e := range ts.Extend(needs) {
+		s.scanning.Store(true)
 		s.entities[e.ID] = true
 		s.writesSinceMeasured = writesPerSizeCheck
 		s.owner.scans.Add(1)
@@ -322,6 +334,9 @@ func (s *columnSet) addColumns(ctx context.Context, rd *Reader, ts *report.Table
 			s.owner.notifyKeysChanged()
 		}
 	}
+	s.owner.mu.Lock()
+	defer s.owner.mu.Unlock()
+	maps.DeleteFunc(s.owner.deferred, func(k ColumnKey, _ bool) bool { return s.loadedColumns[k] })
 	return nil
 }
 

@@ -48,7 +48,38 @@ func (c *Columns) Keys() []ColumnKey {
 	return keys
 }
 
-// KeysChanged returns a channel that receives a value after a column is added. Notifications are coalesced,
+// Deferred returns the columns that reports have done without by using an index. Pass them to Preload, or the
+// next such report loads them.
+func (c *Columns) Deferred() []ColumnKey {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Keys(c.deferred))
+}
+
+// canDeferLoad reports whether a report would have to wait for a scan, and may try an index instead.
+func (s *columnSet) canDeferLoad(needs []report.Need) bool {
+	if !s.mu.TryRLock() {
+		return s.scanning.Load()
+	}
+	defer s.mu.RUnlock()
+	if s.tables != nil && s.hasColumns(needs) {
+		return false
+	}
+	s.owner.mu.Lock()
+	defer s.owner.mu.Unlock()
+	return slices.ContainsFunc(needs, func(n report.Need) bool { return !s.owner.deferred[s.keyOf(n)] })
+}
+
+func (c *Columns) deferLoad(s *columnSet, needs []report.Need) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, n := range needs {
+		c.deferred[s.keyOf(n)] = true
+	}
+	c.notifyKeysChanged()
+}
+
+// KeysChanged returns a channel that receives a value after a column is added or deferred. Notifications are coalesced,
 // so it supports one receiver.
 func (c *Columns) KeysChanged() <-chan struct{} { return c.keysChanged }
 

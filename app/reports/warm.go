@@ -14,7 +14,7 @@ import (
 )
 
 // KeepWarm loads the report columns that the file at path lists, and then rewrites the list whenever a report
-// adds a column, so that reports are fast after a restart. The list has entity and field IDs, and no record
+// adds a column, so that reports are fast after a restart. It also loads the columns that reports have deferred. The list has entity and field IDs, and no record
 // values. A failure only delays the first report, so it is logged. KeepWarm returns nil when ctx ends.
 func (s *Service) KeepWarm(ctx context.Context, path string) error {
 	log := s.app.Env().Logger
@@ -27,6 +27,9 @@ func (s *Service) KeepWarm(ctx context.Context, path string) error {
 		case <-ctx.Done():
 			return nil
 		case <-s.columnCache.KeysChanged():
+		}
+		if err := s.load(ctx, s.columnCache.Deferred()); err != nil && ctx.Err() == nil {
+			log.Warn("failed to load report columns in the background; reports will load them on demand", "error", err)
 		}
 		keys := s.columnCache.Keys()
 		if ctx.Err() != nil || slices.Equal(keys, saved) { // a load that the shutdown interrupted must not shorten the list
@@ -52,11 +55,18 @@ func (s *Service) preload(ctx context.Context, path string) (keys []store.Column
 	if err != nil {
 		return nil, err
 	}
+	return keys, s.load(ctx, keys)
+}
+
+func (s *Service) load(ctx context.Context, keys []store.ColumnKey) error {
+	if len(keys) == 0 {
+		return nil
+	}
 	// The cache is shared by all callers. Each report applies its caller's permissions when it runs.
-	_, err = s.app.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
+	_, err := s.app.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
 		return s.columnCache.Preload(ctx, rd, keys)
 	})
-	return keys, err
+	return err
 }
 
 func writeColumnKeys(path string, keys []store.ColumnKey) error {

@@ -2,7 +2,9 @@ package access_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -38,6 +40,29 @@ func runReport(c *store.Columns, rd *store.Reader, entity, group, measure string
 	return c.Run(context.Background(), rd, def)
 }
 
+// compareIndexedReports returns an error unless a report on each day's orders has the same rows through an index
+// as from the columns in c.
+func compareIndexedReports(c *store.Columns, rd *store.Reader) error {
+	for day := 10; day < 20; day++ {
+		def, err := report.Parse(rd.Schema(), rd.Schema().Entity("order"), "account,account.name", "count", fmt.Sprintf(`order_date == date("2026-11-%d")`, day), "", 0)
+		if err != nil {
+			return err
+		}
+		needed, empty := &report.Report{Entity: def.Entity, Groups: def.Groups, Measures: def.Measures}, store.NewColumns(0)
+		needed.Groups = append(slices.Clip(needed.Groups), report.Group{Name: "day", Path: def.Where.Paths()[0]})
+		_, loadErr := c.Run(context.Background(), rd, needed)
+		want, cachedErr := c.Run(context.Background(), rd, def)
+		got, err := empty.Run(context.Background(), rd, def)
+		if err := errors.Join(loadErr, cachedErr, err); err != nil {
+			return err
+		}
+		if fmt.Sprint(got.Rows) != fmt.Sprint(want.Rows) || empty.Stats().Scans > 0 {
+			return fmt.Errorf("day %d: got %v after %d scans, want %v", day, got.Rows, empty.Stats().Scans, want.Rows)
+		}
+	}
+	return nil
+}
+
 // Users of all access levels share one column cache, and each gets only the rows in scope, even after
 // ownership, teams or shares change.
 func TestColumns_RespectScopes(t *testing.T) {
@@ -48,10 +73,10 @@ func TestColumns_RespectScopes(t *testing.T) {
 		fx.addUser("of-"+level, fields{"roles": []string{level}, "team": "north"})
 	}
 	owners := []string{"of-own", "of-team", "of-territory", "mate", "rival"}
-	for i := range 30 {
+	for i := range 33 {
 		name := fmt.Sprint("account ", i)
 		fx.assertAccepted(fx.editAs("cluster", "create", "account", name, fields{"name": name, "territory": []string{"lisbon", "oslo"}[i%2], "owner": link(owners[i%len(owners)])}))
-		fx.assertAccepted(fx.editAs("cluster", "create", "order", "of "+name, fields{"account": link(name), "order_date": "2026-11-20"}))
+		fx.assertAccepted(fx.editAs("cluster", "create", "order", "of "+name, fields{"account": link(name), "order_date": fmt.Sprint("2026-11-", 10+i/3)}))
 	}
 	columns := store.NewColumns(0)
 	check := func(when string) {
@@ -87,7 +112,7 @@ func TestColumns_RespectScopes(t *testing.T) {
 						t.Errorf("%s: access level %s: got %v, want %v", when, level, got, want)
 					}
 				}
-				return nil
+				return compareIndexedReports(columns, rd)
 			})
 		}
 	}

@@ -33,6 +33,27 @@ func (x *Expr) Bounds() []Bound {
 	return out
 }
 
+// OfLinked returns conditions that the record behind a link must meet for x to match, or nil if there are none. A
+// record without such a linked record does not match x. The result is only for [Expr.Bounds].
+func (x *Expr) OfLinked(link *crm.Field) *Expr {
+	if x == nil {
+		return nil
+	}
+	var conditions []*Node
+	for _, n := range x.conjuncts() {
+		if n.Path == nil || n.Path.Link == nil || n.Path.Link.ID != link.ID || n.Test(crm.Value{}) {
+			continue
+		}
+		own := *n
+		own.Path = &Path{Entity: n.Path.Entity, Field: n.Path.Field, Part: n.Path.Part}
+		conditions = append(conditions, &own)
+	}
+	if conditions == nil {
+		return nil
+	}
+	return &Expr{root: &Node{Op: And, Children: conditions}}
+}
+
 // conjuncts returns the top-level && conditions.
 func (x *Expr) conjuncts() []*Node {
 	if x.root.Op == And {

@@ -214,7 +214,7 @@ type Need struct {
 // Needs returns the columns that the report reads, for [Tables.Extend]. The list may contain duplicates.
 func (r *Report) Needs() []Need {
 	needs := []Need{{Entity: r.Entity}}
-	for _, p := range r.paths() {
+	for _, p := range r.Paths() {
 		if p.Link != nil {
 			needs = append(needs, Need{Entity: r.Entity, Field: p.Link})
 		}
@@ -226,7 +226,16 @@ func (r *Report) Needs() []Need {
 	return needs
 }
 
-func (r *Report) paths() []*query.Path {
+// RatesEntity returns the entity of the exchange rates, or nil if the report converts no currencies.
+func (r *Report) RatesEntity() *crm.Entity {
+	if r.Conversion == nil {
+		return nil
+	}
+	return r.Conversion.rateColumns[0].Entity
+}
+
+// Paths returns the paths that the report reads. The list may contain duplicates.
+func (r *Report) Paths() []*query.Path {
 	paths := slices.Clone(r.Where.Paths())
 	for _, g := range r.Groups {
 		paths = append(paths, g.Path)
