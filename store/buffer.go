@@ -25,9 +25,8 @@ type bucketPath struct{ top, nested string }
 // bucket is first read. Most index buckets are not read before the next checkpoint, so an edit does not pay
 // for sorting their rows.
 type bucketBuffer struct {
-	tree        *itemTree // the older writes; may be nil
-	unsorted    []byte    // the newer writes, encoded by appendOp; later versions append to the same array
-	fillPercent float64   // for bbolt; 0 for the default
+	tree     *itemTree // the older writes; may be nil
+	unsorted []byte    // the newer writes, encoded by appendOp; later versions append to the same array
 
 	sorted atomic.Pointer[itemTree] // all writes, once a reader has needed them
 }
@@ -192,7 +191,7 @@ func (d *draft) bucket(path bucketPath) *bucketDraft {
 	}
 	b := &bucketDraft{path: path}
 	if old := d.buckets[path]; old != nil {
-		b.tree, b.unsorted, b.fillPercent = old.tree, old.unsorted, old.fillPercent
+		b.tree, b.unsorted = old.tree, old.unsorted
 		if t := old.sorted.Load(); t != nil {
 			b.tree, b.unsorted = t, old.unsorted[len(old.unsorted):]
 		}

@@ -220,9 +220,7 @@ func (b buffer) writeTo(tx *bolt.Tx) error {
 				return err
 			}
 		}
-		if writes.fillPercent != 0 {
-			dst.FillPercent = writes.fillPercent
-		}
+		dst.FillPercent = sequentialFillPercent // most keys end with a revision, a sequence number or an ID, which all increase
 		if err := writeSorted(dst, isPacked(path.top), writes.inOrder); err != nil {
 			return err
 		}

@@ -102,7 +102,6 @@ func (tx *JournalTx) Append(e Entry) error {
 	if !e.Redacted {
 		e.Rev = 0
 	}
-	tx.topBucket(bucketOutbox).FillPercent = sequentialFillPercent
 	if err := tx.putChecksummed(bucketOutbox, seqKey(e.Seq), e.encode()); err != nil {
 		return err
 	}

@@ -258,7 +258,6 @@ func (tx *JournalTx) replaceTouches(seq crm.Seq, old []RecordKey, keys map[Recor
 	case len(sorted) == 0:
 		return tx.delete(bucketTouched, seqKey(seq))
 	}
-	tx.topBucket(bucketTouched).FillPercent = sequentialFillPercent // new mutations have the highest seq
 	return tx.put(bucketTouched, seqKey(seq), list)
 }
 

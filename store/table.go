@@ -13,7 +13,7 @@ import (
 // A table is an opened bucket. In a file with a write-ahead log, it reads the transaction's buffers on top of
 // bbolt and writes to its draft.
 type table struct {
-	FillPercent float64 // bbolt's FillPercent for later writes; 0 for the default
+	FillPercent float64 // bbolt's FillPercent for later writes in a file without a write-ahead log; 0 for the default
 
 	t      *transaction
 	path   bucketPath
@@ -155,9 +155,6 @@ func (t *table) writableBolt(write func(*bolt.Bucket) error) error {
 func (t *table) write(kind opKind, key, value []byte) {
 	if t.draft == nil {
 		t.draft = t.t.draft.bucket(t.path)
-	}
-	if t.FillPercent != 0 {
-		t.draft.fillPercent = t.FillPercent
 	}
 	t.t.draft.write(t.draft, kind, key, value)
 }
