@@ -1,9 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
+	"os"
+	"slices"
 
 	bolt "go.etcd.io/bbolt"
 )
@@ -175,57 +179,123 @@ func (w *wal) settle(err error) error {
 	return err
 }
 
-// writeCheckpoint writes b to bbolt in one transaction. It may run without f.writerMu: whoever closes or
-// replaces f.bolt collects the checkpoint first.
+// writeCheckpoint writes b to bbolt, and then pos. It may run without f.writerMu: whoever closes or replaces
+// f.bolt collects the checkpoint first.
+//
+// It uses several transactions, because edits wait for the disk while it syncs one. Until the last, the buffer
+// hides the partial result from readers, and after a crash the log does: applying writes twice has the same result.
 func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
 	return f.opts.Disk.runWithHooks(DiskCheckpoint, f.path, func() error {
-		tx, err := f.beginBolt(true)
-		if err != nil {
-			return err
-		}
-		defer tx.Rollback()
-		id := tx.ID()
-		err = f.recoverCorruption(func() error {
-			position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
-			if err := errors.Join(b.writeTo(tx), tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position))); err != nil {
-				return err
-			}
-			return f.commitBolt(tx)
-		})
-		if err == nil && f.opts.usesSyncHook() {
-			err = f.sync(f.path)
-		}
-		if err != nil && f.commitVisible(id) {
+		w := checkpointWriter{f: f, maxPages: max(minCheckpointPages, int64(cmp.Or(f.opts.CheckpointBytes, DefaultCheckpointBytes))/logBytesPerPage)}
+		defer w.rollback()
+		err := f.recoverCorruption(func() error { return w.write(b, pos) })
+		if err != nil && w.tx != nil && f.commitVisible(w.id) {
 			return fmt.Errorf("%w: %w", errCheckpointUnsynced, err)
 		}
 		return err
 	})
 }
 
-// writeTo applies the buffer's writes to bbolt. Applying them twice has the same result.
-func (b buffer) writeTo(tx *bolt.Tx) error {
+// A transaction of a checkpoint changes about one page for every logBytesPerPage of Options.CheckpointBytes.
+const (
+	logBytesPerPage    = 32 << 10
+	minCheckpointPages = 16
+)
+
+// A checkpointWriter holds the current transaction of a checkpoint.
+type checkpointWriter struct {
+	f        *file
+	maxPages int64
+	tx       *bolt.Tx // nil between transactions
+	id       int      // of tx
+	written  int      // bytes of keys and values in tx
+}
+
+func (w *checkpointWriter) write(b buffer, pos logPosition) error {
+	if err := w.begin(); err != nil {
+		return err
+	}
 	for name := range b.cleared {
-		if err := recreateBucket(tx, []byte(name)); err != nil {
+		if err := recreateBucket(w.tx, []byte(name)); err != nil {
 			return err
 		}
 	}
-	for path, writes := range b.buckets {
-		dst := tx.Bucket([]byte(path.top))
-		if dst == nil {
-			panic(missingBucket(path.top))
-		}
-		var err error
-		if path.nested != "" {
-			if dst, err = dst.CreateBucketIfNotExists([]byte(path.nested)); err != nil {
+	var batch []item
+	for _, path := range slices.SortedFunc(maps.Keys(b.buckets), comparePaths) {
+		for it := range b.buckets[path].inOrder {
+			if batch = append(batch, it); len(batch) < rowsPerYield {
+				continue
+			}
+			if err := w.writeBatch(path, batch); err != nil {
 				return err
 			}
+			batch = batch[:0]
 		}
-		dst.FillPercent = sequentialFillPercent // most keys end with a revision, a sequence number or an ID, which all increase
-		if err := writeSorted(dst, isPacked(path.top), writes.inOrder); err != nil {
+		if err := w.writeBatch(path, batch); err != nil {
+			return err
+		}
+		batch = batch[:0]
+	}
+	position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
+	if err := w.tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position)); err != nil {
+		return err
+	}
+	return w.commit()
+}
+
+func comparePaths(a, b bucketPath) int {
+	return cmp.Or(cmp.Compare(a.top, b.top), cmp.Compare(a.nested, b.nested))
+}
+
+// writeBatch applies ascending writes to a bucket, and begins the next transaction if this one is full.
+func (w *checkpointWriter) writeBatch(path bucketPath, writes []item) (err error) {
+	dst := w.tx.Bucket([]byte(path.top))
+	if dst == nil {
+		panic(missingBucket(path.top))
+	}
+	if path.nested != "" {
+		if dst, err = dst.CreateBucketIfNotExists([]byte(path.nested)); err != nil {
 			return err
 		}
 	}
-	return nil
+	dst.FillPercent = sequentialFillPercent // most keys end with a revision, a sequence number or an ID, which all increase
+	if err := writeSorted(dst, isPacked(path.top), slices.Values(writes)); err != nil {
+		return err
+	}
+	for _, it := range writes {
+		w.written += len(it.key) + len(it.value)
+	}
+	if stats := w.tx.Stats(); stats.GetNodeCount()+int64(w.written/os.Getpagesize()) < w.maxPages {
+		return nil
+	}
+	if err := w.commit(); err != nil {
+		return err
+	}
+	return w.begin()
+}
+
+func (w *checkpointWriter) begin() (err error) {
+	if w.tx, err = w.f.beginBolt(true); err == nil {
+		w.id, w.written = w.tx.ID(), 0
+	}
+	return err
+}
+
+func (w *checkpointWriter) commit() error {
+	err := w.tx.Commit()
+	if err == nil && w.f.opts.usesSyncHook() {
+		err = w.f.sync(w.f.path)
+	}
+	if err == nil {
+		w.tx = nil
+	}
+	return err
+}
+
+func (w *checkpointWriter) rollback() {
+	if w.tx != nil {
+		_ = w.tx.Rollback() // fails if the commit has already ended it
+	}
 }
 
 func recreateBucket(tx *bolt.Tx, name []byte) error {
