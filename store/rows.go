@@ -185,9 +185,10 @@ func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
 // out-of-order insert into a growing page would cost time proportional to the page's size. In a file with a
 // write-ahead log, changes go straight to the draft, which does the same.
 type rowTable struct {
-	t     *transaction
-	lists map[rowBucket]*rowList
-	err   error // error from flushing a bucket before a read
+	t      *transaction
+	lists  map[rowBucket]*rowList
+	drafts []namedDraft // the buckets of the draft that have been written; a search is cheaper than building a path
+	err    error        // error from flushing a bucket before a read
 
 	dropped map[crm.EntityID]map[crm.RecordID]*droppedRecord // records whose rows are yet to be updated; see dropLater
 
@@ -456,7 +457,7 @@ func (t *rowTable) put(e crm.EntityID, r row) error {
 		return t.t.f.wrapError("write rows", berrors.ErrKeyTooLarge)
 	}
 	if d := t.t.draft; d != nil {
-		d.write(d.bucket(rowBucketOf(r.space, e, r.index).path()), opPut, r.key, r.value)
+		d.write(t.draftOf(rowBucketOf(r.space, e, r.index)), opPut, r.key, r.value)
 		return nil
 	}
 	if r.value == nil {
@@ -471,12 +472,26 @@ func (t *rowTable) delete(e crm.EntityID, r row) {
 	case d == nil:
 		t.list(r.space, e, r.index).enqueue(item{key: r.key})
 	case r.space == spaceWords: // searches are rare enough to step over deleted rows, so save the lookup of table.Delete
-		d.write(d.bucket(rowBucket{space: r.space}.path()), opDelete, r.key, nil)
+		d.write(t.draftOf(rowBucket{space: r.space}), opDelete, r.key, nil)
 	default:
 		if b := t.list(r.space, e, r.index).table; b != nil {
 			t.err = errors.Join(t.err, b.Delete(r.key))
 		}
 	}
+}
+
+// draftOf returns a bucket of the transaction's draft for writing.
+func (t *rowTable) draftOf(name rowBucket) *bucketDraft {
+	i := slices.IndexFunc(t.drafts, func(d namedDraft) bool { return d.name == name })
+	if i < 0 {
+		i, t.drafts = len(t.drafts), append(t.drafts, namedDraft{name, t.t.draft.bucket(name.path())})
+	}
+	return t.drafts[i].draft
+}
+
+type namedDraft struct {
+	name  rowBucket
+	draft *bucketDraft
 }
 
 func (l *rowList) enqueue(it item) {
@@ -490,7 +505,7 @@ func (t *rowTable) feedRow(s space, territory crm.TerritoryID, rev crm.Rev, k Re
 
 // clear removes all rows except feed rows.
 func (t *rowTable) clear() error {
-	t.dropped = nil
+	t.dropped, t.drafts = nil, nil
 	for name := range t.lists {
 		if !slices.Contains(feedSpaces[:], name.space) {
 			delete(t.lists, name)
