@@ -122,6 +122,7 @@ func (m *Master) Try(_ context.Context, req crm.Request) (crm.Decision, error) {
 
 func (m *Master) try(req crm.Request, matcher decide.Matcher) (dec crm.Decision, err error) {
 	err = m.raftNode.db().View(func(tx *store.Tx) error {
+		tx.ShareRecords()
 		head, err := tx.Rev()
 		if err != nil {
 			return err

@@ -210,6 +210,7 @@ func (r *Replica) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
 	if r.isJournalRolledBack() {
 		return nil, notReadyError("the journal is older than the base because this disk was rolled back; retry after the node has reconnected to a master")
 	}
+	tx.ShareRecords()
 	rb, err := r.newRebaser(j, tx)
 	if err != nil {
 		return nil, err

@@ -10,9 +10,22 @@ import (
 
 // Record returns the live record or its tombstone, or nil if there is neither.
 func (tx *Tx) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	s, err := tx.storedRecord(RecordKey{e, id})
+	k := RecordKey{e, id}
+	if tx.sharesRecords {
+		if cached, _ := tx.db.records.get(tx.transaction, k); cached.decoded != nil {
+			return cached.decoded, nil
+		}
+	}
+	s, err := tx.storedRecord(k)
+	if tx.sharesRecords && liveCount(s.record) > 0 && len(s.body) <= maxCachedRecordBytes {
+		tx.db.records.put(tx.transaction, k, cachedRecord{encoded: string(s.body), decoded: s.record})
+	}
 	return s.record, err
 }
+
+// ShareRecords lets Record return cached records, which the caller must not modify. It suits the validation of
+// an edit, because most edits link to the same few users and accounts.
+func (tx *Tx) ShareRecords() { tx.sharesRecords = true }
 
 // EncodedRecord returns a copy of the live record as [crm.AppendRecord] encodes it, or nil if there is none.
 // It verifies the checksum but does not decode the record.

@@ -22,7 +22,8 @@ type Tx struct {
 	db     *DB
 	reader Reader // a Reader without an overlay, used to implement crm.View
 
-	copyable bool // the bbolt transaction holds everything; see DB.BeginCopy
+	sharesRecords bool // see ShareRecords
+	copyable      bool // the bbolt transaction holds everything; see DB.BeginCopy
 
 	schema           *crm.Schema // the schema that all rows in this transaction match
 	schemaGeneration uint64      // number of times that the file's schema has changed; the key of the schema cache
