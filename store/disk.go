@@ -39,8 +39,8 @@ import (
 // Pages tear at 512-byte sector boundaries. The meta data fits in one sector and has a checksum. A new
 // meta page without all of its data pages indicates a faulty disk, not a crash.
 //
-// That describes a commit of a base file and a checkpoint of a journal. A commit of a journal appends to one of
-// its [LogPaths] and calls Sync for that file; a crash may keep any of the written sectors. With a Disk,
+// That describes a commit of a base file and each transaction of a checkpoint. A commit of a journal appends to
+// one of its [LogPaths] and calls Sync for that file; a crash may keep any of the written sectors. With a Disk,
 // checkpoints run at the start of a writable transaction instead of in the background.
 //
 // Opening an existing file and recovering from a sync failure both call Sync for the file and its

@@ -193,6 +193,41 @@ func TestWAL_ACommitSyncsOnceAndWritesNoPage(t *testing.T) {
 	}
 }
 
+func TestWAL_ACrashInsideACheckpointLosesNothing(t *testing.T) {
+	var copies []string
+	path, checkpointing := filepath.Join(t.TempDir(), "journal.db"), false
+	copyAtSync := func(synced string) error {
+		if !checkpointing || synced != path {
+			return nil
+		}
+		copies = append(copies, t.TempDir())
+		return os.CopyFS(copies[len(copies)-1], os.DirFS(filepath.Dir(path)))
+	}
+	j := openJournalAt(t, path, Options{CheckpointBytes: 1 << 20, Disk: &Disk{Sync: copyAtSync}})
+	const entries, confirmed = 2000, 900
+	appendAll := func(first, last crm.Seq) {
+		updateJournal(t, j, func(tx *JournalTx) (err error) {
+			for seq := first; seq <= last && err == nil; seq++ {
+				err = tx.Append(Entry{Seq: seq, Bytes: fmt.Appendf(nil, "%0200d", seq)})
+			}
+			return err
+		})
+	}
+	appendAll(1, entries/2)
+	checkpoint(t, j.file)
+	appendAll(entries/2+1, entries)
+	updateJournal(t, j, func(tx *JournalTx) error { _, err := tx.Confirm(confirmed, 1); return err })
+	checkpointing = true
+	checkpoint(t, j.file)
+	checkpointing = false
+	if len(copies) < 3 {
+		t.Errorf("the checkpoint took %d transactions, so edits would wait for the disk to sync a large one", len(copies))
+	}
+	for _, dir := range copies {
+		wantOutbox(t, openJournalAt(t, filepath.Join(dir, "journal.db"), Options{NoSync: true}), entries-confirmed)
+	}
+}
+
 func TestWAL_DamagedLog(t *testing.T) {
 	flip := func(text string) func(string) error {
 		return func(path string) error {
