@@ -47,6 +47,7 @@ type disk struct {
 	rand         *rand.Rand
 	dead         bool   // power is off; all operations fail
 	full         bool   // writes fail with ENOSPC
+	wasFull      bool   // a write has failed with ENOSPC since the node started
 	failSyncFile string // file whose next sync fails, such as journal.db, or ""
 	syncFailed   bool   // a sync has failed; the file refuses writes until it is reopened
 	stall        time.Duration
@@ -72,6 +73,7 @@ func (d *disk) before(op store.DiskOp, path string) error {
 		return syscall.EIO
 	}
 	if d.full {
+		d.wasFull = true
 		return syscall.ENOSPC
 	}
 	d.ops++
@@ -165,6 +167,7 @@ func (d *disk) die(reason string, kill bool) {
 // applyCrash gives the affected file its post-crash contents and clears the disk's faults. The files must
 // be closed.
 func (d *disk) applyCrash() error {
+	d.wasFull = false
 	point := d.crashPoint
 	d.dead, d.stall, d.crashPoint, d.failSyncFile, d.syncFailed = false, 0, nil, "", false
 	switch {

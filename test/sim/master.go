@@ -72,7 +72,8 @@ func (m *masterNode) start() error {
 // halt ends the process on a fatal FSM error, as production does. The run fails unless an injected disk
 // fault caused the error.
 func (m *masterNode) halt(err error) {
-	if !m.disk.full && !m.disk.syncFailed {
+	// A transaction that could not start the log fails at its commit, even if the disk has room again by then.
+	if !m.disk.full && !m.disk.syncFailed && !(m.disk.wasFull && crm.CodeOf(err) == crm.CodeDiskFull) {
 		m.sim.fail("%s has halted: %w", m.name, err)
 	}
 	m.sim.startLater(m.node)
