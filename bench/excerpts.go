@@ -39,10 +39,7 @@ var (
 var excerpts = []excerpt{
 	{title: "Summary", file: "README.md", withPeers: true, quotes: []quote{
 		{"List at a branch, 80 ms from head office", opUserList + ", round trip 80ms", 1, durationFigure},
-		{"Record page at that branch", opUserPage + ", round trip 80ms", 1, durationFigure},
 		{"Save at that branch", opUserSave + ", round trip 80ms", 1, durationFigure},
-		{"Report at that branch", opUserReport + ", round trip 80ms", 1, durationFigure},
-		{"Read one record, in process", opPoint, 1, durationFigure},
 		{"Filtered, sorted list of 50 accounts", opListIndexed, 1, durationFigure},
 		{"Revenue report over 300,000 order lines", opRevenue, 1, durationFigure},
 		{"The same report, first run", opRevenueCold, 1, durationFigure},
