@@ -58,6 +58,9 @@ func (r *Replica) viewBoth(fn func(*store.JournalTx, *store.Tx) error) error {
 	})
 }
 
+// ViewFiles calls fn with the transactions that a Read would use, for checks of the overlay. fn must not write.
+func (r *Replica) ViewFiles(fn func(*store.JournalTx, *store.Tx) error) error { return r.viewBoth(fn) }
+
 // editJournal calls fn with a writable journal transaction and a read-only base transaction, and commits
 // if fn returns nil. If the journal is behind the base, it is rebased first.
 func (r *Replica) editJournal(fn func(*store.JournalTx, *store.Tx) error) error {

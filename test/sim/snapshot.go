@@ -48,9 +48,8 @@ func (b *branchNode) snapshot(final, check bool) error {
 		return nil // the base is empty or corrupt
 	}
 	s := &Snapshot{At: b.sim.scheduler.now, Disk: b.diskID, Final: final, Role: roleReplica}
-	journal, base := b.rep.Files()
-	err := journal.View(func(j *store.JournalTx) error {
-		return base.View(func(tx *store.Tx) (err error) {
+	err := b.disk.withoutCrash(func() error { // like any read, it first tries to update a journal that is behind
+		return b.rep.ViewFiles(func(j *store.JournalTx, tx *store.Tx) (err error) {
 			if s.Base, s.Tombstones, err = recordsIn(tx); err != nil {
 				return err
 			}
