@@ -9,7 +9,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
-	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/meter"
@@ -100,27 +99,20 @@ func (m *Master) Commit(ctx context.Context, req crm.Request) (crm.Receipt, erro
 
 // precheck rejects an invalid edit without a Raft round trip. Recently applied entries may not be
 // committed to the database yet, so a failed check is repeated once they are.
-//
-// On the leader it is also the edit's dry run, so it looks for duplicates as the real decision will. It needs no
-// crash marker, because an edit that kills the process here is not acknowledged and no node resends it.
 func (m *Master) precheck(ctx context.Context, req crm.Request) error {
-	if _, err := m.try(req, dedupe.Matcher{}); err == nil {
+	if _, err := m.Try(ctx, req); err == nil {
 		return nil
 	}
 	if err := m.raftNode.waitRev(ctx, m.raftNode.evaluated()); err != nil {
 		return err
 	}
-	_, err := m.try(req, dedupe.Matcher{})
+	_, err := m.Try(ctx, req)
 	return err
 }
 
 // Try evaluates an edit against the current state without changing anything. New records have no document
 // number yet. It returns the error of any rule that the edit violates.
-func (m *Master) Try(_ context.Context, req crm.Request) (crm.Decision, error) {
-	return m.try(req, nil)
-}
-
-func (m *Master) try(req crm.Request, matcher decide.Matcher) (dec crm.Decision, err error) {
+func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
 	err = m.raftNode.db().View(func(tx *store.Tx) error {
 		tx.ShareRecords()
 		head, err := tx.Rev()
@@ -137,7 +129,7 @@ func (m *Master) try(req crm.Request, matcher decide.Matcher) (dec crm.Decision,
 		if mut.Ops, err = derive.FillPrices(tx, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
 			return err
 		}
-		dec, err = decide.Decide(tx, mut, decide.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, AtMaster: true, Lineage: lineage, Business: rule.Business{}, Matcher: matcher})
+		dec, err = decide.Decide(tx, mut, decide.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, AtMaster: true, Lineage: lineage, Business: rule.Business{}})
 		if err != nil {
 			return err
 		}

@@ -103,12 +103,9 @@ func (l leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syn
 // submitNextEntry appends one Raft entry with as many mutations as it can hold, and leaves the rest in s.
 func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
 	now := l.m.nowMillis()
-	part, rest := *s, syncserver.Submission{}
-	if s.Node != l.m.node { // this master's own edits have had a dry run in Master.precheck
-		var err error
-		if part, rest, err = l.m.dryRunner.nextEntry(*s, now); err != nil {
-			return syncserver.Reply{}, err
-		}
+	part, rest, err := l.m.dryRunner.nextEntry(*s, now)
+	if err != nil {
+		return syncserver.Reply{}, err
 	}
 	results, index, err := l.m.raftNode.propose(ctx, PushOf(part, now))
 	if err != nil && len(results) == 0 {
