@@ -45,3 +45,13 @@ func TestPlacement_SharedTerritoryNeedsCompanyWideRole(t *testing.T) {
 	fx.assertAccepted(fx.editAs("manager", "patch", "account", "acme", fields{"name": "Acme Ltd"}))
 	fx.assertAccepted(fx.editAs("sales", "create", "contact", "ana", fields{"last_name": "Lopes", "account": link("acme")}))
 }
+
+func TestPlacement_CoversARecordThatTheSameEditDeletes(t *testing.T) {
+	fx := newFixture(t)
+	createAndDelete := func(territory string) crm.Outcome {
+		return fx.decide("manager@example.com", 0, fx.op("create", "account", territory, fields{"name": "New", "territory": territory}), fx.op("delete", "account", territory, nil))
+	}
+	fx.assertRefused(createAndDelete("shared"), "rejected forbidden", "into or out of the shared territory")
+	fx.assertRefused(createAndDelete("oslo"), "rejected forbidden", "")
+	fx.assertAccepted(createAndDelete("lisbon"))
+}

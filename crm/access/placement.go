@@ -25,8 +25,11 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 		a, id = Edit, before.ID
 	}
 	after, err := d.Record(e.ID, id)
-	if after == nil || err != nil || after.Deleted || s.level(a, e.ID) == All {
+	if after == nil || err != nil || s.level(a, e.ID) == All {
 		return nil, nil, err
+	}
+	if after.Deleted && (before != nil || after.Merged()) { // a new record counts even if the edit deletes it, because it can be restored
+		return nil, nil, nil
 	}
 	if changesSharing(e, before, after) {
 		return after, sharingDenial(e), nil
