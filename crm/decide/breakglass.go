@@ -9,8 +9,7 @@ import (
 // grantBreakGlass completes each break-glass grant that takes effect: it records where the grant is valid,
 // and raises an alert so that its use is reviewed.
 func grantBreakGlass(d *decider) {
-	for i, id := range d.writeOrder {
-		r := d.working[id]
+	for i, r := range d.written {
 		if r.Entity != crm.EntityBreakGlass || !crm.BreakGlassGranted(r) || crm.BreakGlassGranted(d.originals[i]) {
 			continue
 		}

@@ -65,8 +65,8 @@ func (dr *Draft) AtMaster() bool { return dr.d.env.AtMaster }
 // state is nil for a new record. The caller must not modify either.
 func (dr *Draft) Changes() iter.Seq2[*crm.Record, *crm.Record] {
 	return func(yield func(was, now *crm.Record) bool) {
-		for i, ref := range dr.d.writeOrder[:len(dr.d.writeOrder):len(dr.d.writeOrder)] {
-			if !yield(dr.d.originals[i], dr.d.working[ref]) {
+		for i, r := range dr.d.written {
+			if !yield(dr.d.originals[i], r) {
 				return
 			}
 		}
@@ -96,8 +96,8 @@ func (dr *Draft) withWrites(stored iter.Seq2[*crm.Record, error], matches func(*
 				return
 			}
 		}
-		for _, ref := range dr.d.writeOrder {
-			if r := dr.d.working[ref]; matches(r) && !yield(r, nil) {
+		for _, r := range dr.d.written {
+			if matches(r) && !yield(r, nil) {
 				return
 			}
 		}

@@ -77,8 +77,8 @@ func (d *decider) recordsByUniqueKey(e crm.EntityID, f *crm.Field) map[string][]
 		return out
 	}
 	out := map[string][]crm.RecordID{}
-	for _, ref := range d.writeOrder {
-		if r := d.working[ref]; r.Entity == e && !r.Deleted && !r.Value(f.ID).IsNull() {
+	for _, r := range d.written {
+		if r.Entity == e && !r.Deleted && !r.Value(f.ID).IsNull() {
 			key := f.EqualityKey(r.Value(f.ID))
 			out[key] = append(out[key], r.ID)
 		}

@@ -62,8 +62,8 @@ type decider struct {
 	stamp  crm.Stamp
 
 	working        map[crm.RecordRef]*crm.Record
-	writeOrder     []crm.RecordRef
-	originals      []*crm.Record // original state of each record in writeOrder, at the same index; nil for a new record
+	written        []*crm.Record // the working copies, in order of first write
+	originals      []*crm.Record // original state of each record in written, at the same index; nil for a new record
 	created        []crm.RecordRef
 	touched        []touchedField
 	nextSchema     *crm.Schema                               // the schema after the mutation; nil: unchanged
@@ -93,6 +93,13 @@ type touchedField struct {
 	record     crm.RecordRef
 	field      *crm.Field
 	liveTarget crm.RecordID // the link's target, if already known to be live
+}
+
+// touch schedules the checks of a field, if it has any.
+func (d *decider) touch(r *crm.Record, f *crm.Field) {
+	if f.Required || f.Unique || f.Kind == crm.Link {
+		d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
+	}
 }
 
 // A rejection aborts the decision: no part of the mutation is applied.
@@ -194,11 +201,8 @@ func (d *decider) run() error {
 
 func (d *decider) decision() crm.Decision {
 	dec := crm.Decision{Outcome: d.outcome, Numbers: d.numbers, Violation: d.violation}
-	for _, ref := range d.writeOrder {
-		dec.Writes = append(dec.Writes, d.working[ref])
-	}
 	d.placeReviews()
-	dec.Writes = append(dec.Writes, d.reviews...)
+	dec.Writes = append(d.written, d.reviews...)
 	dec.Outcome.Node, dec.Outcome.Seq, dec.Outcome.Rev = d.m.Node, d.m.Seq, d.env.Rev
 	dec.Outcome.Kind = max(dec.Outcome.Kind, crm.Accepted)
 	return dec
@@ -288,10 +292,15 @@ func (d *decider) edit(r *crm.Record) *crm.Record {
 		d.originals = append(d.originals, r)
 		r = r.Clone()
 		d.working[r.Ref()] = r
-		d.writeOrder = append(d.writeOrder, r.Ref())
+		d.written = append(d.written, r)
 	}
 	r.Stamp, r.Schema = d.stamp, d.Schema().Version
 	return r
+}
+
+// original returns the stored state of a record that has a working copy, or nil if the record is new.
+func (d *decider) original(r *crm.Record) *crm.Record {
+	return d.originals[slices.Index(d.written, d.working[r.Ref()])]
 }
 
 func (d *decider) applyOp(i int, op *crm.Op) error {
@@ -416,7 +425,6 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 	}
 	r := d.edit(&crm.Record{Entity: e.ID, ID: op.Record, Entered: d.env.Rev})
 	r.Cells = make([]crm.Cell, 0, len(op.Cells)+3) // room for the creation fields and a default
-	d.touched = slices.Grow(d.touched, len(op.Cells)+len(e.Fields))
 	d.originals[len(d.originals)-1] = nil
 	d.created = append(d.created, r.Ref())
 	d.reportRetiredEntity(0, e, r, op)
@@ -435,7 +443,7 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 		return err
 	}
 	for _, f := range e.Fields {
-		d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
+		d.touch(r, f)
 	}
 	if err := d.assignTerritory(e, r); err != nil {
 		return err

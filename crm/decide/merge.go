@@ -18,19 +18,22 @@ func (d *decider) assignAll(i int, e *crm.Entity, r *crm.Record, op *crm.Op) err
 		return d.mergeRecords(e, r, survivorID)
 	}
 	r = d.edit(r)
-	before := r.Clone()
 	if op.Kind == crm.OpTransition {
 		if len(op.Cells) != 2 || op.Cells[0].Field != op.Cells[1].Field {
 			return reject(crm.CodeInvalid, e.Name, "a transition needs the old and the new value of one field")
 		}
 		return d.assign(i, e, r, op, op.Cells[1])
 	}
+	var before *crm.Record
+	if op.Kind != crm.OpCreate {
+		before = r.Clone()
+	}
 	for _, c := range op.Cells {
 		if err := d.assign(i, e, r, op, c); err != nil {
 			return err
 		}
 	}
-	if op.Kind == crm.OpCreate {
+	if before == nil {
 		return nil
 	}
 	return d.relocate(e, before, r)
@@ -49,7 +52,7 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	if err := d.checkInput(e, f, op, in); err != nil {
 		return d.handleInvalidValue(i, r, f, op, in, err)
 	}
-	d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
+	d.touch(r, f)
 	d.reportRetiredField(i, e, r, f, op, in.Value)
 	cur := r.Cell(f.ID)
 	switch {
@@ -363,7 +366,7 @@ func (d *decider) restore(e *crm.Entity, r *crm.Record) error {
 func (d *decider) scheduleUniqueChecks(e *crm.Entity, r *crm.Record) {
 	for _, f := range e.Fields {
 		if f.Unique {
-			d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
+			d.touch(r, f)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // record's values, and any survivor values that the mutation replaced. See [crm.SurvivorByKey].
 func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Record) {
 	var keys []string
-	prior := d.originals[slices.Index(d.writeOrder, survivor.Ref())]
+	prior := d.original(survivor)
 	for _, f := range e.Fields {
 		if !f.Unique {
 			continue

@@ -168,7 +168,7 @@ func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) erro
 		c := *sourceCell
 		c.Stamp.Rev = d.env.Rev
 		survivor.SetCell(c)
-		d.touched = append(d.touched, touchedField{record: survivor.Ref(), field: f})
+		d.touch(survivor, f)
 	}
 	return nil
 }
@@ -208,7 +208,7 @@ func (d *decider) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
 // savePriorCells saves in the merge record the old state of the survivor's cells that the mutation
 // changed. That is the state before the mutation or, for a new survivor, before the merge.
 func (d *decider) savePriorCells(merge, before, survivor *crm.Record) {
-	if found := d.originals[slices.Index(d.writeOrder, survivor.Ref())]; found != nil {
+	if found := d.original(survivor); found != nil {
 		before = found
 	}
 	for _, c := range survivor.Cells {
@@ -256,7 +256,7 @@ func (d *decider) moveLinks(e *crm.Entity, merge, source, survivor *crm.Record, 
 }
 
 func (d *decider) checkMergeLimit(e *crm.Entity, sourceTitle string) error {
-	if len(d.writeOrder) <= crm.MaxMovedRecords {
+	if len(d.written) <= crm.MaxMovedRecords {
 		return nil
 	}
 	return reject(crm.CodeTooLarge, e.Name, "more than %d records belong to %s; merge the other one into it instead", crm.MaxMovedRecords, sourceTitle)

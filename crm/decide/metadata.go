@@ -18,8 +18,8 @@ type metaKey struct {
 // Metadata is never deleted, because existing records depend on it.
 func (d *decider) checkSchema() error {
 	var changed []*crm.Record
-	for _, ref := range d.writeOrder {
-		if r := d.working[ref]; r.Entity == crm.EntityEntity || r.Entity == crm.EntityField {
+	for _, r := range d.written {
+		if r.Entity == crm.EntityEntity || r.Entity == crm.EntityField {
 			changed = append(changed, r)
 		}
 	}

@@ -1,15 +1,11 @@
 package decide
 
-import (
-	"slices"
-
-	"github.com/tradepost-crm/tradepost/crm"
-)
+import "github.com/tradepost-crm/tradepost/crm"
 
 // mergeOptOuts gives survivor the strictest value of each field with the policy [crm.Strictest], whichever
 // value the author of the merge chose. Call it after fillSurvivor.
 func (d *decider) mergeOptOuts(e *crm.Entity, source, survivor *crm.Record) {
-	original := d.originals[slices.Index(d.writeOrder, survivor.Ref())]
+	original := d.original(survivor)
 	if original == nil {
 		original = survivor.Clone()
 	}

@@ -7,14 +7,14 @@ const maxReviewOpsBytes = crm.MaxEncodedRecord - 1<<18
 
 // checkSizes rejects a mutation that makes a record or a review item too large.
 func (d *decider) checkSizes() error {
-	for _, ref := range d.writeOrder {
-		if size := valueSize(d.working[ref]); size > crm.MaxRecord {
-			return reject(crm.CodeTooLarge, ref.ID.String(), "the record would hold %d bytes; the limit is %d", size, crm.MaxRecord)
+	for _, r := range d.written {
+		if size := valueSize(r); size > crm.MaxRecord {
+			return reject(crm.CodeTooLarge, r.ID.String(), "the record would hold %d bytes; the limit is %d", size, crm.MaxRecord)
 		}
 	}
-	for _, ref := range d.writeOrder {
-		if size := encodedSize(d.working[ref]); size > crm.MaxEncodedRecord {
-			return reject(crm.CodeTooLarge, ref.ID.String(), "the record would take %d bytes including its authors' names; the limit is %d: remove elements from its sets", size, crm.MaxEncodedRecord)
+	for _, r := range d.written {
+		if size := encodedSize(r); size > crm.MaxEncodedRecord {
+			return reject(crm.CodeTooLarge, r.ID.String(), "the record would take %d bytes including its authors' names; the limit is %d: remove elements from its sets", size, crm.MaxEncodedRecord)
 		}
 	}
 	for _, n := range d.reviews {

@@ -102,8 +102,8 @@ func (x *structureCheck) report(c Collision) error {
 // item for both.
 func (x *structureCheck) itemAbout(refs []string, invariant string) *crm.Record {
 	items := slices.Clone(x.reviews)
-	for _, ref := range x.writeOrder {
-		if r := x.working[ref]; r.Entity == crm.EntityReview && r.Cell(crm.ReviewMessage) != nil && r.Cell(crm.ReviewMessage).Stamp == x.stamp {
+	for _, r := range x.written {
+		if r.Entity == crm.EntityReview && r.Cell(crm.ReviewMessage) != nil && r.Cell(crm.ReviewMessage).Stamp == x.stamp {
 			items = append(items, r)
 		}
 	}

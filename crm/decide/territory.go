@@ -131,8 +131,8 @@ func (d *decider) moveAllUnderRoot(r *crm.Record) error {
 		}
 		d.moveChild(child, r)
 	}
-	for _, ref := range d.writeOrder {
-		if c := d.working[ref]; c.Root == r.ID && ref != r.Ref() {
+	for _, c := range d.written {
+		if c.Root == r.ID && c.Ref() != r.Ref() {
 			d.moveChild(c, r)
 		}
 	}

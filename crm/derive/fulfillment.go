@@ -22,6 +22,9 @@ var fulfillmentKinds = [...]fulfillmentKind{
 	{"invoice", []string{"draft", "issued"}, "invoiced", "invoice_status"},
 }
 
+// fulfillmentEntities are the entities whose changes can affect fulfillment.
+var fulfillmentEntities = []string{"order", "order_line", "shipment", "shipment_line", "invoice", "invoice_line"}
+
 // counts reports whether the document r counts toward the fulfilled quantities.
 func (f fulfillmentKind) counts(doc entity, r *crm.Record) bool {
 	return slices.Contains(f.activeStatuses, doc.value(r, "status").Str()) && !invariant.FullyCredited(doc.Entity, r)
@@ -31,7 +34,7 @@ func (f fulfillmentKind) counts(doc entity, r *crm.Record) bool {
 // quantity is kept until a shipment line refers to the order line.
 func updateFulfillment(d *decide.Draft) error {
 	line := entity{d.Schema().Entity("order_line")}
-	if !line.isChildOf("order") {
+	if !changesAny(d, fulfillmentEntities) || !line.isChildOf("order") {
 		return nil
 	}
 	for _, f := range fulfillmentKinds {
