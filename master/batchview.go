@@ -8,7 +8,7 @@ import (
 // maxBatchRecords limits the records that a batchView keeps.
 const maxBatchRecords = 256
 
-// A batchView is a crm.View for the decisions of one batch of mutations. It keeps the records that they have read
+// A batchView is a crm.View for consecutive decisions. It keeps the records that they have read
 // by ID, because most mutations of a batch link to the same few users, accounts and products.
 type batchView struct {
 	*store.Tx

@@ -151,6 +151,7 @@ func (run *dryRun) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) 
 
 // prepare loads the inputs, other than records, that the decisions depend on.
 func (r *dryRunner) prepare(tx *store.Tx, run *dryRun) (err error) {
+	tx.ShareRecords()
 	run.batchView, run.written = newBatchView(tx), map[crm.RecordRef]*crm.Record{}
 	if run.rev, err = tx.Rev(); err != nil {
 		return err

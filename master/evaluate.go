@@ -34,8 +34,10 @@ func (f *FSM) evaluate(index uint64, entry []byte) (ApplyResult, error) {
 		return ApplyResult{}, f.compareState(index, s)
 	}
 	f.entriesSinceCheckpoint.Add(1)
-	f.view = newBatchView(f.tx)
-	defer func() { f.view = nil }()
+	if _, push := e.(PushEntry); !push || f.view == nil { // other entries write records without the view
+		f.view = newBatchView(f.tx)
+	}
+	f.view.Tx = f.tx
 	return f.evaluateEntry(e)
 }
 
@@ -191,9 +193,6 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 	}
 	f.rev = env.Rev
 	n.LastSeq, n.LastHash, n.LastHLC = m.Seq, m.chainHash, env.HLC
-	if err := f.tx.SetNode(*n); err != nil {
-		return MutationResult{}, err
-	}
 	if observe := f.cfg.Observe.Outcome; observe != nil {
 		observe(dec.Outcome, time.UnixMilli(e.ReceivedMillis))
 	}

@@ -86,7 +86,7 @@ type FSM struct {
 
 	mu                   sync.Mutex // protects the fields below; held while evaluating and committing
 	tx                   *store.Tx  // the open write transaction; nil if everything is committed
-	view                 *batchView // of tx, while an entry is evaluated
+	view                 *batchView // of tx; keeps its records from one push to the next
 	uncommittedMutations int        // mutations evaluated in tx
 	lastEvaluated        position   // position of the last entry evaluated
 	rev                  crm.Rev    // revision of the last decision evaluated
@@ -300,7 +300,7 @@ func (f *FSM) load() error {
 	if err != nil {
 		return fmt.Errorf("read the applied position: %w", err)
 	}
-	f.directory = nil
+	f.directory, f.view = nil, nil
 	f.publish()
 	return nil
 }
