@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"time"
 )
 
 const opConsensus = "committed write of an activity of 250 B through 3 masters, loopback TCP with TLS, raft-wal"
@@ -41,6 +42,10 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 		engines = append(engines, engine{etcd, peer.put})
 		b.note("etcd %s runs as three processes, and its Go client sends puts of 250 B to the leader over gRPC. The masters run in the benchmark's process and are called directly.", peer.version)
 	}
+	// Each round must include the cost of checkpoints, which begin about once a second.
+	defer func(d time.Duration) { b.roundDuration = d }(b.roundDuration)
+	b.roundDuration *= 4
+	b.note("rounds in this section last %s", formatDuration(b.roundDuration))
 	for _, clients := range []int{1, 16, 64} {
 		var want budget
 		if clients == 64 {
