@@ -288,6 +288,7 @@ func (c *committer) submit(ctx context.Context, b *batch) {
 	defer cancel()
 	for {
 		changed := c.m.raftNode.leaderChanged()
+		c.m.raftNode.fsm.requestImmediateCommit() // now, so that the commit overlaps with the delivery of the outcomes
 		r, err := upstream{c.m}.Submit(ctx, b.submission)
 		maybeLogged = maybeLogged || errors.Is(err, errUnknownOutcome)
 		if err == nil {
