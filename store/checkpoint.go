@@ -62,9 +62,7 @@ func (f *file) Checkpoint() error {
 
 // afterCheckpoint waits for the background checkpoint, and then calls do with f.writerMu held and no frozen buffer.
 func (f *file) afterCheckpoint(do func() error) error {
-	if ended := f.wal.current.Load().checkpointEnded; ended != nil {
-		<-ended
-	}
+	f.wal.current.Load().background.wait()
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
 	if err := f.ensureWritable("checkpoint"); err != nil || f.bolt == nil || f.opts.ReadOnly {
@@ -89,7 +87,7 @@ func (w *wal) checkpointAll(salt uint64) error {
 	s := w.freeze()
 	writeErr := w.f.writeErr
 	w.f.writeErr = errSyncInterrupted // if a Disk hook panics, the file's salt is unknown and the segments must stay
-	err := w.f.writeCheckpoint(s.frozen, logPosition{salt, s.commit})
+	err := w.f.writeCheckpoint(s.frozen, logPosition{salt, s.commit}, nil)
 	if w.f.writeErr = writeErr; w.settle(err) != nil {
 		return err
 	}
@@ -118,23 +116,24 @@ func (w *wal) beginCheckpoint() {
 	w.rewind()
 	pos := logPosition{w.salt, s.commit}
 	if w.f.opts.Disk != nil { // hooks run in the goroutine of the operation
-		_ = w.settle(w.f.writeCheckpoint(s.frozen, pos))
+		_ = w.settle(w.f.writeCheckpoint(s.frozen, pos, nil))
 		return
 	}
-	result, ended, next := make(chan error, 1), make(chan struct{}), *s
-	w.running, next.checkpointEnded = result, ended
+	result, next := make(chan error, 1), *s
+	c := &backgroundCheckpoint{wal: w, awaited: make(chan struct{}), ended: make(chan struct{})}
+	w.running, next.background = result, c
 	w.current.Store(&next)
 	go func() {
-		defer close(ended)
-		result <- w.f.writeCheckpoint(s.frozen, pos)
+		defer close(c.ended)
+		result <- w.f.writeCheckpoint(s.frozen, pos, c.pace)
 	}()
 }
 
 // Throttle waits for the background checkpoint if the next one is already due. Bulk writers call it between
 // transactions, with none open. The log then never gets so far ahead that all commits must wait.
 func (j *Journal) Throttle() {
-	if s := j.wal.current.Load(); s.checkpointEnded != nil && s.activeBytes >= j.wal.checkpointBytes() {
-		<-s.checkpointEnded
+	if s := j.wal.current.Load(); s.activeBytes >= j.wal.checkpointBytes() {
+		s.background.wait()
 	}
 }
 
@@ -144,6 +143,7 @@ func (w *wal) collect() error {
 	if w.running == nil {
 		return nil
 	}
+	w.current.Load().background.wait()
 	err := <-w.running
 	w.running = nil
 	return w.settle(err)
@@ -158,7 +158,7 @@ func (w *wal) finishCheckpoint() error {
 	if !s.hasFrozen {
 		return nil
 	}
-	return w.settle(w.f.writeCheckpoint(s.frozen, logPosition{w.salt, s.frozenCommit}))
+	return w.settle(w.f.writeCheckpoint(s.frozen, logPosition{w.salt, s.frozenCommit}, nil))
 }
 
 // errCheckpointUnsynced marks a checkpoint that is visible in bbolt but may not be durable.
@@ -180,13 +180,13 @@ func (w *wal) settle(err error) error {
 }
 
 // writeCheckpoint writes b to bbolt, and then pos. It may run without f.writerMu: whoever closes or replaces
-// f.bolt collects the checkpoint first.
+// f.bolt collects the checkpoint first. If pace is not nil, it is called with the bytes of each batch of rows.
 //
 // It uses several transactions, because edits wait for the disk while it syncs one. Until the last, the buffer
 // hides the partial result from readers, and after a crash the log does: applying writes twice has the same result.
-func (f *file) writeCheckpoint(b buffer, pos logPosition) error {
+func (f *file) writeCheckpoint(b buffer, pos logPosition, pace func(written int)) error {
 	return f.opts.Disk.runWithHooks(DiskCheckpoint, f.path, func() error {
-		w := checkpointWriter{f: f, maxPages: max(minCheckpointPages, int64(cmp.Or(f.opts.CheckpointBytes, DefaultCheckpointBytes))/logBytesPerPage)}
+		w := checkpointWriter{f: f, pace: pace, maxPages: max(minCheckpointPages, int64(cmp.Or(f.opts.CheckpointBytes, DefaultCheckpointBytes))/logBytesPerPage)}
 		defer w.rollback()
 		err := f.recoverCorruption(func() error { return w.write(b, pos) })
 		if err != nil && w.tx != nil && f.commitVisible(w.id) {
@@ -205,6 +205,7 @@ const (
 // A checkpointWriter holds the current transaction of a checkpoint.
 type checkpointWriter struct {
 	f        *file
+	pace     func(written int)
 	maxPages int64
 	tx       *bolt.Tx // nil between transactions
 	id       int      // of tx
@@ -262,8 +263,12 @@ func (w *checkpointWriter) writeBatch(path bucketPath, writes []item) (err error
 	if err := writeSorted(dst, isPacked(path.top), slices.Values(writes)); err != nil {
 		return err
 	}
+	size := 0
 	for _, it := range writes {
-		w.written += len(it.key) + len(it.value)
+		size += len(it.key) + len(it.value)
+	}
+	if w.written += size; w.pace != nil {
+		w.pace(size)
 	}
 	if stats := w.tx.Stats(); stats.GetNodeCount()+int64(w.written/os.Getpagesize()) < w.maxPages {
 		return nil

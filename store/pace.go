@@ -27,6 +27,55 @@ func (y *yielder) yieldEvery(calls int) {
 	}
 }
 
+// A backgroundCheckpoint is a checkpoint that runs while commits continue.
+type backgroundCheckpoint struct {
+	wal       *wal
+	awaited   chan struct{} // closed when a goroutine waits for the checkpoint
+	awaitOnce sync.Once
+	ended     chan struct{}
+
+	// Owned by the checkpoint's goroutine:
+	written    int64 // bytes of keys and values
+	logBytes   int64 // size of the active segment at the last pause
+	idlePauses int   // pauses since that size changed
+}
+
+const (
+	checkpointPause = time.Millisecond
+	// maxIdlePauses is the number of pauses without a commit after which a checkpoint runs at full speed.
+	maxIdlePauses = 20
+)
+
+// pace spreads the checkpoint over the time until the next one, like PostgreSQL's checkpoint_completion_target. It
+// pauses if the checkpoint is ahead of a schedule that ends when the active segment is three quarters full. The
+// checkpoint then uses the time in which commits wait for the disk or the network, instead of delaying them.
+func (c *backgroundCheckpoint) pace(written int) {
+	c.written += int64(written)
+	if logBytes := c.wal.current.Load().activeBytes; logBytes != c.logBytes {
+		c.logBytes, c.idlePauses = logBytes, 0
+	}
+	if !shouldPause(c.written, c.logBytes, c.idlePauses) {
+		return
+	}
+	c.idlePauses++
+	select {
+	case <-time.After(checkpointPause):
+	case <-c.awaited:
+	}
+}
+
+func shouldPause(written, logBytes int64, idlePauses int) bool {
+	return 3*written > 4*logBytes && idlePauses < maxIdlePauses
+}
+
+// wait ends the pauses of the checkpoint and waits for it. c may be nil.
+func (c *backgroundCheckpoint) wait() {
+	if c != nil {
+		c.awaitOnce.Do(func() { close(c.awaited) })
+		<-c.ended
+	}
+}
+
 // writebackEvery is the interval between the syncs that accompany a long commit.
 const writebackEvery = 2 * time.Millisecond
 

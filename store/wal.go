@@ -34,13 +34,13 @@ type wal struct {
 
 // A snapshot is the committed state that bbolt may not have yet. It is immutable.
 type snapshot struct {
-	active, frozen  buffer
-	commit          int             // number of the last commit
-	hasFrozen       bool            // a checkpoint is running or has failed
-	frozenCommit    int             // number of the last commit in frozen
-	activeBytes     int64           // size of the records of active
-	checkpointEnded <-chan struct{} // closed when the background checkpoint of frozen has ended; may be nil
-	epoch           int             // incremented before any write of the active buffer reaches bbolt
+	active, frozen buffer
+	commit         int                   // number of the last commit
+	hasFrozen      bool                  // a checkpoint is running or has failed
+	frozenCommit   int                   // number of the last commit in frozen
+	activeBytes    int64                 // size of the records of active
+	background     *backgroundCheckpoint // the checkpoint of frozen; may be nil
+	epoch          int                   // incremented before any write of the active buffer reaches bbolt
 }
 
 // LogPaths returns the paths of the write-ahead log of the file at path. They exist from the first commit
