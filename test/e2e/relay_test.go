@@ -105,10 +105,15 @@ func TestRelay_ServesNearbyBranch(t *testing.T) {
 	must(t, relay.Stop())
 	relay.args = append(relay.args, "--relay")
 	must(t, relay.Start())
+	must(t, relay.AwaitReady(ctx))
 	must(t, Await(ctx, "the relay's record", func() (bool, error) {
 		nodes, err := b.client.Nodes(ctx)
 		return slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Sync == relay.syncAddr }), err
 	}))
+	// A relay refuses a branch until its own base has that record too, and the branch then uses the master for minutes.
+	client, err := relay.Client()
+	must(t, err)
+	must(t, awaitRev(ctx, client, headOf(ctx, t, &Cluster{Masters: c.Masters})))
 	far.Reset()
 	awaitUpstream(ctx, t, b.process, relay.syncAddr)
 	b.awaitEdits(ctx, t, 20)
@@ -133,7 +138,7 @@ func TestRelay_ServesNearbyBranch(t *testing.T) {
 	// is cut during the restart, so that the result does not depend on which node responds first on a busy
 	// machine. The relay must catch up first: if it were behind the branch, the branch would wait for the WAN.
 	must(t, b.process.Stop())
-	client, err := relay.Client()
+	client, err = relay.Client()
 	must(t, err)
 	must(t, awaitRev(ctx, client, headOf(ctx, t, &Cluster{Masters: c.Masters})))
 	must(t, far.SetFaults(cutLink))
