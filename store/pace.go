@@ -54,7 +54,7 @@ func (c *backgroundCheckpoint) pace(written int) {
 	if logBytes := c.wal.current.Load().activeBytes; logBytes != c.logBytes {
 		c.logBytes, c.idlePauses = logBytes, 0
 	}
-	if !shouldPause(c.written, c.logBytes, c.idlePauses) {
+	if ahead := 3*c.written > 4*c.logBytes; !ahead || c.idlePauses == maxIdlePauses {
 		return
 	}
 	c.idlePauses++
@@ -62,10 +62,6 @@ func (c *backgroundCheckpoint) pace(written int) {
 	case <-time.After(checkpointPause):
 	case <-c.awaited:
 	}
-}
-
-func shouldPause(written, logBytes int64, idlePauses int) bool {
-	return 3*written > 4*logBytes && idlePauses < maxIdlePauses
 }
 
 // wait ends the pauses of the checkpoint and waits for it. c may be nil.
