@@ -80,6 +80,23 @@ func TestCluster_FollowerCommitsItsOwnEdits(t *testing.T) {
 	})
 }
 
+func TestCluster_FollowersDoNotWaitForTheCommitTimeout(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
+		for range 5 {
+			rev := r.commit(r.leader(), createAccount(newID(), "Fjord AS", "north"))
+			committedAt := time.Now()
+			for _, m := range r.masters {
+				if err := m.raftNode.waitRev(t.Context(), rev); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if took, limit := time.Since(committedAt), presetTimings[presetSingleRegion].commit*2/3; took > limit {
+				t.Errorf("the followers applied the edit after %v, want at most %v", took, limit)
+			}
+		}
+	})
+}
+
 func TestCluster_FailoverAppliesEachEditOnce(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		b := r.branch("warsaw", "Warsaw")

@@ -120,6 +120,7 @@ type raftNode struct {
 	watch           *watchdog
 	leaderObserver  *raft.Observer
 	leaderEvents    chan raft.Observation
+	committedEdits  chan uint64 // holds the index of the last entry with edits; see commitNoticeLoop
 
 	closing     chan struct{}
 	closeOnce   sync.Once
@@ -222,7 +223,7 @@ func openRaftNode(cfg raftNodeConfig) (*raftNode, error) {
 		return nil, err
 	}
 	l := &raftNode{cfg: cfg, closing: make(chan struct{}), leaderChangedCh: make(chan struct{}), opened: make(chan struct{}), leaderEvents: make(chan raft.Observation, 16),
-		membershipSem: semaphore.NewWeighted(allPermits)}
+		committedEdits: make(chan uint64, 1), membershipSem: semaphore.NewWeighted(allPermits)}
 	if err := l.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open Raft node: %w", l.withAdvice(err)), l.close())
 	}
@@ -319,6 +320,7 @@ func (l *raftNode) run(ctx context.Context) error {
 	wg.Go(func() { l.fsm.commitLoop(ctx) })
 	wg.Go(func() { l.watchLeader(ctx) })
 	wg.Go(func() { l.compareLoop(ctx) })
+	wg.Go(func() { l.commitNoticeLoop(ctx) })
 	wg.Go(func() { l.watchRemovals(ctx) })
 	wg.Wait()
 	return nil

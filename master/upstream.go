@@ -111,6 +111,7 @@ func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submis
 	if err != nil && len(results) == 0 {
 		return syncserver.Reply{}, err
 	}
+	l.m.raftNode.scheduleCommitNotice(index)
 	*s = rest
 	return ReplyOf(part, index, results), nil
 }
