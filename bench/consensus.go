@@ -4,13 +4,19 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/master"
 )
 
-const opConsensus = "committed write of an activity of 250 B through 3 masters, loopback TCP with TLS, raft-wal"
+const (
+	opConsensus = "committed write of an activity of 250 B through 3 masters, loopback TCP with TLS, raft-wal"
+	opFollower  = "committed write at a follower, back to back"
+)
 
 // consensus measures the time until the masters have committed an edit.
-var consensus = section{name: "consensus", title: "Three masters", operations: []string{opConsensus}, measure: (*bench).measureConsensus}
+var consensus = section{name: "consensus", title: "Three masters", operations: []string{opConsensus, opFollower}, measure: (*bench).measureConsensus}
 
 func (b *bench) measureConsensus(ctx context.Context) (err error) {
 	dir, err := b.subdir("consensus")
@@ -29,10 +35,11 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 	if _, err := fill(ctx, leader, smallData().linkTargets(true)); err != nil {
 		return err
 	}
-	engines := []engine{{ours, func(ctx context.Context, _ int) error {
-		_, err := commit(ctx, leader, newActivity(1+rand.IntN(bigAccounts), activityBody))
+	follower := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.Master() != leader })].Master()
+	if err := b.compareAndReport(ctx, opFollower, 1, nil, activityWriter(follower)); err != nil {
 		return err
-	}}}
+	}
+	engines := []engine{activityWriter(leader)}
 	peer, err := startEtcd(ctx, dir)
 	if err := b.skipIfMissing(err, etcd, "etcd from conda-forge or etcd-server from Debian"); err != nil {
 		return err
@@ -56,6 +63,13 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+func activityWriter(m *master.Master) engine {
+	return engine{ours, func(ctx context.Context, _ int) error {
+		_, err := commit(ctx, m, newActivity(1+rand.IntN(bigAccounts), activityBody))
+		return err
+	}}
 }
 
 // smallData returns a small data set with just enough records for activities to link to.
