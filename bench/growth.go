@@ -57,7 +57,12 @@ func (b *bench) measureGrowth(ctx context.Context) (err error) {
 		}
 		branches = append(branches, s)
 	}
-	b.note("times are p50 for one client, with the sizes taking turns. The ratio is the cost relative to the smallest size.")
+	for _, s := range branches {
+		if err := s.read(ctx, s.readAllContacts); err != nil {
+			return err
+		}
+	}
+	b.note("times are p50 for one client, with the sizes taking turns, after every contact has been read once. The ratio is the cost relative to the smallest size.")
 	for _, op := range []struct {
 		name      string
 		perRecord bool
@@ -140,6 +145,17 @@ func (b *bench) startSizedBranch(ctx context.Context, c *cluster, records int) (
 		return nil, err
 	}
 	return s, os.RemoveAll(c.members[0].settings.Dir)
+}
+
+// readAllContacts loads the contacts into the page cache. The short warm-up of a comparison does that only for the
+// smallest size.
+func (s *sizedBranch) readAllContacts(r *store.Reader) error {
+	for n := range s.size.contacts {
+		if _, err := r.Record(catalog.Contact, recordID(catalog.Contact, 1+n)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // listAccounts lists the first accounts of a territory by name. From 50,000 records on, every territory has
