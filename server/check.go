@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -134,7 +135,8 @@ func checkReplicaFiles(ctx context.Context, id datadir.Identity, base, journal, 
 		return nil, err
 	}
 	defer j.Close()
-	for _, path := range []string{base, journal} {
+	segments := store.LogPaths(journal) // only a crash leaves them
+	for _, path := range slices.DeleteFunc(append(segments[:], base, journal), datadir.Missing) {
 		if err := copyFile(path, filepath.Join(workDir, filepath.Base(path))); err != nil {
 			return nil, fmt.Errorf("check: copy %s: %w", path, err)
 		}

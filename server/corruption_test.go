@@ -6,7 +6,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
@@ -14,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // corruptAccount flips a bit in the first account in a stopped node's database.
@@ -93,6 +96,27 @@ func testPairCorruption(t *testing.T) {
 	if crm.CodeOf(err) != "quarantined" {
 		t.Errorf("restart on the corrupt files: got %v, want quarantined", err)
 	}
+}
+
+// A killed replica leaves its latest edits in the journal's write-ahead log.
+func TestCheckDir_AfterACrash(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		_, replica := newPair(t)
+		replica.stop()
+		j, err := store.OpenJournal(filepath.Join(replica.settings.Dir, "journal.db"), store.Options{})
+		must(t, err)
+		must(t, j.Update(func(tx *store.JournalTx) error { return tx.SetMeta("test", []byte("only in the log")) }))
+		dir := cloneDir(t, replica.settings.Dir)
+		must(t, j.Close())
+		if findings, err := CheckDir(t.Context(), dir, t.TempDir()); err != nil || len(findings) > 0 {
+			t.Errorf("CheckDir = %v, %v, want no findings", findings, err)
+		}
+		must(t, os.Remove(filepath.Join(dir, "journal.db.wal1")))
+		_, err = CheckDir(t.Context(), dir, t.TempDir())
+		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeCorrupt || !strings.HasPrefix(e.Message, "journal.db.wal1 is missing") {
+			t.Errorf("without a segment of the log: got %v, want a message that names it", err)
+		}
+	})
 }
 
 // Findings identify the affected digest bucket.

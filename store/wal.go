@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // DefaultCheckpointBytes is the default of Options.CheckpointBytes.
@@ -94,7 +96,8 @@ func (w *wal) replay(d *draft, pos logPosition) (last int, err error) {
 	for _, path := range LogPaths(w.f.path) {
 		segment, err := w.readDurably(path)
 		if errors.Is(err, os.ErrNotExist) {
-			return 0, w.f.corruptError("write-ahead log", fmt.Errorf("%s is missing; it holds the latest edits and must be copied together with this file", filepath.Base(path)))
+			return 0, &crm.Error{Code: crm.CodeCorrupt, Op: "read write-ahead log", Item: w.f.path, Message: filepath.Base(path) +
+				" is missing; it holds the latest edits, so copy it from the original directory; if it is lost, this file is unusable: " + w.f.kind.remedy()}
 		}
 		if err != nil {
 			return 0, err
