@@ -316,6 +316,7 @@ func (sim *simulation) backup(words []string) error {
 		if m == nil || !m.up {
 			return
 		}
+		syncWillFail := m.disk.failSyncFile != ""
 		err := m.fsm.ViewCopy(func(tx *store.Tx) error {
 			f, err := os.Create(filepath.Join(sim.dir, "backup.db"))
 			if err != nil {
@@ -326,6 +327,10 @@ func (sim *simulation) backup(words []string) error {
 			}
 			return f.Close()
 		})
+		if syncWillFail && crm.CodeOf(err) == crm.CodeUnavailable {
+			m.tracef("backup failed: the checkpoint before it was not synced")
+			return
+		}
 		if err != nil {
 			sim.fail("back up %s: %w", m.name, err)
 		}
