@@ -100,6 +100,10 @@ func TestTail_TheJournalShrinksAgain(t *testing.T) {
 		for i := range 1000 {
 			b.commit(account(fmt.Sprint("offline ", i), text(accTerritory, "north"), text(accDescription, strings.Repeat("x", 32<<10))))
 		}
+		journal, _ := b.Files()
+		if err := journal.Checkpoint(); err != nil { // the size of the file omits the write-ahead log
+			t.Fatal(err)
+		}
 		full := size()
 		m.heal()
 		time.Sleep(5 * time.Minute)
