@@ -109,6 +109,8 @@ func TestUsageErrors(t *testing.T) {
 		{"join x --role clerk", "--role"},
 		{"serve --dir /does/not/exist", "no node in this directory"},
 		{"node check --dir /does/not/exist", "no node in this directory"},
+		{"schema field update account rating --required", "update: no such command"},
+		{"report order --mesure count", "--mesure: no such flag"},
 		{"wan cut", "SITE: missing required argument"},
 	} {
 		r := tradepost(t, d, "", strings.Fields(c.args)...)

@@ -235,20 +235,28 @@ func CommandGroup(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command
 		if len(args) == 0 {
 			return cmd.Help()
 		}
-		var names []string
-		for _, child := range cmd.Commands() {
-			if !child.Hidden {
-				names = append(names, child.Name())
-			}
-		}
-		return UsageError(args[0], "no such command%s", query.Suggest(args[0], names))
+		return unknownCommandError(cmd, args[0])
 	}
 	cmd.AddCommand(children...)
 	return cmd
 }
 
+func unknownCommandError(group *cobra.Command, name string) error {
+	var names []string
+	for _, child := range group.Commands() {
+		if !child.Hidden {
+			names = append(names, child.Name())
+		}
+	}
+	return UsageError(name, "no such command%s", query.Suggest(name, names))
+}
+
 // flagError turns a flag parsing error into a usage error. For an unknown flag it suggests a similar one.
 func flagError(cmd *cobra.Command, err error) error {
+	_, runnable := cmd.Annotations[RunnableGroupAnnotation]
+	if args := cmd.Flags().Args(); len(args) > 0 && cmd.HasSubCommands() && !runnable {
+		return unknownCommandError(cmd, args[0]) // the flag may belong to the command that was meant
+	}
 	if unknown, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {
 		var names []string
 		add := func(f *pflag.Flag) { names = append(names, "--"+f.Name) }
