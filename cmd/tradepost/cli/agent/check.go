@@ -53,7 +53,8 @@ of any kind other than "encryption", replace it.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		findings, err := runConsistencyChecks(cmd.Context(), c, dir)
 		if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt {
-			findings, err = append(findings, api.Finding{Kind: "file", Item: e.Item, Message: e.Message}), nil
+			detail := crm.Error{Op: e.Op, Message: e.Message, Err: e.Err}
+			findings, err = append(findings, api.Finding{Kind: "file", Item: e.Item, Message: detail.Error()}), nil
 		}
 		if err != nil {
 			return err
@@ -68,7 +69,7 @@ of any kind other than "encryption", replace it.`,
 		if detailed {
 			return cli.NeedsReviewIf(true)
 		}
-		return &crm.Error{Code: crm.CodeCorrupt, Op: "check", Message: fmt.Sprintf("found %d problems; copy the data directory before you try to repair it", len(findings))}
+		return &crm.Error{Code: crm.CodeCorrupt, Op: "check", Message: "found " + cli.FormatCount(len(findings), "problem") + "; copy the data directory before you try to repair it"}
 	}
 	return cmd
 }
