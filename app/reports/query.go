@@ -73,7 +73,6 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 		dst = appendRow(dst, row, groups, enc)
 	}
 	dst = appendRow(append(dst, `],"totals":`...), result.Totals, groups, enc)
-	dst = strconv.AppendInt(append(dst, `,"scanned":`...), int64(result.Scanned), 10)
 	dst = strconv.AppendInt(append(dst, `,"mixed":`...), int64(result.MixedCurrencies), 10)
 	if result.Omitted > 0 {
 		dst = strconv.AppendInt(append(dst, `,"omitted":`...), int64(result.Omitted), 10)

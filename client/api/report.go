@@ -48,7 +48,6 @@ type ReportResult struct {
 	Columns        []ReportColumn      `json:"columns"`
 	Rows           [][]json.RawMessage `json:"rows"`
 	Totals         []json.RawMessage   `json:"totals"`                    // one per column; null for the columns that the report groups by
-	Scanned        int                 `json:"scanned"`                   // number of records scanned
 	Mixed          int                 `json:"mixed"`                     // records excluded because their amounts are in different currencies
 	Omitted        int                 `json:"omitted,omitempty"`         // rows beyond the server's maximum when no limit was given; the totals include them
 	Filter         string              `json:"filter,omitempty"`          // the effective filter, including the period

@@ -22,7 +22,7 @@ type Result struct {
 	Rows            [][]crm.Value
 	Totals          []crm.Value // by column, over all groups regardless of Limit; Null for group columns and mixed currencies
 	Omitted         int         // rows beyond Limit
-	Scanned         int         // live records scanned, before filtering
+	Scanned         int         // live records scanned, before filtering; it can depend on hidden records, so never show it to the caller
 	MixedCurrencies int         // matching records excluded because they have amounts in several currencies
 	Unrated         []Unrated   // matching records excluded because no exchange rate was found, by currency
 

@@ -183,7 +183,7 @@ func TestList(t *testing.T) {
 		{name: "search unknown entity", method: "GET", path: "/api/v1/search?q=a&entity=zebra", status: 404, code: "unknown_entity"},
 		{name: "search limit", method: "GET", path: "/api/v1/search?q=a&limit=5000", status: 400, code: "invalid"},
 		{name: "report", method: "GET", path: "/api/v1/reports?entity=account&group=owner.name&measure=count,sum(number_of_employees)+as+staff", status: 200,
-			want: []string{`{"columns":[{"name":"owner.name","kind":"text"},{"name":"count","kind":"integer"},{"name":"staff","kind":"integer"}]`, `"rows":[["Ana Reis",7,21]]`, `"totals":[null,7,21]`, `"scanned":7,"mixed":0}`}},
+			want: []string{`{"columns":[{"name":"owner.name","kind":"text"},{"name":"count","kind":"integer"},{"name":"staff","kind":"integer"}]`, `"rows":[["Ana Reis",7,21]]`, `"totals":[null,7,21],"mixed":0}`}},
 		{name: "report by month", method: "GET", path: "/api/v1/reports?entity=account&group=created_at:month", status: 200, want: []string{`"bucket":"month"`, `"rows":[["2026-11-01",7]]`}},
 		{name: "report without entity", method: "GET", path: "/api/v1/reports", status: 400, code: "invalid"},
 		{name: "report with bad expand", method: "GET", path: "/api/v1/reports?entity=account&expand=owner", status: 400, code: "invalid"},

@@ -18,7 +18,7 @@ const schema = { entities: [{ name: "opportunity", fields }] } as unknown as Sch
 function shape(group: string, measure: string, rows: ReportResult["rows"], currency?: string): Shape {
   const columns = (rows[0] ?? []).map((): ReportColumn => ({ name: "", kind: "text" }));
   const query = { entity: "opportunity", group, measure, currency };
-  return shapeOf(schema, query, { columns, rows, totals: [], mixed: 0, scanned: 0 }) as Shape;
+  return shapeOf(schema, query, { columns, rows, totals: [], mixed: 0 }) as Shape;
 }
 
 test("a row in one currency drills down to the records in that currency", () => {
