@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"fmt"
 	"net/url"
 	"testing"
 )
@@ -13,7 +12,7 @@ func TestReport_DoesNotConfirmAHiddenName(t *testing.T) {
 		m := newRBACServer(t)
 		m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 		m.create(t, "system", "user", `{"name":"Ana","email":"ana@example.com","roles":["sales"],"site":"lisbon"}`)
-		m.create(t, "system", "account", fmt.Sprintf(`{"name":%q,"territory":"osl"}`, hiddenName))
+		m.create(t, "system", "account", `{"name":%q,"territory":"osl"}`, hiddenName)
 		m.create(t, ana, "account", `{"name":"Acme"}`)
 		return m.do(t, ana, "GET", "/api/v1/reports?entity=account&measure=count&filter="+url.QueryEscape(`name == "Secret"`), "", 200)
 	}
