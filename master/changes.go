@@ -1,7 +1,9 @@
 package master
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -31,30 +33,28 @@ func (m *Master) changeLoop(ctx context.Context) error {
 	}
 }
 
-// changesAfter returns the changes after revision since, and the latest revision. It stops collecting
-// changes once there are more than a subscriber can buffer.
+// changesAfter returns the changes after revision since in revision order, and the latest revision. It stops
+// collecting changes once there are more than a subscriber can buffer.
 func (m *Master) changesAfter(since crm.Rev) (list []crm.Change, head crm.Rev, err error) {
 	err = m.raftNode.db().View(func(tx *store.Tx) error {
 		if head, err = tx.Rev(); err != nil || head == since {
 			return err
 		}
-		for t := range tx.Territories() {
-			for e, err := range tx.Feed(t, since) {
-				if err != nil {
-					return err
-				}
-				if e.MovedOut || len(list) > store.MaxUnreadChanges {
-					continue
-				}
-				change, err := m.changeOf(tx, e)
-				if err != nil {
-					return err
-				}
+		for e, err := range tx.ChangesAfter(since) {
+			if err != nil {
+				return err
+			}
+			change, err := m.changeOf(tx, e)
+			if err != nil {
+				return err
+			}
+			if len(list) <= store.MaxUnreadChanges {
 				list = append(list, change)
 			}
 		}
 		return nil
 	})
+	slices.SortStableFunc(list, func(a, b crm.Change) int { return cmp.Compare(a.Rev, b.Rev) })
 	return list, head, err
 }
 

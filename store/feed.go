@@ -36,18 +36,42 @@ func (tx *Tx) Feed(t crm.TerritoryID, since crm.Rev) iter.Seq2[FeedEntry, error]
 			if at < 0 {
 				return
 			}
-			key := cursors[at].key
-			if len(key) != feedKeySize {
-				yield(FeedEntry{}, tx.f.corruptError("feed", errors.New("bad key")))
-				return
-			}
-			k := recordKeyAt(key)
-			if !yield(FeedEntry{crm.Rev(binary.BigEndian.Uint64(key[4:])), k.Entity, k.ID, feedSpaces[at] == spaceMovedOut, feedSpaces[at] == spaceTombstoneFeed}, nil) {
+			if entry, err := tx.feedEntry(feedSpaces[at], cursors[at].key); !yield(entry, err) || err != nil {
 				return
 			}
 			cursors[at].next()
 		}
 	}
+}
+
+// ChangesAfter yields the live records and tombstones of all territories that last changed after revision since, in no
+// particular order. Each territory without changes costs one search. Do not write to the transaction while iterating.
+func (tx *Tx) ChangesAfter(since crm.Rev) iter.Seq2[FeedEntry, error] {
+	return func(yield func(FeedEntry, error) bool) {
+		for _, s := range []space{spaceFeed, spaceTombstoneFeed} {
+			c := tx.rows.bucket(s, 0, 0).Cursor()
+			for key, _ := c.First(); key != nil; {
+				entry, err := tx.feedEntry(s, key)
+				switch {
+				case err == nil && entry.Rev <= since:
+					key, _ = c.Seek(feedKeyPrefix(territoryAt(key), since+1))
+				case !yield(entry, err) || err != nil:
+					return
+				default:
+					key, _ = c.Next()
+				}
+			}
+		}
+	}
+}
+
+// feedEntry decodes a key of one of the feedSpaces.
+func (tx *Tx) feedEntry(s space, key []byte) (FeedEntry, error) {
+	if len(key) != feedKeySize {
+		return FeedEntry{}, tx.f.corruptError("feed", errors.New("bad key"))
+	}
+	k := recordKeyAt(key)
+	return FeedEntry{crm.Rev(binary.BigEndian.Uint64(key[4:])), k.Entity, k.ID, s == spaceMovedOut, s == spaceTombstoneFeed}, nil
 }
 
 // lowestKeyCursor returns the index of the cursor with the lowest key, or -1 if all are exhausted.
