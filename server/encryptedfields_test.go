@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -248,4 +250,36 @@ func captureLog(t *testing.T) string {
 	testEnv.Logger = slog.New(slog.NewTextHandler(logFile, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	t.Cleanup(func() { testEnv.Logger = previous; logFile.Close() })
 	return filepath.Dir(logFile.Name())
+}
+
+// A record that moves is re-encrypted without waiting for the daily sweep, even among more changes than a subscriber
+// can buffer.
+func TestEncryptedFields_MoveDuringBulkWrite(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, _ := newPair(t)
+		ctx := t.Context()
+		eventually(t, master.keys.CheckCanEncrypt)
+		customer, err := master.api.Create(ctx, "account", api.Fields{"name": "Moving", "bank_account": bankAccount}, 0)
+		must(t, err)
+		for round, territory := range []string{"nordic", "baltic"} { // the first sweep may cover the first move
+			_, err = master.api.AddTerritory(ctx, territory, territory, 0)
+			must(t, err)
+			ops := []crm.OpJSON{{Op: "patch", Entity: "account", Record: customer.Item.ID, Fields: map[string]json.RawMessage{"territory": json.RawMessage(strconv.Quote(territory))}}}
+			for batch := range 3 {
+				for n := range store.MaxUnreadChanges / 2 {
+					ops = append(ops, crm.OpJSON{Op: "create", Entity: "contact", Fields: map[string]json.RawMessage{"last_name": fmt.Appendf(nil, `"Bulk %d-%d-%d"`, round, batch, n)}})
+				}
+				_, err = master.api.Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
+				must(t, err)
+				ops = nil
+			}
+			eventually(t, func() error {
+				x, err := fieldcrypt.ParseEnvelope(master.encryptedValue(t, "account", customer.Item.ID, "bank_account"))
+				if err == nil && x.Territory != master.record(t, "account", customer.Item.ID).Territory {
+					err = errors.New("the value is still encrypted for its former territory")
+				}
+				return err
+			})
+		}
+	})
 }

@@ -194,3 +194,8 @@ func (r *Reader) pendingHistory(rec *crm.Record) (out []*crm.Record, committed *
 
 // ChangedAt returns the records that have a history row at rev.
 func (r *Reader) ChangedAt(rev crm.Rev) []RecordKey { return r.base.ChangedAt(rev) }
+
+// ChangesAfter is [Tx.ChangesAfter]. It omits pending edits, and is not limited to what the actor may see.
+func (r *Reader) ChangesAfter(since crm.Rev) iter.Seq2[FeedEntry, error] {
+	return r.base.ChangesAfter(since)
+}

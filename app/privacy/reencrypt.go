@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -42,62 +43,80 @@ type Reencryptor struct {
 func (re *Reencryptor) Run(ctx context.Context) error {
 	tick := time.NewTicker(reencryptInterval)
 	defer tick.Stop()
-	var changes <-chan crm.Change
 	var lastSweep time.Time
 	var sweptRoot fieldcrypt.RootID
-	changed := map[store.RecordKey]bool{}
+	var checked crm.Rev // the changes up to this revision need no re-encryption
 	for {
-		if changes == nil {
-			changes, lastSweep = re.Node.Subscribe(ctx), time.Time{}
-		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case c, ok := <-changes:
-			if !ok {
-				changes = nil
-			} else if !c.Deleted && c.Entity >= crm.FirstEntity {
-				changed[store.RecordKey{Entity: c.Entity, ID: c.Record}] = true
-			}
-			continue
 		case <-tick.C:
 		}
 		root := re.Keys.Ring().ActiveRoot(re.Now())
 		if root == nil || !re.IsLeader() {
-			clear(changed)
 			lastSweep = time.Time{}
 			continue
 		}
+		var rev crm.Rev
 		var err error
-		if re.Now().Sub(lastSweep) >= sweepInterval || root.ID != sweptRoot {
-			clear(changed)
-			if err = re.sweep(ctx); err == nil {
-				lastSweep, sweptRoot = re.Now(), root.ID
-			}
-		} else if len(changed) > 0 {
-			_, err = re.reencrypt(ctx, func(r *store.Reader) (out []*crm.Record, err error) {
-				for k := range changed {
-					if e := r.Schema().EntityByID(k.Entity); e == nil || len(encryptedFields(e)) == 0 {
-						continue
-					}
-					rec, err := r.Record(k.Entity, k.ID)
-					if err != nil {
-						return nil, err
-					}
-					if rec != nil && !rec.Deleted {
-						out = append(out, rec)
-					}
-				}
-				return out, nil
-			})
-			if err == nil {
-				clear(changed)
-			}
+		if re.Now().Sub(lastSweep) < sweepInterval && root.ID == sweptRoot {
+			rev, err = re.checkChanges(ctx, checked)
+		} else if rev, err = re.sweep(ctx); err == nil {
+			lastSweep, sweptRoot = re.Now(), root.ID
 		}
-		if err != nil && ctx.Err() == nil {
+		if err == nil {
+			checked = rev
+		} else if ctx.Err() == nil {
 			re.Logger.Warn("failed to re-encrypt values with the current keys; will retry", "error", err)
 		}
 	}
+}
+
+// checkChanges re-encrypts the records that changed after revision since, and returns the revision up to which it
+// has done so. It reads the feed, because a subscription misses changes during a bulk write.
+func (re *Reencryptor) checkChanges(ctx context.Context, since crm.Rev) (crm.Rev, error) {
+	var changed []store.FeedEntry
+	f, err := re.Node.Read(ctx, app.Local, func(r *store.Reader) error {
+		entities := encryptedEntities(r.Schema())
+		for c, err := range r.ChangesAfter(since) {
+			if err != nil {
+				return err
+			}
+			if !c.Deleted && c.Entity >= crm.FirstEntity && slices.Contains(entities, c.Entity) {
+				changed = append(changed, c)
+			}
+		}
+		return nil
+	})
+	for page := range slices.Chunk(changed, query.MaxLimit) {
+		if err == nil {
+			_, err = re.reencrypt(ctx, func(r *store.Reader) ([]*crm.Record, error) { return liveRecords(r, page) })
+		}
+	}
+	return f.Rev, err
+}
+
+// liveRecords returns those of the changed records that still exist.
+func liveRecords(r *store.Reader, changed []store.FeedEntry) (out []*crm.Record, err error) {
+	for _, c := range changed {
+		rec, err := r.Record(c.Entity, c.ID)
+		if err != nil {
+			return nil, err
+		}
+		if rec != nil && !rec.Deleted {
+			out = append(out, rec)
+		}
+	}
+	return out, nil
+}
+
+func encryptedEntities(s *crm.Schema) (out []crm.EntityID) {
+	for _, e := range s.Entities {
+		if len(encryptedFields(e)) > 0 {
+			out = append(out, e.ID)
+		}
+	}
+	return out
 }
 
 func encryptedFields(e *crm.Entity) (out []*crm.Field) {
@@ -110,25 +129,20 @@ func encryptedFields(e *crm.Entity) (out []*crm.Field) {
 }
 
 // sweep re-encrypts, page by page, all values that are under an old key, and then drops the root keys that
-// are no longer needed.
-func (re *Reencryptor) sweep(ctx context.Context) error {
-	var entities []string
-	_, err := re.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
-		entities = entities[:0]
-		for _, e := range r.Schema().Entities {
-			if len(encryptedFields(e)) > 0 {
-				entities = append(entities, e.Name)
-			}
-		}
+// are no longer needed. It returns the revision at which it began.
+func (re *Reencryptor) sweep(ctx context.Context) (crm.Rev, error) {
+	var entities []crm.EntityID
+	f, err := re.Node.Read(ctx, app.Local, func(r *store.Reader) error {
+		entities = encryptedEntities(r.Schema())
 		return nil
 	})
 	rejected := 0
-	for _, name := range entities {
+	for _, id := range entities {
 		l := query.List{Limit: query.MaxLimit}
 		for more := true; more && err == nil; more = l.Cursor != "" {
 			var n int
 			n, err = re.reencrypt(ctx, func(r *store.Reader) ([]*crm.Record, error) {
-				l.Entity = r.Schema().Entity(name)
+				l.Entity = r.Schema().EntityByID(id)
 				page, err := r.List(l)
 				l.Cursor = page.Next
 				return page.Records, err
@@ -137,9 +151,9 @@ func (re *Reencryptor) sweep(ctx context.Context) error {
 		}
 	}
 	if err != nil || rejected > 0 { // the old keys are still needed
-		return err
+		return f.Rev, err
 	}
-	return re.Keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+	return f.Rev, re.Keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		return r.DropSuperseded(re.Now().Add(-rootKeyRetention)), nil
 	})
 }
@@ -148,7 +162,7 @@ func (re *Reencryptor) sweep(ctx context.Context) error {
 // returns the number of records that stay unchanged because the masters rejected the edit.
 func (re *Reencryptor) reencrypt(ctx context.Context, read func(*store.Reader) ([]*crm.Record, error)) (rejected int, err error) {
 	var ops []crm.Op
-	_, err = re.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+	_, err = re.Node.Read(ctx, app.Local, func(r *store.Reader) error {
 		ops = ops[:0]
 		records, err := read(r)
 		if err != nil {
