@@ -22,8 +22,8 @@ const MaxCompressionWindow = 128 << 10
 // MaxCompressionWindow.
 const sendWindow = 64 << 10
 
-// maxScratch is the largest encoding buffer that a Conn keeps between sends, in bytes.
-const maxScratch = 64 << 10
+// encodeBuffers holds *[]byte. Connections share them, because a node may have hundreds that are mostly idle.
+var encodeBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // A Conn carries frames over a byte stream, in both directions. Any number of goroutines may Send; one at
 // a time may Receive. After an error, that direction keeps returning the same error.
@@ -38,10 +38,9 @@ type Conn struct {
 	version    atomic.Uint32 // negotiated from the preambles
 	closed     atomic.Bool
 
-	sendMu  sync.Mutex // protects w, enc, scratch, sent and sendErr; may be held while writing
+	sendMu  sync.Mutex // protects w, enc, sent and sendErr; may be held while writing
 	w       *bufio.Writer
 	enc     *zstd.Encoder // nil before the first write and after Close
-	scratch []byte
 	sent    patchBases
 	sendErr error
 
@@ -109,10 +108,13 @@ func (c *Conn) Send(frames ...Frame) error {
 	if c.sendErr != nil {
 		return c.sendErr
 	}
-	group, err := c.encode(frames)
+	buffer := encodeBuffers.Get().(*[]byte)
+	defer encodeBuffers.Put(buffer)
+	group, err := c.encode((*buffer)[:0], frames)
 	if err != nil {
 		return err
 	}
+	*buffer = group
 	if err := c.write(group); err != nil {
 		c.sendErr = fmt.Errorf("send %s: %w", describeFrames(frames), err)
 	}
@@ -126,10 +128,8 @@ func describeFrames(frames []Frame) string {
 	return fmt.Sprintf("%d frames", len(frames))
 }
 
-// encode returns the encoded frames, each prefixed with its length. The result is valid until the next
-// call.
-func (c *Conn) encode(frames []Frame) ([]byte, error) {
-	group := c.scratch[:0]
+// encode appends the frames to group, each prefixed with its length.
+func (c *Conn) encode(group []byte, frames []Frame) ([]byte, error) {
 	sent := c.sent // the peer receives none of the frames if one is invalid
 	for _, f := range frames {
 		const prefixSize = binary.MaxVarintLen32
@@ -144,9 +144,6 @@ func (c *Conn) encode(frames []Frame) ([]byte, error) {
 		group = append(framed[:start+len(head)], framed[start+prefixSize:]...)
 	}
 	c.sent = sent
-	if c.scratch = group; cap(group) > maxScratch {
-		c.scratch = nil
-	}
 	return group, nil
 }
 
@@ -296,7 +293,7 @@ func (c *Conn) Close() error {
 	}
 	c.sendMu.Lock()
 	defer c.sendMu.Unlock()
-	c.enc, c.w, c.scratch, c.sendErr = nil, nil, nil, net.ErrClosed
+	c.enc, c.w, c.sendErr = nil, nil, net.ErrClosed
 	c.recvMu.Lock()
 	defer c.recvMu.Unlock()
 	if c.dec != nil {
