@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -270,10 +272,11 @@ func (sess *session) watchTimeouts(ctx context.Context) error {
 }
 
 // feed sends the frames that are due. A slow replica slows only its own feed: nothing is skipped, and at
-// most one batch is buffered for it.
+// most two batches are buffered for it.
 func (sess *session) feed(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	var part []syncproto.Frame // a part of a catch-up; it is compressed and sent while the next one is read
 	for ctx.Err() == nil {
 		changed := sess.srv.cfg.Changed()
 		select {
@@ -287,8 +290,16 @@ func (sess *session) feed(ctx context.Context) error {
 			return err
 		}
 		sess.withProgress(func(p *progress) { sess.out.dropApplied(p.applied) })
+		var sending errgroup.Group
+		if previous := part; previous != nil {
+			sending.Go(func() error { return sess.sendAll(previous) })
+		}
 		out, err := sess.out.due(sess.srv.cfg.Now())
-		sendErr := sess.sendAll(out)
+		out, part = cutPart(out)
+		sendErr := sending.Wait()
+		if sendErr == nil {
+			sendErr = sess.sendAll(out)
+		}
 		release()
 		if sendErr != nil {
 			return sendErr
@@ -306,6 +317,16 @@ func (sess *session) feed(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// cutPart separates the last frame from the others if it is a non-final batch.
+func cutPart(frames []syncproto.Frame) (others, part []syncproto.Frame) {
+	if last := len(frames) - 1; last >= 0 {
+		if b, ok := frames[last].(*syncproto.Batch); ok && !b.Final {
+			return frames[:last], frames[last:]
+		}
+	}
+	return frames, nil
 }
 
 // acquireSlot waits for a catch-up slot if the session is catching up, and answers heartbeats meanwhile.
@@ -359,7 +380,11 @@ func (sess *session) sendAll(out []syncproto.Frame) error {
 	for _, f := range out {
 		b, isBatch := f.(*syncproto.Batch)
 		if isBatch {
-			sess.withProgress(func(p *progress) { p.recordSending(sess.out.feed.Cursor()) })
+			cursor := b.From
+			if b.Final {
+				cursor = b.To
+			}
+			sess.withProgress(func(p *progress) { p.recordSending(cursor) })
 		}
 		sess.sending.Store(isBatch)
 		err := sess.conn.Send(f)
