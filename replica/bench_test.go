@@ -212,7 +212,7 @@ func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart i
 	for n := 0; n < len(items); n += 1000 {
 		deliver(crm.Rev(n+2), items[n:min(n+1000, len(items))])
 	}
-	if err := r.base.BuildRows(); err != nil {
+	if err := (&change{r: r, batch: &syncproto.Batch{To: 1 << 40}}).load(); err != nil {
 		b.Fatal(err)
 	}
 	return time.Since(start)

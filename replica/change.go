@@ -54,8 +54,8 @@ type dropped struct {
 // finish applies everything up to a final batch in one base transaction. It then removes the decided
 // mutations from the outbox and rebases the rest.
 func (c *change) finish() error {
-	if err := c.buildRows(); err != nil {
-		return fmt.Errorf("index the records up to revision %d: %w", c.batch.To, err)
+	if err := c.load(); err != nil {
+		return fmt.Errorf("load the records up to revision %d: %w", c.batch.To, err)
 	}
 	start := c.r.cfg.Now()
 	var err error

@@ -11,22 +11,31 @@ import (
 )
 
 // applyItems writes the staged items and then the new ones.
-func (c *change) applyItems(p position) error {
-	if p.stagedRev == 0 || p.rev == 0 {
-		if err := c.putStagedMetadata(); err != nil {
-			return err
-		}
-		return c.writeItems(true, true)
+func (c *change) applyItems(position) error {
+	if !c.hasEarlierParts {
+		return c.writeItems()
 	}
-	for i := range c.items {
-		if err := stageItem(c.tx, &c.items[i]); err != nil {
-			return err
-		}
-	}
-	if _, err := c.putStaged(); err != nil {
+	if err := c.putStaged(func(crm.EntityID) bool { return true }); err != nil {
 		return err
 	}
 	return c.tx.ClearStaged()
+}
+
+// writeItems writes the new items in key order, so that pages fill sequentially.
+func (c *change) writeItems() error {
+	schemaChanged := false
+	for it := range latestItems(c.items) {
+		if schemaChanged && !isMetadata(it.Entity) { // activate the schema, so that the other records are indexed only once
+			if err := c.tx.SchemaErr(); err != nil {
+				return err
+			}
+		}
+		schemaChanged = isMetadata(it.Entity)
+		if err := c.writeItemOrDeferCorruption(it); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeItemOrDeferCorruption calls writeItem. If the batch has bucket sums and local corruption prevents

@@ -10,16 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// writePart stores one part of a catch-up. It normally writes to the staging area, so that readers see the
-// old revision until the catch-up is complete. During a bootstrap there are no readers, so it writes
-// directly to the base, and leaves the indexes to buildRows.
+// writePart stages one part of a catch-up, so that readers see the old revision until the catch-up is complete.
 func (c *change) writePart() error {
-	direct := c.batch.From == 0
-	err := c.tryPart(direct, direct)
-	if direct && isIncompleteSchema(err) {
-		err = c.tryPart(true, false)
-	}
-	if err != nil {
+	if err := c.r.base.Update(c.stagePart); err != nil {
 		return fmt.Errorf("store items up to revision %d: %w", c.batch.Upto, err)
 	}
 	c.r.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
@@ -27,83 +20,64 @@ func (c *change) writePart() error {
 	return nil
 }
 
-// buildRows builds the indexes that the parts of a bootstrap left out. An unreadable record is a divergence,
-// which restarts the bootstrap.
-func (c *change) buildRows() error {
+func (c *change) stagePart(tx *store.Tx) error {
+	c.tx = tx
+	if err := c.stageItems(); err != nil {
+		return err
+	}
+	for _, o := range c.outcomes {
+		if err := tx.PutOutcome(o); err != nil {
+			return err
+		}
+	}
+	progress := binary.BigEndian.AppendUint64(nil, uint64(c.batch.Upto))
+	if err := tx.SetMeta(metaStaged, binary.BigEndian.AppendUint64(progress, uint64(c.batch.To))); err != nil {
+		return err
+	}
+	if err := errors.Join(addStagedFullTerritories(tx, c.fullTerritories), addStagedBuckets(tx, c.resentBuckets)); err != nil {
+		return err
+	}
 	if c.batch.From > 0 {
 		return nil
 	}
-	err := c.r.base.BuildRows()
-	if crm.CodeOf(err) == crm.CodeCorrupt {
+	return tx.SetTimeline(c.batch.Timeline) // an empty base has none, and needs one to resume
+}
+
+// stageItems stages the items. A bootstrap stages most of its records for a bulk load instead; see load. Other staged
+// items are applied after the load, so a record that follows one of them must be staged in the same way.
+func (c *change) stageItems() error {
+	loader := c.tx.NewLoader()
+	for it := range latestItems(c.items) {
+		var err error
+		k := store.RecordKey{Entity: it.Entity, ID: it.ID}
+		if c.batch.From == 0 && it.Kind == syncproto.ItemRecord && !it.Partial && it.Territory == 0 && loader.Accepts(k, it.Body) && !c.tx.HasStaged(stagedKey(it)) {
+			err = loader.Add(k, it.Body)
+		} else {
+			err = stageItem(c.tx, it)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return loader.Flush()
+}
+
+// load inserts the records that the parts of a bootstrap have staged for a bulk load. It first applies the schema,
+// which determines their index rows and which only the final batch completes. An unreadable or invalid record is a
+// divergence, which restarts the bootstrap.
+func (c *change) load() error {
+	if c.batch.From > 0 || c.r.position().targetRev == 0 {
+		return nil
+	}
+	err := c.r.base.Update(func(tx *store.Tx) error {
+		c.tx = tx
+		return c.putStaged(store.DefinesSchema)
+	})
+	if err == nil {
+		err = c.r.base.Load(func(rec *crm.Record) error { return validateRecord(nil, rec, c.batch.To) })
+	}
+	if code := crm.CodeOf(err); code == crm.CodeCorrupt || code == syncproto.CodeFrame {
 		return &divergence{cause: err.Error()}
 	}
 	return err
-}
-
-// tryPart writes the items to the base if direct is set, and otherwise to the staging area. Entity and
-// field definitions are always staged unless applyMetadata is set, because a partial catalog may not be a
-// valid schema.
-func (c *change) tryPart(direct, applyMetadata bool) error {
-	return c.r.base.Update(func(tx *store.Tx) error {
-		c.tx, c.changed, c.changedKeys = tx, nil, nil
-		if direct {
-			if err := tx.DeferRows(); err != nil {
-				return err
-			}
-		}
-		if applyMetadata {
-			if err := c.putStagedMetadata(); err != nil {
-				return err
-			}
-		}
-		if err := c.writeItems(direct, applyMetadata); err != nil {
-			return err
-		}
-		if applyMetadata {
-			if err := c.activateSchema(); err != nil {
-				return err
-			}
-		}
-		for _, o := range c.outcomes {
-			if err := tx.PutOutcome(o); err != nil {
-				return err
-			}
-		}
-		progress := binary.BigEndian.AppendUint64(nil, uint64(c.batch.Upto))
-		if err := tx.SetMeta(metaStaged, binary.BigEndian.AppendUint64(progress, uint64(c.batch.To))); err != nil {
-			return err
-		}
-		if err := errors.Join(addStagedFullTerritories(tx, c.fullTerritories), addStagedBuckets(tx, c.resentBuckets)); err != nil {
-			return err
-		}
-		if !direct {
-			return nil // staged items are not part of the base yet
-		}
-		return tx.SetTimeline(c.batch.Timeline)
-	})
-}
-
-// writeItems writes the items in key order, so that pages fill sequentially. Of two items with the same
-// key, the later one wins.
-func (c *change) writeItems(direct, applyMetadata bool) error {
-	sortItems(c.items)
-	for i := range c.items {
-		it := &c.items[i]
-		if i+1 < len(c.items) && sameKey(it, &c.items[i+1]) {
-			continue
-		}
-		write := stageItem
-		if direct && (applyMetadata || !isMetadata(it.Entity)) {
-			write = func(_ *store.Tx, it *syncproto.Item) error { return c.writeItemOrDeferCorruption(it) }
-		}
-		if err := write(c.tx, it); err != nil {
-			return err
-		}
-		if applyMetadata && isMetadata(it.Entity) && (i+1 == len(c.items) || !isMetadata(c.items[i+1].Entity)) {
-			if err := c.activateSchema(); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

@@ -5,11 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // searchBase returns the number of records in the base that a search finds, even if the node is not ready.
@@ -27,9 +32,9 @@ func (b *branch) searchBase(text string) (n int) {
 	return n
 }
 
-// The parts of a bootstrap are stored without index rows, which are built before the node is ready. A record
-// that has become unreadable by then restarts the bootstrap.
-func TestBootstrap_IndexesAfterTheLastPart(t *testing.T) {
+// The parts of a bootstrap are staged, and loaded before the node is ready. A record that has become unreadable by
+// then restarts the bootstrap.
+func TestBootstrap_LoadsAfterTheLastPart(t *testing.T) {
 	for _, corrupt := range []bool{false, true} {
 		t.Run(fmt.Sprint("corrupt ", corrupt), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -61,4 +66,97 @@ func TestBootstrap_IndexesAfterTheLastPart(t *testing.T) {
 			})
 		})
 	}
+}
+
+// connectByHand returns the two ends of a session that the test drives.
+func (b *branch) connectByHand(m *scriptedMaster) (*pull, *scriptedFeed) {
+	b.updatePosition(func(p *position) { p.timeline = m.timeline }) // as a Welcome would
+	m.states[replicaNode] = &store.NodeState{Node: replicaNode}
+	return &pull{r: b.Replica}, &scriptedFeed{m: m, node: replicaNode}
+}
+
+// receiveParts applies the feed's parts, and returns the final batch without applying it.
+func (b *branch) receiveParts(p *pull, f *scriptedFeed) *syncproto.Batch {
+	b.t.Helper()
+	for {
+		batch := f.next()
+		if batch.Final {
+			return batch
+		}
+		b.want(p.handleBatch(batch), nil)
+	}
+}
+
+// Records change while a bootstrap runs, and also after its load if the final batch then fails.
+func TestBootstrap_KeepsTheLatestStateOfEachRecord(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScriptedMaster(t)
+		m.edit(create(crm.EntityTerritory, "territory west", text(crm.TerritoryCode, "west"), text(crm.TerritoryName, "Not granted")))
+		createAccounts(m, 100)
+		m.partItems = 10
+		loads, failAfterLoad := 0, true
+		b := open(t, m, t.TempDir(), func(c *Config) {
+			c.PartItems = 1
+			c.Store.Disk = &store.Disk{Before: func(op store.DiskOp, _ string) error {
+				if op == store.DiskCompact {
+					loads++
+				} else if op == store.DiskCommit && loads > 0 && failAfterLoad {
+					return syscall.ENOSPC
+				}
+				return nil
+			}}
+		})
+		p, feed := b.connectByHand(m)
+		// edit commits op and enough other edits that it arrives in a part of its own.
+		fillers := 0
+		edit := func(kind crm.OpKind, name string, cells ...crm.Input) *syncproto.Batch {
+			m.edit(crm.Op{Kind: kind, Entity: catalog.Account, Record: id(name), BaseVersion: crm.Version{Rev: m.head()}, Cells: cells})
+			for range 12 {
+				fillers++
+				m.edit(account(fmt.Sprint("filler ", fillers), text(accTerritory, "north")))
+			}
+			unread := *feed
+			final := b.receiveParts(p, feed)
+			feed.cursor, feed.started, feed.sentRev = unread.cursor, unread.started, b.position().stagedRev
+			return final
+		}
+		edit(crm.OpPatch, "bulk 0", text(accName, "first"))
+		edit(crm.OpPatch, "bulk 0", text(accName, "second"))
+		edit(crm.OpDelete, "bulk 1")
+		edit(crm.OpDelete, "bulk 2")
+		edit(crm.OpRestore, "bulk 2")
+		final := edit(crm.OpPatch, "bulk 3", text(accTerritory, "west"))
+		b.want(crm.CodeOf(p.handleBatch(final)), crm.CodeDiskFull)
+		b.want(loads, 1)
+
+		failAfterLoad = false
+		edit(crm.OpPatch, "bulk 4", text(accName, "after the load"))
+		b.want(p.handleBatch(edit(crm.OpDelete, "bulk 5")), nil)
+		b.want(b.Ready(), nil)
+		for name, want := range map[string]string{"bulk 0": "second", "bulk 1": "-", "bulk 2": "bulk 2", "bulk 3": "-", "bulk 4": "after the load", "bulk 5": "-"} {
+			b.want(b.field(name, accName), want)
+		}
+		b.wantSameAs(m)
+		b.wantConsistent()
+	})
+}
+
+// The records of the parts are validated when they are loaded.
+func TestBootstrap_RefusesARecordFromTheFuture(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScriptedMaster(t)
+		createAccounts(m, 100)
+		m.partItems = 10
+		b := open(t, m, t.TempDir(), func(c *Config) { c.PartItems = 1 })
+		p, feed := b.connectByHand(m)
+		final := b.receiveParts(p, feed)
+		future := &crm.Record{Territory: crm.Shared, Stamp: crm.Stamp{Rev: final.To + 1}}
+		b.want(p.handleBatch(&syncproto.Batch{Timeline: final.Timeline, To: final.To, Upto: b.position().stagedRev,
+			Items: []syncproto.Item{{Kind: syncproto.ItemRecord, Entity: catalog.Account, ID: id("future"), Body: crm.AppendRecord(nil, future)}}}), nil)
+		if err := p.handleBatch(final); err == nil || !strings.Contains(err.Error(), id("future").String()) {
+			t.Errorf("the final batch: %v, want an error about the record", err)
+		}
+		b.want(b.position().stagedRev, crm.Rev(0))
+		b.want(crm.CodeOf(b.Ready()), crm.CodeUnavailable)
+	})
 }

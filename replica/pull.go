@@ -53,7 +53,7 @@ func (p *pull) handleBatch(b *syncproto.Batch) error {
 		return err
 	}
 	if b.Final && b.From == 0 && pos.stagedRev > 0 && len(p.part) > 0 {
-		// The items of a part are indexed in bulk, which is cheaper than indexing them with the final batch.
+		// The items of a part are loaded in bulk, which is cheaper than writing them with the final batch.
 		if err := p.takeChange().writePart(); err != nil {
 			return err
 		}
@@ -81,7 +81,9 @@ func (p *pull) takeChange() *change {
 }
 
 func (p *pull) add(b *syncproto.Batch) {
-	p.lastBatch = b
+	if p.lastBatch = b; p.part == nil && !b.Final {
+		p.part = make([]syncproto.Item, 0, p.r.cfg.PartItems+len(b.Items))
+	}
 	p.part = append(p.part, b.Items...)
 	for i := range b.Items {
 		p.partBytes += b.Items[i].Size()

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -22,17 +23,21 @@ const (
 	stagedHeaderSize = 1 + 1 + 8
 )
 
-func stageItem(tx *store.Tx, it *syncproto.Item) error {
-	key := append(binary.BigEndian.AppendUint16(nil, uint16(it.Entity)), it.ID[:]...)
+func stagedKey(it *syncproto.Item) []byte {
+	key := append(binary.BigEndian.AppendUint16(make([]byte, 0, stagedKeySize+4), uint16(it.Entity)), it.ID[:]...)
 	if it.Territory != 0 {
 		key = binary.BigEndian.AppendUint32(key, uint32(it.Territory))
 	}
+	return key
+}
+
+func stageItem(tx *store.Tx, it *syncproto.Item) error {
 	partial := byte(0)
 	if it.Partial {
 		partial = 1
 	}
 	v := binary.BigEndian.AppendUint64([]byte{byte(it.Kind), partial}, uint64(it.Rev))
-	return tx.Stage(key, append(v, it.Body...))
+	return tx.Stage(stagedKey(it), append(v, it.Body...))
 }
 
 func decodeStagedItem(s store.StagedItem) (syncproto.Item, error) {
@@ -47,64 +52,51 @@ func decodeStagedItem(s store.StagedItem) (syncproto.Item, error) {
 		Entity: crm.EntityID(binary.BigEndian.Uint16(s.Key)), ID: crm.RecordID(s.Key[2:stagedKeySize]), Body: s.Item[stagedHeaderSize:]}, nil
 }
 
-// sortItems sorts items by key. Items with the same key keep their order.
-func sortItems(items []syncproto.Item) {
-	slices.SortStableFunc(items, func(a, b syncproto.Item) int {
+// latestItems yields the last item with each key, in key order. A key is a record, or its move out of one
+// territory.
+func latestItems(items []syncproto.Item) iter.Seq[*syncproto.Item] {
+	compare := func(a, b *syncproto.Item) int {
 		return cmp.Or(cmp.Compare(a.Entity, b.Entity), bytes.Compare(a.ID[:], b.ID[:]), cmp.Compare(a.Territory, b.Territory))
-	})
-}
-
-// sameKey reports whether two items refer to the same record, or to its move out of the same territory.
-func sameKey(a, b *syncproto.Item) bool {
-	return a.Entity == b.Entity && a.ID == b.ID && a.Territory == b.Territory
+	}
+	order := make([]int, len(items))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int { return cmp.Or(compare(&items[i], &items[j]), cmp.Compare(i, j)) })
+	return func(yield func(*syncproto.Item) bool) {
+		for n, i := range order {
+			if (n+1 == len(order) || compare(&items[i], &items[order[n+1]]) != 0) && !yield(&items[i]) {
+				return
+			}
+		}
+	}
 }
 
 func isMetadata(e crm.EntityID) bool { return e == crm.EntityEntity || e == crm.EntityField }
 
-// errIncompleteSchema means that the entity and field definitions received so far do not form a valid
-// schema.
-var errIncompleteSchema = errors.New("the definitions are not complete")
-
-func isIncompleteSchema(err error) bool { return errors.Is(err, errIncompleteSchema) }
-
-// activateSchema makes the entity and field definitions written so far take effect, so that the records
-// written after them are indexed immediately.
-func (c *change) activateSchema() error {
-	if err := c.tx.SchemaErr(); err != nil {
-		return errors.Join(errIncompleteSchema, err)
+// putStaged stages the new items of the selected entities, and applies all of their staged items to the base. The
+// items stay staged.
+func (c *change) putStaged(selected func(crm.EntityID) bool) error {
+	for i := range c.items {
+		if it := &c.items[i]; selected(it.Entity) {
+			if err := stageItem(c.tx, it); err != nil {
+				return err
+			}
+		}
 	}
-	return nil
-}
-
-// putStaged applies the staged items to the base and returns their number.
-func (c *change) putStaged() (n int, err error) {
 	for s, err := range c.tx.Staged() {
 		if err != nil {
-			return n, err
+			return err
 		}
 		it, err := decodeStagedItem(s)
+		if err == nil && selected(it.Entity) {
+			err = c.writeItemOrDeferCorruption(&it)
+		}
 		if err != nil {
-			return n, err
+			return err
 		}
-		if err := c.writeItemOrDeferCorruption(&it); err != nil {
-			return n, err
-		}
-		n++
 	}
-	return n, nil
-}
-
-// putStagedMetadata applies the entity and field definitions that a bootstrap had to stage, and clears the
-// stage. Items for the same definitions in the current batch are newer and are applied afterwards.
-func (c *change) putStagedMetadata() error {
-	n, err := c.putStaged()
-	if err != nil {
-		return err
-	}
-	if n == 0 {
-		return nil
-	}
-	return c.tx.ClearStaged()
+	return nil
 }
 
 // stagedFullTerritories returns the territories that the current catch-up sends in full.

@@ -2,48 +2,24 @@ package store
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"iter"
 	"maps"
 	"os"
 	"runtime"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// noRowLayout is the row layout of a file whose rows are yet to be built.
-const noRowLayout = 0
-
-// DeferRows removes all index, word, root and tombstone link rows, and makes the transaction write records
-// without them. It is for loading many records: building the rows afterward, in key order, writes each page
-// once. Call it in every transaction of the load, and then call [DB.BuildRows]. Until then, or until the file
-// is opened again, lookups, lists and searches miss records.
-func (tx *Tx) DeferRows() error {
-	tx.rowsDeferred = true
-	return errors.Join(tx.rows.clear(), tx.setNumber(bucketState, "layout", noRowLayout))
-}
-
-// BuildRows builds the rows of all records if they were deferred, or written by a binary that derives other
-// rows. Otherwise it does nothing.
-//
-// It sorts the rows with an external merge sort, writes them and a copy of everything else to a new file, and
-// replaces the file as [file.Compact] does. It blocks writers throughout. If it fails or is interrupted, the
-// next call starts over. The error has code corrupt if a record is unreadable.
-func (db *DB) BuildRows() error { return db.buildRows(defaultRunBytes) }
-
-const (
-	defaultRunBytes = 4 << 20 // memory for the rows of one sorted run
-	maxSorters      = 4       // the most goroutines that sort rows
-)
-
-// derivedBuckets are the buckets that BuildRows fills.
-var derivedBuckets = []bucket{bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords}
-
-func (db *DB) buildRows(runBytes int) error {
+// upgradeRows rebuilds the rows of all records if a binary that derives other rows has written them.
+func (db *DB) upgradeRows() error {
 	var current, empty bool
 	err := db.View(func(tx *Tx) (err error) {
 		current, err = tx.rowsCurrent()
@@ -56,6 +32,26 @@ func (db *DB) buildRows(runBytes int) error {
 	case empty: // as every new file is
 		return db.Update(func(tx *Tx) error { return tx.setNumber(bucketState, "layout", rowLayout(tx.schema)) })
 	}
+	return db.rebuild(rebuildOptions{runBytes: defaultRunBytes})
+}
+
+type rebuildOptions struct {
+	load     func(*crm.Record) error // validates the records that Loaders have staged; if nil, they stay staged
+	runBytes int                     // memory for the rows of one sorted run
+}
+
+const (
+	defaultRunBytes = 2 << 20
+	maxBuildWorkers = 4
+)
+
+// derivedSpaces are the rows that a rebuild derives from the records.
+var derivedSpaces = []space{spaceIndex, spaceRoots, spaceTombstoneLinks, spaceWords, spaceFeed}
+
+// rebuild writes a new file with the same contents and newly derived rows, and replaces the file as [file.Compact]
+// does. The rows are sorted with an external merge sort, so that each page is written once. It blocks writers
+// throughout. If it fails or is interrupted, the file is unchanged.
+func (db *DB) rebuild(o rebuildOptions) error {
 	db.writerMu.Lock()
 	defer db.writerMu.Unlock()
 	if err := db.ensureWritable("build rows"); err != nil {
@@ -64,9 +60,9 @@ func (db *DB) buildRows(runBytes int) error {
 	if err := db.stopLog(); err != nil {
 		return db.wrapError("build rows", err)
 	}
-	err = db.opts.Disk.runWithHooks(DiskCompact, db.path, func() error {
+	err := db.opts.Disk.runWithHooks(DiskCompact, db.path, func() error {
 		path := db.path + ".compact"
-		if err := db.copyWithRows(path, runBytes); err != nil {
+		if err := db.writeRebuilt(path, o); err != nil {
 			return errors.Join(err, os.Remove(path))
 		}
 		return db.swapFile(path)
@@ -77,143 +73,321 @@ func (db *DB) buildRows(runBytes int) error {
 	return db.wrapError("build rows", err)
 }
 
-// copyWithRows writes and syncs a copy of the file that has current rows. The caller must hold db.writerMu, so
-// that all of its transactions see the same state, and must have stopped the write-ahead log.
-func (db *DB) copyWithRows(path string, runBytes int) error {
+// writeRebuilt writes and syncs the new file. The write-ahead log must be stopped.
+func (db *DB) writeRebuilt(path string, o rebuildOptions) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	w, buckets := newBulkWriter(file, db.opts), map[string]bucketRef{}
-	runs := &runSet{path: db.path + ".runs", memoryLeft: runBytes}
-	defer runs.close()
-	var g errgroup.Group
-	g.Go(func() error { return db.View(func(tx *Tx) error { return tx.copyOtherBuckets(w, buckets) }) })
-	sorters := min(runtime.GOMAXPROCS(0), maxSorters)
-	for i := range sorters {
-		g.Go(func() error {
-			return db.View(func(tx *Tx) error { return tx.sortRows(share{i, sorters}, runs, runBytes) })
-		})
-	}
-	if err = g.Wait(); err == nil {
-		err = writeRows(w, runs.merge(), buckets)
-	}
-	if err == nil {
-		err = w.finish(buckets)
-	}
-	w.abort()
+	b := &build{rebuildOptions: o, w: newBulkWriter(file, db.opts), runs: &runSet{path: db.path + ".runs", memoryLeft: o.runBytes},
+		workers: min(runtime.GOMAXPROCS(0), maxBuildWorkers), written: map[string]bucketRef{}, counts: map[crm.EntityID]uint64{}}
+	defer b.runs.close()
+	err = db.View(b.run)
+	b.w.abort()
 	if err := errors.Join(err, file.Close()); err != nil {
 		return err
 	}
 	return db.sync(path)
 }
 
-// copyOtherBuckets copies the buckets other than derivedBuckets and adds them to written. The copy says that
-// its rows are current.
-func (tx *Tx) copyOtherBuckets(w *bulkWriter, written map[string]bucketRef) error {
-	for _, b := range bucketsByFileKind[baseFile] {
-		var replacements map[string][]byte
-		if b == bucketState {
-			replacements = map[string][]byte{"layout": addChecksum([]byte("layout"), binary.BigEndian.AppendUint64(nil, rowLayout(tx.schema)))}
-		}
-		if !slices.Contains(derivedBuckets, b) {
-			written[b.top()] = w.copyBucket(tx.topBucket(b).bolt, replacements)
-		}
-	}
-	return w.err
+// A build is one rebuild. One goroutine copies the records and hands them to workers, which derive and sort their
+// rows. Then the workers merge the sorted runs, one bucket each.
+type build struct {
+	rebuildOptions
+	tx      *Tx
+	w       *bulkWriter
+	runs    *runSet
+	workers int
+	written map[string]bucketRef    // the top-level buckets
+	counts  map[crm.EntityID]uint64 // of the loaded records
 }
 
-// sortRows adds the rows of a share of the records to runs.
-func (tx *Tx) sortRows(s share, runs *runSet, runBytes int) error {
+func (b *build) run(tx *Tx) error {
+	b.tx = tx
+	sorters := make([]rowSorter, b.workers)
+	chunks := make(chan recordChunk, 1)
+	g, ctx := errgroup.WithContext(context.Background())
+	for i := range sorters {
+		g.Go(func() error {
+			return tx.f.recoverCorruption(func() error { return sorters[i].sortAll(b, chunks) })
+		})
+	}
+	g.Go(func() error {
+		defer close(chunks)
+		return tx.recoverCorruption(func() error { return b.copyRecords(&chunker{ctx: ctx, out: chunks, maxBytes: b.runBytes / 2}) })
+	})
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	if err := errors.Join(b.writeRows(), b.writeTotals(sorters)); err != nil {
+		return err
+	}
+	b.copyOtherBuckets()
+	return b.w.finish(b.written)
+}
+
+// copyRecords writes the live bucket, and passes all records and tombstones to c.
+func (b *build) copyRecords(c *chunker) error {
+	entities := map[string]bucketRef{}
+	live := b.tx.topBucket(bucketLive)
+	err := live.ForEachBucket(func(name []byte) error {
+		entities[string(name)] = b.w.copyBucket(live.Bucket(name).bolt)
+		return live.Bucket(name).ForEach(func(id, v []byte) error { return b.passStored(c, slices.Concat(name, id), v) })
+	})
+	if err == nil {
+		err = b.tx.topBucket(bucketDead).ForEach(func(k, v []byte) error { return b.passStored(c, k, v) })
+	}
+	if err == nil && b.load != nil {
+		err = b.loadRecords(c, entities)
+	}
+	if err != nil {
+		return err
+	}
+	b.written[bucketLive.top()] = b.w.writeParent(entities)
+	return c.flush()
+}
+
+// passStored passes a value of the live or dead bucket to c.
+func (b *build) passStored(c *chunker, key, v []byte) error {
+	if len(key) != recordKeySize {
+		return b.tx.f.corruptError("records", errWrongLength)
+	}
+	body, err := verifyChecksum(key, v)
+	if err != nil {
+		return b.tx.f.corruptRecordError(recordKeyAt(key), err)
+	}
+	return c.add(encodedRecord{key: recordKeyAt(key), body: body})
+}
+
+// loadRecords writes a bucket for each entity with staged records, adds it to entities, and passes the records to c.
+func (b *build) loadRecords(c *chunker, entities map[string]bucketRef) error {
+	trees := map[crm.EntityID]*treeWriter{}
+	value := make([]byte, checksumSize)
+	for it, err := range b.tx.recordsToLoad() {
+		if err := cmp.Or(err, b.w.failure()); err != nil {
+			return err
+		}
+		k := recordKeyAt(it.key)
+		if trees[k.Entity] == nil {
+			trees[k.Entity] = &treeWriter{w: b.w}
+		}
+		value = fillChecksum(it.key, append(value[:checksumSize], it.value...))
+		trees[k.Entity].put(k.ID[:], value)
+		b.counts[k.Entity]++
+		if err := c.add(encodedRecord{k, it.value, true}); err != nil {
+			return err
+		}
+	}
+	occupied := b.tx.entities()
+	for _, e := range slices.Sorted(maps.Keys(trees)) {
+		if slices.Contains(occupied, e) {
+			return b.tx.f.corruptError(bucketLoad.name, fmt.Errorf("entity %d already has records", e))
+		}
+		entities[string(entityKey(e))] = trees[e].finish()
+	}
+	b.written[bucketLoad.top()] = b.w.writeParent(nil)
+	return nil
+}
+
+// An encodedRecord is a record or tombstone whose checksum has been verified.
+type encodedRecord struct {
+	key    RecordKey
+	body   []byte
+	loaded bool // it is not in the digest yet
+}
+
+// A recordChunk holds consecutive records.
+type recordChunk struct {
+	number  int
+	records []encodedRecord
+}
+
+// A chunker groups records into chunks. It fails once ctx is canceled.
+type chunker struct {
+	ctx             context.Context
+	out             chan<- recordChunk
+	next            recordChunk
+	bytes, maxBytes int
+}
+
+func (c *chunker) add(r encodedRecord) error {
+	c.next.records = append(c.next.records, r)
+	if c.bytes += len(r.body); c.bytes < c.maxBytes {
+		return nil
+	}
+	return c.flush()
+}
+
+func (c *chunker) flush() error {
+	select {
+	case c.out <- c.next:
+		c.next, c.bytes = recordChunk{c.next.number + 1, make([]encodedRecord, 0, cap(c.next.records))}, 0
+		return nil
+	case <-c.ctx.Done():
+		return c.ctx.Err()
+	}
+}
+
+// A rowSorter turns chunks of records into sorted runs of their rows.
+type rowSorter struct {
+	sums map[crm.TerritoryID]*[DigestBuckets]Bucket // of the loaded records
+}
+
+func (s *rowSorter) sortAll(b *build, chunks <-chan recordChunk) error {
 	var (
+		r       crm.Record
 		maker   rowMaker
 		keys    = make([]byte, 0, maxChunk)
 		rows    []row
-		builder runBuilder
+		builder = new(runBuilder)
 	)
-	for _, id := range tx.entities() {
-		e := tx.schema.EntityByID(id)
-		for r, err := range tx.scanShare(id, s) {
-			if err != nil {
-				return err
+	for chunk := range chunks {
+		for i, encoded := range chunk.records {
+			k := encoded.key
+			if err := r.Decode(k.Entity, k.ID, encoded.body); err != nil {
+				return b.tx.f.corruptRecordError(k, err)
 			}
 			maker.keys.free = keys // the builder copies what it keeps
-			rows = maker.appendUnsortedRows(rows[:0], e, r)
-			for _, row := range rows {
-				builder.add(id, row)
+			if rows = maker.appendUnsortedRows(rows[:0], b.tx.schema.EntityByID(k.Entity), &r); !r.Deleted {
+				rows = append(rows, maker.feedRow(spaceFeed, r.Territory, r.Stamp.Rev, k))
 			}
-			if builder.size() >= runBytes {
-				if err := runs.add(s.number, builder.finish()); err != nil {
+			for _, row := range rows {
+				builder.add(k.Entity, row)
+			}
+			if encoded.loaded {
+				if err := b.load(&r); err != nil {
 					return err
+				}
+				s.addSum(r.Territory, encoded)
+			}
+			if builder.size() < b.runBytes && i < len(chunk.records)-1 {
+				continue
+			}
+			if err := b.runs.add(chunk.number, builder.finish()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *rowSorter) addSum(t crm.TerritoryID, r encodedRecord) {
+	if s.sums == nil {
+		s.sums = map[crm.TerritoryID]*[DigestBuckets]Bucket{}
+	}
+	if s.sums[t] == nil {
+		s.sums[t] = new([DigestBuckets]Bucket)
+	}
+	s.sums[t][r.key.digestBucket()].add(recordHash(r.key, r.body))
+}
+
+// writeRows merges the runs into the buckets of derivedSpaces.
+func (b *build) writeRows() error {
+	var (
+		g       errgroup.Group
+		mu      sync.Mutex // protects indexes and b.written
+		indexes = map[string]bucketRef{}
+	)
+	if g.SetLimit(b.workers); !b.runs.spilled() {
+		g.SetLimit(1) // the same input then gives the same pages, so that simulated disk faults are reproducible
+	}
+	for _, name := range b.runs.largestFirst() {
+		g.Go(func() error {
+			ref, err := writeRowBucket(b.w, name, b.runs.merge(name))
+			mu.Lock()
+			defer mu.Unlock()
+			if path := name.path(); name.space == spaceIndex {
+				indexes[path.nested] = ref
+			} else {
+				b.written[path.top] = ref
+			}
+			return err
+		})
+	}
+	err := g.Wait()
+	b.written[bucketIndex.top()] = b.w.writeParent(indexes)
+	for _, s := range derivedSpaces {
+		if _, ok := b.written[s.bucket().top()]; !ok {
+			b.written[s.bucket().top()] = b.w.writeParent(nil)
+		}
+	}
+	return err
+}
+
+// writeRowBucket writes one bucket from its sorted groups.
+func writeRowBucket(w *bulkWriter, name rowBucket, groups iter.Seq2[rowGroup, error]) (bucketRef, error) {
+	blocks := blockWriter{tree: treeWriter{w: w}}
+	put := blocks.tree.put
+	if isPacked(name.path().top) {
+		put = blocks.put
+	}
+	var key []byte
+	for g, err := range groups {
+		if err := cmp.Or(err, w.failure()); err != nil {
+			return bucketRef{}, err
+		}
+		key = append(key[:0], g.key...)
+		for rest := g.members; len(rest) > 0; {
+			end := memberSize(rest)
+			key = append(key[:len(g.key)], rest[:idSize]...)
+			put(key, rest[idSize+1:end])
+			rest = rest[end:]
+		}
+	}
+	return blocks.flush().finish(), nil
+}
+
+// writeTotals writes the state, and the counts and digests with the loaded records added. They are not recomputed
+// from the other records, because that would hide a lost one.
+func (b *build) writeTotals(sorters []rowSorter) error {
+	counts, digests, sums := map[string][]byte{}, map[string][]byte{}, map[digestBucketKey]Bucket{}
+	for e, n := range b.counts {
+		counts[string(entityKey(e))] = binary.BigEndian.AppendUint64(nil, n)
+	}
+	for _, s := range sorters {
+		for t, buckets := range s.sums {
+			for i, added := range buckets {
+				if k := (digestBucketKey{t, byte(i)}); added.Count > 0 {
+					added.addBucket(sums[k])
+					sums[k] = added
 				}
 			}
 		}
 	}
-	return runs.add(s.number, builder.finish())
-}
-
-// A share is one of several parts, numbered from 0, into which each entity's records are divided by ID. The last
-// one also has the tombstones.
-type share struct{ number, of int }
-
-// scanShare yields a share of the entity's records in ID order. Each is valid until the next one.
-func (tx *Tx) scanShare(e crm.EntityID, s share) iter.Seq2[*crm.Record, error] {
-	return func(yield func(*crm.Record, error) bool) {
-		count, _ := tx.Count(e) // a wrong count only makes the shares uneven
-		size, last := count/s.of, s.number == s.of-1
-		c := newRowCursor(rowSource{bucket: tx.liveBucket(e)}, keyRange{}, false)
-		for i := 0; i < s.number*size && c.key != nil; i++ {
-			c.next()
-		}
-		var r crm.Record
-		for i := 0; (i < size || last) && c.key != nil; i++ {
-			if len(c.key) != idSize {
-				yield(nil, tx.f.corruptError("live", errWrongLength))
-				return
-			}
-			if _, err := tx.decodeInto(&r, RecordKey{e, crm.RecordID(c.key)}, c.value, false); !yield(&r, err) || err != nil {
-				return
-			}
-			c.next()
-		}
-		if last {
-			tx.scanTombstones(e)(yield)
-		}
-	}
-}
-
-// writeRows writes derivedBuckets from sorted groups and adds them to written.
-func writeRows(w *bulkWriter, groups iter.Seq2[rowGroup, error], written map[string]bucketRef) error {
-	trees := map[string]*blockWriter{} // by the part of a group's key that names its bucket
-	var key []byte
-	for g, err := range groups {
-		if err := cmp.Or(err, w.err); err != nil {
+	for k, added := range sums {
+		sum, err := b.tx.storedSum(k)
+		if err != nil {
 			return err
 		}
-		t := trees[string(g.key[:groupBucketSize])]
-		if t == nil {
-			t = &blockWriter{tree: treeWriter{w: w}}
-			trees[string(g.key[:groupBucketSize])] = t
-		}
-		for rest := g.members; len(rest) > 0; {
-			end := idSize + 1 + int(rest[idSize])
-			key = append(append(key[:0], g.key[groupBucketSize:]...), rest[:idSize]...)
-			t.put(key, rest[idSize+1:end])
-			rest = rest[end:]
-		}
+		sum.addBucket(added)
+		digests[string(k.bytes())] = sum.Append(nil)
 	}
-	for _, b := range derivedBuckets {
-		top := treeWriter{w: w}
-		for _, name := range slices.Sorted(maps.Keys(trees)) {
-			switch s := space(name[0]); {
-			case s.bucket() != b:
-			case s == spaceIndex:
-				top.putBucket([]byte(name[1:]), trees[name].flush().finish())
-			default:
-				top = *trees[name].flush()
-			}
-		}
-		written[b.top()] = top.finish()
-	}
+	b.copyWith(bucketCount, counts)
+	b.copyWith(bucketDigest, digests)
+	b.copyWith(bucketState, map[string][]byte{"layout": addChecksum([]byte("layout"), binary.BigEndian.AppendUint64(nil, rowLayout(b.tx.schema)))})
 	return nil
+}
+
+// copyWith copies a small bucket, with entries added or replaced. It modifies entries.
+func (b *build) copyWith(name bucket, entries map[string][]byte) {
+	c := b.tx.topBucket(name).Cursor()
+	for k, v := c.First(); k != nil; k, v = c.Next() {
+		if entries[string(k)] == nil {
+			entries[string(k)] = v
+		}
+	}
+	t := treeWriter{w: b.w}
+	for _, k := range slices.Sorted(maps.Keys(entries)) {
+		t.put([]byte(k), entries[k])
+	}
+	b.written[name.top()] = t.finish()
+}
+
+// copyOtherBuckets copies the buckets that have not been written.
+func (b *build) copyOtherBuckets() {
+	for _, name := range bucketsByFileKind[baseFile] {
+		if _, ok := b.written[name.top()]; !ok {
+			b.written[name.top()] = b.w.copyBucket(b.tx.topBucket(name).bolt)
+		}
+	}
 }

@@ -8,25 +8,39 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 )
 
 // A bulkWriter writes a new bbolt file from sorted keys. It builds each B+ tree from the leaves up and
-// writes every page once, in file order. bbolt has no such interface, and its Put searches the tree and
+// writes every page once. bbolt has no such interface, and its Put searches the tree and
 // allocates for every key. The page format is the one that [checkFile] reads.
 //
-// After an error it writes nothing more, and finish returns the error.
+// Several goroutines may write trees at once. After an error it writes nothing more, and finish returns the error.
 type bulkWriter struct {
 	file     *os.File // empty at first
-	out      *fileStream
 	pageSize int
-	maxSize  int    // bytes; 0: no limit
-	pages    uint64 // pages written
-	page     []byte // scratch space for writePage
-	err      error
+	maxSize  int // bytes; 0: no limit
+	err      atomic.Pointer[error]
+	buffers  sync.Pool // of *[]byte
+
+	syncNeeded chan struct{}
+	syncer     sync.WaitGroup
+	stopSyncer func()
+
+	mu     sync.Mutex // protects the rest
+	pages  uint64     // pages added
+	buffer *[]byte    // the last of them, which are not written yet
 }
+
+const (
+	bulkBufferBytes = 256 << 10
+	// bulkSyncBytes is the interval of the background syncs, which leave little to do for the final one.
+	bulkSyncBytes = 32 << 20
+)
 
 // A bulkWriter begins the file with two meta pages and an empty freelist, without which bbolt would read the
 // whole file to find its free pages.
@@ -40,28 +54,77 @@ var errKeyOrder = errors.New("keys are out of order")
 
 // newBulkWriter returns a writer on which the caller must call finish or abort.
 func newBulkWriter(file *os.File, o Options) *bulkWriter {
-	w := &bulkWriter{file: file, out: newFileStream(file, o.NoSync), pageSize: os.Getpagesize(), maxSize: o.MaxSize}
+	w := &bulkWriter{file: file, pageSize: os.Getpagesize(), maxSize: o.MaxSize, buffer: new([]byte), syncNeeded: make(chan struct{}, 1)}
+	w.buffers.New = func() any { return new([]byte) }
+	w.stopSyncer = sync.OnceFunc(func() { close(w.syncNeeded) })
+	if !o.NoSync {
+		w.syncer.Go(func() {
+			for range w.syncNeeded {
+				w.fail(file.Sync()) // a later sync would not report the error again
+			}
+		})
+	}
 	for _, flags := range []uint16{flagMeta, flagMeta, flagFreelist} {
 		w.writePage(flags, 0, nil, nil)
 	}
 	return w
 }
 
-// writePage writes a page, with as many overflow pages as it needs, and returns its number.
-func (w *bulkWriter) writePage(flags uint16, count int, elements, data []byte) uint64 {
-	id, size := w.pages, pageHeaderSize+len(elements)+len(data)
-	overflow := (size - 1) / w.pageSize
-	p := nativeEndian.AppendUint16(nativeEndian.AppendUint64(w.page[:0], id), flags)
-	p = nativeEndian.AppendUint32(nativeEndian.AppendUint16(p, uint16(count)), uint32(overflow))
-	w.page = append(append(append(p, elements...), data...), make([]byte, (overflow+1)*w.pageSize-size)...)
-	w.pages += uint64(overflow + 1)
-	if w.err == nil && w.maxSize > 0 && w.pages > uint64(w.maxSize/w.pageSize) {
-		w.err = berrors.ErrMaxSizeReached
+// fail keeps err, unless it is nil or there was an earlier one.
+func (w *bulkWriter) fail(err error) {
+	if err != nil {
+		w.err.CompareAndSwap(nil, &err)
 	}
-	if w.err == nil {
-		_, w.err = w.out.Write(w.page)
+}
+
+// failure returns the first error.
+func (w *bulkWriter) failure() error {
+	if err := w.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// writePage adds a page, with as many overflow pages as it needs, and returns its number.
+func (w *bulkWriter) writePage(flags uint16, count int, elements, data []byte) uint64 {
+	size := pageHeaderSize + len(elements) + len(data)
+	overflow := (size - 1) / w.pageSize
+	w.mu.Lock()
+	id, buffer := w.pages, w.buffer
+	p := nativeEndian.AppendUint16(nativeEndian.AppendUint64(*buffer, id), flags)
+	p = nativeEndian.AppendUint32(nativeEndian.AppendUint16(p, uint16(count)), uint32(overflow))
+	*buffer = append(append(append(p, elements...), data...), make([]byte, (overflow+1)*w.pageSize-size)...)
+	w.pages += uint64(overflow + 1)
+	end, full := w.pages, len(*buffer) >= bulkBufferBytes
+	if full {
+		w.buffer = w.buffers.Get().(*[]byte)
+	}
+	w.mu.Unlock()
+	if full {
+		w.flush(buffer, end)
 	}
 	return id
+}
+
+// flush writes and recycles a buffer of the pages before page end.
+func (w *bulkWriter) flush(buffer *[]byte, end uint64) {
+	to := int64(end) * int64(w.pageSize)
+	from := to - int64(len(*buffer))
+	if w.maxSize > 0 && to > int64(w.maxSize) {
+		w.fail(berrors.ErrMaxSizeReached)
+	}
+	if w.failure() == nil {
+		_, err := w.file.WriteAt(*buffer, from)
+		w.fail(err)
+	}
+	if from/bulkSyncBytes != to/bulkSyncBytes {
+		select {
+		case w.syncNeeded <- struct{}{}:
+		default:
+		}
+	}
+	*buffer = (*buffer)[:0]
+	w.buffers.Put(buffer)
 }
 
 // A bucketRef locates a bucket that has been written.
@@ -69,13 +132,10 @@ type bucketRef struct{ root, sequence uint64 }
 
 // finish writes the top-level buckets' names and the meta pages. It does not sync or close the file.
 func (w *bulkWriter) finish(buckets map[string]bucketRef) error {
-	names := treeWriter{w: w}
-	for _, name := range slices.Sorted(maps.Keys(buckets)) {
-		names.putBucket([]byte(name), buckets[name])
-	}
-	root := names.finish()
-	w.err = errors.Join(w.err, w.out.Close())
-	for txid := uint64(0); txid < 2 && w.err == nil; txid++ {
+	root := w.writeParent(buckets)
+	w.flush(w.buffer, w.pages)
+	w.abort()
+	for txid := uint64(0); txid < 2 && w.failure() == nil; txid++ {
 		var meta []byte
 		for _, n := range []uint32{boltMagic, boltVersion, uint32(w.pageSize), 0} {
 			meta = nativeEndian.AppendUint32(meta, n)
@@ -85,23 +145,33 @@ func (w *bulkWriter) finish(buckets map[string]bucketRef) error {
 		}
 		h := fnv.New64a()
 		h.Write(meta)
-		_, w.err = w.file.WriteAt(nativeEndian.AppendUint64(meta, h.Sum64()), int64(txid)*int64(w.pageSize)+pageHeaderSize)
+		_, err := w.file.WriteAt(nativeEndian.AppendUint64(meta, h.Sum64()), int64(txid)*int64(w.pageSize)+pageHeaderSize)
+		w.fail(err)
 	}
-	return w.err
+	return w.failure()
 }
 
-// abort stops writing, and leaves the file invalid. After finish it does nothing.
-func (w *bulkWriter) abort() { _ = w.out.Close() }
+// abort ends the background syncs. The file is invalid unless finish has succeeded.
+func (w *bulkWriter) abort() {
+	w.stopSyncer()
+	w.syncer.Wait()
+}
 
-// copyBucket writes a copy of b and its nested buckets. replacements has new values for some of b's keys.
-func (w *bulkWriter) copyBucket(b *bolt.Bucket, replacements map[string][]byte) bucketRef {
+// writeParent writes a bucket that holds only the given buckets.
+func (w *bulkWriter) writeParent(buckets map[string]bucketRef) bucketRef {
+	t := treeWriter{w: w}
+	for _, name := range slices.Sorted(maps.Keys(buckets)) {
+		t.putBucket([]byte(name), buckets[name])
+	}
+	return t.finish()
+}
+
+// copyBucket writes a copy of b and its nested buckets.
+func (w *bulkWriter) copyBucket(b *bolt.Bucket) bucketRef {
 	t, c := treeWriter{w: w}, b.Cursor()
-	for k, v := c.First(); k != nil && w.err == nil; k, v = c.Next() {
-		if replacement, ok := replacements[string(k)]; ok {
-			v = replacement
-		}
+	for k, v := c.First(); k != nil && w.failure() == nil; k, v = c.Next() {
 		if v == nil {
-			t.putBucket(k, w.copyBucket(b.Bucket(k), nil))
+			t.putBucket(k, w.copyBucket(b.Bucket(k)))
 		} else {
 			t.put(k, v)
 		}
@@ -109,8 +179,8 @@ func (w *bulkWriter) copyBucket(b *bolt.Bucket, replacements map[string][]byte) 
 	return bucketRef{t.finish().root, b.Sequence()}
 }
 
-// A treeWriter writes one bucket. Keys must be added in ascending order, and are not retained. Several
-// treeWriters of a file may be in use at a time, by one goroutine.
+// A treeWriter writes one bucket. Keys must be added in ascending order, and are not retained. It belongs to
+// one goroutine.
 type treeWriter struct {
 	w        *bulkWriter
 	levels   []*openPage // the last page of each level, from the leaves up
@@ -146,8 +216,8 @@ func (t *treeWriter) add(level int, e pageElement, key, value []byte) {
 	}
 	p := t.levels[level]
 	n := len(p.elements)
-	if n > 0 && bytes.Compare(p.key(n-1), key) >= 0 && t.w.err == nil {
-		t.w.err = fmt.Errorf("%w at level %d", errKeyOrder, level)
+	if n > 0 && bytes.Compare(p.key(n-1), key) >= 0 {
+		t.w.fail(fmt.Errorf("%w at level %d", errKeyOrder, level))
 	}
 	if n > 2 && float64(pageHeaderSize+n*elementSize+len(p.data)) > sequentialFillPercent*float64(t.w.pageSize) {
 		last := p.elements[n-1]

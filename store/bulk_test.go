@@ -1,13 +1,13 @@
 package store
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
@@ -81,26 +81,47 @@ func TestBulkWriter_RejectsUnsortedKeys(t *testing.T) {
 	}
 }
 
-func TestFileStream(t *testing.T) {
-	file, err := os.Create(filepath.Join(t.TempDir(), "stream"))
+// The trees are large enough to interleave their pages and to start a background sync.
+func TestBulkWriter_WritesTreesConcurrently(t *testing.T) {
+	const valueSize = 1 << 10
+	const keys = bulkSyncBytes / valueSize / 2
+	w := createBulkFile(t)
+	var refs [2]bucketRef
+	var writers sync.WaitGroup
+	for n := range refs {
+		writers.Go(func() {
+			tree := treeWriter{w: w}
+			for i := range keys {
+				tree.put(fmt.Appendf(nil, "%d %06d", n, i), make([]byte, valueSize))
+			}
+			refs[n] = tree.finish()
+		})
+	}
+	writers.Wait()
+	if err := errors.Join(w.finish(map[string]bucketRef{"0": refs[0], "1": refs[1]}), checkFile(w.file.Name())); err != nil {
+		t.Fatal(err)
+	}
+	db, err := bolt.Open(w.file.Name(), 0o600, &bolt.Options{ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := make([]byte, streamSyncBytes+100)
-	rand.NewChaCha8([32]byte{}).Read(want)
-	s := newFileStream(file, false)
-	_, err = s.Write(want)
-	if err := errors.Join(err, s.Close(), file.Close()); err != nil {
+	defer db.Close()
+	err = db.View(func(tx *bolt.Tx) error {
+		return tx.ForEach(func(name []byte, b *bolt.Bucket) error {
+			if last, _ := b.Cursor().Last(); b.Stats().KeyN != keys || last[0] != name[0] {
+				t.Errorf("bucket %s has %d keys up to %q, want its own %d", name, b.Stats().KeyN, last, keys)
+			}
+			return nil
+		})
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(file.Name()); !bytes.Equal(got, want) {
-		t.Errorf("the file has other contents: %d bytes, %v; want %d", len(got), err, len(want))
-	}
-	for _, size := range []int{1, len(want)} {
-		s = newFileStream(file, false)
-		s.Write(want[:size])
-		if err := s.Close(); !errors.Is(err, os.ErrClosed) {
-			t.Errorf("%d bytes to a closed file: %v, want os.ErrClosed", size, err)
-		}
+}
+
+func TestBulkWriter_ReportsFailedWrites(t *testing.T) {
+	w := createBulkFile(t)
+	if err := errors.Join(w.file.Close(), w.finish(nil)); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("writing to a closed file: %v, want os.ErrClosed", err)
 	}
 }

@@ -32,7 +32,7 @@ func Open(path string, o Options) (*DB, error) {
 	db := &DB{file: f}
 	f.onSwap = db.resetCaches
 	if !o.ReadOnly {
-		if err := db.finishOpen(db.BuildRows); err != nil {
+		if err := db.finishOpen(db.upgradeRows); err != nil {
 			return nil, err
 		}
 		if err := db.finishOpen(db.upgradeLanguage); err != nil {

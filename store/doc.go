@@ -19,8 +19,7 @@
 //
 //   - A record is in the live or the dead bucket, never both, and has a row at its Stamp.Rev in its
 //     territory's feed or tombstone_feed bucket.
-//   - The index, word and root rows are exactly those required by the schema in the same file, except
-//     between [Tx.DeferRows] and [DB.BuildRows].
+//   - The index, word and root rows are exactly those required by the schema in the same file.
 //   - A territory's digest matches its live records.
 //
 // [Tx.Check] verifies all of these in one pass. Scrub verifies checksums and digests incrementally while

@@ -114,7 +114,7 @@ func TestOpenRefuses(t *testing.T) {
 				return tx.Bucket(bucketFormat.topLevelName()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion+1))
 			})
 		}, crm.CodeFormat, "upgrade tradepost"},
-		{"older", func(t *testing.T, path string) { boltEdit(t, path, setOlderFormat) }, crm.CodeFormat, "the file has format version 6 but this binary supports only version 7"},
+		{"older", func(t *testing.T, path string) { boltEdit(t, path, setOlderFormat) }, crm.CodeFormat, "the file has format version 7 but this binary supports only version 8"},
 		{"no version", func(t *testing.T, path string) {
 			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.Bucket(bucketFormat.topLevelName()).Delete([]byte("format")) })
 		}, crm.CodeCorrupt, "no version"},

@@ -84,7 +84,13 @@ func goldenBase(tx *Tx) error {
 	return errors.Join(tx.SetRev(7), tx.SetTimeline(1), tx.SetMeta("applied", []byte{1, 2, 3}), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)),
 		tx.SetNode(NodeState{Node: 3, Incarnation: 1, LastSeq: 9, LastHash: crm.ChainHash{1}, LastHLC: crm.NewHLC(1_700_000_000_000), Cursor: 6, MinPendingSeenRev: 5, LastContactMillis: 1_700_000_000_000, FrozenReason: "forked"}),
 		tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition, Message: "a person decides"}),
-		tx.Stage([]byte{1, 2}, []byte("staged")))
+		tx.Stage([]byte{1, 2}, []byte("staged")), stageForLoad(tx))
+}
+
+// stageForLoad stages one record of an entity that has no others.
+func stageForLoad(tx *Tx) error {
+	l := tx.NewLoader()
+	return errors.Join(l.Add(RecordKey{entityDeal + 1, recordID(1)}, crm.AppendRecord(nil, account(1, 16, 2, "Loaded"))), l.Flush())
 }
 
 // goldenJournal fills a journal file with one entry of each kind.

@@ -11,7 +11,7 @@ import (
 
 // formatVersion is the version of the layout below, for both files. Files of any other version are
 // rejected.
-const formatVersion = 7
+const formatVersion = 8
 
 // fileKind is the type of a file: base or journal.
 type fileKind string
@@ -50,6 +50,7 @@ var (
 	bucketNode           = bucket{"node", "node:4", "crc:4 incarnation:4 last_seq:8 last_hash:16 last_hlc:8 cursor:8 low_base:8 seen_ms:8 frozen"}
 	bucketOutcome        = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
 	bucketStage          = bucket{"stage", "any", "crc:4 item"}
+	bucketLoad           = bucket{"load", "part:4 block:4", "crc:4, then for each record in key order: 0x12 entity:2 id:16 size:uvarint record"}
 	bucketHistory        = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
 	bucketIdempotency    = bucket{"idempotency", "key:16", "crc:4 key record"}
 	bucketExpiry         = bucket{"expiry", "expires_ms:8 key:16", "empty; one for each idempotency key"}
@@ -67,7 +68,7 @@ var (
 // docs/internals/storage-format.md.
 var bucketsByFileKind = map[fileKind][]bucket{
 	baseFile: {bucketFormat, bucketState, bucketMeta, bucketLive, bucketDead, bucketFeed, bucketTombstoneFeed, bucketMovedOut, bucketIndex, bucketRoots,
-		bucketTombstoneLinks, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketHistory, bucketIdempotency, bucketExpiry},
+		bucketTombstoneLinks, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketLoad, bucketHistory, bucketIdempotency, bucketExpiry},
 	journalFile: {bucketFormat, bucketJournalState, bucketMeta, bucketOutbox, bucketTail, bucketOverlay, bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords,
 		bucketTouch, bucketTouched, bucketSeries, bucketIdempotency, bucketExpiry},
 }

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"iter"
 
@@ -195,5 +197,13 @@ func (tx *Tx) Staged() iter.Seq2[StagedItem, error] {
 // A StagedItem is an item stored by Stage.
 type StagedItem struct{ Key, Item []byte }
 
-// ClearStaged drops all staged items.
-func (tx *Tx) ClearStaged() error { return tx.clearBucket(bucketStage) }
+// HasStaged reports whether the key of any staged item begins with prefix.
+func (tx *Tx) HasStaged(prefix []byte) bool {
+	key, _ := tx.topBucket(bucketStage).seek(prefix)
+	return key != nil && bytes.HasPrefix(key, prefix)
+}
+
+// ClearStaged drops all staged items, and the records of any [Loader].
+func (tx *Tx) ClearStaged() error {
+	return errors.Join(tx.clearBucket(bucketStage), tx.clearBucket(bucketLoad))
+}

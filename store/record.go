@@ -173,13 +173,16 @@ func (tx *Tx) Put(r *crm.Record) error {
 	if err := tx.recordHistory(k, old.record, r); err != nil {
 		return err
 	}
-	if r.Entity == crm.EntityReview && r.ErasureRev() != 0 {
+	if erasesOutcome(r) {
 		if err := tx.eraseOutcomeMessage(r); err != nil {
 			return err
 		}
 	}
 	return tx.raiseNextNumber(r)
 }
+
+// erasesOutcome reports whether r is an erased review item, whose message must also leave its edit's outcome.
+func erasesOutcome(r *crm.Record) bool { return r.Entity == crm.EntityReview && r.ErasureRev() != 0 }
 
 // loadForReplace returns the record that is about to be replaced and its territory, which is 0 if there is
 // no record. If the record is unreadable, it removes the record and its derived data.

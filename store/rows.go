@@ -51,6 +51,27 @@ func compareRows(a, b row) int {
 type rowMaker struct {
 	keys      arena
 	wordHeads []uint64 // scratch space for wordRows
+
+	planned *crm.Entity // the entity that leads belongs to
+	leads   []indexLead // by position of the index
+}
+
+// An indexLead is the first field of an index. Most indexes have no row for a given record, so looking these fields up
+// by name for every record would cost as much as building the rows.
+type indexLead struct {
+	*crm.Field
+	sparse bool
+}
+
+func (m *rowMaker) leadsOf(e *crm.Entity) []indexLead {
+	if m.planned != e {
+		m.planned, m.leads = e, slices.Grow(m.leads[:0], len(e.Indexes))
+		for i := range e.Indexes {
+			f := e.Field(e.Indexes[i].Fields[0])
+			m.leads = append(m.leads, indexLead{f, isSparse(e, f)})
+		}
+	}
+	return m.leads
 }
 
 // rowsOf returns the rows of r under the entity definition e, sorted and without duplicates. A nil record
@@ -107,7 +128,7 @@ func tombstonePrefix(parent crm.RecordID, f crm.FieldID, e crm.EntityID) []byte 
 
 func (m *rowMaker) indexRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	for i := range e.Indexes {
-		out = m.rowsOfIndex(out, e, &e.Indexes[i], r)
+		out = m.rowsOfIndex(out, e, i, r)
 	}
 	return out
 }
@@ -120,10 +141,10 @@ func isSparse(e *crm.Entity, f *crm.Field) bool {
 	return e != nil && !f.Required && (f.Kind == crm.Link || f.Kind == crm.Choice || f.Kind == crm.Text) && !slices.Contains(e.Title, f.Name)
 }
 
-func (m *rowMaker) rowsOfIndex(out []row, e *crm.Entity, x *crm.Index, r *crm.Record) []row {
-	f := e.Field(x.Fields[0])
+func (m *rowMaker) rowsOfIndex(out []row, e *crm.Entity, position int, r *crm.Record) []row {
+	x, f := &e.Indexes[position], m.leadsOf(e)[position]
 	first := r.Value(f.ID)
-	if first.IsNull() && isSparse(e, f) {
+	if first.IsNull() && f.sparse {
 		return out
 	}
 	if len(x.Fields) == 1 && f.Kind == crm.Choices {
@@ -399,7 +420,7 @@ func (t *rowTable) buildChangedRows(e *crm.Entity, before, after *crm.Record) {
 	for i := range e.Indexes {
 		x := &e.Indexes[i]
 		if slices.ContainsFunc(x.Fields, func(name string) bool { return t.fieldDiffers(e.Field(name).ID, before, after) }) {
-			t.old, t.updated = t.rowsOfIndex(t.old, e, x, before), t.rowsOfIndex(t.updated, e, x, after)
+			t.old, t.updated = t.rowsOfIndex(t.old, e, i, before), t.rowsOfIndex(t.updated, e, i, after)
 		}
 	}
 	if slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Search && t.fieldDiffers(f.ID, before, after) }) {
@@ -499,19 +520,14 @@ func (l *rowList) enqueue(it item) {
 }
 
 // feedRow returns a row of one of the feedSpaces.
-func (t *rowTable) feedRow(s space, territory crm.TerritoryID, rev crm.Rev, k RecordKey) row {
-	return row{space: s, key: t.keys.keep(appendFeedKey(t.keys.buffer(), territory, rev, k))}
+func (m *rowMaker) feedRow(s space, territory crm.TerritoryID, rev crm.Rev, k RecordKey) row {
+	return row{space: s, key: m.keys.keep(appendFeedKey(m.keys.buffer(), territory, rev, k))}
 }
 
-// clear removes all rows except feed rows.
+// clear removes all rows of a journal.
 func (t *rowTable) clear() error {
-	t.dropped, t.drafts = nil, nil
-	for name := range t.lists {
-		if !slices.Contains(feedSpaces[:], name.space) {
-			delete(t.lists, name)
-		}
-	}
-	for _, b := range derivedBuckets {
+	t.dropped, t.drafts, t.lists = nil, nil, nil
+	for _, b := range []bucket{bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords} {
 		if err := t.t.clearBucket(b); err != nil {
 			return err
 		}

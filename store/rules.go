@@ -35,6 +35,7 @@ var bucketRules = map[fileKind][]bucketRule{
 		{bucketNode, 4, true, func(_, v []byte) error { _, err := decodeNodeState(0, v); return err }},
 		{bucketOutcome, 12, true, func(_, v []byte) error { _, err := decodeOutcome(v); return err }},
 		{bucketStage, 0, true, acceptAnyBody},
+		{bucketLoad, loadKeySize, true, acceptAnyBody},
 		{bucketHistory, historyKeySize, true, checkRecordBody},
 		{bucketIdempotency, len(crm.KeyID{}), true, checkIdempotencyEntry},
 		{bucketExpiry, expiryKeySize, false, requireEmptyBody},

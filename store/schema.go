@@ -39,11 +39,17 @@ func (tx *Tx) SchemaErr() error {
 	return tx.schemaErr
 }
 
+// DefinesSchema reports whether the records of e are part of the schema. A site is, because its language orders lists.
+func DefinesSchema(e crm.EntityID) bool {
+	return e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityPermission || e == crm.EntitySite
+}
+
 func (tx *Tx) noteSchemaChange(e crm.EntityID) {
-	if e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityPermission {
+	if e == crm.EntitySite {
+		tx.siteStale = true
+	} else if DefinesSchema(e) {
 		tx.schemaStale = true
 	}
-	tx.siteStale = tx.siteStale || e == crm.EntitySite
 }
 
 // loadSchema loads the schema at the start of a transaction.
@@ -119,11 +125,8 @@ func (tx *Tx) reloadSchema() error {
 	return tx.setNumber(bucketState, "schema", tx.schemaGeneration)
 }
 
-// reindexAll rewrites the file's rows from one schema to another, unless they are yet to be built.
+// reindexAll rewrites the file's rows from one schema to another.
 func (tx *Tx) reindexAll(old, updated *crm.Schema) error {
-	if layout, err := tx.number(bucketState, "layout"); err != nil || layout == noRowLayout {
-		return err
-	}
 	for _, e := range updated.Entities {
 		if err := tx.reindex(e.ID, old.EntityByID(e.ID), e); err != nil {
 			return err
@@ -163,9 +166,6 @@ func (tx *Tx) reindex(id crm.EntityID, old, updated *crm.Entity) error {
 
 // replaceRows updates the rows of one record. One of old and updated may be nil.
 func (tx *Tx) replaceRows(old, updated *crm.Record) error {
-	if tx.rowsDeferred {
-		return nil
-	}
 	id := crm.EntityID(0)
 	if updated != nil {
 		id = updated.Entity

@@ -47,7 +47,7 @@ func populatedBase(t *testing.T) *DB {
 	}
 	update(t, db, func(tx *Tx) error {
 		return errors.Join(tx.SetRev(300), tx.SetMeta("applied", []byte{1}), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)), tx.SetNode(NodeState{Node: 3}),
-			tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition}), tx.Stage([]byte{1}, []byte("staged")))
+			tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition}), tx.Stage([]byte{1}, []byte("staged")), stageForLoad(tx))
 	})
 	return db
 }

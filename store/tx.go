@@ -34,7 +34,6 @@ type Tx struct {
 	lineage       *crm.Lineage // nil if it has not been read
 	live          []liveTable
 	rows          rowTable
-	rowsDeferred  bool // see DeferRows
 	puts          yielder
 	scratch       []byte                             // scratch space for Put
 	sums          map[crm.TerritoryID]*territorySums // buffered digest changes by territory
