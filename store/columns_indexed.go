@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -94,7 +95,8 @@ func (r *Reader) selectByIndex(e *crm.Entity, where *query.Expr) (best []crm.Rec
 	return best, ok
 }
 
-// indexedIDs returns the records in ranges of an index. ok is false if there are more than limit.
+// indexedIDs returns the records in ranges of an index. They are in ID order, so that consecutive lookups share
+// pages. ok is false if there are more than limit.
 func (r *Reader) indexedIDs(e crm.EntityID, index uint16, ranges []keyRange, limit int) (ids []crm.RecordID, ok bool) {
 	for _, rng := range ranges {
 		for m := r.mergeRows(spaceIndex, e, index, rng); m.next(); {
@@ -104,6 +106,7 @@ func (r *Reader) indexedIDs(e crm.EntityID, index uint16, ranges []keyRange, lim
 			ids = append(ids, m.key.ID)
 		}
 	}
+	slices.SortFunc(ids, func(a, b crm.RecordID) int { return bytes.Compare(a[:], b[:]) })
 	return ids, true
 }
 

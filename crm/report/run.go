@@ -2,6 +2,7 @@ package report
 
 import (
 	"iter"
+	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -61,6 +62,9 @@ func (ts *Tables) Run(def *Report) (*Result, error) {
 	r := &run{ts: ts, def: def, primary: ts.tables[def.Entity.ID]}
 	r.plan()
 	r.scan()
+	for _, s := range r.sides[1:] {
+		s.releaseSlotOffsets()
+	}
 	return r.result()
 }
 
@@ -147,7 +151,7 @@ const selectiveDivisor = 4
 
 // computeSlotOffsets filters a link's target table, and sets slotOffsets, passing and selective.
 func (s *side) computeSlotOffsets(sp *space) {
-	s.slotOffsets = make([]uint32, len(s.table.ids))
+	s.slotOffsets = extend((*slotOffsetBuffers.Get().(*[]uint32))[:0], len(s.table.ids))
 	codes, buf := make([]uint32, blockSize), make([]uint32, blockSize)
 	s.selective = true
 	for rows := range allRows(0, len(s.slotOffsets)) {
@@ -162,6 +166,14 @@ func (s *side) computeSlotOffsets(sp *space) {
 			s.passing = append(s.passing, rows...)
 		}
 	}
+}
+
+// slotOffsetBuffers holds *[]uint32. They are most of the memory that a selective report allocates.
+var slotOffsetBuffers = sync.Pool{New: func() any { return new([]uint32) }}
+
+func (s *side) releaseSlotOffsets() {
+	slotOffsetBuffers.Put(new(s.slotOffsets))
+	s.slotOffsets = nil
 }
 
 // candidates returns a set that includes every row of the primary table whose target passes the filter, or nil
