@@ -64,8 +64,11 @@ type Entity struct {
 	SortLanguage string `json:"-"`
 
 	byName map[string]*Field
-	byID   map[FieldID]*Field
+	byID   map[wideID]*Field
 }
+
+// A wideID is an EntityID or FieldID as a map key. Go has a fast path for 32-bit keys, but not for 16-bit ones.
+type wideID uint32
 
 // An Index is a sorted list of the entity's records by the named fields. ID is
 // unique within the entity and never reused.
@@ -145,7 +148,7 @@ var systemFields = []*Field{
 func (e *Entity) Field(name string) *Field { return e.byName[name] }
 
 // FieldByID returns the field of that id, or nil.
-func (e *Entity) FieldByID(id FieldID) *Field { return e.byID[id] }
+func (e *Entity) FieldByID(id FieldID) *Field { return e.byID[wideID(id)] }
 
 // DeletePolicy returns the entity's policy, DeleteReview by default.
 func (e *Entity) DeletePolicy() DeletePolicy {
@@ -175,16 +178,16 @@ func (f *Field) AllowsTransition(from, to string) bool {
 // Finish builds the lookup tables and automatic indexes of e, and validates the definition. Call it after
 // setting the fields, which must be unique by id and name.
 func (e *Entity) Finish() error {
-	e.byName, e.byID = map[string]*Field{}, map[FieldID]*Field{}
+	e.byName, e.byID = map[string]*Field{}, map[wideID]*Field{}
 	slices.SortFunc(e.Fields, func(a, b *Field) int { return int(a.ID) - int(b.ID) })
 	for _, f := range slices.Concat(systemFields, e.Fields) {
-		if e.byName[f.Name] != nil || e.byID[f.ID] != nil {
+		if e.byName[f.Name] != nil || e.byID[wideID(f.ID)] != nil {
 			return fmt.Errorf("entity %s: field %s (%d) is defined twice", e.Name, f.Name, f.ID)
 		}
 		if f.Kind.Opaque() && (f.Unique || f.Search || f.Default != "") {
 			return fmt.Errorf("entity %s: field %s is of kind %s, so it cannot be unique, searched or have a default", e.Name, f.Name, f.Kind)
 		}
-		e.byName[f.Name], e.byID[f.ID] = f, f
+		e.byName[f.Name], e.byID[wideID(f.ID)] = f, f
 	}
 	if e.Scope == "" {
 		e.Scope = ScopeTerritory
@@ -242,7 +245,7 @@ type Schema struct {
 	Permissions []*Record // of all roles, unordered
 
 	byName map[string]*Entity
-	byID   map[EntityID]*Entity
+	byID   map[wideID]*Entity
 
 	compiled sync.Map
 }
@@ -259,15 +262,15 @@ func (s *Schema) Compiled(key any, compile func(*Schema) any) any {
 
 // NewSchema builds a schema of the system entities and the given ones.
 func NewSchema(version Rev, entities ...*Entity) (*Schema, error) {
-	s := &Schema{Version: version, byName: map[string]*Entity{}, byID: map[EntityID]*Entity{}}
+	s := &Schema{Version: version, byName: map[string]*Entity{}, byID: map[wideID]*Entity{}}
 	for _, e := range slices.Concat(systemEntities(), entities) {
 		if err := e.Finish(); err != nil {
 			return nil, err
 		}
-		if s.byName[e.Name] != nil || s.byID[e.ID] != nil {
+		if s.byName[e.Name] != nil || s.byID[wideID(e.ID)] != nil {
 			return nil, fmt.Errorf("entity %s (%d) is defined twice", e.Name, e.ID)
 		}
-		s.byName[e.Name], s.byID[e.ID] = e, e
+		s.byName[e.Name], s.byID[wideID(e.ID)] = e, e
 		s.Entities = append(s.Entities, e)
 	}
 	slices.SortFunc(s.Entities, func(a, b *Entity) int { return int(a.ID) - int(b.ID) })
@@ -289,7 +292,7 @@ func (s *Schema) checkTargets() error {
 func (s *Schema) Entity(name string) *Entity { return s.byName[name] }
 
 // EntityByID returns the entity of that id, or nil.
-func (s *Schema) EntityByID(id EntityID) *Entity { return s.byID[id] }
+func (s *Schema) EntityByID(id EntityID) *Entity { return s.byID[wideID(id)] }
 
 // CompleteEntityNames returns the sorted names of the entities that are neither system entities nor retired.
 func (s *Schema) EntityNames() []string {

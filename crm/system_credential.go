@@ -61,7 +61,7 @@ func (s *Schema) Public() *Schema {
 		for _, e := range s.Entities {
 			if e.Secret {
 				delete(out.byName, e.Name)
-				delete(out.byID, e.ID)
+				delete(out.byID, wideID(e.ID))
 				continue
 			}
 			out.Entities = append(out.Entities, e)

@@ -43,7 +43,7 @@ func permissionEntity() *Entity {
 // nil Field for the entity itself. The result has no rules, no permissions and no links to dropped
 // entities. It must not be used to decide mutations.
 func (s *Schema) Filter(keep func(*Entity, *Field) bool) *Schema {
-	out := &Schema{Version: s.Version, byName: map[string]*Entity{}, byID: map[EntityID]*Entity{}}
+	out := &Schema{Version: s.Version, byName: map[string]*Entity{}, byID: map[wideID]*Entity{}}
 	for _, e := range s.Entities {
 		if keep(e, nil) {
 			out.byName[e.Name] = e
@@ -56,7 +56,7 @@ func (s *Schema) Filter(keep func(*Entity, *Field) bool) *Schema {
 		filtered := e.filterFields(func(f *Field) bool {
 			return keep(e, f) && (f.Target == "" || out.byName[f.Target] != nil)
 		})
-		out.Entities, out.byName[e.Name], out.byID[e.ID] = append(out.Entities, filtered), filtered, filtered
+		out.Entities, out.byName[e.Name], out.byID[wideID(e.ID)] = append(out.Entities, filtered), filtered, filtered
 	}
 	return out
 }
@@ -66,7 +66,7 @@ func (e *Entity) filterFields(keep func(*Field) bool) *Entity {
 	out := *e
 	out.byName, out.byID = maps.Clone(e.byName), maps.Clone(e.byID)
 	maps.DeleteFunc(out.byName, func(_ string, f *Field) bool { return !keep(f) })
-	maps.DeleteFunc(out.byID, func(_ FieldID, f *Field) bool { return !keep(f) })
+	maps.DeleteFunc(out.byID, func(_ wideID, f *Field) bool { return !keep(f) })
 	if len(out.byID) == len(e.byID) {
 		return e
 	}

@@ -94,7 +94,7 @@ func (b *bucketBuffer) inOrder(yield func(item) bool) {
 		b.items().Scan(yield)
 		return
 	}
-	var ops []span // where each operation begins, and where its key is
+	ops := make([]span, 0, len(b.unsorted)/typicalRowOpSize) // where each operation begins, and where its key is
 	for rest := b.unsorted; len(rest) > 0; {
 		start := len(b.unsorted) - len(rest)
 		key, afterKey, _ := cutSized(rest[1:])
@@ -128,8 +128,10 @@ const (
 	opClear // deletes the contents of the top-level bucket named key
 )
 
-// minOpSize is the size of a put or a deletion with a key of one byte and no value.
-const minOpSize = 4
+const (
+	minOpSize        = 4  // of a put or a deletion with a key of one byte and no value
+	typicalRowOpSize = 24 // a little less than that of most index rows and words
+)
 
 // appendOp appends kind:1 key_size:uvarint key value_size:uvarint value.
 func appendOp[T string | []byte](dst []byte, kind opKind, key, value T) []byte {
