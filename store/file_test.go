@@ -74,7 +74,7 @@ func TestOpenJournalRefusesAnOlderFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	boltEdit(t, path, setOlderFormat)
-	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this binary supports only version 7") {
+	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this binary supports only version 8") {
 		t.Errorf("OpenJournal: %v", err)
 	}
 }
