@@ -39,6 +39,9 @@ type committer struct {
 	queue   chan *commitRequest
 	stopped chan struct{} // closed when run has returned
 
+	callers  atomic.Int64  // calls of Commit in progress
+	gathered chan struct{} // signaled when all of them may be queued; see gather
+
 	// Owned by the goroutine that calls run:
 	admitted    bool
 	incarnation crm.Incarnation
@@ -69,7 +72,7 @@ type commitResult struct {
 }
 
 func newCommitter(m *Master) *committer {
-	return &committer{m: m, queue: make(chan *commitRequest, commitQueueSize), stopped: make(chan struct{})}
+	return &committer{m: m, queue: make(chan *commitRequest, commitQueueSize), stopped: make(chan struct{}), gathered: make(chan struct{}, 1)}
 }
 
 // Commit submits an edit and waits for its outcome. If the error is nil, the edit is committed, a
@@ -84,6 +87,8 @@ func newCommitter(m *Master) *committer {
 //   - timeout: ctx ended or the master stopped first. The edit may have been committed; [Master.Await]
 //     returns its outcome.
 func (m *Master) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	m.committer.enter()
+	defer m.committer.leave()
 	start := m.now()
 	if err := m.precheck(ctx, req); err != nil {
 		return crm.Receipt{}, err
@@ -151,6 +156,7 @@ func (c *committer) commit(ctx context.Context, req crm.Request) (crm.Receipt, e
 	}
 	select {
 	case c.queue <- pending:
+		c.wakeGather()
 	case <-ctx.Done():
 		return unavailable(ctx.Err())
 	case <-c.stopped:
@@ -226,6 +232,7 @@ func (c *committer) run(ctx context.Context) error {
 			first.fail(err)
 			continue
 		}
+		c.gather(ctx, first)
 		b, err := c.newBatch()
 		if err != nil {
 			first.fail(err)
