@@ -91,6 +91,13 @@ func (b *bench) compare(ctx context.Context, operation string, clients int, engi
 	return r, nil
 }
 
+// lengthenRounds makes the section's later rounds long enough that each includes the cost of checkpoints. Otherwise
+// the result depends on which engine's turn it is when one begins.
+func (b *bench) lengthenRounds() {
+	b.roundDuration *= 4
+	b.note("rounds in this section last %s", formatDuration(b.roundDuration))
+}
+
 // runClosedLoop runs an engine for d. Each client starts an operation as soon as its previous one ends.
 func runClosedLoop(ctx context.Context, eng engine, clients int, d time.Duration) (measurement, error) {
 	runtime.GC()

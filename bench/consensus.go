@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/master"
 )
@@ -49,10 +48,7 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 		engines = append(engines, engine{etcd, peer.put})
 		b.note("etcd %s runs as three processes, and its Go client sends puts of 250 B to the leader over gRPC. The masters run in the benchmark's process and are called directly.", peer.version)
 	}
-	// Each round must include the cost of checkpoints, which begin about once a second.
-	defer func(d time.Duration) { b.roundDuration = d }(b.roundDuration)
-	b.roundDuration *= 4
-	b.note("rounds in this section last %s", formatDuration(b.roundDuration))
+	b.lengthenRounds()
 	for _, clients := range []int{1, 16, 64} {
 		var want budget
 		if clients == 64 {

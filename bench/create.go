@@ -44,6 +44,7 @@ func (b *bench) measureCreates(ctx context.Context) (err error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+	b.lengthenRounds()
 	want := func(out row, r result) row {
 		times := 1 / r.ratios[siteName]
 		return atMost(out, times, 1.5, 1, func(v float64) string { return fmt.Sprintf("%g × the branch's time", v) })
