@@ -57,12 +57,7 @@ func (b *bench) measureGrowth(ctx context.Context) (err error) {
 		}
 		branches = append(branches, s)
 	}
-	for _, s := range branches {
-		if err := s.read(ctx, s.readAllContacts); err != nil {
-			return err
-		}
-	}
-	b.note("times are p50 for one client, with the sizes taking turns, after every contact has been read once. The ratio is the cost relative to the smallest size.")
+	b.note("times are p50 for one client, with the sizes taking turns. Before the point reads and the searches, their pages are loaded into the page cache. The ratio is the cost relative to the smallest size.")
 	for _, op := range []struct {
 		name      string
 		perRecord bool
@@ -80,6 +75,11 @@ func (b *bench) measureGrowth(ctx context.Context) (err error) {
 	} {
 		if !b.selected(op.name) {
 			continue
+		}
+		for _, s := range branches {
+			if err := s.warmUp(ctx, op.name); err != nil {
+				return err
+			}
 		}
 		r, err := b.compare(ctx, op.name, 1, mapSlice(branches, func(s *sizedBranch) engine {
 			return engine{s.name, func(ctx context.Context, _ int) error { return op.run(s, ctx) }}
@@ -147,8 +147,20 @@ func (b *bench) startSizedBranch(ctx context.Context, c *cluster, records int) (
 	return s, os.RemoveAll(c.members[0].settings.Dir)
 }
 
-// readAllContacts loads the contacts into the page cache. The short warm-up of a comparison does that only for the
-// smallest size.
+// warmUp loads the pages that an operation reads at random into the page cache. The short warm-up of a comparison does
+// that only for the smallest size, and a virtual machine may evict unused pages within a minute.
+func (s *sizedBranch) warmUp(ctx context.Context, operation string) (err error) {
+	if operation == opGrowthPoint || operation == opGrowthSearch {
+		err = s.read(ctx, s.readAllContacts)
+	}
+	if operation == opGrowthSearch {
+		for n := 0; n < s.size.contacts/5 && err == nil; n++ { // a page holds about a hundred phone numbers
+			err = s.searchPhone(ctx)
+		}
+	}
+	return err
+}
+
 func (s *sizedBranch) readAllContacts(r *store.Reader) error {
 	for n := range s.size.contacts {
 		if _, err := r.Record(catalog.Contact, recordID(catalog.Contact, 1+n)); err != nil {
