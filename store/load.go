@@ -163,8 +163,8 @@ func (p *partReader) next() (err error) {
 	return nil
 }
 
-// less orders readers by their current key, and then the latest part first.
-func (p *partReader) less(q *partReader) bool {
+// Less orders readers by their current key, and then the latest part first.
+func (p *partReader) Less(q *partReader) bool {
 	c := bytes.Compare(p.head.key, q.head.key)
 	return c < 0 || c == 0 && p.number > q.number
 }

@@ -281,16 +281,16 @@ func (r *runReader) readMembers(buf []byte) ([]byte, error) {
 	return buf, err
 }
 
-func (r *runReader) less(other *runReader) bool {
+func (r *runReader) Less(other *runReader) bool {
 	c := bytes.Compare(r.key, other.key)
 	return c < 0 || c == 0 && r.number < other.number
 }
 
 // A minHeap implements [heap.Interface].
-type minHeap[T interface{ less(T) bool }] []T
+type minHeap[T interface{ Less(T) bool }] []T
 
 func (h minHeap[T]) Len() int           { return len(h) }
-func (h minHeap[T]) Less(i, j int) bool { return h[i].less(h[j]) }
+func (h minHeap[T]) Less(i, j int) bool { return h[i].Less(h[j]) }
 func (h minHeap[T]) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *minHeap[T]) Push(v any)        { *h = append(*h, v.(T)) }
 
