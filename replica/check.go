@@ -129,8 +129,12 @@ func (k *check) checkPosition(context.Context) error {
 	return nil
 }
 
-// checkTerritories looks for records of territories that the site was not granted.
+// checkTerritories looks for records of territories that the site was not granted. During a bootstrap, the base
+// can have records before it has the grants.
 func (k *check) checkTerritories(context.Context) error {
+	if rev, err := k.tx.Rev(); rev == 0 || err != nil {
+		return err
+	}
 	granted, err := grantsOf(k.tx, k.r.cfg.ID.Site)
 	if err != nil {
 		return err

@@ -128,6 +128,7 @@ func TestBootstrap_KeepsTheLatestStateOfEachRecord(t *testing.T) {
 		final := edit(crm.OpPatch, "bulk 3", text(accTerritory, "west"))
 		b.want(crm.CodeOf(p.handleBatch(final)), crm.CodeDiskFull)
 		b.want(loads, 1)
+		b.wantConsistent()
 
 		failAfterLoad = false
 		edit(crm.OpPatch, "bulk 4", text(accName, "after the load"))
