@@ -227,7 +227,7 @@ func contents(t *testing.T, path string) string {
 	return s
 }
 
-// dump returns all records and feed rows as text.
+// dump returns all records, feed rows and history rows as text.
 func dump(db *DB) (string, error) {
 	var b strings.Builder
 	err := db.View(func(tx *Tx) error {
@@ -248,6 +248,10 @@ func dump(db *DB) (string, error) {
 				}
 				fmt.Fprintln(&b, t, e)
 			}
+		}
+		history := tx.history().Cursor()
+		for key, row := history.First(); key != nil; key, row = history.Next() {
+			fmt.Fprintf(&b, "%x %x\n", key, row)
 		}
 		r, err := NewReader(tx, nil)
 		if err != nil {
