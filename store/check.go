@@ -125,7 +125,7 @@ func (t *transaction) openPageWalk() (*os.File, *pageWalk, error) {
 	if err != nil {
 		return nil, nil, t.f.wrapError("check", err)
 	}
-	size := t.bolt.DB().Info().PageSize
+	size := t.f.pageSize
 	m := boltMeta{pageSize: uint32(size), root: uint64(t.bolt.Cursor().Bucket().Root()), pages: uint64(t.bolt.Size()) / uint64(size)}
 	return f, newPageWalk(f, m), nil
 }

@@ -50,6 +50,7 @@ type file struct {
 	writeErr error        // non-nil while writes are rejected; protected by writerMu
 	swapMu   sync.RWMutex // read-locked by each transaction, write-locked to replace or close the bolt field
 	bolt     *bolt.DB     // nil once closed
+	pageSize int          // of bolt, whose Info method reads the mapping and so crashes during a remap
 
 	syncFailed atomic.Bool // whether writeErr is set because a sync failed, rather than because a Disk hook panicked; readable without holding writerMu
 
@@ -87,7 +88,7 @@ func openFile(path string, k fileKind, o Options) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.bolt = db
+	f.setBolt(db)
 	if existed && !o.ReadOnly {
 		if err := f.finishOpen(f.makeDurable); err != nil {
 			return nil, err
@@ -180,6 +181,8 @@ func (f *file) boltOptions(readOnly bool) *bolt.Options {
 		NoGrowSync:      f.opts.usesSyncHook(),
 	}
 }
+
+func (f *file) setBolt(db *bolt.DB) { f.bolt, f.pageSize = db, db.Info().PageSize }
 
 // open opens the file at path, which must have passed verify: bbolt does not validate the pages that it
 // maps, so a corrupt page would crash the process.

@@ -59,7 +59,7 @@ func (f *file) Stats() Stats {
 	b := f.bolt.Stats()
 	s.FreePages, s.HeldPages, s.OpenReads = b.FreePageN, b.PendingPageN, b.OpenTxN
 	s.OldestRead, s.Freelist = f.readers.oldestAge(time.Now()), b.FreelistInuse
-	s.FreeBytes = int64(b.FreePageN+b.PendingPageN) * int64(f.bolt.Info().PageSize)
+	s.FreeBytes = int64(b.FreePageN+b.PendingPageN) * int64(f.pageSize)
 	if info, err := os.Stat(f.path); err == nil {
 		s.Bytes = info.Size()
 	}

@@ -70,7 +70,7 @@ func (f *file) swapFile(newPath string) error {
 	if err != nil {
 		return errors.Join(renameErr, f.markUnsynced(err)) // syncAndReopen will reopen the file
 	}
-	f.bolt = db
+	f.setBolt(db)
 	f.opts.Logger.Info("file replaced", "path", f.path, "bytes", fileSize(f.path))
 	return renameErr
 }

@@ -109,7 +109,7 @@ func (f *file) reopen() error {
 	if err != nil {
 		return err
 	}
-	f.bolt = db
+	f.setBolt(db)
 	return nil
 }
 
@@ -122,7 +122,7 @@ func (f *file) rewriteMetaPages() error {
 	if err != nil {
 		return err
 	}
-	metaPages := make([]byte, 2*f.bolt.Info().PageSize)
+	metaPages := make([]byte, 2*f.pageSize)
 	_, err = file.ReadAt(metaPages, 0)
 	if err == nil {
 		_, err = file.WriteAt(metaPages, 0)

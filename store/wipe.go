@@ -64,7 +64,7 @@ func (f *file) wipeStep(from int) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	size := f.bolt.Info().PageSize
+	size := f.pageSize
 	pages := int(info.Size()) / size
 	page, zero := make([]byte, size), make([]byte, size)
 	for id := from; id < min(from+wipeStepPages, pages); id++ {
