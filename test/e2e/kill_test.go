@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,7 +30,7 @@ var (
 // activity and increments a contact's counter in one mutation, so a lost or duplicated edit is visible in
 // two places.
 type writer struct {
-	paced atomic.Bool // pause after every edit
+	paced bool // pause after every edit
 
 	client  *client.Client
 	name    string
@@ -55,7 +54,7 @@ func (w *writer) run(ctx context.Context, keyPrefix string) {
 			w.acked[key] = true
 		}
 		w.mu.Unlock()
-		if err != nil || w.paced.Load() {
+		if err != nil || w.paced {
 			w.pause(ctx)
 		}
 	}

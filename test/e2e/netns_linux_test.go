@@ -188,7 +188,8 @@ func startSitesAt(ctx context.Context, t *testing.T, masters int, sites map[stri
 	return c
 }
 
-// A branch is a replica under continuous write load.
+// A branch is a replica under continuous write load. The rate is limited: a branch accepts edits faster than a slow link
+// confirms them, so each step of a test would leave a larger backlog for the next.
 type branch struct {
 	*writer
 	process *Process
@@ -198,6 +199,7 @@ type branch struct {
 func newBranch(ctx context.Context, t *testing.T, p *Process, workers int) *branch {
 	t.Helper()
 	b := &branch{writer: newWriter(ctx, t, p, "branch", 0), process: p}
+	b.paced = true
 	loopCtx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	for i := range workers {
