@@ -11,6 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
 func toDashboardSummary(e *crm.Entity, r *crm.Record) api.DashboardSummary {
@@ -46,15 +48,21 @@ type card struct {
 	sources  []*crm.Record // the card record and its report record
 }
 
+// DashboardInput is the input of Dashboard.
+type DashboardInput struct {
+	app.ByID
+	Currency string `query:"currency" pattern:"^[A-Z]{3}$" doc:"Convert amounts to this currency; by default the organization's, if it has one"`
+}
+
 // Dashboard returns the cards of a dashboard with their results, all from one read transaction. A report
 // that fails does not fail the others.
-func (s *Service) Dashboard(ctx context.Context, c *app.Call, in app.ByID) (api.Dashboard, error) {
+func (s *Service) Dashboard(ctx context.Context, c *app.Call, in DashboardInput) (api.Dashboard, error) {
 	return queryWhileAuthorized(ctx, c, func(ctx context.Context, rd *app.Reader) (out api.Dashboard, err error) {
 		e, rec, err := app.LiveRecord(rd.Reader, "dashboard", in.ID)
 		if err != nil {
 			return out, err
 		}
-		cards, err := cardsOf(rd, rec.ID)
+		cards, err := cardsOf(rd, rec.ID, in.Currency)
 		if err != nil {
 			return out, err
 		}
@@ -90,8 +98,8 @@ const maxCards = 50
 var errTooManyCards = &crm.Error{Code: crm.CodeTooLarge, Item: "dashboard", Message: fmt.Sprintf("a dashboard can show at most %d cards; remove some, or move them to another dashboard", maxCards)}
 
 // cardsOf returns a dashboard's cards in order of position. It omits cards whose report is deleted or not
-// visible to the user.
-func cardsOf(rd *app.Reader, dashboard crm.RecordID) ([]card, error) {
+// visible to the user. See withCurrency for currency.
+func cardsOf(rd *app.Reader, dashboard crm.RecordID, currency string) ([]card, error) {
 	e, reportEntity := rd.Schema().Entity("dashboard_card"), shareableEntity(rd.Schema(), "saved_report")
 	if e == nil || reportEntity == nil {
 		return nil, nil
@@ -109,8 +117,22 @@ func cardsOf(rd *app.Reader, dashboard crm.RecordID) ([]card, error) {
 			continue
 		}
 		position := rec.Value(e.Field("position").ID)
-		out = append(out, card{position: position, DashboardCard: api.DashboardCard{ID: rec.ID.String(), Position: position.Number(), Width: min(max(rec.Value(e.Field("width").ID).Int(), 1), 4), Report: toSavedReport(reportEntity, report)}, sources: []*crm.Record{rec, report}})
+		out = append(out, card{position: position, DashboardCard: api.DashboardCard{ID: rec.ID.String(), Position: position.Number(), Width: min(max(rec.Value(e.Field("width").ID).Int(), 1), 4), Report: withCurrency(rd, toSavedReport(reportEntity, report), currency)}, sources: []*crm.Record{rec, report}})
 	}
 	slices.SortFunc(out, func(a, b card) int { return cmp.Or(crm.Compare(a.position, b.position), cmp.Compare(a.ID, b.ID)) })
 	return out, nil
+}
+
+// withCurrency makes a report convert its amounts to currency, or to the organization's if currency is "", so that the
+// cards of a dashboard can be compared. A report that names a currency keeps it. One that leads with a count is not
+// converted, because a missing rate would leave records out of the count.
+func withCurrency(rd *app.Reader, r api.SavedReport, currency string) api.SavedReport {
+	def, _, err := parse(rd.Reader, r.Query(), report.DefaultCalendar, rd.App.Now())
+	if err != nil || r.Currency != "" || !def.Def.HasAmounts() || def.Def.Measures[0].Fn == report.Count {
+		return r
+	}
+	if currency = cmp.Or(currency, derive.CorporateCurrency(rd.Schema())); def.Def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates
+		r.Currency = currency
+	}
+	return r
 }

@@ -45,14 +45,14 @@ func (s *Service) ReportFile(ctx context.Context, c *app.Call, in FileInput) (ap
 
 // DashboardFileInput is the input of DashboardFile.
 type DashboardFileInput struct {
-	app.ByID
+	DashboardInput
 	Format
 }
 
 // DashboardFile returns all cards of a dashboard as one file.
 func (s *Service) DashboardFile(ctx context.Context, c *app.Call, in DashboardFileInput) (app.File, error) {
 	return s.exportFile(ctx, c, in.Format, func(rd *app.Reader, texts *web.Texts) (document, error) {
-		return dashboardDocument(rd, in.ID, texts)
+		return dashboardDocument(rd, in.ID, in.Currency, texts)
 	})
 }
 
@@ -93,14 +93,14 @@ func reportDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (document
 	return document{title: displayName(v.Name, v.Owner, texts), pagePath: "/app/reports/" + v.ID, parts: []documentPart{{query: v.Query()}}, sources: []*crm.Record{rec}}, nil
 }
 
-func dashboardDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (document, error) {
+func dashboardDocument(rd *app.Reader, id crm.RecordID, currency string, texts *web.Texts) (document, error) {
 	e, rec, err := app.LiveRecord(rd.Reader, "dashboard", id)
 	if err != nil {
 		return document{}, err
 	}
 	d := toDashboardSummary(e, rec)
 	out := document{title: displayName(d.Name, d.Owner, texts), pagePath: "/app/dashboards/" + d.ID, sources: []*crm.Record{rec}}
-	cards, err := cardsOf(rd, rec.ID)
+	cards, err := cardsOf(rd, rec.ID, currency)
 	if len(cards) > maxCards {
 		return out, errTooManyCards
 	}

@@ -208,12 +208,12 @@ func (s *Service) mailReport(ctx context.Context, sched schedule, lastFailure ma
 
 // loadDocument loads the document to send, and checks that only the schedule's author has changed it since the
 // schedule was created.
-func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (document, error) {
-	load, id := reportDocument, sched.report
-	if id.IsZero() {
-		load, id = dashboardDocument, sched.dashboard
+func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (doc document, err error) {
+	if sched.report.IsZero() {
+		doc, err = dashboardDocument(rd, sched.dashboard, "", texts)
+	} else {
+		doc, err = reportDocument(rd, sched.report, texts)
 	}
-	doc, err := load(rd, id, texts)
 	if err != nil {
 		return doc, err
 	}

@@ -84,6 +84,7 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 		dst = appendRow(append(dst, `,"previous_totals":`...), result.PreviousTotals, groups, enc)
 	}
 	if in := result.Def.Conversion; in != nil {
+		dst = app.AppendString(append(dst, `,"currency":`...), in.Currency)
 		dst = app.AppendString(append(dst, `,"rate_date":`...), in.Date.String())
 		dst = appendMissingRates(dst, result.Unrated)
 	}

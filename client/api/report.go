@@ -53,6 +53,7 @@ type ReportResult struct {
 	Filter         string              `json:"filter,omitempty"`          // the effective filter, including the period
 	PreviousTotals []json.RawMessage   `json:"previous_totals,omitempty"` // totals of the previous period, if the report has a period and no grouping
 
+	Currency     string        `json:"currency,omitempty"`      // the currency that amounts were converted to
 	RateDate     string        `json:"rate_date,omitempty"`     // for converted amounts: path of the date field that selected the rate
 	MissingRates []MissingRate `json:"missing_rates,omitempty"` // records excluded for lack of an exchange rate
 }

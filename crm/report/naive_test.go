@@ -29,7 +29,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 			keys = append(keys, naiveBucketStart(def.Calendar, g.Bucket, get(g.Path)))
 		}
 		convert := func(v *big.Rat) *big.Rat { return v }
-		if def.splitsByCurrency() {
+		if def.HasAmounts() {
 			found := currenciesOf(def, get)
 			currency := strings.Join(found, "")
 			if len(found) > 1 {
@@ -65,7 +65,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 	}
 	if len(groups) == 0 && len(def.Groups) == 0 {
 		groups[""] = &naiveGroup{values: make([][]*big.Rat, len(def.Measures))}
-		if def.splitsByCurrency() {
+		if def.HasAmounts() {
 			groups[""].keys = make([]crm.Value, 1)
 			if def.Conversion != nil {
 				groups[""].keys[0] = crm.TextValue(def.Conversion.Currency)

@@ -200,8 +200,8 @@ func (m Measure) String() string {
 // isMoney reports whether the measure's values are amounts of a currency.
 func (m Measure) isMoney() bool { return m.Fn != Count && m.Expr.Money }
 
-// splitsByCurrency reports whether the result is split by currency.
-func (r *Report) splitsByCurrency() bool { return slices.ContainsFunc(r.Measures, Measure.isMoney) }
+// HasAmounts reports whether a measure is an amount of money. The result is then split by currency.
+func (r *Report) HasAmounts() bool { return slices.ContainsFunc(r.Measures, Measure.isMoney) }
 
 // A Need is a column that a report reads: a field of an entity, or one part of an address field. If Field
 // is nil, the report needs only the set of records.

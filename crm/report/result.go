@@ -40,7 +40,7 @@ func (r *Report) columns() []Column {
 		}
 		out = append(out, Column{g.Name, k, g.Bucket})
 	}
-	if r.splitsByCurrency() {
+	if r.HasAmounts() {
 		out = append(out, Column{Name: "currency", Kind: crm.Text})
 	}
 	for _, m := range r.Measures {
@@ -208,7 +208,7 @@ func (r *run) appendRow(out []crm.Value, s slotRow) ([]crm.Value, error) {
 		out = append(out, d.valueOf(s.codes[i]))
 	}
 	currency := r.currencyOf(s.codes[len(r.dims)])
-	if r.def.splitsByCurrency() {
+	if r.def.HasAmounts() {
 		out = append(out, crm.TextValue(currency))
 	}
 	return r.appendMeasures(out, s.slot, currency)
@@ -242,7 +242,7 @@ func (a *accumulator) checkedValue(slot uint32, currency string) (crm.Value, err
 // totals computes each measure over all rows.
 func (r *run) totals(rows []slotRow) ([]crm.Value, error) {
 	out := make([]crm.Value, len(r.dims), len(r.dims)+1+len(r.accumulators))
-	if r.def.splitsByCurrency() {
+	if r.def.HasAmounts() {
 		out = append(out, crm.Value{})
 	}
 	for _, a := range r.accumulators {

@@ -87,9 +87,9 @@ func (r *run) plan() {
 	}
 	currencies := 1
 	switch {
-	case r.def.splitsByCurrency() && r.def.Conversion != nil:
+	case r.def.HasAmounts() && r.def.Conversion != nil:
 		r.conv = r.newConversion(r.def.Conversion)
-	case r.def.splitsByCurrency():
+	case r.def.HasAmounts():
 		currencies = len(r.ts.currencies)
 	}
 	r.space = newSpace(r.dims, currencies, len(r.primary.ids))
