@@ -88,6 +88,19 @@ func (rd *Reader) SearchHit(e *crm.Entity, rec *crm.Record) api.SearchHit {
 	return api.SearchHit{ID: rd.Disclose(e.Name, rec.ID), Entity: e.Name, Title: e.TitleOf(rec), ETag: rd.Version(rec).String()}
 }
 
+// UserRecord returns the record of the caller, or nil if the caller is not a user.
+func (rd *Reader) UserRecord() (*crm.Record, error) {
+	e := rd.Schema().Entity("user")
+	if e == nil || e.Field("email") == nil || !e.Field("email").Unique {
+		return nil, nil
+	}
+	id, found, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(rd.Actor))
+	if !found || err != nil {
+		return nil, err
+	}
+	return rd.Record(e.ID, id)
+}
+
 // Read calls [App.Read] with the call's caller and consistency level.
 func (c *Call) Read(ctx context.Context, fn func(*Reader) error) error {
 	return c.ReadAt(ctx, c.Consistency, fn)

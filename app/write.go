@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -189,7 +190,7 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 }
 
 // authorize returns an error if the actor lacks permission for the edit, or cannot see a record that it links
-// to or adds to the favorites.
+// to or bookmarks.
 func authorize(rd *store.Reader, req crm.Request) error {
 	if err := rd.PrecheckOps(req.Ops); err != nil {
 		return err
@@ -197,27 +198,27 @@ func authorize(rd *store.Reader, req crm.Request) error {
 	if err := rd.CheckLinks(req.Ops); err != nil {
 		return err
 	}
-	return checkFavorites(rd, req.Actor, req.Ops)
+	return checkBookmarks(rd, req.Actor, req.Ops)
 }
 
-// checkFavorites refuses a new favorite unless it is the actor's own, and its target record is visible to rd or
-// is created by the same edit. A favorite refers to its target through text fields, so CheckLinks does not cover it.
-func checkFavorites(rd *store.Reader, actor string, ops []crm.Op) error {
+// checkBookmarks refuses a new favorite or follow unless it is the actor's own, and its target record is visible to rd or
+// is created by the same edit. A bookmark refers to its target through text fields, so CheckLinks does not cover it.
+func checkBookmarks(rd *store.Reader, actor string, ops []crm.Op) error {
 	for i := range ops {
-		if ops[i].Entity != catalog.Favorite || !ops[i].Kind.MayCreate() {
+		if ops[i].Entity != catalog.Favorite && ops[i].Entity != catalog.Follow || !ops[i].Kind.MayCreate() {
 			continue
 		}
-		favorite, err := EntityOf(rd.Schema(), "favorite")
-		if err != nil {
-			return err
+		bookmark := rd.Schema().EntityByID(ops[i].Entity)
+		if bookmark == nil { // the decision reports it
+			continue
 		}
 		draft := ops[i].Draft()
-		text := func(field string) string { return draft.Value(favorite.Field(field).ID).Str() }
+		text := func(field string) string { return draft.Value(bookmark.Field(field).ID).Str() }
 		if text("user") == "" || text("entity") == "" || text("record") == "" { // the decision reports required fields
 			continue
 		}
 		if access.NeedsAuthorization(actor) && crm.FoldCase(text("user")) != crm.FoldCase(actor) {
-			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: "you can add favorites only for yourself; set user to " + actor}
+			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: "you can add " + strings.ToLower(bookmark.Plural) + " only for yourself; set user to " + actor}
 		}
 		id, err := ParseID("record", text("record"))
 		if err != nil {

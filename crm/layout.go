@@ -5,11 +5,39 @@ import (
 	"strings"
 )
 
-// A Layout specifies which fields of an entity are displayed, and where.
+// A Layout specifies which fields of an entity are displayed, and where. An empty part means the default.
 type Layout struct {
-	List   []string  `json:"list,omitempty"`   // list columns; empty: the default columns
+	List   []string  `json:"list,omitempty"`   // list columns
+	Card   []string  `json:"card,omitempty"`   // shown with the title on a board card, on a phone and in a picker
+	Header []string  `json:"header,omitempty"` // key figures at the top of the record page
+	Create []string  `json:"create,omitempty"` // inputs of the quick-create form, which always adds the required fields
 	Page   []Section `json:"page,omitempty"`   // sections of the record page, top to bottom
 	Hidden []string  `json:"hidden,omitempty"` // fields that the page leaves out
+}
+
+// without returns a copy of l without the fields for which drop is true, and without the sections that become empty.
+func (l Layout) without(drop func(name string) bool) Layout {
+	keep := func(names []string) []string { return slices.DeleteFunc(slices.Clone(names), drop) }
+	out := Layout{List: keep(l.List), Card: keep(l.Card), Header: keep(l.Header), Create: keep(l.Create), Hidden: keep(l.Hidden)}
+	for _, s := range l.Page {
+		if s.Fields = keep(s.Fields); len(s.Fields) > 0 {
+			out.Page = append(out.Page, s)
+		}
+	}
+	return out
+}
+
+// or returns l with its empty parts taken from other. Page and Hidden are one part.
+func (l Layout) or(other Layout) Layout {
+	for part, fallback := range map[*[]string][]string{&l.List: other.List, &l.Card: other.Card, &l.Header: other.Header, &l.Create: other.Create} {
+		if len(*part) == 0 {
+			*part = fallback
+		}
+	}
+	if len(l.Page)+len(l.Hidden) == 0 {
+		l.Page, l.Hidden = other.Page, other.Hidden
+	}
+	return l
 }
 
 // A Section is a part of a page, with a heading.
@@ -18,27 +46,27 @@ type Section struct {
 	Fields []string `json:"fields"`
 }
 
-// maxListColumns is the maximum number of columns in a default list layout.
-const maxListColumns = 6
+// The maximum numbers of fields in a layout that is derived from an entity's fields.
+const (
+	maxListColumns = 6
+	maxCardFields  = 3
+)
 
-// LayoutOf returns the effective layout of e. Retired fields are removed. Fields that e's layout neither
-// places nor hides are appended to the page, so that a new field is visible immediately. An entity without
-// a layout gets a default one derived from its fields.
-func LayoutOf(e *Entity) Layout {
-	var custom Layout
-	if e.Layout != nil {
-		custom = *e.Layout
-	}
+// LayoutOf returns the effective layout of e. A part that e's own layout leaves empty comes from fallback, or else is
+// derived from the fields. Retired fields are removed. Fields that are neither placed nor hidden are appended to the
+// page, so that a new field is visible immediately.
+func LayoutOf(e *Entity, fallback Layout) Layout {
 	isRetired := func(name string) bool { f := e.Field(name); return f == nil || f.Retired }
-	out := Layout{List: slices.DeleteFunc(slices.Clone(custom.List), isRetired), Hidden: slices.DeleteFunc(slices.Clone(custom.Hidden), isRetired)}
-	placed := slices.Clone(out.Hidden)
-	for _, s := range custom.Page {
-		if s.Fields = slices.DeleteFunc(slices.Clone(s.Fields), isRetired); len(s.Fields) > 0 {
-			out.Page, placed = append(out.Page, s), append(placed, s.Fields...)
-		}
+	out := fallback.without(isRetired)
+	if e.Layout != nil {
+		out = e.Layout.without(isRetired).or(out)
 	}
-	if len(out.List) == 0 {
-		out.List = e.defaultColumns()
+	out = out.or(Layout{List: e.defaultColumns()})
+	values := slices.DeleteFunc(slices.Clone(out.List), func(name string) bool { return slices.Contains(e.Title, name) })
+	out = out.or(Layout{Card: values[:min(len(values), maxCardFields)], Create: out.List})
+	placed := slices.Clone(out.Hidden)
+	for _, s := range out.Page {
+		placed = append(placed, s.Fields...)
 	}
 	out.Page = append(out.Page, e.defaultSections(placed, len(out.Page) > 0)...)
 	return out

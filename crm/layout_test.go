@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -12,7 +13,7 @@ func TestLayoutOf(t *testing.T) {
 	if err := e.Finish(); err != nil {
 		t.Fatal(err)
 	}
-	got := LayoutOf(e)
+	got := LayoutOf(e, Layout{})
 	if s := strings.Join(got.List, " "); s != "name rating main_contact territory points legal_name" {
 		t.Errorf("unexpected list columns: %s", s)
 	}
@@ -21,5 +22,18 @@ func TestLayoutOf(t *testing.T) {
 	}
 	if s := strings.Join(got.Page[1].Fields, " "); s != "name territory tags legal_name rating main_contact" {
 		t.Errorf("remaining fields: %s", s)
+	}
+}
+
+func TestLayoutOf_EmptyPartsComeFromTheFallback(t *testing.T) {
+	e := testEntities()[0]
+	fieldByName(e, "phone").Retired = true
+	e.Layout = &Layout{List: []string{"name", "code"}}
+	if err := e.Finish(); err != nil {
+		t.Fatal(err)
+	}
+	got := LayoutOf(e, Layout{List: []string{"rating"}, Header: []string{"phone", "points"}})
+	if s := fmt.Sprint(got.List, got.Header, got.Card); s != "[name code] [points] [code]" {
+		t.Errorf("got list, header and card %s", s)
 	}
 }

@@ -78,8 +78,7 @@ func (e *Entity) filterFields(keep func(*Field) bool) *Entity {
 		out.Parent, out.Owned = "", false
 	}
 	if e.Layout != nil {
-		l := LayoutOf(&out)
-		out.Layout = &l
+		out.Layout = new(e.Layout.without(isDropped))
 	}
 	return &out
 }

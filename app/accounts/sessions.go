@@ -45,10 +45,36 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 	out := ToAPISession(x, c.Session)
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
 		out.CanImport = importer.CheckPermission(rd.Reader, "") == nil
-		out.Privileges, err = privilegesOf(rd)
+		if out.Privileges, err = privilegesOf(rd); err != nil {
+			return err
+		}
+		if out.CanCreate, err = creatableEntities(rd); err != nil {
+			return err
+		}
+		user, err := rd.UserRecord()
+		if user != nil {
+			e := rd.Schema().EntityByID(user.Entity)
+			out.User = &api.SearchHit{ID: user.ID.String(), Entity: e.Name, Title: e.TitleOf(user), ETag: rd.Version(user).String()}
+			if roles := e.Field("roles"); roles != nil {
+				out.Roles = user.Value(roles.ID).Set()
+			}
+		}
 		return err
 	})
 	return out, err
+}
+
+func creatableEntities(rd *app.Reader) (out []string, err error) {
+	creator, err := rd.ForAction(access.Create)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range creator.Schema().Entities {
+		if !e.System && !e.Retired {
+			out = append(out, e.Name)
+		}
+	}
+	return out, nil
 }
 
 // privilegesOf returns the administrative privileges of the reader's user.

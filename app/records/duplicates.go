@@ -184,13 +184,13 @@ func DismissDuplicate(ctx context.Context, c *app.Call, in Input[api.DismissDupl
 			return err
 		}
 		ed.Intent = e.Name + ".dismiss_duplicate"
-		return ensureRecord(rd, ed, "dismissed_duplicate", dedupe.DismissalID(a.ID, b.ID), api.Fields{"entity": e.Name, "record": a.ID.String(), "other": b.ID.String()})
+		return EnsureRecord(rd, ed, "dismissed_duplicate", dedupe.DismissalID(a.ID, b.ID), api.Fields{"entity": e.Name, "record": a.ID.String(), "other": b.ID.String()})
 	})
 }
 
-// ensureRecord builds an edit that creates or restores a record with a deterministic ID. Two nodes can do
+// EnsureRecord builds an edit that creates or restores a record with a deterministic ID. Two nodes can do
 // this concurrently without a conflict.
-func ensureRecord(rd *app.Reader, ed *app.Edit, entity string, id crm.RecordID, fields api.Fields) error {
+func EnsureRecord(rd *app.Reader, ed *app.Edit, entity string, id crm.RecordID, fields api.Fields) error {
 	e, err := app.EntityOf(rd.Schema(), entity)
 	if err != nil {
 		return err

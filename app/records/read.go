@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/store"
@@ -287,6 +288,10 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
+	canEdit, err := rd.May(access.Edit, rec)
+	if err != nil {
+		return api.RecordSidebar{}, err
+	}
 	reviews, err := ListReviews(rd, ReviewsInput{Entity: in.Entity, Record: rec.ID})
-	return api.RecordSidebar{Files: files, Reviews: reviews.Items}, err
+	return api.RecordSidebar{Files: files, CanEdit: canEdit, Reviews: reviews.Items}, err
 }

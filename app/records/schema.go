@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
@@ -14,7 +15,7 @@ import (
 func ToAPISchema(schema *crm.Schema) api.Schema {
 	out := api.Schema{Version: schema.Version, Entities: []api.EntitySchema{}}
 	for _, e := range schema.Entities {
-		entity := api.EntitySchema{ID: e.ID, Name: e.Name, Entity: *e, EffectiveLayout: crm.LayoutOf(e), Fields: []api.FieldSchema{}}
+		entity := api.EntitySchema{ID: e.ID, Name: e.Name, Entity: *e, EffectiveLayout: crm.LayoutOf(e, catalog.DefaultLayout(e.ID)), Fields: []api.FieldSchema{}}
 		for _, f := range e.Fields {
 			field := api.FieldSchema{ID: f.ID, Name: f.Name, Field: *f}
 			field.KindName = f.Kind.String()

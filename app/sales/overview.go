@@ -33,13 +33,13 @@ const unallocatedPayments = "invoice == null"
 // contacts.
 var customerSections = []section{
 	{name: "contacts", entity: "contact", sort: "last_name,first_name", fields: "first_name last_name title email phone mobile_phone"},
-	{name: "opportunities", entity: "opportunity", sort: "close_date", fields: "name stage probability amount close_date next_step owner contact", expand: "owner contact"},
+	{name: "opportunities", entity: "opportunity", sort: "close_date", fields: "name stage forecast_category probability amount close_date next_step owner contact", expand: "owner contact"},
 	{name: "orders", entity: "order", sort: "-order_date", fields: "number status order_date required_date shipped_date shipment_status invoice_status total purchase_order created_at"},
 	{name: "invoices", entity: "invoice", sort: "-invoice_date", fields: "number status invoice_date due_date total balance payment_status"},
 	{name: "unallocated_payments", entity: "payment", where: unallocatedPayments, sort: "-payment_date", fields: "number payment_date amount method reference"},
-	{name: "cases", entity: "case", sort: "-created_at", fields: "number subject status priority created_at closed_at owner", expand: "owner"},
+	{name: "cases", entity: "case", sort: "-created_at", fields: "number subject status priority created_at resolve_by closed_at owner", expand: "owner"},
 	{name: "feedback", entity: "feedback", sort: "-given_at", fields: "kind score sentiment comment given_at contact case order", expand: "contact case order"},
-	{name: "activities", entity: "activity", sort: "-at", fields: "kind subject at direction duration_minutes done due_date contact owner lead opportunity case order number result location form channel", expand: "contact owner"},
+	{name: "activities", entity: "activity", sort: "-at", fields: "kind subject body at direction duration_minutes done due_date contact owner lead opportunity case order number result location form channel", expand: "contact owner"},
 }
 
 // An overviewWriter writes the JSON overview of one customer. It keeps the first error in err.

@@ -14,6 +14,9 @@ type Session struct {
 	AuthenticatedAt *time.Time `json:"authenticated_at,omitempty"`                                 // when the user last authenticated; omitted if a third party asserted the identity
 	Current         bool       `json:"current,omitempty"`                                          // this is the session of the current request
 	Privileges      []string   `json:"privileges,omitempty" enum:"administer,audit,approve,erase"` // the session's admin privileges: administer (all permissions), audit, approve (break-glass access) and erase (personal data)
+	User            *SearchHit `json:"user,omitempty"`                                             // the user's record
+	Roles           []string   `json:"roles,omitempty"`                                            // the user's roles
+	CanCreate       []string   `json:"can_create,omitempty"`                                       // the entities of which the user may create records
 	CanImport       bool       `json:"can_import,omitempty"`                                       // the user may import records of some entity
 	PendingMFA      string     `json:"pending_mfa,omitempty" enum:"set_up,confirm"`                // set_up or confirm: other requests are refused until the user has set up or presented a second factor
 }

@@ -197,6 +197,7 @@ var validFieldValues = map[string]inputRow{
 	"stage_change":    {"external_id": "v#"},
 	"payment":         {"account": "@account"},
 	"favorite":        {"entity": "account", "record": "+account"},
+	"follow":          {"entity": "account", "record": "+account"},
 	"file_part":       {"file": "+file"},
 	"saved_view":      {"entity": "account"},
 	"saved_report":    {"entity": "account", "measure": "count"},

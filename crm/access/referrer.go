@@ -24,6 +24,8 @@ var referenceSpecs = map[string]*referenceSpec{
 	"review":              {entity: "entity", record: "record", field: "field", author: "actor", ops: "ops"},
 	"merge":               {entity: "of", record: "into"},
 	"favorite":            {entity: "entity", record: "record", private: true},
+	"follow":              {entity: "entity", record: "record", private: true},
+	"notification_state":  {private: true},
 	"saved_view":          {entity: "entity", private: true, shared: "shared"},
 	"saved_report":        {entity: "entity", private: true, shared: "shared"},
 	"dashboard":           {private: true, shared: "shared"},

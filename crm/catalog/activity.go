@@ -52,5 +52,7 @@ func activity() *crm.Entity {
 			date(48, "repeat_until", "Repeat until", alias("RecurrenceEndDateOnly")),
 			date(82, "repeat_from", "Repeat from", alias("RecurrenceStartDateOnly")),
 			date(83, "original_due_date", "Original due date", derived),
+
+			choices(89, "mentions", "Mentioned users", indexed), // their IDs
 		}}
 }

@@ -67,6 +67,10 @@ const (
 	Message crm.EntityID = 73
 
 	Letterhead crm.EntityID = 76
+
+	Follow            crm.EntityID = 77
+	NotificationState crm.EntityID = 78
+	SavedReply        crm.EntityID = 79
 )
 
 // Entities returns new copies of the built-in entity definitions. Each entity comes after the entities
@@ -80,6 +84,7 @@ func Entities() []*crm.Entity {
 		savedView(), favorite(), massUpdate(), massUpdatePart(), duplicateDismissal(), share(),
 		exchangeRate(), consent(), retentionRule(), processingActivity(),
 		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), filePart(), letterhead(),
+		follow(), notificationState(), savedReply(),
 	}
 }
 

@@ -221,7 +221,7 @@ func TestOpportunity_StageTransitions(t *testing.T) {
 		{"Closed Lost", "Qualification", true},
 		{"Closed Lost", "Closed Won", false},
 		{"Closed Won", "Closed Lost", false},
-		{"Closed Won", "Prospecting", false},
+		{"Closed Won", "Prospecting", true},
 	} {
 		if got := stage.AllowsTransition(tc.from, tc.to); got != tc.want {
 			t.Errorf("%s → %s: %v, want %v", tc.from, tc.to, got, tc.want)

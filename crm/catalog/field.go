@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -144,13 +145,38 @@ var optionLabels = map[string]string{
 	"anonymise": "Anonymize", "ask": "Flag for review", "bars": "Bar chart", "line": "Line chart",
 }
 
+// optionColors holds the colors of the built-in choice values. Green means done, red failed or urgent, orange and yellow
+// waiting, and blue in progress. Open sales stages run from cool to warm.
+var optionColors = colorsByValue(map[string]string{
+	"green":  "closed,closed_accepted,converted,delivered,invoiced,settled,received,published,approved,all,won,promoter,satisfied,reached,Closed Won",
+	"red":    "urgent,hot,refused,closed_lost,too_much,lost,detractor,dissatisfied,failed,Closed Lost",
+	"orange": "high,warm,on_hold,waiting,Negotiation/Review",
+	"yellow": "pending,partly,partly_paid,negotiation,recycled,announced,passive,neutral,Proposal/Price Quote",
+	"blue":   "new,open,issued,ready,cold,Qualification",
+	"cyan":   "Prospecting",
+	"indigo": "assigned,confirmed,Needs Analysis",
+	"violet": "in_process,in_transit,shipped,Value Proposition",
+	"grape":  "Id. Decision Makers",
+	"pink":   "Perception Analysis",
+})
+
+func colorsByValue(valuesByColor map[string]string) map[string]string {
+	out := map[string]string{}
+	for color, values := range valuesByColor {
+		for value := range strings.SplitSeq(values, ",") {
+			out[value] = color
+		}
+	}
+	return out
+}
+
 // options restricts the field to the given values. A value takes its label from optionLabels; otherwise a
 // lower_snake value gets a generated one.
 func options(values ...string) fieldOption {
 	return func(f *crm.Field) {
 		f.Indexed = true
 		for _, v := range values {
-			f.Options = append(f.Options, crm.Option{Value: v, Label: cmp.Or(optionLabels[v], crm.LabelOf(v))})
+			f.Options = append(f.Options, crm.Option{Value: v, Label: cmp.Or(optionLabels[v], crm.LabelOf(v)), Color: optionColors[v]})
 		}
 	}
 }

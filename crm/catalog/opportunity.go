@@ -41,7 +41,7 @@ func opportunityLine() *crm.Entity {
 }
 
 // stages defines Salesforce's default stages. An opportunity can move from any open stage to any other
-// stage, and a lost one can be reopened.
+// stage, and a closed one can be reopened. A win and a loss cannot replace each other.
 func stages(f *crm.Field) {
 	open := []string{"Prospecting", "Qualification", "Needs Analysis", "Value Proposition", "Id. Decision Makers", "Perception Analysis",
 		"Proposal/Price Quote", "Negotiation/Review"}
@@ -50,5 +50,6 @@ func stages(f *crm.Field) {
 	for i, from := range open {
 		transitions(from, slices.Delete(slices.Clone(all), i, i+1)...)(f)
 	}
-	transitions("Closed Lost", "Qualification")(f)
+	transitions("Closed Won", open...)(f)
+	transitions("Closed Lost", open...)(f)
 }

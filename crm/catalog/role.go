@@ -35,7 +35,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		consent territory territory territory none none none
 		case,return_order,return_order_line territory territory territory own own none
 		message territory territory none none none none
-		article all all all own none none
+		article,saved_reply all all all own none none
 		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,quote,quote_line none none none none none none`},
 	{"billing", `
 		* territory none none none none none
@@ -97,7 +97,7 @@ const personalPermissions = `
 		report_schedule own own own own none none
 		share all own own own none none
 		break_glass own own own none none none
-		favorite,mass_update,mass_update_part own own own own none none`
+		favorite,follow,notification_state,mass_update,mass_update_part own own own own none none`
 
 // RoleRequests returns one request per built-in role, which creates its permissions.
 func RoleRequests(actor string) []crm.Request {

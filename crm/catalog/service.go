@@ -5,7 +5,6 @@ import "github.com/tradepost-crm/tradepost/crm"
 // calendar defines business hours. Head office can set up one for each site.
 func calendar() *crm.Entity {
 	return &crm.Entity{ID: Calendar, Name: "calendar", Label: "Calendar", Plural: "Calendars", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
-		Layout: &crm.Layout{List: []string{"name", "hours", "holidays", "time_zone"}, Hidden: []string{"clock_changes"}},
 		Fields: []*crm.Field{
 			externalID("BusinessHoursId", "Legacy ID"),
 			owner("Calendar owner"),
@@ -59,5 +58,16 @@ func article() *crm.Entity {
 			choice(22, "language", "Language", indexed, alias("Locale", "Lang")),
 			choices(23, "tags", "Tags", alias("Keywords", "Labels")),
 			yesNo(24, "public", "Visible to customers", alias("IsVisibleInPkb", "External")),
+		}}
+}
+
+// savedReply is a text that agents can insert into a reply to a case.
+func savedReply() *crm.Entity {
+	return &crm.Entity{ID: SavedReply, Name: "saved_reply", Label: "Saved reply", Plural: "Saved replies", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
+		Fields: []*crm.Field{
+			externalID("QuickTextId", "Legacy ID"),
+			owner("Reply owner"),
+			text(18, "name", "Name", required, indexed, searchable, maxBytes(120), alias("Title", "Macro", "Snippet")),
+			text(19, "body", "Text", required, searchable, maxBytes(16<<10), alias("Message")),
 		}}
 }

@@ -7,7 +7,6 @@ func user() *crm.Entity {
 	setByDecision := func(f *crm.Field) { f.ReadOnly = true }
 	return &crm.Entity{ID: User, Name: "user", Label: "User", Plural: "Users", Home: crm.HomeShared, Scope: crm.ScopeSite, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"site", "name"}}},
-		Layout:  &crm.Layout{Hidden: []string{"clock_changes", "session_generation", "credential_generation"}},
 		Fields: []*crm.Field{
 			externalID("UserId", "EmployeeID", "employeeNumber", "Legacy ID"),
 			owner("Manager", "ReportsTo", "ManagerId"),

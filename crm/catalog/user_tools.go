@@ -19,15 +19,32 @@ func savedView() *crm.Entity {
 		}}
 }
 
-// favorite is a user's bookmark of a record.
-func favorite() *crm.Entity {
-	return &crm.Entity{ID: Favorite, Name: "favorite", Label: "Favorite", Plural: "Favorites", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"entity"},
+// favorite is a user's shortcut to a record.
+func favorite() *crm.Entity { return bookmark(Favorite, "favorite", "Favorite", "Favorites") }
+
+// follow subscribes a user to notifications about a record.
+func follow() *crm.Entity { return bookmark(Follow, "follow", "Followed record", "Followed records") }
+
+// bookmark defines the entries of a personal list of records.
+func bookmark(id crm.EntityID, name, label, plural string) *crm.Entity {
+	return &crm.Entity{ID: id, Name: name, Label: label, Plural: plural, Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"entity"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
 			text(18, "entity", "Object", required, immutable, maxBytes(64)),
 			text(19, "record", "Record", required, immutable, indexed, maxBytes(36)),
 			text(20, "user", "User", required, immutable, indexed, ignoreCase, maxBytes(255)),
+		}}
+}
+
+// notificationState holds the keys of the notifications that a user has read.
+func notificationState() *crm.Entity {
+	return &crm.Entity{ID: NotificationState, Name: "notification_state", Label: "Notification state", Plural: "Notification states", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"user"},
+		Fields: []*crm.Field{
+			externalID(),
+			owner(),
+			text(18, "user", "User", required, immutable, ignoreCase, maxBytes(255)),
+			choices(19, "read", "Read notifications"),
 		}}
 }
 

@@ -52,6 +52,10 @@ func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
 	return d.Create(change.Entity, d.NewID(now.ID, "stage"), cells...)
 }
 
+// closedCategories holds the forecast category of a closed stage that specifies none, by the stage's result. Reports
+// recognize the closed opportunities of a custom pipeline by it.
+var closedCategories = map[string]string{"won": "Closed", "lost": "Omitted"}
+
 // applyStageDefaults copies the probability and forecast category from the stage. Entered values are kept
 // while the opportunity is open.
 func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record) error {
@@ -60,7 +64,11 @@ func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record) error {
 	if stageRecord == nil || err != nil {
 		return err
 	}
-	closed := stage.value(stageRecord, "result").Str() != "open"
+	result := stage.value(stageRecord, "result").Str()
+	closed := result != "open"
+	if category := closedCategories[result]; category != "" && stage.value(stageRecord, "forecast_category").IsNull() {
+		e.setIfValid(d, r, "forecast_category", crm.ChoiceValue(category))
+	}
 	for _, name := range []string{"probability", "forecast_category"} {
 		if v := stage.value(stageRecord, name); !v.IsNull() && (closed || !e.hasEnteredValue(r, name)) {
 			e.setIfValid(d, r, name, v)

@@ -206,7 +206,7 @@ func (p *Person) addPersonalAccounts() error {
 }
 
 // recordIDFields lists the text fields that hold a record ID, by entity.
-var recordIDFields = map[string][]string{"favorite": {"record"}, "share": {"record"}, "file": {"record"}, "dismissed_duplicate": {"record", "other"}}
+var recordIDFields = map[string][]string{"favorite": {"record"}, "follow": {"record"}, "share": {"record"}, "file": {"record"}, "dismissed_duplicate": {"record", "other"}}
 
 // addReferencing adds the records that refer to an item, including its child records.
 func (p *Person) addReferencing(i Item) error {

@@ -91,32 +91,35 @@ func checkLayout(e *crm.Entity) error {
 	if e.Layout == nil {
 		return nil
 	}
-	seen := map[string]string{}
-	checkFields := func(where string, list []string) error {
-		for _, name := range list {
+	checkNames := func(where string, names []string, seen map[string]string) error {
+		for _, name := range names {
 			switch {
 			case e.Field(name) == nil:
 				return &crm.Error{Code: crm.CodeUnknownField, Message: "layout: " + where + ": unknown field " + name + query.Suggest(name, fieldNames(e))}
-			case where != "list" && seen[name] != "":
+			case seen[name] == where:
+				return invalid("", "layout: %s is in %s twice", name, where)
+			case seen[name] != "":
 				return invalid("", "layout: %s is in %s and in %s; a field may appear only once on a page", name, seen[name], where)
-			case where != "list":
-				seen[name] = where
 			}
+			seen[name] = where
 		}
 		return nil
 	}
-	if err := checkFields("list", e.Layout.List); err != nil {
-		return err
+	for i, names := range [][]string{e.Layout.List, e.Layout.Card, e.Layout.Header, e.Layout.Create} {
+		if err := checkNames([]string{"list", "card", "header", "create"}[i], names, map[string]string{}); err != nil {
+			return err
+		}
 	}
+	onPage := map[string]string{}
 	for _, s := range e.Layout.Page {
 		if s.Label == "" || len(s.Label) > maxLabelBytes {
 			return invalid("", "layout: a section needs a label of 1 to %d bytes", maxLabelBytes)
 		}
-		if err := checkFields(s.Label, s.Fields); err != nil {
+		if err := checkNames(s.Label, s.Fields, onPage); err != nil {
 			return err
 		}
 	}
-	return checkFields("hidden", e.Layout.Hidden)
+	return checkNames("hidden", e.Layout.Hidden, onPage)
 }
 
 func fieldNames(e *crm.Entity) (out []string) {

@@ -69,7 +69,7 @@ var memberFormats = map[string]string{
 	"label": "a string", "plural": "a string", "home": "root, shared or headoffice", "scope": "territory, site or company", "parent": "the name of a link field", "owned": "true or false",
 	"delete": "review, edit-wins or delete-wins", "title": "a list of fields", "retired": "true or false",
 	"translations": `{"fr": {"Site visit": "Visite"}}`,
-	"layout":       `{"list": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,
+	"layout":       `{"list": [fields], "card": [fields], "header": [fields], "create": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,
 	"kind":         "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "ignore_case": "true or false", "indexed": "true or false",
 	"search": "true or false", "default": "a string", "options": `a list such as ["new", {"value": "won", "label": "Closed won", "color": "green"}]`,
 	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a string such as MAC", "scale": "a number of digits", "money": "true or false", "percent": "true or false",

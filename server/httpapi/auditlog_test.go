@@ -106,6 +106,7 @@ func TestAudit_EveryRoute(t *testing.T) {
 	create("dashboard_card", api.Fields{"dashboard": dashboard, "report": report})
 	post("/api/v1/views", `{"name":"All","entity":"account"}`)
 	post("/api/v1/favorites", `{"entity":"contact","record":"`+contact+`"}`)
+	post("/api/v1/follows", `{"entity":"contact","record":"`+contact+`"}`)
 	_, err := s.client.Delete(t.Context(), "lead", create("lead", api.Fields{"last_name": "Gone", "company": "Gone"}), "", 0)
 	must(t, err)
 	s.run(t, scenario{name: "rejected", method: "POST", path: "/api/v1/account", body: `{"id":"` + account + `","name":"Again"}`, status: 409})
@@ -159,7 +160,7 @@ func TestAudit_EveryRoute(t *testing.T) {
 		}
 	}
 	for id := range strings.FieldsSeq(`list create get update history sidebar find_duplicates list_files attach mutate preview_mutation search export list_duplicates list_deleted list_views
-		list_favorites list_reviews test_rule account_overview contact_overview list_lead_matches agenda run_report list_saved_reports list_dashboards run_dashboard
+		list_favorites list_follows list_reviews test_rule account_overview contact_overview list_lead_matches agenda run_report list_saved_reports list_dashboards run_dashboard
 		find_person export_person erase_person list_audit list_nodes`) {
 		if !disclosing[id] {
 			t.Errorf("%s returned no record, so it was not checked", id)

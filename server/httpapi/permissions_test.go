@@ -196,7 +196,7 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 	v := &markedField{entity: e, field: f, value: word, marker: word}
 	fixedValues := map[string]any{"exchange_rate.base": "EUR", "exchange_rate.currency": "USD", "share.entity": "account", "share.record": m.ids["account"].String(), "dismissed_duplicate.entity": "account", "dismissed_duplicate.record": m.ids["account"].String(), "dismissed_duplicate.other": m.ids["account"].String(),
 		"account.territory": "lis", "lead.territory": "lis", "calendar.hours": "mon-fri 09:00-17:00", "saved_view.entity": "account", "saved_report.entity": "account", "favorite.entity": "account", "file.entity": "account", "file.record": m.ids["account"].String(), "mass_update.entity": "account",
-		"favorite.record": m.ids["account"].String(), "favorite.user": "system", "user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
+		"favorite.record": m.ids["account"].String(), "favorite.user": "system", "follow.entity": "account", "follow.record": m.ids["account"].String(), "follow.user": "system", "user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
 	if value, ok := fixedValues[e.Name+"."+f.Name]; ok {
 		v.value, v.marker = value, ""
 		return v
@@ -278,7 +278,7 @@ func valueIn(op crm.Op, f crm.FieldID) crm.Value {
 }
 
 // privateEntities lists the entities whose records are visible only to their owner, here the "sales" user.
-var privateEntities = []string{"saved_view", "saved_report", "dashboard", "dashboard_card", "report_schedule", "favorite", "mass_update", "mass_update_part"}
+var privateEntities = []string{"saved_view", "saved_report", "dashboard", "dashboard_card", "report_schedule", "favorite", "follow", "notification_state", "mass_update", "mass_update_part"}
 
 // isAllowed returns the expected result: whether the role may perform the action on the field of the
 // entity's only record.
@@ -366,7 +366,7 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 		_, schema := m.probe(role, "schema", "GET", "/api/v1/schema", "")
 		var visibleSchema api.Schema
 		json.Unmarshal([]byte(schema), &visibleSchema)
-		for _, path := range []string{"/openapi.json", "/api/v1/recycle-bin", "/api/v1/duplicates?entity=account", "/api/v1/duplicates?entity=contact", "/api/v1/agenda", "/api/v1/views", "/api/v1/favorites", "/api/v1/outbox",
+		for _, path := range []string{"/openapi.json", "/api/v1/recycle-bin", "/api/v1/duplicates?entity=account", "/api/v1/duplicates?entity=contact", "/api/v1/agenda", "/api/v1/views", "/api/v1/favorites", "/api/v1/follows", "/api/v1/notifications", "/api/v1/updates", "/api/v1/outbox",
 			m.path(m.schema.Entity("account")) + "/overview", m.path(m.schema.Entity("contact")) + "/overview", m.path(m.schema.Entity("lead")) + "/matches", "/api/v1/merge", "/api/v1/reviews", "/api/v1/permission", "/api/v1/field?limit=1000"} {
 			m.probe(role, path, "GET", path, "")
 		}

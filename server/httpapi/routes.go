@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/notifications"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
@@ -59,9 +60,16 @@ func (s *Server) recordRoutes() []route {
 		newRoute("GET /api/v1/tags", "list_tags", staff, app.AuditRead, handleRead("report", records.Tags), "Count the values of a multi-value field"),
 		newRoute("GET /api/v1/views", "list_views", staff, app.AuditRead, handleRead("list", records.Views), "List your saved views and the shared ones"),
 		newRoute("POST /api/v1/views", "save_view", staff, app.AuditEdit, handleCall(records.SaveView), "Save a view, replacing one with the same name", mayCreate),
-		newRoute("GET /api/v1/favorites", "list_favorites", staff, app.AuditRead, handleRead("list", records.Favorites), "List your favorites"),
-		newRoute("POST /api/v1/favorites", "add_favorite", staff, app.AuditEdit, handleCall(records.AddFavorite), "Add a record to your favorites"),
-		newRoute("DELETE /api/v1/favorites/{entity}/{id}", "remove_favorite", staff, app.AuditEdit, handleCall(records.RemoveFavorite), "Remove a record from your favorites"),
+		newRoute("GET /api/v1/favorites", "list_favorites", staff, app.AuditRead, handleRead("list", records.Favorites.List), "List your favorites"),
+		newRoute("POST /api/v1/favorites", "add_favorite", staff, app.AuditEdit, handleCall(records.Favorites.Add), "Add a record to your favorites"),
+		newRoute("DELETE /api/v1/favorites/{entity}/{id}", "remove_favorite", staff, app.AuditEdit, handleCall(records.Favorites.Remove), "Remove a record from your favorites"),
+		newRoute("GET /api/v1/follows", "list_follows", staff, app.AuditRead, handleRead("list", records.Follows.List), "List the records that you follow"),
+		newRoute("POST /api/v1/follows", "follow", staff, app.AuditEdit, handleCall(records.Follows.Add), "Follow a record, to be notified when it changes"),
+		newRoute("DELETE /api/v1/follows/{entity}/{id}", "unfollow", staff, app.AuditEdit, handleCall(records.Follows.Remove), "Stop following a record"),
+		newRoute("GET /api/v1/notifications", "list_notifications", staff, app.AuditRead, handleRead("agenda", notifications.List), "List your notifications, newest first"),
+		newRoute("GET /api/v1/notifications/count", "count_notifications", staff, app.AuditRead, handleRead("agenda", notifications.Count), "Count your unread notifications"),
+		newRoute("POST /api/v1/notifications/read", "mark_notifications_read", staff, app.AuditEdit, handleCall(notifications.MarkRead), "Mark notifications as read"),
+		newRoute("GET /api/v1/updates", "list_updates", staff, app.AuditRead, handleRead("agenda", notifications.Updates), "List recent changes to the accounts that you own or follow"),
 		newRoute("GET /api/v1/reviews", "list_reviews", staff, app.AuditRead, handleRead("review", records.ListReviews), "List the review queue, newest first"),
 		newRoute("GET /api/v1/reviews/{id}", "get_review", staff, app.AuditRead, handleRead("point", records.GetReview), "Get an item of the review queue"),
 		newRoute("POST /api/v1/reviews/{id}/resolve", "resolve_review", staff, app.AuditEdit, handleCall(records.Resolve), "Resolve an item of the review queue"),

@@ -33,7 +33,7 @@ func TestSchemaChange(t *testing.T) {
 		{name: "search", method: "GET", path: "/api/v1/search?q=m+7", status: 200, want: []string{`"entity":"machine","title":"M-7"`}},
 		{name: "report", method: "GET", path: "/api/v1/reports?entity=machine&group=account.name&measure=sum(run_hours)", status: 200, want: []string{`["Acme",12]`}},
 		{name: "openapi", method: "GET", path: "/openapi.json", status: 200, want: []string{`"/api/v1/machine"`, `"run_hours":{`}},
-		{name: "schema", method: "GET", path: "/api/v1/schema", status: 200, want: []string{`"effective_layout":{"list":["serial","account","run_hours"],"page":[{"label":"Machine","fields":["serial","account","run_hours"]}]}`}},
+		{name: "schema", method: "GET", path: "/api/v1/schema", status: 200, want: []string{`"effective_layout":{"list":["serial","account","run_hours"],"card":["account","run_hours"],"create":["serial","account","run_hours"],"page":[{"label":"Machine","fields":["serial","account","run_hours"]}]}`}},
 		{name: "add a field", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"color","default":"red"}]}]}`, status: 200},
 		{name: "new field gets its default", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-0"}`, status: 201, want: []string{`"color":"red"`}},
 		{name: "report by the new field", method: "GET", path: "/api/v1/reports?entity=machine&group=color", status: 200, want: []string{`["red",1]`}},

@@ -26,7 +26,7 @@ var classes = func() map[string]class {
 			case message feedback consent quote quote_line order order_line shipment shipment_line return_order
 			return_order_line invoice invoice_line credit_note credit_note_line payment file file_part mass_update
 			mass_update_part merge review machine`,
-		sharedData: `product price article saved_view favorite share dismissed_duplicate saved_report
+		sharedData: `product price article saved_reply saved_view favorite follow notification_state share dismissed_duplicate saved_report
 			dashboard dashboard_card report_schedule machine_model`,
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule permission territory site join_token service_account pipeline stage calendar

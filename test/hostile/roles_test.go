@@ -210,7 +210,7 @@ func (c *caller) useOperations() {
 	}
 	for _, path := range []string{"account/" + id("account") + "/overview", "contact/" + id("contact") + "/overview", "lead/" + id("lead") + "/matches",
 		"file/" + id("file") + "/content", "reviews?status=all", "reviews/" + id("review"), "agenda", "tags?entity=account", "duplicates?entity=contact",
-		"search?q=" + canary[:3], "favorites", "privacy/find?q=" + id("contact"), "privacy/export?records=contact:" + id("contact"), "privacy/retention", "audit", "outbox"} {
+		"search?q=" + canary[:3], "favorites", "follows", "notifications", "updates", "privacy/find?q=" + id("contact"), "privacy/export?records=contact:" + id("contact"), "privacy/retention", "audit", "outbox"} {
 		c.send(action{who: c.name, kind: "read"}, http.MethodGet, path, nil, nil)
 	}
 	edited := record(oneOf(g, "account", "contact", "letterhead", "user", "pipeline")).Stamp

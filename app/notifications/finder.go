@@ -1,0 +1,105 @@
+package notifications
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+// A finder looks for events among the records that a user can read.
+type finder struct {
+	rd         *app.Reader
+	user       crm.RecordID
+	since, now time.Time // in the user's time zone
+}
+
+// newFinder returns nil if the caller is not a user.
+func newFinder(rd *app.Reader) (*finder, error) {
+	user, err := rd.UserRecord()
+	if user == nil || err != nil {
+		return nil, err
+	}
+	now, err := rd.LocalNow()
+	return &finder{rd: rd, user: user.ID, since: now.Add(-window), now: now}, err
+}
+
+func instant(t time.Time) string { return query.Literal(crm.InstantMillis(t.UnixMilli())) }
+
+func (f *finder) mine() string               { return fmt.Sprintf("owner == %q", f.user) }
+func (f *finder) recent(field string) string { return field + " >= " + instant(f.since) }
+
+// byOther reports whether someone else made an edit within the window. A derived value has no author.
+func (f *finder) byOther(s crm.Stamp) bool {
+	return s.Actor != "" && !strings.EqualFold(s.Actor, f.rd.Actor) && s.HLC.Time().After(f.since)
+}
+
+func sameEdit(a, b crm.Stamp) bool { return a.Node == b.Node && a.Seq == b.Seq }
+
+// cell returns the cell of a field that the record was selected by, and which therefore exists.
+func (f *finder) cell(rec *crm.Record, field string) *crm.Cell {
+	return rec.Cell(f.rd.Schema().EntityByID(rec.Entity).Field(field).ID)
+}
+
+// list returns the first maxExamined records that meet all conditions. It returns none if the user cannot see the
+// entity, or a field that the conditions use.
+func (f *finder) list(entity, sort string, conditions ...string) ([]*crm.Record, error) {
+	l := query.List{Entity: f.rd.Schema().Entity(entity), Limit: maxExamined}
+	if l.Entity == nil {
+		return nil, nil
+	}
+	var whereErr, sortErr error
+	l.Where, whereErr = query.Parse(f.rd.Schema(), l.Entity, strings.Join(slices.DeleteFunc(conditions, func(c string) bool { return c == "" }), " && "))
+	l.Sort, sortErr = query.ParseSort(l.Entity, sort)
+	if whereErr != nil || sortErr != nil {
+		return nil, nil
+	}
+	page, err := f.rd.List(l)
+	f.rd.RecordsScanned += page.Scanned
+	return page.Records, err
+}
+
+// idsPerQuery keeps a filter well below the limit on its length.
+const idsPerQuery = 50
+
+// linkedTo returns the latest records whose link field has one of the IDs and whose timeField is within the window.
+func (f *finder) linkedTo(entity, link string, ids []crm.RecordID, timeField string) (out []*crm.Record, err error) {
+	for chunk := range slices.Chunk(ids, idsPerQuery) {
+		quoted := make([]string, len(chunk))
+		for i, id := range chunk {
+			quoted[i] = fmt.Sprintf("%q", id)
+		}
+		found, err := f.list(entity, "-"+timeField, link+" in ["+strings.Join(quoted, ", ")+"]", f.recent(timeField))
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, found...)
+	}
+	return out, nil
+}
+
+// lastChange returns the latest edit by someone else that still determines a visible field of the record. The event lists
+// no fields if that edit created the record.
+func (f *finder) lastChange(rec *crm.Record) (ev event, ok bool) {
+	e := f.rd.Schema().EntityByID(rec.Entity)
+	var last crm.Stamp
+	for _, c := range rec.Cells {
+		field := e.FieldByID(c.Field)
+		switch {
+		case c.Field < crm.FirstField || field == nil || field.Retired || !f.byOther(c.Stamp):
+		case ok && sameEdit(c.Stamp, last):
+			ev.fields = append(ev.fields, field.Name)
+		case !ok || c.Stamp.HLC > last.HLC:
+			last, ok = c.Stamp, true
+			ev = event{kind: "follow", record: rec, at: last.HLC.Time(), by: last.Actor, fields: []string{field.Name}}
+		}
+	}
+	if created := rec.Cell(crm.FieldCreatedAt); ok && created != nil && sameEdit(created.Stamp, last) {
+		ev.at, ev.fields = created.Value.Time(), nil
+	}
+	return ev, ok
+}

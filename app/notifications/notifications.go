@@ -1,0 +1,183 @@
+// Package notifications tells a user what needs their attention: mentions, assignments, due tasks and changes to
+// the records that they follow or own.
+//
+// Notifications are computed from the records on each call. Edits therefore write nothing extra, an offline branch
+// notifies like any other node, and permissions apply as they do to the records. Only the read marks are stored.
+package notifications
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+const (
+	window       = 30 * 24 * time.Hour // older events are not reported
+	maxItems     = 100                 // notifications in a list
+	maxAssigned  = 20                  // assignments per entity, so that a mass update does not hide everything else
+	maxExamined  = 200                 // records that one query returns
+	maxFollowing = 500                 // followed records that are checked, the latest first
+)
+
+// assignable lists the entities whose assignment is a notification, each with a filter for records that need work.
+var assignable = []struct{ entity, open string }{
+	{"account", ""}, {"opportunity", ""}, {"lead", `status in ["new", "assigned", "in_process"]`},
+	{"case", `status in ["new", "assigned", "pending"]`}, {"activity", `kind == "task" && done != true`},
+}
+
+// List returns the caller's notifications of the last 30 days, newest first, and at most 100. A caller who is not
+// a user has none.
+func List(rd *app.Reader, _ app.None) (out api.Items[api.Notification], err error) {
+	events, err := notificationsOf(rd)
+	if err != nil {
+		return out, err
+	}
+	for _, ev := range events {
+		update, err := describe(rd, ev)
+		if err != nil {
+			return out, err
+		}
+		out.Items = append(out.Items, api.Notification{Key: ev.key(), Kind: ev.kind, Unread: !ev.read, Update: update})
+	}
+	return out, nil
+}
+
+// Count returns how many of the caller's notifications are unread. It discloses no record, so clients can poll it.
+func Count(rd *app.Reader, _ app.None) (out api.NotificationCount, err error) {
+	rd.MarkRoutine()
+	events, err := notificationsOf(rd)
+	for _, ev := range events {
+		if !ev.read {
+			out.Unread++
+		}
+	}
+	return out, err
+}
+
+func notificationsOf(rd *app.Reader) ([]event, error) {
+	f, err := newFinder(rd)
+	if f == nil || err != nil {
+		return nil, err
+	}
+	var events []event
+	for _, source := range []func() ([]event, error){f.mentions, f.assignments, f.reminders, f.dueTasks, f.followedChanges} {
+		found, err := source()
+		if err != nil {
+			return nil, err
+		}
+		for _, ev := range found { // a note that mentions the user on a followed record is reported once
+			if !slices.ContainsFunc(events, func(o event) bool { return o.record.Ref() == ev.record.Ref() && o.at.Equal(ev.at) }) {
+				events = append(events, ev)
+			}
+		}
+	}
+	events = newest(events, maxItems)
+	read, err := readKeys(rd)
+	for i := range events {
+		events[i].read = slices.Contains(read, events[i].key())
+	}
+	return events, err
+}
+
+func newest(events []event, n int) []event {
+	slices.SortFunc(events, func(a, b event) int { return cmp.Or(b.at.Compare(a.at), strings.Compare(a.key(), b.key())) })
+	return events[:min(n, len(events))]
+}
+
+func (f *finder) mentions() (out []event, err error) {
+	found, err := f.list("activity", "-created_at", fmt.Sprintf("%q in mentions", f.user), f.recent("created_at"))
+	for _, rec := range found {
+		if s := f.cell(rec, "mentions").Stamp; f.byOther(s) {
+			out = append(out, event{kind: "mention", record: rec, at: s.HLC.Time(), by: s.Actor})
+		}
+	}
+	return out, err
+}
+
+func (f *finder) assignments() (out []event, err error) {
+	for _, a := range assignable {
+		found, err := f.list(a.entity, "-updated_at", f.mine(), a.open, f.recent("updated_at"))
+		if err != nil {
+			return nil, err
+		}
+		var events []event
+		for _, rec := range found {
+			if s := f.cell(rec, "owner").Stamp; f.byOther(s) && !isHistorical(rec, s) {
+				events = append(events, event{kind: "assignment", record: rec, at: s.HLC.Time(), by: s.Actor})
+			}
+		}
+		out = append(out, newest(events, maxAssigned)...)
+	}
+	return out, nil
+}
+
+// isHistorical reports whether the edit with stamp s created the record with a date in the past, as a migration does.
+func isHistorical(rec *crm.Record, s crm.Stamp) bool {
+	created := rec.Cell(crm.FieldCreatedAt)
+	return created != nil && sameEdit(created.Stamp, s) && s.HLC.Time().Sub(created.Value.Time()) > time.Hour
+}
+
+func (f *finder) reminders() (out []event, err error) {
+	found, err := f.list("activity", "-remind_at", f.mine(), "done != true", f.recent("remind_at"), "remind_at <= "+instant(f.now))
+	for _, rec := range found {
+		out = append(out, event{kind: "reminder", record: rec, at: f.cell(rec, "remind_at").Value.Time()})
+	}
+	return out, err
+}
+
+// dueTasks reports an open task from the start of its due date in the caller's time zone.
+func (f *finder) dueTasks() (out []event, err error) {
+	today := crm.DateValue(f.now)
+	found, err := f.list("activity", "-due_date", f.mine(), `kind == "task" && done != true`, fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today))
+	for _, rec := range found {
+		due := f.cell(rec, "due_date").Value
+		out = append(out, event{kind: "due", record: rec, at: crm.StartOfDay(due, f.now.Location()), day: due})
+	}
+	return out, err
+}
+
+// followedChanges reports, for each followed record, the last change by someone else and the activities that
+// others have logged, since the user began to follow it.
+func (f *finder) followedChanges() (out []event, err error) {
+	follows, err := f.follows()
+	if err != nil {
+		return nil, err
+	}
+	since, ids := map[crm.RecordID]time.Time{}, map[string][]crm.RecordID{}
+	for _, b := range follows {
+		since[b.Record.ID], ids[b.Entity.Name] = b.AddedAt(), append(ids[b.Entity.Name], b.Record.ID)
+		if ev, ok := f.lastChange(b.Record); ok && !ev.at.Before(b.AddedAt()) {
+			out = append(out, ev)
+		}
+	}
+	for _, link := range activityLinks {
+		found, err := f.linkedTo("activity", link, ids[link], "created_at")
+		if err != nil {
+			return nil, err
+		}
+		for _, rec := range found {
+			if c := f.cell(rec, link); f.byOther(c.Stamp) && !c.Stamp.HLC.Time().Before(since[c.Value.Link()]) {
+				out = append(out, event{kind: "follow", record: rec, at: c.Stamp.HLC.Time(), by: c.Stamp.Actor})
+			}
+		}
+	}
+	return out, nil
+}
+
+// follows returns the live records that the user follows.
+func (f *finder) follows() ([]records.Bookmark, error) {
+	if f.rd.Schema().Entity("follow") == nil {
+		return nil, nil
+	}
+	all, err := records.Follows.Of(f.rd)
+	all = slices.DeleteFunc(all, func(b records.Bookmark) bool { return b.Record.Deleted })
+	slices.SortFunc(all, func(a, b records.Bookmark) int { return b.AddedAt().Compare(a.AddedAt()) })
+	return all[:min(len(all), maxFollowing)], err
+}

@@ -1,0 +1,29 @@
+package catalog
+
+import (
+	"slices"
+	"testing"
+)
+
+// crm.LayoutOf drops an unknown field silently, so a typo would only make a column disappear.
+func TestDefaultLayout_NamesEachFieldOnce(t *testing.T) {
+	for _, e := range Entities() {
+		l := DefaultLayout(e.ID)
+		page := slices.Clone(l.Hidden)
+		for _, s := range l.Page {
+			page = append(page, s.Fields...)
+		}
+		for _, names := range [][]string{l.List, l.Card, l.Header, l.Create, page} {
+			unused := map[string]bool{}
+			for _, f := range e.Fields {
+				unused[f.Name] = true
+			}
+			for _, name := range names {
+				if !unused[name] {
+					t.Errorf("%s: %s is unknown or repeated in %v", e.Name, name, names)
+				}
+				unused[name] = false
+			}
+		}
+	}
+}
