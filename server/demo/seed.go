@@ -2,12 +2,19 @@ package demo
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // seedConcurrency is how many sample accounts are loaded concurrently. The masters commit concurrent
@@ -27,12 +34,47 @@ func (c *Cluster) seed(ctx context.Context, locations []wan.Site) error {
 	if err != nil {
 		return err
 	}
+	if err := c.setCurrency(ctx, sample.BaseCurrency); err != nil {
+		return err
+	}
 	for _, req := range company.Shared() {
 		if err := c.commit(ctx, req); err != nil {
 			return err
 		}
 	}
 	return c.seedAccounts(ctx, company)
+}
+
+// setCurrency sets the organization's currency, to which dashboards convert amounts.
+func (c *Cluster) setCurrency(ctx context.Context, currency string) error {
+	var spec schemadiff.Spec
+	if err := json.Unmarshal(fmt.Appendf(nil, `{"entities": [{"name": "exchange_rate", "fields": [{"name": "base", "default": %q}]}]}`, currency), &spec); err != nil {
+		return err
+	}
+	leader, err := c.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	node, err := leader.API()
+	if err != nil {
+		return err
+	}
+	var ops []crm.Op
+	_, err = node.Read(ctx, app.Local, func(rd *store.Reader) error {
+		plan, err := schemadiff.New(rd.Schema(), spec)
+		if err != nil {
+			return err
+		}
+		for _, op := range slices.Concat(plan.Steps...) {
+			op.BaseVersion = crm.Version{Rev: rd.Schema().Version}
+			ops = append(ops, op)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return c.commitOps(ctx, "sample.currency", ops...)
 }
 
 func (c *Cluster) seedAccounts(ctx context.Context, company *sample.Company) error {

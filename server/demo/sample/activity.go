@@ -43,7 +43,7 @@ var (
 )
 
 // addActivities adds the account's past activities, one open task and one planned
-// appointment. The last two are about the open opportunity.
+// appointment. The last two are about the open opportunity, unless that has gone quiet.
 func (a *accountGenerator) addActivities(opportunity crm.RecordID) {
 	a.beginStep()
 	age := int(a.now.Sub(a.created) / (24 * time.Hour))
@@ -55,11 +55,14 @@ func (a *accountGenerator) addActivities(opportunity crm.RecordID) {
 		a.addActivity(pick(a.random, pastActivities), at, at, boolean("done", true))
 	}
 
-	planned := a.daysAgo(min(age, a.between(7, 14)))
+	planned, about := a.daysAgo(min(age, a.between(7, 12))), []cell{link("opportunity", opportunity)}
+	if quiet := nextRoundRobin(a, "quiet", a.owner.Email, []bool{false, false, true, false}); quiet {
+		about = nil
+	}
 	task := activityTopic{kind: "task", subject: nextRoundRobin(a, "task", a.owner.Email, taskSubjects)}
-	a.addActivity(task, planned, planned, boolean("done", false), link("opportunity", opportunity), date("due_date", a.scheduled(nextRoundRobin(a, "due", a.owner.Email, taskDays))))
+	a.addActivity(task, planned, planned, append(about, boolean("done", false), date("due_date", a.scheduled(nextRoundRobin(a, "due", a.owner.Email, taskDays))))...)
 	at := a.scheduled(nextRoundRobin(a, "appointment", a.owner.Email, appointmentDays))
-	a.addActivity(nextRoundRobin(a, "planned", a.owner.Email, plannedActivities), planned, at, boolean("done", false), link("opportunity", opportunity))
+	a.addActivity(nextRoundRobin(a, "planned", a.owner.Email, plannedActivities), planned, at, append(about, boolean("done", false))...)
 }
 
 // scheduled returns a time during office hours in about n days. It avoids weekends

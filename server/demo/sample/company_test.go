@@ -79,7 +79,7 @@ func TestCompany_FillsEveryListWithFewAccounts(t *testing.T) {
 	m := loadCompany(t, 12, demoSites[:1], testEnd)
 	for _, entity := range strings.Fields(`account contact lead activity opportunity opportunity_line contact_role competitor quote quote_line order order_line
 		shipment shipment_line invoice invoice_line credit_note credit_note_line payment case message feedback article return_order return_order_line
-		product price exchange_rate service_level queue calendar letterhead user dashboard`) {
+		product price exchange_rate service_level queue calendar letterhead user saved_reply`) {
 		if len(m.rows(entity)) == 0 {
 			t.Errorf("there is no %s", entity)
 		}
@@ -155,8 +155,8 @@ func TestCompany_DefaultSize(t *testing.T) {
 	})
 	t.Run("AdminHasOpportunitiesInOneCurrency", func(t *testing.T) {
 		rows := m.linked("opportunity", "owner", row{m.records[Admin.ID]})
-		if len(rows) == 0 || slices.ContainsFunc(rows, func(r row) bool { return r.get("amount").Currency() != baseCurrency }) {
-			t.Errorf("the admin has %d opportunities, want some, all in %s", len(rows), baseCurrency)
+		if len(rows) == 0 || slices.ContainsFunc(rows, func(r row) bool { return r.get("amount").Currency() != BaseCurrency }) {
+			t.Errorf("the admin has %d opportunities, want some, all in %s", len(rows), BaseCurrency)
 		}
 	})
 	t.Run("ThePreviousYearIsComparable", func(t *testing.T) {
@@ -214,7 +214,7 @@ func TestCompany_MatchesEveryCityOfTheWAN(t *testing.T) {
 		if got := address.Country + " " + currency + " " + a.str("phone"); want[address.City] == "" || !strings.HasPrefix(got, want[address.City]) {
 			t.Errorf("%s: got %q, want the prefix %q", address.City, got, want[address.City])
 		}
-		if currency != baseCurrency && !slices.ContainsFunc(m.rows("exchange_rate"), func(r row) bool {
+		if currency != BaseCurrency && !slices.ContainsFunc(m.rows("exchange_rate"), func(r row) bool {
 			return r.str("currency") == currency && r.get("valid_from").Int() <= firstOrder.Int()
 		}) {
 			t.Errorf("%s has no exchange rate on %v", currency, firstOrder)

@@ -7,8 +7,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// baseCurrency is the currency of list prices and the base of exchange rates.
-const baseCurrency = "EUR"
+// BaseCurrency is the currency of list prices and the base of exchange rates.
+const BaseCurrency = "EUR"
 
 // A country describes the names, addresses and prices of one country. Lists are
 // comma-separated. A name in a non-Latin script is followed by | and its
@@ -54,7 +54,7 @@ var taxRates = map[string]int64{
 
 // unknownCountry is used for a site whose country cannot be determined. It has no
 // name, postal codes or phone numbers, because any value would be wrong.
-var unknownCountry = country{locale: "en", zone: "UTC", currency: baseCurrency, unitsPer1000Euros: 1000, decimals: 2, houseNumberFirst: true,
+var unknownCountry = country{locale: "en", zone: "UTC", currency: BaseCurrency, unitsPer1000Euros: 1000, decimals: 2, houseNumberFirst: true,
 	surnames:        "Adams,Costa,Haddad,Ito,Khan,Kim,Meyer,Novak,Okoro,Rossi,Silva,Singh",
 	femaleNames:     "Anna,Elena,Leila,Maria,Mei,Nina,Sara,Sofia",
 	maleNames:       "Adam,Daniel,David,Ivan,Leo,Luca,Omar,Ravi",

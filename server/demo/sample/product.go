@@ -85,9 +85,9 @@ func productOps(r *random, products []product, minStock int) []crm.Op {
 	for _, p := range products {
 		ops = append(ops, create(catalog.Product, p.id,
 			text("code", p.code), text("name", p.name), choice("family", p.family.name),
-			cell{"unit_price", crm.DecimalValue(p.cents, 2, baseCurrency)}, text("unit", p.unit), text("quantity_per_unit", p.contents),
+			cell{"unit_price", crm.DecimalValue(p.cents, 2, BaseCurrency)}, text("unit", p.unit), text("quantity_per_unit", p.contents),
 			boolean("active", true), integer("units_in_stock", r.between(minStock, 900)),
-			cell{"cost", crm.DecimalValue(p.cents*int64(r.between(52, 71))/100, 2, baseCurrency)}))
+			cell{"cost", crm.DecimalValue(p.cents*int64(r.between(52, 71))/100, 2, BaseCurrency)}))
 	}
 	return ops
 }

@@ -14,11 +14,11 @@ import (
 const setupActor = "sample"
 
 // Shared returns the requests that create what all sites share: users, products,
-// prices, exchange rates, letterheads, the service setup and a dashboard. They also
+// prices, exchange rates, letterheads and the service setup. They also
 // create the activities and opportunities of [Admin]. Apply them in order.
 func (c *Company) Shared() []crm.Request {
 	r := newRandom(c.seed, sharedStream-1)
-	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), articleOps(), dashboardOps(), c.adminOps())
+	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), articleOps(), savedReplyOps(), c.adminOps())
 	return pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(ops, 1)))
 }
 
@@ -89,12 +89,12 @@ func (c *Company) rateOps(r *random) []crm.Op {
 	var ops []crm.Op
 	year, month, _ := c.now.UTC().Date()
 	for _, currencyCountry := range c.currencies() {
-		if currencyCountry.currency == baseCurrency {
+		if currencyCountry.currency == BaseCurrency {
 			continue
 		}
 		for monthsAgo := time.Month(0); monthsAgo < months; monthsAgo += 2 {
 			rate := currencyCountry.unitsPer1000Euros * int64(r.between(980, 1020)) / 100
-			op := create(catalog.ExchangeRate, crm.RecordID{}, text("base", baseCurrency), text("currency", currencyCountry.currency),
+			op := create(catalog.ExchangeRate, crm.RecordID{}, text("base", BaseCurrency), text("currency", currencyCountry.currency),
 				date("valid_from", time.Date(year, month-monthsAgo, 1, 0, 0, 0, 0, time.UTC)), cell{"rate", crm.DecimalValue(rate, 4, "")})
 			op.Record, _ = derive.FixedID(builtIn().EntityByID(catalog.ExchangeRate), op.Cells)
 			ops = append(ops, op)
@@ -182,36 +182,14 @@ func articleOps() []crm.Op {
 	return ops
 }
 
-// dashboardOps creates a dashboard that converts all amounts to the base
-// currency. The built-in dashboards show each currency separately.
-func dashboardOps() []crm.Op {
-	const (
-		name    = "Sales in " + baseCurrency
-		revenue = "sum(total) as revenue, count"
-		sold    = `!(status in ["draft", "cancelled"])`
-		unpaid  = `status == "issued" && payment_status != "settled"`
-		year    = "order_date:last_12_months"
-	)
-	dashboard := sharedID(catalog.Dashboard, name)
-	ops := []crm.Op{create(catalog.Dashboard, dashboard, text("name", name), boolean("shared", true))}
-	for i, r := range []struct {
-		name, entity, group, measure, filter, period, sort, chart string
-		width                                                     int
-	}{
-		{"Revenue in the last 12 months", "order", "", revenue, sold, year, "", "number", 1},
-		{"Open pipeline", "opportunity", "", "sum(amount) as amount, count", `!(stage in ["Closed Won", "Closed Lost"])`, "", "", "number", 1},
-		{"Receivables", "invoice", "", "sum(balance) as open, count", unpaid, "", "", "number", 1},
-		{"Overdue receivables", "invoice", "", "sum(balance) as open, count", unpaid, "due_date:past", "", "number", 1},
-		{"Revenue by month", "order", "order_date:month", revenue, sold, year, "", "line", 4},
-		{"Revenue by territory", "order", "account.territory", revenue, sold, year, "-revenue", "bars", 2},
-		{"Revenue by salesperson", "order", "owner.name", revenue, sold, year, "-revenue", "bars", 2},
+// savedReplyOps creates the help desk's saved replies.
+func savedReplyOps() (ops []crm.Op) {
+	for _, r := range [][2]string{
+		{"Ask for a photo", "Hello {customer},\n\nI am sorry about this. Could you send a photo of the goods and the packaging? We will then arrange a replacement.\n\n{agent}"},
+		{"Replacement sent", "Hello {customer},\n\nA replacement is on its way and should reach you within two business days.\n\n{agent}"},
+		{"Close after no answer", "Hello {customer},\n\nWe have not heard from you, so we are closing case {number}. Reply at any time to reopen it.\n\n{agent}"},
 	} {
-		report := sharedID(catalog.SavedReport, r.name)
-		ops = append(ops,
-			create(catalog.SavedReport, report, text("name", r.name+" ("+baseCurrency+")"), text("entity", r.entity), text("group", r.group), text("measure", r.measure),
-				text("filter", r.filter), text("period", r.period), text("sort", r.sort), text("currency", baseCurrency), choice("chart", r.chart), boolean("shared", true)),
-			create(catalog.DashboardCard, report.Derive("card"), link("dashboard", dashboard), link("report", report),
-				cell{"position", crm.DecimalValue(int64(i+1), 0, "")}, integer("width", r.width)))
+		ops = append(ops, create(catalog.SavedReply, sharedID(catalog.SavedReply, r[0]), text("name", r[0]), text("body", r[1])))
 	}
 	return ops
 }
