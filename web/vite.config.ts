@@ -44,12 +44,46 @@ export const gazetteer: Plugin = {
   },
 };
 
+// phoneFormats provides a virtual module with libphonenumber's rules for grouping digits. The whole library, which also
+// parses and validates, is four times as large.
+export const phoneFormats: Plugin = {
+  name: "phone-formats",
+  resolveId: (id) => (id === "virtual:phone-formats" ? "\0phone-formats" : undefined),
+  load(id) {
+    if (id !== "\0phone-formats") return;
+    const { Metadata } = createRequire(import.meta.url)("libphonenumber-js/min");
+    const metadata = new Metadata();
+    const formats = Object.keys(metadata.countryCallingCodes()).map((code) => {
+      metadata.selectNumberingPlan(code);
+      const rules: PhoneFormat[] = metadata.numberingPlan.formats();
+      return [
+        code,
+        rules.map((f) => [
+          f.leadingDigitsPatterns().at(-1) ?? "",
+          f.pattern(),
+          f
+            .internationalFormat()
+            .replace(/[^$\d]+/g, " ")
+            .trim(),
+        ]),
+      ];
+    });
+    return `export default ${JSON.stringify(Object.fromEntries(formats))}`;
+  },
+};
+
+interface PhoneFormat {
+  pattern(): string;
+  leadingDigitsPatterns(): string[];
+  internationalFormat(): string;
+}
+
 // A node serves the app under /app/. `npm run dev` serves it with hot reload and proxies API requests to
 // the node at TRADEPOST_ADDR. The "portal" mode builds the customer portal separately, so customers
 // receive none of the staff app's code.
 export default defineConfig(({ mode }) => ({
   base: "/app/",
-  plugins: [react(), lingui(), splitCatalogs(), gazetteer, brotliAssets],
+  plugins: [react(), lingui(), splitCatalogs(), gazetteer, phoneFormats, brotliAssets],
   build: {
     outDir: "dist",
     manifest: mode === "portal" ? ".vite/portal.json" : true, // test/size.test.ts reads each page's files from it

@@ -1,5 +1,5 @@
 import { defineConfig } from "vitest/config";
-import { gazetteer } from "./vite.config.ts";
+import { gazetteer, phoneFormats } from "./vite.config.ts";
 
 const nonBrowserTests = ["test/size.test.ts", "test/texts.test.ts"];
 
@@ -8,7 +8,7 @@ export default defineConfig({
     maxWorkers: 3, // workers mostly wait for the cluster and the browser
     tags: [{ name: "smoke", description: "The browser flows that CI runs." }],
     projects: [
-      { plugins: [gazetteer], test: { name: "unit", include: ["src/**/*.test.ts", ...nonBrowserTests] } },
+      { plugins: [gazetteer, phoneFormats], test: { name: "unit", include: ["src/**/*.test.ts", ...nonBrowserTests] } },
       {
         test: {
           name: "browser",

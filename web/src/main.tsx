@@ -2,6 +2,7 @@ import "./trustedTypes";
 import "@mantine/core/styles.layer.css";
 import "@mantine/notifications/styles.layer.css";
 import "@mantine/spotlight/styles.layer.css";
+import "@fontsource-variable/inter/wght.css";
 import "./app.css";
 import { createRoot } from "react-dom/client";
 import { App } from "./App";

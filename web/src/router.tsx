@@ -92,6 +92,15 @@ const settingsRoutes = [
 ];
 
 const pageRoutes = [
+  ...(import.meta.env.DEV
+    ? [
+        createRoute({
+          getParentRoute: () => root,
+          path: "/gallery",
+          component: lazyPage(() => import("./pages/gallery/GalleryPage"), "GalleryPage"),
+        }),
+      ]
+    : []),
   createRoute({
     getParentRoute: () => root,
     path: "/",

@@ -42,7 +42,7 @@ test("a salesperson sees no settings or hidden fields, and sees why an edit is d
 
   await page.goto(`/app/account/${id}`);
   await page.getByRole("heading", { level: 1, name: "Harbour Cranes" }).waitFor();
-  await page.getByRole("tab", { name: "History" }).waitFor(); // rendered together with the fields
+  await page.getByRole("button", { name: "History" }).waitFor(); // rendered together with the fields
   expect(await bodyText(page)).not.toMatch(/revenue|7[., ]?654/i);
   await expect.poll(() => responses.join()).toContain("Harbour Cranes");
   expect(responses.join()).not.toContain("7654321");

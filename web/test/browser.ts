@@ -56,7 +56,7 @@ export async function newPageAt(browser: Browser, node: ClusterNode, options: Pa
     baseURL: node.address,
     locale: options.language ?? "en",
     colorScheme: options.dark ? "dark" : "light",
-    viewport: options.phone ? { width: 390, height: 844 } : { width: 1280, height: 800 },
+    viewport: options.phone ? { width: 390, height: 844 } : { width: 1440, height: 900 },
     reducedMotion: "reduce",
   });
   await context.addInitScript({ path: createRequire(import.meta.url).resolve("axe-core/axe.min.js") });

@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import type { Item } from "../src/api/types";
 
 // The Makefile builds one binary for all end-to-end tests and passes its path in this variable.
 const prebuiltBinary = process.env.TRADEPOST_TEST_BINARY;
@@ -46,17 +47,42 @@ export class Cluster {
     await this.waitForSync();
   }
 
-  // waitForSync waits until Sydney, the farthest branch, has caught up with m1.
-  async waitForSync(): Promise<void> {
+  // get requests an API path from a node as its operator.
+  async get(nodeName: string, path: string): Promise<Response> {
+    const { address, token } = this.at(nodeName);
+    return fetch(`${address}/api/v1/${path}`, {
+      headers: { Authorization: `Bearer ${(await readFile(token, "utf8")).trim()}` },
+    });
+  }
+
+  // list returns all records of an entity at a node that match a filter, with the titles of their links.
+  async list(nodeName: string, entity: string, filter = ""): Promise<Item[]> {
+    const items: Item[] = [];
+    for (let cursor: string | undefined = ""; cursor !== undefined; ) {
+      const query = new URLSearchParams({
+        limit: "1000",
+        expand: "*",
+        ...(filter && { filter }),
+        ...(cursor && { cursor }),
+      });
+      const response = await this.get(nodeName, `${entity}?${query}`);
+      if (!response.ok) throw new Error(await response.text());
+      const page = (await response.json()) as { items: Item[]; next?: string };
+      items.push(...page.items);
+      cursor = page.next;
+    }
+    return items;
+  }
+
+  // waitForSync waits until a branch, by default Sydney, the farthest, has caught up with m1.
+  async waitForSync(branch = "sydney"): Promise<void> {
     const revisionAt = async (nodeName: string) => {
-      const { address, token } = this.at(nodeName);
-      const headers = { Authorization: `Bearer ${(await readFile(token, "utf8")).trim()}` };
-      const response = await fetch(`${address}/api/v1/site?limit=1`, { headers });
+      const response = await this.get(nodeName, "site?limit=1");
       await response.text();
       return Number(response.headers.get("Tradepost-Session-Token")?.split(".")[1]);
     };
     const masterRevision = await revisionAt("m1");
-    while ((await revisionAt("sydney")) < masterRevision) await setTimeout(50);
+    while ((await revisionAt(branch)) < masterRevision) await setTimeout(50);
   }
 
   private async runWithInput(nodeName: string, input: string, ...args: string[]): Promise<string> {

@@ -26,7 +26,8 @@ test("invalid cells can be fixed before an import, and the import can be undone"
   };
   const page = await open("sydney");
   await page.goto("/app/account");
-  await page.getByRole("link", { name: "Import", exact: true }).click();
+  await page.getByRole("main").getByRole("button", { name: "More", exact: true }).click();
+  await page.getByRole("menuitem", { name: "Import", exact: true }).click();
   await page
     .locator("input[type=file]")
     .setInputFiles({ name: "lamps.csv", mimeType: "text/csv", buffer: Buffer.from(file) });

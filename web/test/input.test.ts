@@ -162,18 +162,16 @@ test("an export contains only the selected records", async ({ page, create }) =>
   expect((await readFile(await file.path(), "utf8")).match(/Picky \w+/g)).toEqual(["Picky Wanted"]);
 });
 
-test("a saved view keeps its search text and totals", async ({ page }) => {
-  await page.goto("/app/lead?q=Kookaburra&sums=do_not_call");
-  await button(page, "Saved views").click();
-  await page.getByRole("menuitem", { name: "Save view…" }).click();
+test("a saved view keeps its search text and grouping", async ({ page }) => {
+  await page.goto("/app/lead?q=Kookaburra&group=do_not_call");
+  await button(page, "Save view…").click();
   await page.getByRole("dialog").getByRole("textbox").fill("Birds");
   await button(page, "Save").click();
   await button(page, "Birds").waitFor();
   await page.goto("/app/lead");
-  await button(page, "Saved views").click();
-  await page.getByRole("menuitem", { name: "Birds" }).click();
+  await button(page, "Birds").click();
   await page.waitForURL(/view=/);
-  expect(page.url()).toMatch(/filter=.*Kookaburra.*sums=do_not_call/);
+  expect(page.url()).toMatch(/filter=.*Kookaburra.*group=do_not_call/);
 });
 
 test("a card moved to a long column stays visible and focused", async ({ page, create }) => {

@@ -4,7 +4,7 @@ import { test } from "./browser";
 
 test("a user filters a list, mass updates records, undoes the update and opens a record", async ({ open }) => {
   const page = await open("sydney");
-  await page.getByRole("link", { name: "Accounts" }).click();
+  await page.getByRole("link", { name: "Accounts", exact: true }).click();
   const table = page.getByRole("table");
   await table.getByRole("link").first().waitFor();
 
@@ -86,4 +86,18 @@ test("a list shows its current view type", async ({ open }) => {
   const page = await open("sydney");
   await page.goto("/app/account?board=billing_address");
   await expect.poll(() => page.getByLabel("View as").first().inputValue()).toBe("Map by Billing address");
+});
+
+test("a column can be dragged in front of another, and resized", async ({ open }) => {
+  const page = await open("sydney");
+  await page.goto("/app/account?fields=name,type,industry");
+  const header = (name: string) => page.getByRole("columnheader", { name });
+  await header("Industry").dragTo(header("Type"));
+  await page.waitForURL((url) => url.searchParams.get("fields") === "name,industry,type");
+  const handle = page.getByLabel("Width of Industry");
+  const width = async () => Number(await handle.getAttribute("aria-valuenow"));
+  const before = await width();
+  await handle.dragTo(header("Type"));
+  await expect.poll(width).toBeGreaterThan(before);
+  expect(new URL(page.url()).searchParams.get("fields")).toBe("name,industry,type");
 });

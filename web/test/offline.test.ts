@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { axeViolations, test } from "./browser";
+import { axeViolations, signIn, test } from "./browser";
 
 // Test files run concurrently on one cluster. To keep them from interfering, only this file takes a branch
 // offline, and it uses only this branch.
@@ -96,4 +96,50 @@ test("a file attached offline reaches the masters after the branch reconnects", 
   await page.getByRole("link", { name: "tides <img" }).waitFor({ state: "detached" });
   await page.getByRole("button", { name: "Undo" }).click();
   await page.getByRole("link", { name: "tides <img" }).waitFor();
+});
+
+test("mentions and followed changes reach a colleague while the branch is offline", async ({ cluster, browser }) => {
+  const id = crypto.randomUUID();
+  await cluster.run(
+    offlineBranch,
+    "record",
+    "create",
+    "account",
+    `id=${id}`,
+    "name=Reef Rigging",
+    `territory=${offlineBranch}`,
+  );
+  await cluster.addUser("wen@example.com", "Wen Writer", "--role", "sales", "--site", offlineBranch);
+  await cluster.addUser("yul@example.com", "Yul Reader", "--role", "billing", "--site", offlineBranch);
+  await cluster.waitForSync(offlineBranch);
+  const [writer, reader] = [
+    await signIn(browser, cluster.at(offlineBranch), "wen@example.com"),
+    await signIn(browser, cluster.at(offlineBranch), "yul@example.com"),
+  ];
+  await cluster.run("m1", "wan", "cut", offlineBranch);
+  try {
+    for (const page of [writer, reader]) await page.goto(`/app/account/${id}`);
+    await reader.getByRole("button", { name: "Follow", exact: true }).click();
+    await expect.poll(() => cluster.list(offlineBranch, "follow", `record == "${id}"`)).toHaveLength(1);
+    await writer.getByLabel("Notes").fill("Is their invoice paid, @Yul Reader?");
+    await writer.keyboard.press("Control+Enter");
+    await writer.getByRole("link", { name: "Is their invoice paid" }).waitFor();
+    await cluster.run(offlineBranch, "record", "update", "account", id, "industry=Marine");
+
+    await reader.getByRole("button", { name: /^Notifications/ }).click();
+    const list = reader.getByRole("dialog");
+    await list.getByText("Wen Writer mentioned you · Reef Rigging").waitFor();
+    await list.getByText("changed Industry").waitFor();
+    await list.getByRole("button", { name: "Mark all as read" }).click();
+    await list.getByRole("button", { name: "Mark all as read" }).waitFor({ state: "detached" });
+  } finally {
+    await cluster.run("m1", "wan", "heal", offlineBranch);
+  }
+  await expect
+    .poll(() => cluster.list("m1", "notification_state", 'user == "yul@example.com"'), { timeout: 60_000 })
+    .toMatchObject([{ read: { length: 2 } }]);
+  const atHeadOffice = await signIn(browser, cluster.at("m1"), "yul@example.com");
+  await atHeadOffice.getByRole("button", { name: /^Notifications/ }).click();
+  await atHeadOffice.getByText("Wen Writer mentioned you").waitFor();
+  expect(await atHeadOffice.getByText("Unread", { exact: true }).count()).toBe(0);
 });

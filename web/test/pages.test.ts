@@ -8,6 +8,7 @@ const pages = {
   home: "/app/",
   list: "/app/account",
   board: "/app/opportunity?board=stage",
+  grouped: "/app/invoice?view=unpaid&group=account",
   new: "/app/contact/new",
   reviews: "/app/reviews",
   fleet: "/app/fleet",
@@ -43,7 +44,7 @@ const pages = {
 // The spacing of click targets on these pages depends on the time of day or on data from concurrent tests.
 // Target sizes are therefore checked there only when taking screenshots, because no other test runs then.
 const pagesWithUnstableLayout =
-  /^(home|list|board|map|reviews|fleet|desk|calendar|week|dashboard|saved|audit|record|order|case)$/;
+  /^(home|list|board|grouped|deal|map|reviews|fleet|desk|calendar|week|dashboard|saved|audit|record|order|case)$/;
 
 const screenshotDir = process.env.SCREENSHOTS; // output directory; if set, every variant is tested and captured
 const variants: PageOptions[] = screenshotDir
@@ -53,6 +54,7 @@ const variants: PageOptions[] = screenshotDir
 test.for(variants)("every page is accessible: %o", { timeout: 400_000 }, async (variant, { cluster, open }) => {
   const records = {
     record: `/app/account/${await oldestId(cluster, "account")}`,
+    deal: `/app/opportunity/${await oldestId(cluster, "opportunity")}`,
     order: `/app/order/${await oldestId(cluster, "order")}`,
     print: `/app/order/${await oldestId(cluster, "order")}/paper`,
     user: `/app/admin/users/${await oldestId(cluster, "user")}`,

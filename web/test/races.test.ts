@@ -112,7 +112,7 @@ test("a failure to delete a report shows an error", async ({ page }) => {
   await button(page, "Save").click();
   await waitForHeading(page, "Here to stay");
   await page.route(/\/saved_report\//, (route) => route.fulfill({ status: 403, json: { code: "forbidden" } }));
-  await button(page, "More").click();
+  await page.getByRole("main").getByRole("button", { name: "More", exact: true }).click();
   await page.getByRole("menuitem", { name: "Delete report" }).click();
   await page.getByText("Changes not saved").waitFor();
 });
@@ -144,7 +144,8 @@ test("stale rows cannot be selected, and the recycle bin restores a record", asy
   await expect.poll(() => rowCheckbox("Numbat").isDisabled()).toBe(true);
   release();
 
-  await button(page, "Recycle bin").click();
+  await page.getByRole("main").getByRole("button", { name: "More", exact: true }).click();
+  await page.getByRole("menuitem", { name: "Recycle bin" }).click();
   const restore = page.getByRole("button", { name: /^Restore .*Bilby/ });
   await restore.waitFor();
   expect(await axeViolations(page)).toEqual([]);

@@ -31,7 +31,8 @@ test("the home page counts an opportunity without an amount", async ({ cluster, 
   const fields = [`account=${await createAccount(cluster, "Undecided")}`, "name=No amount yet"];
   await cluster.run("sydney", "record", "create", "opportunity", ...fields, "owner.email=ana@example.com");
   const page = await open("sydney");
-  const stages = page.locator("section", { hasText: "Open opportunities by stage" }).getByRole("listitem");
+  await page.getByRole("radiogroup", { name: "Filter by owner" }).getByText("Mine").click();
+  const stages = page.locator("section", { hasText: "My pipeline" }).getByRole("listitem");
   await stages
     .filter({ hasText: /^[\p{L} ]+ \d+$/u })
     .first()

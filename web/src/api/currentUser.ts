@@ -26,3 +26,9 @@ export const useHasPrivilege = (privilege: Privilege): boolean =>
   useSession().data?.privileges?.includes(privilege) ?? false;
 
 export const useCanImport = (): boolean => useSession().data?.can_import ?? false;
+
+// useCanCreate returns a function that reports whether the user may create records of an entity.
+export function useCanCreate(): (entity: string) => boolean {
+  const entities = useSession().data?.can_create;
+  return (entity) => entities?.includes(entity) ?? false;
+}

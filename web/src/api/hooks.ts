@@ -27,6 +27,12 @@ export function useEntity(name: string): Entity | undefined {
   return useSchema().data?.entities.find((e) => e.name === name);
 }
 
+// useCompanyCurrency returns the organization's currency, or "" if it has none.
+export const useCompanyCurrency = (): string =>
+  useEntity("exchange_rate")
+    ?.fields.find((f) => f.name === "base")
+    ?.default?.toUpperCase() ?? "";
+
 export const useStatus = () =>
   useQuery({
     queryKey: ["status"],

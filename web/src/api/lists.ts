@@ -107,7 +107,7 @@ export type Report = Pick<Api["ReportResult"], "columns" | "rows" | "totals">;
 
 // useReport counts or sums the records of an entity; see /api/v1/reports.
 export const useReport = (
-  params: { entity: string; filter: string; group?: string; measure: string },
+  params: { entity: string; filter: string; group?: string; measure: string; currency?: string; expand?: "*" },
   enabled = true,
 ) =>
   useQuery({

@@ -7,6 +7,9 @@ export type WriteResult = Api["WriteResult"];
 
 export type Fields = Record<string, unknown>;
 
+// createdKey is the query key under which a create response is cached for the new record's page.
+export const createdKey = (id: string) => ["written", id];
+
 export const etagOf = (item: Item): string => String(item._etag ?? item.etag);
 
 export const createRecord = (entity: string, fields: Fields) => callApi("POST", entity, { body: fields });
@@ -89,6 +92,19 @@ export async function mutateOnce(
   }
 }
 
+// createAll creates records with given IDs in one mutation. It does nothing if they already exist, as on a
+// retry after a lost connection.
+export async function createAll(intent: string, records: { entity: string; record: string; fields: Fields }[]) {
+  try {
+    await mutate(
+      intent,
+      records.map((r) => ({ op: "create", ...r })),
+    );
+  } catch (error) {
+    if (!records.some((r) => isAlreadyExists(error, r.record))) throw error;
+  }
+}
+
 // pendingFieldIds returns the IDs of the fields whose values the masters have not committed yet, as
 // encoded in the ETag. It returns undefined if nothing is pending.
 export function pendingFieldIds(item: Item): Set<number> | undefined {
@@ -112,13 +128,16 @@ export function useSiteName(): (node: number | undefined) => string {
   return (node) => (node ? (nodes.data?.items.find((n) => n.node === node)?.site ?? `#${node}`) : "");
 }
 
-// useUserName returns a function that maps a user's email address or ID to the user's name.
-export function useUserName(): (actor: string | undefined) => string {
-  const users = useQuery({
+export const useUsers = () =>
+  useQuery({
     queryKey: ["list", "user", "names"],
-    queryFn: ({ signal }) => fetchPage("user", { fields: "name,email", limit: 500 }, signal),
+    queryFn: ({ signal }) => fetchPage("user", { fields: "name,email,active", limit: 500 }, signal),
     staleTime: 600_000,
   });
+
+// useUserName returns a function that maps a user's email address or ID to the user's name.
+export function useUserName(): (actor: string | undefined) => string {
+  const users = useUsers();
   return (actor = "") => {
     const user = users.data?.items.find((u) => u.id === actor || u.email === actor);
     return user ? String(user.name) : actor;

@@ -70,13 +70,15 @@ const dashboardKey = (id: string) => ["list", "dashboard_card", id];
 // dashboardDependsOn reports whether a change to the entity affects a dashboard. Until the dashboard has
 // loaded, it returns true for every entity.
 const dashboardDependsOn = (entity: string, response?: WithRevision<{ cards: Card[] }>) =>
-  !response || ["dashboard", "saved_report", ...response.data.cards.map((c) => c.report.entity)].includes(entity);
+  !response ||
+  ["dashboard", "saved_report", "exchange_rate", ...response.data.cards.map((c) => c.report.entity)].includes(entity);
 
 // useDashboard fetches all cards in one request, and refetches when an entity they depend on changes.
-export const useDashboard = (id: string) =>
+// currency is the one to convert amounts to, or "" for the organization's.
+export const useDashboard = (id: string, currency: string) =>
   useQuery({
-    queryKey: dashboardKey(id),
-    queryFn: ({ signal }) => getWithRevision(`dashboards/${id}`, {}, signal),
+    queryKey: [...dashboardKey(id), currency],
+    queryFn: ({ signal }) => getWithRevision(`dashboards/${id}`, { currency }, signal),
     meta: { dependsOn: dashboardDependsOn },
     enabled: id !== "",
   });

@@ -8,7 +8,7 @@ export type Attachment = Api["Attachment"];
 // SidebarData holds the attachments and review items shown next to a record's fields.
 type SidebarData = Api["RecordSidebar"];
 
-const emptySidebar: SidebarData = { files: [], reviews: [] };
+const emptySidebar: SidebarData = { files: [], reviews: [], can_edit: true };
 
 export const sidebarKey = (entity: string, id: string) => ["list", "review", "of", entity, id];
 

@@ -32,5 +32,6 @@ export type Kind = Field["kind"];
 export type Option = Api["CrmOption"];
 export type Money = Api["Money"];
 export type Address = Api["CrmPostalAddress"];
+export type RecordRef = Api["RecordRef"];
 export type Page = Api["RecordList"];
 export type Status = Api["Status"];

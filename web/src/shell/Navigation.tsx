@@ -1,15 +1,16 @@
 import { i18n } from "@lingui/core";
-import { Badge, Collapse, NavLink, UnstyledButton } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useRouterState } from "@tanstack/react-router";
-import { memo, useId } from "react";
+import { memo, type ReactNode } from "react";
+import { useBookmarks } from "../api/bookmarks";
 import { get } from "../api/client";
 import { useSession } from "../api/currentUser";
 import { useSchema } from "../api/hooks";
-import { pluralOf } from "../ui/labels";
-import { type Area, type AreaName, areaLabel, groupByArea, iconOf } from "./areas";
-import { Icon, type IconName } from "./Icon";
+import { Avatar } from "../ui/Avatar";
+import { Icon } from "../ui/Icon";
+import { settingsGroups, settingsPagesFor } from "../ui/settingsPages";
+import { type MenuItem, menuFor } from "./menu";
 import classes from "./shell.module.css";
 
 // useOpenReviewCount returns the number of open review items.
@@ -20,159 +21,112 @@ export const useOpenReviewCount = () =>
     select: (report) => Number(report.rows[0]?.[0] ?? 0),
   });
 
-// Navigation is the sidebar menu, with entities grouped by area.
+const maxFavorites = 20; // the latest ones
+
+// Navigation is the sidebar. Settings has a menu of its own.
 export const Navigation = memo(function Navigation({ onNavigate }: { onNavigate: () => void }) {
-  const schema = useSchema();
-  const currentPage = useRouterState({ select: (s) => s.location.pathname.split("/")[1] ?? "" });
-  const [collapsedAreas, setCollapsedAreas] = useLocalStorage<AreaName[]>({
-    key: "tradepost.closed",
-    defaultValue: ["catalog"],
+  const path = useRouterState({ select: (s) => s.location.pathname });
+  const { entities = [] } = useSchema().data ?? {};
+  const { roles = [], privileges = [] } = useSession().data ?? {};
+  const { data: openReviews = 0 } = useOpenReviewCount();
+  const { data: favorites = [] } = useBookmarks("favorite");
+  const [showMore, setShowMore] = useLocalStorage({
+    key: "tradepost.more",
+    defaultValue: false,
     getInitialValueInEffect: false,
   });
-  const { data: openReviews = 0 } = useOpenReviewCount();
-  const { data: session } = useSession();
-  const toggle = (name: AreaName) =>
-    setCollapsedAreas(
-      collapsedAreas.includes(name) ? collapsedAreas.filter((n) => n !== name) : [...collapsedAreas, name],
+  const isAt = (to: string) => path === to || path.startsWith(`${to}/`);
+  const item = ({ to, label, icon }: MenuItem, count?: number) => (
+    <NavItem key={to} {...{ to, label, icon, count, onNavigate }} active={isAt(to)} />
+  );
+  const items = (list: MenuItem[]) => list.map((entry) => item(entry));
+
+  if (isAt("/admin"))
+    return (
+      <>
+        <ul className={classes.list}>
+          {item({ to: "/", label: i18n.t("Back to app"), icon: "left" })}
+          <NavItem
+            to="/admin"
+            label={i18n.t("Settings")}
+            icon="gear"
+            active={path === "/admin"}
+            onNavigate={onNavigate}
+          />
+        </ul>
+        {settingsGroups().map(([group, title]) => (
+          <Section key={group} title={title}>
+            {items(settingsPagesFor(privileges).filter((page) => page.group === group))}
+          </Section>
+        ))}
+      </>
     );
+
+  const { main, more } = menuFor(roles, entities);
   return (
     <>
       <ul className={classes.list}>
-        <NavItem to="/" icon="home" label={i18n.t("Home")} active={currentPage === ""} onNavigate={onNavigate} />
-        <NavItem
-          to="/agenda"
-          icon="calendar"
-          label={i18n.t("Calendar")}
-          active={currentPage === "agenda"}
-          onNavigate={onNavigate}
-        />
-        <NavItem
-          to="/reviews"
-          icon="bell"
-          label={i18n.t("Needs review")}
-          active={currentPage === "reviews"}
-          onNavigate={onNavigate}
-        >
-          {openReviews > 0 && (
-            <Badge size="sm" color="orange.9" aria-label={i18n.t("{count} to review", { count: openReviews })}>
-              {openReviews}
-            </Badge>
-          )}
-        </NavItem>
-        <NavItem
-          to="/dashboards"
-          icon="gauge"
-          label={i18n.t("Dashboards")}
-          active={currentPage === "dashboards"}
-          onNavigate={onNavigate}
-        />
-        <NavItem
-          to="/reports"
-          icon="chart"
-          label={i18n.t("Reports")}
-          active={currentPage === "reports"}
-          onNavigate={onNavigate}
-        />
-        <NavItem
-          to="/desk"
-          icon="clock"
-          label={i18n.t("Help desk")}
-          active={currentPage === "desk"}
-          onNavigate={onNavigate}
-        />
+        {item({ to: "/", label: i18n.t("Home"), icon: "home" })}
+        {item({ to: "/agenda", label: i18n.t("Calendar"), icon: "calendar" })}
+        {item({ to: "/dashboards", label: i18n.t("Dashboards"), icon: "gauge" })}
+        {item({ to: "/reviews", label: i18n.t("Needs review"), icon: "review" }, openReviews)}
       </ul>
-      {groupByArea(schema.data?.entities ?? []).map((area) => (
-        <AreaSection
-          key={area.name}
-          area={area}
-          currentPage={currentPage}
-          open={!collapsedAreas.includes(area.name)}
-          onToggle={toggle}
-          onNavigate={onNavigate}
-        />
-      ))}
-      <ul className={classes.list}>
-        <NavItem
-          to="/fleet"
-          icon="map"
-          label={i18n.t("Sync status")}
-          active={currentPage === "fleet"}
-          onNavigate={onNavigate}
-        />
-        {(session?.privileges?.length ?? 0) > 0 && (
-          <NavItem
-            to="/admin"
-            icon="gear"
-            label={i18n.t("Settings")}
-            active={currentPage === "admin"}
-            onNavigate={onNavigate}
-          />
-        )}
-      </ul>
+      <Section title={i18n.t("Workspace")}>{items(main)}</Section>
+      <button type="button" className={classes.navItem} aria-expanded={showMore} onClick={() => setShowMore(!showMore)}>
+        <Icon name={showMore ? "expand" : "collapsed"} />
+        <span>{i18n.t("More")}</span>
+      </button>
+      <ul className={classes.list}>{items(more.filter(({ to }) => showMore || isAt(to)))}</ul>
+      <Section title={i18n.t("Favorites")}>
+        {favorites.slice(-maxFavorites).map(({ entity, id, title }) => (
+          <li key={id}>
+            <Link to={`/${entity}/${id}` as string} className={classes.navItem} title={title} onClick={onNavigate}>
+              <Avatar entity={entity} title={title} size={16} />
+              <span>{title || i18n.t("Untitled")}</span>
+            </Link>
+          </li>
+        ))}
+      </Section>
+      {privileges.length > 0 && (
+        <ul className={`${classes.list} ${classes.last}`}>
+          {item({ to: "/admin", label: i18n.t("Settings"), icon: "gear" })}
+        </ul>
+      )}
     </>
   );
 });
 
-function AreaSection(props: {
-  area: Area;
-  currentPage: string;
-  open: boolean;
-  onToggle: (name: AreaName) => void;
-  onNavigate: () => void;
-}) {
-  const { area, currentPage } = props;
-  const id = useId();
-  const open = props.open || area.entities.some((e) => e.name === currentPage);
-  return (
-    <div>
-      <UnstyledButton
-        className={classes.area}
-        aria-expanded={open}
-        aria-controls={id}
-        onClick={() => props.onToggle(area.name)}
-      >
-        {areaLabel(area.name)}
-        <span className={classes.chevron} data-open={open || undefined} aria-hidden="true" />
-      </UnstyledButton>
-      <Collapse expanded={open} id={id}>
-        <ul className={classes.list}>
-          {area.entities.map((e) => (
-            <NavItem
-              key={e.name}
-              to={`/${e.name}`}
-              icon={iconOf(e.name)}
-              label={pluralOf(e)}
-              active={currentPage === e.name}
-              onNavigate={props.onNavigate}
-            />
-          ))}
-        </ul>
-      </Collapse>
-    </div>
+const Section = ({ title, children }: { title: string; children: ReactNode[] }) =>
+  children.length > 0 && (
+    <>
+      <div className={classes.section} aria-hidden="true">
+        {title}
+      </div>
+      <ul className={classes.list} aria-label={title}>
+        {children}
+      </ul>
+    </>
   );
-}
 
-const NavItem = memo(function NavItem(props: {
-  to: string;
-  icon: IconName;
-  label: string;
-  active: boolean;
-  onNavigate: () => void;
-  children?: React.ReactNode;
-}) {
+const NavItem = memo(function NavItem(props: MenuItem & { active: boolean; count?: number; onNavigate: () => void }) {
+  const { count = 0 } = props;
   return (
     <li>
-      <NavLink
-        component={Link}
+      <Link
         to={props.to}
-        label={props.label}
-        leftSection={<Icon name={props.icon} />}
-        rightSection={props.children}
-        active={props.active}
+        activeOptions={{ exact: true }}
         aria-current={props.active ? "page" : undefined}
         onClick={props.onNavigate}
         className={classes.navItem}
-      />
+      >
+        <Icon name={props.icon} />
+        <span>{props.label}</span>
+        {count > 0 && (
+          <b className={classes.count} role="img" aria-label={i18n.t("{count} to review", { count })}>
+            {count}
+          </b>
+        )}
+      </Link>
     </li>
   );
 });

@@ -6,18 +6,22 @@ import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { type KeyboardEvent, Suspense, useEffect, useRef, useState } from "react";
 import { get } from "../api/client";
-import { useCanImport, useSession } from "../api/currentUser";
+import { useCanCreate, useCanImport, useSession } from "../api/currentUser";
 import { useSchema } from "../api/hooks";
 import type { Api } from "../api/types";
 import { activateLanguage, type Language, languages } from "../locales";
+import { useLogCall } from "../pages/call/LogCall";
 import { Deferred } from "../ui/Deferred";
+import { newLabel, useQuickCreate } from "../ui/form/NewButton";
+import { Icon, type IconName, iconOf } from "../ui/Icon";
 import { labelOf } from "../ui/labels";
 import { lazy } from "../ui/lazy";
-import { iconOf } from "./areas";
-import { destinations } from "./destinations";
+import { destinations, synonymsOf } from "./destinations";
 import { guidesFor } from "./guides";
-import { Icon, type IconName } from "./Icon";
 import { filterByQuery } from "./matching";
+import { browsableEntities } from "./menu";
+import { openNotifications } from "./NotificationBell";
+import { useDensity } from "./preferences";
 import { recentVisits } from "./recent";
 import type { Screen } from "./screens";
 import { signOut } from "./UserMenu";
@@ -48,7 +52,7 @@ export function Palette(props: { openCount: number; onShowShortcuts: () => void;
   }, [openCount]);
   const records = useRecordSearch(query);
   const [recycleBin, setRecycleBin] = useState<string>(); // the entity whose recycle bin is open
-  const { pages, actions } = useCommands(onShowShortcuts, setRecycleBin);
+  const { pages, actions, dialogs } = useCommands(onShowShortcuts, setRecycleBin);
   const navigate = useNavigate();
   const { data: session } = useSession();
   const helpTopics = guidesFor(session?.privileges ?? []).map(
@@ -60,7 +64,7 @@ export function Palette(props: { openCount: number; onShowShortcuts: () => void;
         {
           id: "call",
           label: i18n.t("Call {number}", { number: phoneNumber }),
-          icon: "people",
+          icon: "phone",
           run: () => navigate({ href: `/call?number=${encodeURIComponent(phoneNumber)}` }),
         },
       ]
@@ -130,6 +134,7 @@ export function Palette(props: { openCount: number; onShowShortcuts: () => void;
       <Suspense>
         {recycleBin && <RecycleBinDialog entity={recycleBin} onClose={() => setRecycleBin(undefined)} />}
       </Suspense>
+      {dialogs}
     </>
   );
 }
@@ -196,39 +201,45 @@ function useRecordSearch(query: string): { choices: Choice[]; busy: boolean; err
   };
 }
 
-const creatableEntities = ["account", "contact", "lead", "opportunity", "activity", "case", "quote", "order"];
-
-function useCommands(
-  onShowShortcuts: () => void,
-  onRecycleBin: (entity: string) => void,
-): { pages: Choice[]; actions: Choice[] } {
+function useCommands(onShowShortcuts: () => void, onRecycleBin: (entity: string) => void) {
   const navigate = useNavigate();
   const schema = useSchema();
   const { data: session } = useSession();
   const canImport = useCanImport();
+  const canCreate = useCanCreate();
+  const [create, createDialog] = useQuickCreate();
+  const [logCall, callDialog] = useLogCall();
+  const [, setDensity] = useDensity();
   const { setColorScheme } = useMantineColorScheme();
   const entities = schema.data?.entities ?? [];
-  const page = (to: string, label: string, icon: IconName): Choice => ({
-    id: to,
-    label,
-    icon,
-    run: () => navigate({ to }),
-  });
-  const pages = destinations(entities, session?.privileges ?? [], canImport).map(
-    ({ to, recycleBin, ...rest }): Choice => ({
+  const pages = destinations(entities, session?.privileges ?? [], canImport, session?.user?.id).map(
+    ({ to, view, board, recycleBin, ...rest }): Choice => ({
       ...rest,
-      id: recycleBin ? `${to}/recycle-bin` : to,
+      id: [to, view, board, recycleBin].join(),
       run: async () => {
-        await navigate({ to });
+        await navigate({ to, search: { view, board } as never });
         if (recycleBin) onRecycleBin(recycleBin);
       },
     }),
   );
   const actions: Choice[] = [
-    ...creatableEntities
-      .map((name) => entities.find((e) => e.name === name))
-      .filter((e) => e !== undefined)
-      .map((e) => page(`/${e.name}/new`, i18n.t("New: {what}", { what: labelOf(e) }), "plus")),
+    ...(logCall ? [{ id: "call", label: i18n.t("Log call"), icon: "phone" as const, run: logCall }] : []),
+    ...browsableEntities(entities)
+      .filter((e) => canCreate(e.name))
+      .map((e) => ({
+        id: `new/${e.name}`,
+        label: newLabel(e),
+        icon: "plus" as const,
+        keywords: `${i18n.t("create, add")} ${synonymsOf(e.name) ?? ""}`,
+        run: () => create(e),
+      })),
+    {
+      id: "notifications",
+      label: i18n.t("Notifications"),
+      icon: "bell",
+      keywords: i18n.t("mentions, inbox, reminders"),
+      run: openNotifications,
+    },
     ...Object.entries(languages)
       .filter(([language]) => language !== i18n.locale)
       .map(([language, label]) => ({
@@ -237,16 +248,50 @@ function useCommands(
         icon: "language" as const,
         run: () => activateLanguage(language as Language),
       })),
-    { id: "dark", label: i18n.t("Dark theme"), icon: "moon", run: () => setColorScheme("dark") },
-    { id: "light", label: i18n.t("Light theme"), icon: "sun", run: () => setColorScheme("light") },
+    {
+      id: "dark",
+      label: i18n.t("Dark theme"),
+      icon: "moon",
+      keywords: i18n.t("mode, appearance"),
+      run: () => setColorScheme("dark"),
+    },
+    {
+      id: "light",
+      label: i18n.t("Light theme"),
+      icon: "sun",
+      keywords: i18n.t("mode, appearance"),
+      run: () => setColorScheme("light"),
+    },
+    {
+      id: "compact",
+      label: `${i18n.t("Density")}: ${i18n.t("Compact")}`,
+      icon: "list",
+      run: () => setDensity("compact"),
+    },
+    {
+      id: "comfortable",
+      label: `${i18n.t("Density")}: ${i18n.t("Comfortable")}`,
+      icon: "list",
+      run: () => setDensity("comfortable"),
+    },
     { id: "keys", label: i18n.t("Keyboard shortcuts"), icon: "keyboard", run: onShowShortcuts },
     {
       id: "account",
       label: i18n.t("Account security"),
       icon: "key",
+      keywords: i18n.t("password, passkey, two-factor, profile"),
       run: () => window.location.assign("/signin/account"),
     },
-    { id: "exit", label: i18n.t("Sign out"), icon: "exit", run: signOut },
+    { id: "exit", label: i18n.t("Sign out"), icon: "exit", keywords: i18n.t("log out, logout"), run: signOut },
   ];
-  return { pages, actions };
+  return {
+    pages,
+    actions,
+    dialogs: (
+      <>
+        {createDialog}
+        {callDialog}
+      </>
+    ),
+  };
 }

@@ -1,18 +1,22 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, Alert, AppShell, Burger, Kbd, ScrollArea, UnstyledButton } from "@mantine/core";
+import { ActionIcon, Alert, AppShell, Burger, Kbd, UnstyledButton } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { Link, Outlet, useNavigate, useRouter } from "@tanstack/react-router";
 import { Suspense, useEffect, useState } from "react";
+import { useBookmarks } from "../api/bookmarks";
 import { Problem } from "../api/client";
 import { useSession } from "../api/currentUser";
-import { useFavorites } from "../api/favorites";
 import { useSchema, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
 import { useUserName } from "../api/records";
+import { useViews } from "../api/views";
+import { QuickCreate } from "../ui/form/NewButton";
+import { Icon } from "../ui/Icon";
 import { lazy } from "../ui/lazy";
-import { Icon } from "./Icon";
 import { modifierKey } from "./modifierKey";
 import { Navigation } from "./Navigation";
+import { NewMenu } from "./NewMenu";
+import { NotificationBell, NotificationList } from "./NotificationBell";
 import { OutageBanner } from "./OutageBanner";
 import { PageTracker } from "./PageTracker";
 import { blockOversizedPastes } from "./paste";
@@ -33,7 +37,7 @@ const WanSwitch = lazy(() => import("./WanSwitch").then((m) => ({ default: m.Wan
 // node becomes unreachable. It returns a function that cancels the timer.
 function preloadDialogs() {
   const timer = window.setTimeout(() => {
-    for (const dialog of [Help, Palette, ShortcutsDialog]) dialog.preload?.();
+    for (const dialog of [Help, Palette, ShortcutsDialog, NotificationList, QuickCreate]) dialog.preload?.();
   }, 2_000);
   return () => window.clearTimeout(timer);
 }
@@ -56,8 +60,9 @@ export function Shell() {
   const navigate = useNavigate();
   const router = useRouter();
   const currentPath = () => router.state.location.pathname; // read on demand, so navigation does not rerender the shell
-  useUserName(); // preload user names and favorites once for all pages
-  useFavorites();
+  useUserName(); // preload once for all pages
+  useBookmarks("follow");
+  useViews();
   const openPalette = () => setPaletteOpenCount(paletteOpenCount + 1);
   useEffect(preloadDialogs, []);
   useEffect(startLiveUpdates, []);
@@ -74,8 +79,8 @@ export function Shell() {
   });
   return (
     <AppShell
-      header={{ height: 52 }}
-      navbar={{ width: 232, breakpoint: "sm", collapsed: { mobile: !menuOpen } }}
+      header={{ height: 48 }}
+      navbar={{ width: 208, breakpoint: "sm", collapsed: { mobile: !menuOpen } }}
       padding={{ base: "sm", sm: "md" }}
     >
       <a href="#main" className={classes.skip}>
@@ -101,6 +106,8 @@ export function Shell() {
             </Suspense>
           )}
           <SiteBadge />
+          <NewMenu />
+          <NotificationBell />
           <ActionIcon
             variant="subtle"
             color="gray"
@@ -109,15 +116,13 @@ export function Shell() {
             aria-label={i18n.t("Help for this page")}
             onClick={() => setHelpScreen(screenOf(currentPath()))}
           >
-            <Icon name="help" size={20} />
+            <Icon name="help" size={18} />
           </ActionIcon>
           <UserMenu onShowShortcuts={shortcutsDialog.open} />
         </div>
       </AppShell.Header>
-      <AppShell.Navbar p="xs" aria-label={i18n.t("Main navigation")}>
-        <ScrollArea type="scroll">
-          <Navigation onNavigate={menu.close} />
-        </ScrollArea>
+      <AppShell.Navbar className={classes.navbar} aria-label={i18n.t("Main navigation")}>
+        <Navigation onNavigate={menu.close} />
       </AppShell.Navbar>
       <AppShell.Main id="main" tabIndex={-1}>
         <OutageBanner />

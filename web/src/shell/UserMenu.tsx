@@ -1,6 +1,5 @@
 import { i18n } from "@lingui/core";
 import {
-  Avatar,
   Button,
   Divider,
   NativeSelect,
@@ -17,9 +16,11 @@ import { callApi, Problem } from "../api/client";
 import { currentActor, useSession } from "../api/currentUser";
 import { clearRoamingSite } from "../api/roaming";
 import { activateLanguage, type Language, languages } from "../locales";
+import { Avatar } from "../ui/Avatar";
 import { clearDrafts } from "../ui/draft";
-import { Icon } from "./Icon";
-import { type Density, useDensity } from "./preferences";
+import { Icon } from "../ui/Icon";
+import type { Density } from "../ui/theme";
+import { useDensity } from "./preferences";
 import { clearVisits } from "./recent";
 
 // UserMenu shows the signed-in user and their preferences.
@@ -31,7 +32,7 @@ export function UserMenu({ onShowShortcuts }: { onShowShortcuts: () => void }) {
     <Popover opened={open} onChange={menu.toggle} width={280} position="bottom-end" withArrow trapFocus shadow="md">
       <Popover.Target>
         <UnstyledButton onClick={menu.toggle}>
-          <Avatar name={avatarName(actor)} size={32} color="cyan" />
+          <Avatar entity="user" title={session?.user?.title ?? actor} size={28} />
           <VisuallyHidden>{i18n.t("{actor}: account and settings", { actor })}</VisuallyHidden>
         </UnstyledButton>
       </Popover.Target>
@@ -139,6 +140,3 @@ export async function signOut() {
   clearRoamingSite();
   window.location.assign("/signin");
 }
-
-// avatarName turns "ana.reis@example.com" into "ana reis", from which the avatar takes the initials.
-const avatarName = (actor: string) => actor.split("@")[0]?.replace(/[._-]+/g, " ") ?? "";

@@ -8,8 +8,8 @@ import { filterByQuery } from "./matching";
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
 const entities = [
-  { id: 16, name: "account", plural: "Accounts" },
-  { id: 17, name: "lead", plural: "Leads" },
+  { id: 16, name: "account", plural: "Accounts", fields: [] },
+  { id: 17, name: "lead", plural: "Leads", fields: [{ name: "status" }] },
 ] as Entity[];
 const search = (query: string, privileges: Privilege[] = ["administer", "audit"], canImport = true) =>
   filterByQuery(destinations(entities, privileges, canImport), query);
@@ -24,6 +24,8 @@ test.each([
   ["pipelines", "/admin/pipelines"],
   ["custom fields", "/admin/entities"],
   ["import", "/import"],
+  ["companies", "/account"],
+  ["uncontacted", "/lead"],
 ])("the first result for %s is %s", (query, to) => {
   expect(search(query)[0]?.to).toBe(to);
 });
@@ -34,7 +36,12 @@ test("trash finds the recycle bin of each list", () => {
 });
 
 test("label matches rank above keyword matches", () => {
-  expect(search("accounts").map((d) => d.label)).toEqual(["Accounts", "Recycle bin: Accounts", "API keys"]);
+  expect(search("accounts").map((d) => d.label)).toEqual([
+    "Accounts",
+    "Accounts: Recently added",
+    "Recycle bin: Accounts",
+    "API keys",
+  ]);
 });
 
 test("pages that need a privilege are hidden from users without it", () => {

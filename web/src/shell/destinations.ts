@@ -1,44 +1,85 @@
 import { i18n } from "@lingui/core";
 import type { Privilege } from "../api/currentUser";
 import type { Entity } from "../api/types";
+import { type IconName, iconOf } from "../ui/Icon";
 import { pluralOf } from "../ui/labels";
-import { settingsPages } from "../ui/settingsPages";
-import { groupByArea, iconOf } from "./areas";
-import type { IconName } from "./Icon";
+import { presetsOf } from "../ui/presets";
+import { settingsPagesFor } from "../ui/settingsPages";
+import { browsableEntities } from "./menu";
 
 // A Destination is a page that the command palette can open.
 export interface Destination {
   to: string;
   label: string;
   icon: IconName;
+  board?: string; // the field of a board
+  view?: string; // a ready-made view of the list
   keywords?: string; // extra search terms
   recycleBin?: string; // an entity whose recycle bin opens on top of the page
 }
 
-// destinations returns the pages available to a user with the given privileges and import permission.
-export function destinations(entities: Entity[], privileges: Privilege[], canImport: boolean): Destination[] {
+// synonymsOf returns the other names that users know an entity by, from other CRMs or everyday speech.
+export const synonymsOf = (entity: string): string | undefined =>
+  ({
+    account: i18n.t("companies, company, customers, clients, organizations"),
+    contact: i18n.t("people, persons"),
+    lead: i18n.t("prospects"),
+    opportunity: i18n.t("deals, pipeline"),
+    activity: i18n.t("tasks, to-dos, notes, calls, meetings"),
+    quote: i18n.t("offers, estimates, proposals"),
+    shipment: i18n.t("deliveries"),
+    invoice: i18n.t("bills, receivables"),
+    credit_note: i18n.t("refunds"),
+    case: i18n.t("tickets, support, issues"),
+    article: i18n.t("knowledge base, FAQ"),
+    saved_reply: i18n.t("macros, snippets, canned responses, templates"),
+    product: i18n.t("catalog, items, prices"),
+    exchange_rate: i18n.t("currency, currencies"),
+    service_level: "SLA",
+    calendar: i18n.t("business hours, holidays"),
+  })[entity];
+
+// destinations returns the pages available to a user with the given privileges, import permission and ID.
+export function destinations(
+  entities: Entity[],
+  privileges: Privilege[],
+  canImport: boolean,
+  userID?: string,
+): Destination[] {
   const page = (to: string, label: string, icon: IconName, keywords?: string): Destination => ({
     to,
     label,
     icon,
     keywords,
   });
-  const listEntities = groupByArea(entities).flatMap((a) => a.entities);
+  const listEntities = browsableEntities(entities);
   return [
     page("/", i18n.t("Home"), "home"),
-    page("/reviews", i18n.t("Needs review"), "bell", i18n.t("conflicts, approvals")),
-    page("/dashboards", i18n.t("Dashboards"), "gauge"),
+    page("/reviews", i18n.t("Needs review"), "review", i18n.t("conflicts, approvals")),
+    page("/dashboards", i18n.t("Dashboards"), "gauge", i18n.t("analytics, charts, forecast")),
     page("/reports", i18n.t("Reports"), "chart"),
     page("/reports/new", i18n.t("New report"), "chart"),
-    page("/desk", i18n.t("Help desk"), "clock", i18n.t("support, tickets")),
-    page("/call", i18n.t("Call"), "people"),
-    ...listEntities.map((e) => page(`/${e.name}`, pluralOf(e), iconOf(e.name))),
-    page("/agenda", i18n.t("Calendar"), "calendar"),
+    page("/desk", i18n.t("Help desk"), "inbox", i18n.t("support, tickets")),
+    page("/call", i18n.t("Call"), "phone"),
+    ...listEntities.map((e) => page(`/${e.name}`, pluralOf(e), iconOf(e.name), synonymsOf(e.name))),
+    page("/agenda", i18n.t("Calendar"), "calendar", i18n.t("agenda, schedule, meetings")),
+    ...listEntities
+      .filter((e) => e.name === "opportunity")
+      .map(() => ({
+        ...page("/opportunity", i18n.t("Opportunity board"), "target", i18n.t("kanban, deals, pipeline")),
+        board: "stage",
+      })),
     ...(canImport ? [page("/import", i18n.t("Import"), "upload", i18n.t("imports, upload, CSV"))] : []),
     ...(privileges.length > 0 ? [page("/admin", i18n.t("Settings"), "gear", i18n.t("administration, setup"))] : []),
-    ...settingsPages()
-      .filter((settingsPage) => !settingsPage.privilege || privileges.includes(settingsPage.privilege))
-      .map((settingsPage) => page(settingsPage.to, settingsPage.label, settingsPage.icon, settingsPage.keywords)),
+    ...settingsPagesFor(privileges).map((settingsPage) =>
+      page(settingsPage.to, settingsPage.label, settingsPage.icon, settingsPage.keywords),
+    ),
+    ...listEntities.flatMap((e) =>
+      presetsOf(e, userID).map((p) => ({
+        ...page(`/${e.name}`, `${pluralOf(e)}: ${p.label}`, iconOf(e.name)),
+        view: p.id,
+      })),
+    ),
     ...listEntities.map((e) => ({
       ...page(`/${e.name}`, i18n.t("Recycle bin: {list}", { list: pluralOf(e) }), "return"),
       keywords: i18n.t("trash, deleted records, restore"),

@@ -22,6 +22,7 @@ export const guides = (): Guide[] => [
     label: i18n.t("Start your day"),
     steps: [
       i18n.t("Overdue items are listed first, followed by items due this week."),
+      i18n.t("Click a figure to open the records behind it."),
       i18n.t("“Needs review” lists changes that are waiting for a decision."),
       i18n.t("Use the switch at the top right to see your own work or everyone’s."),
     ],
@@ -31,6 +32,9 @@ export const guides = (): Guide[] => [
     label: i18n.t("Work with lists"),
     steps: [
       i18n.t("Click a column header to sort, or drag its edge to resize it."),
+      i18n.t(
+        "The tabs are ready-made and saved views. Point at a row to preview it, and press J or K for the next or previous one.",
+      ),
       i18n.t("Add a filter to narrow the list. Save it as a view to use it again."),
       i18n.t("Select several records to update, delete, or export them at once. You can undo a mass update."),
     ],
@@ -41,6 +45,7 @@ export const guides = (): Guide[] => [
     steps: [
       i18n.t("Click a value to edit it inline. Press Enter to save or Esc to cancel."),
       i18n.t("The icon next to the value shows whether your change is saved locally or synced."),
+      i18n.t("Type @ in a note to notify a colleague. Follow a record to be notified when others change it."),
       i18n.t("The history shows who changed what and when. You can undo any change there."),
     ],
   },

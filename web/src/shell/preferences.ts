@@ -1,7 +1,6 @@
 import { useLocalStorage } from "@mantine/hooks";
-
-export type Density = "comfortable" | "compact";
+import type { Density } from "../ui/theme";
 
 // useDensity is the display density, stored per browser.
 export const useDensity = () =>
-  useLocalStorage<Density>({ key: "tradepost.density", defaultValue: "comfortable", getInitialValueInEffect: false });
+  useLocalStorage<Density>({ key: "tradepost.density", defaultValue: "compact", getInitialValueInEffect: false });

@@ -29,7 +29,9 @@ export function formatRemaining(seconds: number): string {
   const [days, hours, minutes] = [Math.floor(s / 86_400), Math.floor(s / 3_600) % 24, Math.floor(s / 60) % 60];
   const pad2 = (n: number) => String(n).padStart(2, "0");
   const text = days
-    ? i18n.t("{days} d {hours} h", { days, hours })
+    ? hours
+      ? i18n.t("{days} d {hours} h", { days, hours })
+      : i18n.t("{days} d", { days })
     : hours
       ? i18n.t("{hours} h {minutes} min", { hours, minutes: pad2(minutes) })
       : `${minutes}:${pad2(s % 60)}`;

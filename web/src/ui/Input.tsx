@@ -32,6 +32,7 @@ export function Input({ field, value, onChange, error, previousValue, label = fi
     error: error || undefined,
     withAsterisk: field.required && !field.series,
     autoFocus: focus,
+    "data-autofocus": focus || undefined, // tells an enclosing dialog to focus this input
     name: field.name,
   };
   switch (field.kind) {

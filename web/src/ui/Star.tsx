@@ -1,4 +1,5 @@
 import { i18n } from "@lingui/core";
+import { Icon } from "./Icon";
 import classes from "./Star.module.css";
 
 interface Props {
@@ -16,6 +17,6 @@ export const Star = ({ title, starred, onToggle }: Props) => (
     aria-label={i18n.t("Favorite: {title}", { title })}
     onClick={onToggle}
   >
-    {starred ? "★" : "☆"}
+    <Icon name="star" size={15} />
   </button>
 );

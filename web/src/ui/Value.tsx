@@ -3,7 +3,8 @@ import { Anchor } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import type { Address, Field, Money } from "../api/types";
 import { dateFormat, numberFormat } from "./format";
-import { telURI } from "./phone";
+import { Phone } from "./Phone";
+import { telURI } from "./telURI";
 
 // Value shows a field's value in the current locale. If links is true, it makes email addresses, phone
 // numbers, URLs and linked records clickable.
@@ -20,7 +21,7 @@ export function Value({ field, value, links }: { field: Field; value: unknown; l
     case "phone":
       return (
         <Anchor inherit href={telURI(text)}>
-          {text}
+          <Phone number={text} />
         </Anchor>
       );
     case "url":
@@ -60,7 +61,7 @@ export function textOf(field: Field, value: unknown): string {
     case "bool":
       return value ? i18n.t("Yes") : i18n.t("No");
     case "date":
-      return dateFormat().format(new Date(`${value}T00:00:00`));
+      return dateFormat({ dateStyle: "medium" }).format(new Date(`${value}T00:00:00`));
     case "instant":
       return dateFormat({ dateStyle: "medium", timeStyle: "short" }).format(new Date(String(value)));
     case "choices":

@@ -21,6 +21,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Allocations", message: "Allocations" });
   i18n.t({ id: "label/Allow sign-in for users of sites", message: "Allow sign-in for users of sites" });
   i18n.t({ id: "label/Amount", message: "Amount" });
+  i18n.t({ id: "label/Amounts", message: "Amounts" });
   i18n.t({ id: "label/Annual revenue", message: "Annual revenue" });
   i18n.t({ id: "label/Anonymized records", message: "Anonymized records" });
   i18n.t({ id: "label/Approval comments", message: "Approval comments" });
@@ -71,6 +72,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Consent text version", message: "Consent text version" });
   i18n.t({ id: "label/Consents", message: "Consents" });
   i18n.t({ id: "label/Contact", message: "Contact" });
+  i18n.t({ id: "label/Contact details", message: "Contact details" });
   i18n.t({ id: "label/Contact role", message: "Contact role" });
   i18n.t({ id: "label/Contact roles", message: "Contact roles" });
   i18n.t({ id: "label/Contacts", message: "Contacts" });
@@ -106,6 +108,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Definition", message: "Definition" });
   i18n.t({ id: "label/Delete", message: "Delete" });
   i18n.t({ id: "label/Delivered date", message: "Delivered date" });
+  i18n.t({ id: "label/Delivery", message: "Delivery" });
   i18n.t({ id: "label/Department", message: "Department" });
   i18n.t({ id: "label/Depends on", message: "Depends on" });
   i18n.t({ id: "label/Description", message: "Description" });
@@ -154,8 +157,11 @@ export function builtinLabels() {
   i18n.t({ id: "label/First month of fiscal year", message: "First month of fiscal year" });
   i18n.t({ id: "label/First name", message: "First name" });
   i18n.t({ id: "label/First response", message: "First response" });
+  i18n.t({ id: "label/Followed record", message: "Followed record" });
+  i18n.t({ id: "label/Followed records", message: "Followed records" });
   i18n.t({ id: "label/Footer", message: "Footer" });
   i18n.t({ id: "label/Forced restart", message: "Forced restart" });
+  i18n.t({ id: "label/Forecast", message: "Forecast" });
   i18n.t({ id: "label/Forecast category", message: "Forecast category" });
   i18n.t({ id: "label/Form", message: "Form" });
   i18n.t({ id: "label/Format", message: "Format" });
@@ -215,6 +221,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Mass update batch", message: "Mass update batch" });
   i18n.t({ id: "label/Mass update batches", message: "Mass update batches" });
   i18n.t({ id: "label/Mass updates", message: "Mass updates" });
+  i18n.t({ id: "label/Mentioned users", message: "Mentioned users" });
   i18n.t({ id: "label/Merge", message: "Merge" });
   i18n.t({ id: "label/Merged into", message: "Merged into" });
   i18n.t({ id: "label/Merged keys", message: "Merged keys" });
@@ -229,11 +236,14 @@ export function builtinLabels() {
   i18n.t({ id: "label/Mobile", message: "Mobile" });
   i18n.t({ id: "label/Mobile phone", message: "Mobile phone" });
   i18n.t({ id: "label/Months", message: "Months" });
+  i18n.t({ id: "label/More", message: "More" });
   i18n.t({ id: "label/Name", message: "Name" });
   i18n.t({ id: "label/National ID", message: "National ID" });
   i18n.t({ id: "label/Next step", message: "Next step" });
   i18n.t({ id: "label/Node", message: "Node" });
   i18n.t({ id: "label/Nodes", message: "Nodes" });
+  i18n.t({ id: "label/Notification state", message: "Notification state" });
+  i18n.t({ id: "label/Notification states", message: "Notification states" });
   i18n.t({ id: "label/Number", message: "Number" });
   i18n.t({ id: "label/Object", message: "Object" });
   i18n.t({ id: "label/Objects", message: "Objects" });
@@ -278,6 +288,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Points", message: "Points" });
   i18n.t({ id: "label/Portal access", message: "Portal access" });
   i18n.t({ id: "label/Position", message: "Position" });
+  i18n.t({ id: "label/Preferences", message: "Preferences" });
   i18n.t({ id: "label/Previous API key expires", message: "Previous API key expires" });
   i18n.t({ id: "label/Previous API key hash", message: "Previous API key hash" });
   i18n.t({ id: "label/Price", message: "Price" });
@@ -295,6 +306,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Purge", message: "Purge" });
   i18n.t({ id: "label/Purges", message: "Purges" });
   i18n.t({ id: "label/Purpose", message: "Purpose" });
+  i18n.t({ id: "label/Qualification", message: "Qualification" });
   i18n.t({ id: "label/Quantity", message: "Quantity" });
   i18n.t({ id: "label/Quantity per unit", message: "Quantity per unit" });
   i18n.t({ id: "label/Queue", message: "Queue" });
@@ -308,6 +320,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Rate", message: "Rate" });
   i18n.t({ id: "label/Rating", message: "Rating" });
   i18n.t({ id: "label/Read", message: "Read" });
+  i18n.t({ id: "label/Read notifications", message: "Read notifications" });
   i18n.t({ id: "label/Read-only fields", message: "Read-only fields" });
   i18n.t({ id: "label/Reason", message: "Reason" });
   i18n.t({ id: "label/Receiving site", message: "Receiving site" });
@@ -321,6 +334,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Records with name retained", message: "Records with name retained" });
   i18n.t({ id: "label/Reference", message: "Reference" });
   i18n.t({ id: "label/Related records", message: "Related records" });
+  i18n.t({ id: "label/Related to", message: "Related to" });
   i18n.t({ id: "label/Remedies", message: "Remedies" });
   i18n.t({ id: "label/Reminder", message: "Reminder" });
   i18n.t({ id: "label/Removed at revision", message: "Removed at revision" });
@@ -368,6 +382,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/SHA-256", message: "SHA-256" });
   i18n.t({ id: "label/Sales region", message: "Sales region" });
   i18n.t({ id: "label/Salutation", message: "Salutation" });
+  i18n.t({ id: "label/Saved replies", message: "Saved replies" });
+  i18n.t({ id: "label/Saved reply", message: "Saved reply" });
   i18n.t({ id: "label/Saved view", message: "Saved view" });
   i18n.t({ id: "label/Saved views", message: "Saved views" });
   i18n.t({ id: "label/Scheduled report", message: "Scheduled report" });
@@ -416,10 +432,12 @@ export function builtinLabels() {
   i18n.t({ id: "label/Survey type", message: "Survey type" });
   i18n.t({ id: "label/Sync address", message: "Sync address" });
   i18n.t({ id: "label/Tags", message: "Tags" });
+  i18n.t({ id: "label/Task", message: "Task" });
   i18n.t({ id: "label/Tax", message: "Tax" });
   i18n.t({ id: "label/Tax ID", message: "Tax ID" });
   i18n.t({ id: "label/Tax rate (%)", message: "Tax rate (%)" });
   i18n.t({ id: "label/Team", message: "Team" });
+  i18n.t({ id: "label/Terms", message: "Terms" });
   i18n.t({ id: "label/Territories", message: "Territories" });
   i18n.t({ id: "label/Territory", message: "Territory" });
   i18n.t({ id: "label/Territory number", message: "Territory number" });
@@ -456,6 +474,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Weight (kg)", message: "Weight (kg)" });
   i18n.t({ id: "label/Width (columns)", message: "Width (columns)" });
   i18n.t({ id: "label/Withdrawn", message: "Withdrawn" });
+  i18n.t({ id: "label/Work", message: "Work" });
   i18n.t({ id: "label/contact/Title", message: "Title" });
   i18n.t({ id: "label/lead/Title", message: "Title" });
   i18n.t({ id: "label/user/Name", message: "Name" });

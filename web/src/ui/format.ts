@@ -2,9 +2,9 @@ import { i18n } from "@lingui/core";
 
 // Formatters are cached: creating one is about 100 times slower than using it, and lists format hundreds
 // of values.
-const cache = new Map<string, Intl.NumberFormat | Intl.DateTimeFormat>();
+const cache = new Map<string, unknown>();
 
-function cached<T extends Intl.NumberFormat | Intl.DateTimeFormat>(kind: string, options: object, make: () => T): T {
+function cached<T>(kind: string, options: object, make: () => T): T {
   const key = kind + i18n.locale + JSON.stringify(options);
   const formatter = (cache.get(key) as T | undefined) ?? make();
   cache.set(key, formatter);
@@ -17,3 +17,6 @@ export const numberFormat = (options: Intl.NumberFormatOptions = {}) =>
 
 export const dateFormat = (options: Intl.DateTimeFormatOptions = {}) =>
   cached("time", options, () => new Intl.DateTimeFormat(i18n.locale, options));
+
+export const relativeFormat = () =>
+  cached("relative", {}, () => new Intl.RelativeTimeFormat(i18n.locale, { numeric: "auto" }));

@@ -39,6 +39,10 @@ const findTranslation = (id: string) => (id in i18n.messages ? i18n._(id) : unde
 
 const translateOrKeep = (kind: "label" | "choice", text: string) => findTranslation(`${kind}/${text}`) ?? text;
 
+// fieldsNamed returns the entity's active fields with the given names, in that order.
+export const fieldsNamed = (entity: Entity, names?: string[] | null): Field[] =>
+  (names ?? []).map((name) => entity.fields.find((f) => f.name === name && !f.retired)).filter((f) => f !== undefined);
+
 // labelOf returns the label of an entity, a field or a page section.
 export const labelOf = (item: { label: string }): string => item.label;
 

@@ -1,4 +1,4 @@
-import { i18n } from "@lingui/core";
+import { relativeFormat } from "./format";
 
 const units: [Intl.RelativeTimeFormatUnit, number][] = [
   ["day", 86_400],
@@ -11,5 +11,5 @@ const units: [Intl.RelativeTimeFormatUnit, number][] = [
 export function formatRelativeTime(instant: string, now = Date.now()): string {
   const seconds = (Date.parse(instant) - now) / 1000;
   const [unit, unitSeconds] = units.find(([, s]) => Math.abs(seconds) >= s) ?? ["second", 1];
-  return new Intl.RelativeTimeFormat(i18n.locale, { numeric: "auto" }).format(Math.round(seconds / unitSeconds), unit);
+  return relativeFormat().format(Math.round(seconds / unitSeconds), unit);
 }

@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { Privilege } from "../api/currentUser";
-import type { IconName } from "../shell/Icon";
+import type { IconName } from "./Icon";
 
 // A SettingsPage describes one page under Settings.
 export interface SettingsPage {
@@ -12,6 +12,17 @@ export interface SettingsPage {
   keywords?: string; // extra search terms for the command palette
   privilege?: Privilege; // required privilege; if absent, the page is open to all users
 }
+
+// settingsGroups returns the groups of settings pages, with their headings.
+export const settingsGroups = (): [SettingsPage["group"], string][] => [
+  ["people", i18n.t("Users and security")],
+  ["records", i18n.t("Customization")],
+  ["system", i18n.t("System")],
+];
+
+// settingsPagesFor returns the settings pages that a user with the given privileges can open.
+export const settingsPagesFor = (privileges: Privilege[] = []) =>
+  settingsPages().filter((page) => !page.privilege || privileges.includes(page.privilege));
 
 // settingsPages returns the pages under Settings in display order.
 export const settingsPages = (): SettingsPage[] => [

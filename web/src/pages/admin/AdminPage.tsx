@@ -3,25 +3,20 @@ import { Card, SimpleGrid, Stack, Text, TextInput, Title } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { useSession } from "../../api/currentUser";
-import { Icon } from "../../shell/Icon";
-import { type SettingsPage, settingsPages } from "../../ui/settingsPages";
+import { Icon } from "../../ui/Icon";
+import { settingsGroups, settingsPagesFor } from "../../ui/settingsPages";
 import classes from "./admin.module.css";
 
 // AdminPage is the Settings index. It links to every settings page that the user can open.
 export function AdminPage() {
   const { data: session } = useSession();
   const [query, setQuery] = useState("");
-  const allowed = settingsPages().filter((page) => !page.privilege || session?.privileges?.includes(page.privilege));
+  const allowed = settingsPagesFor(session?.privileges);
   const terms = query.toLocaleLowerCase().split(/\s+/);
   const matches = allowed.filter((page) => {
     const text = `${page.label} ${page.description}`.toLocaleLowerCase();
     return terms.every((word) => text.includes(word));
   });
-  const groups: [SettingsPage["group"], string][] = [
-    ["people", i18n.t("Users and security")],
-    ["records", i18n.t("Customization")],
-    ["system", i18n.t("System")],
-  ];
   return (
     <Stack maw={1100}>
       <Title order={1}>{i18n.t("Settings")}</Title>
@@ -32,7 +27,7 @@ export function AdminPage() {
         onChange={(e) => setQuery(e.currentTarget.value)}
         leftSection={<Icon name="search" />}
       />
-      {groups.map(([group, title]) => {
+      {settingsGroups().map(([group, title]) => {
         const groupPages = matches.filter((page) => page.group === group);
         return (
           groupPages.length > 0 && (

@@ -13,8 +13,8 @@ import {
   type ServiceAccount,
   useServiceAccounts,
 } from "../../api/serviceAccounts";
-import { Icon } from "../../shell/Icon";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { Icon } from "../../ui/Icon";
 import { Secret } from "../../ui/Secret";
 import { NewApiKeyDialog } from "./NewApiKeyDialog";
 

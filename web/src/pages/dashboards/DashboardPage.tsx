@@ -1,8 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Menu, Select, Skeleton, Stack, Text, Title } from "@mantine/core";
+import { Alert, Button, Group, Menu, Select, Skeleton, Stack, Text } from "@mantine/core";
+import { useLocalStorage } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { useState } from "react";
 import { useSession } from "../../api/currentUser";
+import { useCompanyCurrency } from "../../api/hooks";
+import { useReport } from "../../api/lists";
 import {
   addCardOps,
   type Card,
@@ -15,7 +19,9 @@ import {
   useSavedReports,
 } from "../../api/reports";
 import { Deferred } from "../../ui/Deferred";
+import { Icon } from "../../ui/Icon";
 import { notifySaveError } from "../../ui/notifySaveError";
+import { PageHeader } from "../../ui/Panel";
 import { AsOf } from "../../ui/report/AsOf";
 import { displayName } from "../../ui/report/names";
 import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
@@ -25,14 +31,22 @@ import { DashboardSettings } from "./DashboardSettings";
 import classes from "./dashboard.module.css";
 import { ReportCard } from "./ReportCard";
 
+const dashboardsByRole: Record<string, string> = { service: "Service", shipping: "Shipping", billing: "Management" };
+
 // DashboardPage shows the dashboard named in the URL, or the default one.
 export function DashboardPage() {
   const { id } = useParams({ strict: false });
   const list = useDashboards();
-  const defaultDashboard = list.data?.find((d) => d.name === "Sales") ?? list.data?.[0];
+  const { actor: me, roles = [] } = useSession().data ?? {};
+  const defaultName = roles.map((role) => dashboardsByRole[role]).find(Boolean) ?? "Sales";
+  const defaultDashboard = list.data?.find((d) => d.name === defaultName) ?? list.data?.[0];
   const selectedID = id ?? (list.data?.[0]?.shared ? defaultDashboard : list.data?.[0])?.id ?? "";
-  const dashboardQuery = useDashboard(selectedID);
-  const me = useSession().data?.actor;
+  const [currency, setCurrency] = useLocalStorage({
+    key: `tradepost.currency.${me}`,
+    defaultValue: "",
+    getInitialValueInEffect: false,
+  });
+  const dashboardQuery = useDashboard(selectedID, currency);
   const { edit } = useSearch({ strict: false }) as { edit?: boolean };
   const navigate = useNavigate();
   const openDashboard = (to: string, edit?: true) => navigate({ to: `/dashboards/${to}`, search: { edit } as never });
@@ -51,6 +65,12 @@ export function DashboardPage() {
   });
   const dashboard = dashboardQuery.data?.data;
   const selectedDashboard = dashboard ?? list.data?.find((d) => d.id === selectedID);
+  const hasAmounts =
+    currency !== "" ||
+    dashboard?.cards.some((c) => c.result?.currency || c.result?.columns.some((column) => column.name === "currency"));
+  const companyCurrency = useCompanyCurrency();
+  const pageCurrency = currency || companyCurrency;
+  const converted = dashboard?.cards.some((c) => c.result?.currency === pageCurrency);
   const isOwner = selectedDashboard?.owner === me;
   const editing = isOwner && edit === true;
   const editOrCopy = () => {
@@ -59,10 +79,14 @@ export function DashboardPage() {
       createFromCards.mutate({ name: i18n.t("My {name}", { name: displayName(dashboard) }), cards: dashboard.cards });
   };
   return (
-    <Stack gap="md">
-      <Group justify="space-between">
-        <Title order={1}>{selectedDashboard ? displayName(selectedDashboard) : i18n.t("Dashboards")}</Title>
-        <Group gap="xs" mih={30}>
+    <Stack gap="sm">
+      <PageHeader
+        title={selectedDashboard ? displayName(selectedDashboard) : i18n.t("Dashboards")}
+        note={
+          converted &&
+          i18n.t("Amounts converted to {currency} at the rate of each record’s date", { currency: pageCurrency })
+        }
+        actions={
           <Deferred>
             <DashboardSelect
               list={list.data ?? []}
@@ -70,7 +94,14 @@ export function DashboardPage() {
               selectedID={selectedID}
               onSelect={(to) => openDashboard(to)}
             />
-            {dashboard && <ReportExportMenu path={`dashboards/${selectedID}/file`} name={displayName(dashboard)} />}
+            {hasAmounts && <CurrencySelect currency={currency} onChange={setCurrency} />}
+            {dashboard && (
+              <ReportExportMenu
+                path={`dashboards/${selectedID}/file`}
+                query={{ currency }}
+                name={displayName(dashboard)}
+              />
+            )}
             {dashboard && <Schedules target={{ kind: "dashboard", id: selectedID }} />}
             {dashboard && (
               <Button
@@ -84,7 +115,7 @@ export function DashboardPage() {
             )}
             <Menu shadow="md" position="bottom-end">
               <Menu.Target>
-                <Button size="xs" variant="default" rightSection={<span aria-hidden>▾</span>}>
+                <Button size="xs" variant="default" rightSection={<Icon name="expand" size={14} />}>
                   {i18n.t("More")}
                 </Button>
               </Menu.Target>
@@ -100,20 +131,51 @@ export function DashboardPage() {
               </Menu.Dropdown>
             </Menu>
           </Deferred>
-        </Group>
-      </Group>
+        }
+      />
       {dashboardQuery.error && (
         <Alert color="red" title={i18n.t("Could not load the dashboard")}>
           {dashboardQuery.error.message}
         </Alert>
       )}
       {dashboard ? (
-        <Cards key={selectedID} dashboard={dashboard} editing={editing} />
+        <Cards key={selectedID} dashboard={dashboard} editing={editing} currency={pageCurrency} />
       ) : (
         !dashboardQuery.error && <Skeleton height={500} />
       )}
       <AsOf rev={dashboardQuery.data?.rev} asOf={dashboardQuery.data?.asOf} />
     </Stack>
+  );
+}
+
+// CurrencySelect chooses the currency of the dashboard among those that have exchange rates. "" is the organization's.
+function CurrencySelect({ currency, onChange }: { currency: string; onChange: (currency: string) => void }) {
+  const company = useCompanyCurrency();
+  const [opened, setOpened] = useState(false);
+  const rates = useReport(
+    { entity: "exchange_rate", filter: "", group: "base,currency", measure: "count" },
+    opened,
+  ).data;
+  const codes = [...new Set([company, currency, ...(rates?.rows.flatMap((row) => row.slice(0, 2).map(String)) ?? [])])]
+    .filter(Boolean)
+    .sort();
+  return (
+    <Select
+      size="xs"
+      w={company ? 150 : 180}
+      aria-label={i18n.t("Currency")}
+      data={[
+        ...(company ? [] : [{ value: "", label: i18n.t("Original currencies") }]),
+        ...codes.map((code) => ({
+          value: code === company ? "" : code,
+          label: i18n.t("Show in {currency}", { currency: code }),
+        })),
+      ]}
+      value={currency === company ? "" : currency}
+      allowDeselect={false}
+      onDropdownOpen={() => setOpened(true)}
+      onChange={(code) => onChange(code ?? "")}
+    />
   );
 }
 
@@ -129,7 +191,7 @@ function DashboardSelect(props: {
   return (
     <Select
       size="xs"
-      w={200}
+      w={150}
       aria-label={i18n.t("Dashboard")}
       data={[
         ...(ownOptions.length > 0 ? [{ group: i18n.t("Created by me"), items: ownOptions }] : []),
@@ -142,7 +204,15 @@ function DashboardSelect(props: {
   );
 }
 
-function Cards({ dashboard, editing }: { dashboard: Dashboard & { cards: Card[] }; editing: boolean }) {
+function Cards({
+  dashboard,
+  editing,
+  currency,
+}: {
+  dashboard: Dashboard & { cards: Card[] };
+  editing: boolean;
+  currency: string;
+}) {
   const arrange = useArrangeCards(dashboard.id);
   const { cards } = dashboard;
   // Put a new card at the top, where the user can see it without scrolling.
@@ -164,7 +234,14 @@ function Cards({ dashboard, editing }: { dashboard: Dashboard & { cards: Card[] 
       {arrange.error && <Alert color="red">{arrange.error.message}</Alert>}
       <ul className={classes.grid} aria-label={i18n.t("Widgets")}>
         {cards.map((card, i) => (
-          <ReportCard key={card.id} cards={cards} index={i} editing={editing} onArrange={arrange.mutate} />
+          <ReportCard
+            key={card.id}
+            cards={cards}
+            index={i}
+            currency={currency}
+            editing={editing}
+            onArrange={arrange.mutate}
+          />
         ))}
       </ul>
       {cards.length === 0 && <Text c="dimmed">{i18n.t("This dashboard has no reports yet.")}</Text>}

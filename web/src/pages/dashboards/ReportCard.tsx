@@ -7,6 +7,7 @@ import { Problem } from "../../api/client";
 import type { Op } from "../../api/records";
 import { type Card, removeCardOps, updateCardOps } from "../../api/reports";
 import { Deferred } from "../../ui/Deferred";
+import { Icon, type IconName } from "../../ui/Icon";
 import { displayName } from "../../ui/report/names";
 import { ReportView } from "../../ui/report/ReportView";
 import { positionBefore } from "./arrange";
@@ -16,11 +17,12 @@ interface Props {
   cards: Card[];
   index: number;
   editing: boolean;
+  currency: string; // the one that the dashboard says it converts to
   onArrange: (ops: Op[]) => void;
 }
 
 // ReportCard shows a report on a dashboard. In edit mode it can be moved, resized and removed.
-export function ReportCard({ cards, index, editing, onArrange }: Props) {
+export function ReportCard({ cards, index, editing, currency, onArrange }: Props) {
   const card = cards[index] as Card;
   const name = displayName(card.report);
   const moveCard = (cardID: string, to: number) =>
@@ -29,9 +31,9 @@ export function ReportCard({ cards, index, editing, onArrange }: Props) {
     const from = cards.findIndex((c) => c.id === cardID);
     moveCard(cardID, from < index ? index + 1 : index);
   });
-  const iconButton = (label: string, icon: string, disabled: boolean, run: () => void) => (
+  const iconButton = (label: string, icon: IconName, disabled: boolean, run: () => void) => (
     <ActionIcon size="sm" variant="default" aria-label={label} title={label} disabled={disabled} onClick={run}>
-      {icon}
+      <Icon name={icon} size={14} />
     </ActionIcon>
   );
   return (
@@ -42,33 +44,49 @@ export function ReportCard({ cards, index, editing, onArrange }: Props) {
       data-over={isDragOver || undefined}
       data-edits={editing || undefined}
     >
-      <Group justify="space-between" gap="xs" mb={6} align="flex-start">
+      <Group justify="space-between" gap="xs" mb={2} align="flex-start">
         <h2 className={classes.name}>
-          <Anchor component={Link} to={`/reports/${card.report.id}`} inherit c="inherit">
+          <Anchor
+            component={Link}
+            to={`/reports/${card.report.id}`}
+            search={{ currency: card.report.currency } as never}
+            inherit
+            c="inherit"
+          >
             {name}
           </Anchor>
         </h2>
         {editing && (
           <Group gap={3} wrap="nowrap" role="group" aria-label={i18n.t("Arrange “{name}”", { name })}>
-            {iconButton(i18n.t("Move “{name}” to the previous position", { name }), "←", index === 0, () =>
+            {iconButton(i18n.t("Move “{name}” to the previous position", { name }), "left", index === 0, () =>
               moveCard(card.id, index - 1),
             )}
-            {iconButton(i18n.t("Move “{name}” to the next position", { name }), "→", index === cards.length - 1, () =>
-              moveCard(card.id, index + 2),
+            {iconButton(
+              i18n.t("Move “{name}” to the next position", { name }),
+              "right",
+              index === cards.length - 1,
+              () => moveCard(card.id, index + 2),
             )}
-            {iconButton(i18n.t("Make “{name}” narrower", { name }), "−", card.width <= 1, () =>
+            {iconButton(i18n.t("Make “{name}” narrower", { name }), "minus", card.width <= 1, () =>
               onArrange(updateCardOps(card.id, { width: card.width - 1 })),
             )}
-            {iconButton(i18n.t("Make “{name}” wider", { name }), "+", card.width >= 4, () =>
+            {iconButton(i18n.t("Make “{name}” wider", { name }), "plus", card.width >= 4, () =>
               onArrange(updateCardOps(card.id, { width: card.width + 1 })),
             )}
-            {iconButton(i18n.t("Remove “{name}”", { name }), "×", false, () => onArrange(removeCardOps(card.id)))}
+            {iconButton(i18n.t("Remove “{name}”", { name }), "close", false, () => onArrange(removeCardOps(card.id)))}
           </Group>
         )}
       </Group>
       {card.result ? (
-        <Deferred fallback={<Skeleton height={card.report.chart === "number" ? 48 : 260} />}>
-          <ReportView query={card.report} chartType={card.report.chart ?? "table"} result={card.result} name={name} />
+        <Deferred fallback={<Skeleton height={card.report.chart === "number" ? 48 : 230} />}>
+          <ReportView
+            query={card.report}
+            chartType={card.report.chart ?? "table"}
+            result={card.result}
+            name={name}
+            height={230}
+            statedCurrency={currency}
+          />
         </Deferred>
       ) : (
         <Text size="sm" c="dimmed">

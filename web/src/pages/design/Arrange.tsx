@@ -3,6 +3,7 @@ import { draggable, dropTargetForElements } from "@atlaskit/pragmatic-drag-and-d
 import { i18n } from "@lingui/core";
 import { ActionIcon, Group, Paper, Stack, Text, VisuallyHidden } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
+import { Icon } from "../../ui/Icon";
 import { moveByOne, moveTo, type Section } from "./arrange";
 import css from "./design.module.css";
 
@@ -66,7 +67,7 @@ export function SectionArranger({ sections, onSectionsChange, labels, renderHead
                             }
                             onClick={() => move(moveByOne(sections, name, down), name)}
                           >
-                            {down ? "↓" : "↑"}
+                            <Icon name={down ? "down" : "up"} size={14} />
                           </ActionIcon>
                         ))}
                       </Group>

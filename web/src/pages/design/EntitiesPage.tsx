@@ -4,7 +4,7 @@ import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { useRawSchema, useSchema } from "../../api/hooks";
 import type { Entity } from "../../api/types";
-import { firstCustomId } from "../../shell/areas";
+import { firstCustomId } from "../../shell/menu";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { FormButtons } from "./FormButtons";
 import { scopeLabel, toApiName } from "./labels";

@@ -1,16 +1,18 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Badge, Button, Group, Skeleton, Stack, Table, Tabs, Text, Title } from "@mantine/core";
 import { Link, useParams } from "@tanstack/react-router";
-import { useState } from "react";
+import { Suspense, useState } from "react";
 import { useEntity, useRawSchema } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
-import { firstCustomId } from "../../shell/areas";
+import { firstCustomId } from "../../shell/menu";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { lazy } from "../../ui/lazy";
 import { FieldForm } from "./FieldForm";
-import { LayoutEditor } from "./Layout";
 import { kindLabel, propertyLabel } from "./labels";
 import { useSchemaProposal } from "./Review";
 import { TranslationsEditor } from "./Translations";
+
+const LayoutEditor = lazy(() => import("./Layout").then((m) => ({ default: m.LayoutEditor })));
 
 // EntityPage edits an entity's fields, layout and labels.
 export function EntityPage() {
@@ -67,12 +69,14 @@ function EntityEditor({ entity, localized }: { entity: Entity; localized: Entity
           <FieldsTab entity={entity} localized={localized} editable={editable} />
         </Tabs.Panel>
         <Tabs.Panel value="layout" pt="md">
-          <LayoutEditor
-            key={JSON.stringify(entity.effective_layout)}
-            entity={entity}
-            localized={localized}
-            editable={editable}
-          />
+          <Suspense>
+            <LayoutEditor
+              key={JSON.stringify(entity.effective_layout)}
+              entity={entity}
+              localized={localized}
+              editable={editable}
+            />
+          </Suspense>
         </Tabs.Panel>
         <Tabs.Panel value="languages" pt="md">
           <TranslationsEditor entity={entity} editable={editable} />

@@ -12,6 +12,7 @@ import {
   Text,
   TextInput,
 } from "@mantine/core";
+import { Icon } from "../../ui/Icon";
 import { type Choice, forwardTransitions, type Transition } from "./options";
 
 const colorLabels = () => ({
@@ -86,7 +87,7 @@ export function OptionsEditor({ choices, onChoices, transitions, onTransitions, 
             aria-label={i18n.t("Move {choice} up", { choice: c.label })}
             onClick={() => moveUp(i)}
           >
-            ↑
+            <Icon name="up" size={14} />
           </ActionIcon>
           <ActionIcon
             variant="subtle"
@@ -94,7 +95,7 @@ export function OptionsEditor({ choices, onChoices, transitions, onTransitions, 
             aria-label={i18n.t("Remove {choice}", { choice: c.label })}
             onClick={() => onChoices(choices.filter((other) => other !== c))}
           >
-            ✕
+            <Icon name="close" size={14} />
           </ActionIcon>
         </Group>
       ))}

@@ -18,6 +18,7 @@ import { queryClient, useEntity } from "../../api/hooks";
 import { useRecords } from "../../api/lists";
 import { createRecord, etagOf, mutate, newID, type Op } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
+import { Icon } from "../../ui/Icon";
 
 // PipelinesPage edits opportunity pipelines and their stages.
 export function PipelinesPage() {
@@ -204,7 +205,7 @@ function PipelineEditor({ pipeline, stages, stage }: { pipeline: Item; stages: I
                       aria-label={i18n.t("Move {choice} up", { choice: s.name })}
                       onClick={() => moveUp(i)}
                     >
-                      ↑
+                      <Icon name="up" size={14} />
                     </ActionIcon>
                     <ActionIcon
                       variant="subtle"
@@ -212,7 +213,7 @@ function PipelineEditor({ pipeline, stages, stage }: { pipeline: Item; stages: I
                       aria-label={i18n.t("Remove {choice}", { choice: s.name })}
                       onClick={() => setDrafts(drafts.filter((other) => other !== s))}
                     >
-                      ✕
+                      <Icon name="close" size={14} />
                     </ActionIcon>
                   </Group>
                 </Table.Td>

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Entity } from "../../api/types";
-import { firstCustomId } from "../../shell/areas";
+import { firstCustomId } from "../../shell/menu";
 import { useSchemaProposal } from "./Review";
 
 const languages = ["en", "fr", "es", "sk"];

@@ -18,7 +18,7 @@ export function ArticlePicker({ onInsert }: { onInsert: (body: string) => void }
     setOpen(false);
   };
   return (
-    <div>
+    <div style={{ flex: "1 1 12rem", minWidth: 0 }}>
       <TextInput
         size="xs"
         aria-label={i18n.t("Insert article")}

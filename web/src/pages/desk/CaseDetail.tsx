@@ -1,66 +1,67 @@
 import { i18n } from "@lingui/core";
-import {
-  Alert,
-  Anchor,
-  Badge,
-  Button,
-  Group,
-  Paper,
-  Select,
-  Skeleton,
-  Stack,
-  Text,
-  Textarea,
-  Title,
-} from "@mantine/core";
+import { Alert, Button, Group, Select, Skeleton, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
-import { useState } from "react";
+import { useLayoutEffect, useRef, useState } from "react";
 import { fetchPage } from "../../api/client";
 import { queryClient, useEntity, useItem } from "../../api/hooks";
-import { etagOf, type Fields, mutate, mutateOnce, newID, type Op } from "../../api/records";
-import type { Item } from "../../api/types";
-import { Countdown } from "../../ui/Countdown";
+import { etagOf, type Fields, mutate, mutateOnce, newID, type Op, useUsers } from "../../api/records";
+import type { Item, RecordRef } from "../../api/types";
+import { Avatar } from "../../ui/Avatar";
 import { useDraft } from "../../ui/draft";
-import { choiceLabel } from "../../ui/labels";
-import { formatRelativeTime } from "../../ui/relativeTime";
-import { ArticlePicker } from "./ArticlePicker";
-import { type RecordRef, toOpenCase } from "./cases";
+import { FieldValue, RelativeDate } from "../../ui/FieldValue";
+import { splitSubject } from "../../ui/form/ActivityComposer";
+import { mentionedUsers } from "../../ui/form/mentions";
+import { Icon } from "../../ui/Icon";
+import { fieldsNamed } from "../../ui/labels";
+import { RecordLink } from "../../ui/RecordLink";
+import { toOpenCase } from "./cases";
 import { useConversation } from "./conversation";
+import { Deadline } from "./Deadline";
 import css from "./desk.module.css";
-
-const replyField = { id: 0, name: "text", label: "", kind: "text" } as const;
+import { ReplyForm } from "./ReplyForm";
 
 interface CaseUpdate {
   fields?: Fields; // case fields to update
   reply?: Fields; // fields of a new activity; if the contact uses the portal, the body is sent as a portal message instead
+  note?: Fields; // fields of a new internal note
   button?: string; // label of the clicked button
 }
 
 // CaseDetail shows the selected case with its conversation and the reply form.
-export function CaseDetail({ id, me }: { id: string; me?: Item }) {
+export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
   const item = useItem("case", id);
   const entity = useEntity("case");
-  const conversation = useConversation(id);
+  const users = useUsers().data?.items;
   const contact = useItem("contact", (item.data?.contact as RecordRef | undefined)?.id ?? "");
   const contactUsesPortal = useEntity("message") !== undefined && contact.data?.portal === true;
   const draft = useDraft(`case/${id}/answer`);
+  const noteDraft = useDraft(`case/${id}/note`);
+  const noteText = String(noteDraft.typed.text ?? "");
   const [reassigning, setReassigning] = useState(false);
   const replyText = String(draft.typed.text ?? "");
   const mutationKey = ["desk", id];
   const updateCase = useMutation({
     mutationKey,
-    mutationFn: async ({ fields, reply }: CaseUpdate) => {
+    mutationFn: async ({ fields, reply, note }: CaseUpdate) => {
+      const at = new Date().toISOString();
+      if (note)
+        return mutateOnce("case.desk", {
+          op: "create",
+          entity: "activity",
+          record: noteDraft.etag || newID(),
+          fields: { case: id, at, ...note },
+        });
       const ops: Op[] = [];
       if (fields && item.data) ops.push({ op: "patch", entity: "case", record: id, etag: etagOf(item.data), fields });
       if (!reply) return void (await mutate("case.desk", ops));
       const entry = contactUsesPortal
         ? { entity: "message", fields: { case: id, body: reply.body } }
-        : { entity: "activity", fields: { case: id, at: new Date().toISOString(), ...reply } };
+        : { entity: "activity", fields: { case: id, at, ...reply } };
       await mutateOnce("case.desk", { op: "create", record: draft.etag || newID(), ...entry }, ops);
     },
-    onMutate: () => draft.typed,
-    onSuccess: (_, { reply }, sentValues) => {
+    onMutate: ({ note }) => (note ? noteDraft : draft).typed,
+    onSuccess: (_, { reply, note }, sentValues) => {
+      if (note) noteDraft.dropSent(sentValues);
       if (reply) draft.dropSent(sentValues);
       setReassigning(false);
       queryClient.invalidateQueries({ queryKey: ["item", "case", id] });
@@ -72,7 +73,6 @@ export function CaseDetail({ id, me }: { id: string; me?: Item }) {
   if (item.error && !item.data) return <Alert color="red">{item.error.message}</Alert>;
   if (!item.data || !entity) return <Skeleton height={320} aria-label={i18n.t("Loading")} />;
   const supportCase = toOpenCase(item.data);
-  const status = entity.fields.find((f) => f.name === "status");
   const isOpen = ["new", "assigned", "pending"].includes(String(supportCase.status));
   const assignedToMe = me && (supportCase.owner as RecordRef | undefined)?.id === me.id && supportCase.status !== "new";
   const subject = `Re: ${supportCase.subject}`;
@@ -87,9 +87,11 @@ export function CaseDetail({ id, me }: { id: string; me?: Item }) {
     : undefined;
   const assignmentFields =
     supportCase.status === "new" ? { status: "assigned", ...(me && { owner: me.id }) } : undefined;
+  const mentions = mentionedUsers(noteText, users);
+  const noteFields = { kind: "note", ...splitSubject(noteText), ...(mentions.length > 0 && { mentions }) };
   const button = (label: string, change: CaseUpdate, primary = false) => (
     <Button
-      size="compact-sm"
+      size="xs"
       variant={primary ? "filled" : "default"}
       loading={updateCase.isPending && updateCase.variables.button === label}
       disabled={updateCase.isPending || contact.isLoading}
@@ -103,111 +105,133 @@ export function CaseDetail({ id, me }: { id: string; me?: Item }) {
       {label}
     </Button>
   );
+  const replyActions = (
+    <>
+      {replyFields ? (
+        button(i18n.t("Reply"), { reply: replyFields, fields: assignmentFields }, true)
+      ) : (
+        <Button size="xs" disabled>
+          {i18n.t("Reply")}
+        </Button>
+      )}
+      {supportCase.status === "pending"
+        ? button(i18n.t("Log customer reply"), { fields: { status: "assigned" } })
+        : button(replyFields ? i18n.t("Reply and wait for customer") : i18n.t("Wait for customer"), {
+            reply: replyFields,
+            fields: { status: "pending" },
+          })}
+      {button(replyFields ? i18n.t("Reply and resolve") : i18n.t("Resolve"), {
+        reply: replyFields,
+        fields: {
+          status: "closed",
+          ...(me && !supportCase.owner && { owner: me.id }),
+          ...(replyFields && { resolution: replyText.trim() }),
+        },
+      })}
+    </>
+  );
   return (
-    <Paper component="section" withBorder p="md" aria-label={i18n.t("Current case")}>
-      <Group justify="space-between" align="start" wrap="nowrap">
-        <Title order={2} size="h4">
-          <Anchor component={Link} to="/$entity/$id" params={{ entity: "case", id } as never} inherit>
-            {String(supportCase.subject)}
-          </Anchor>
-        </Title>
-        {status && (
-          <Badge variant="light" tt="none" flex="none">
-            {choiceLabel(status, String(supportCase.status))}
-          </Badge>
-        )}
-      </Group>
-      <Text size="sm" c="dimmed">
-        {[
-          supportCase.number,
-          (supportCase.contact as RecordRef | undefined)?.title,
-          (supportCase.owner as RecordRef | undefined)?.title,
-        ]
-          .filter(Boolean)
-          .join(" · ")}{" "}
-        {isOpen && supportCase.due && (
-          <>
-            ·{" "}
-            <Countdown
-              until={supportCase.due}
-              prefixes={
-                supportCase.nextStep === "respond"
-                  ? { due: i18n.t("response due in"), overdue: i18n.t("response overdue by") }
-                  : { due: i18n.t("resolution due in"), overdue: i18n.t("resolution overdue by") }
-              }
-              label={supportCase.nextStep === "respond" ? i18n.t("Response") : i18n.t("Resolution")}
-            />
-          </>
-        )}
-      </Text>
-      {Boolean(supportCase.description) && <Text className={css.message}>{String(supportCase.description)}</Text>}
-      <Stack component="ol" gap="xs" p={0} my="sm" className={css.conversation} aria-label={i18n.t("Conversation")}>
-        {conversation.map((conversationEntry) => (
-          <li key={conversationEntry.id} data-direction={conversationEntry.direction}>
-            <Text size="xs" c="dimmed">
-              {[conversationEntry.author, formatRelativeTime(conversationEntry.at)].filter(Boolean).join(" · ")}
-            </Text>
-            <Text size="sm" className={css.message}>
-              {conversationEntry.text}
-            </Text>
-          </li>
-        ))}
-      </Stack>
-      {isOpen ? (
-        <Stack gap="xs">
-          <Textarea
-            label={i18n.t("Your reply")}
-            description={
-              contactUsesPortal
-                ? i18n.t("The customer will see this reply in the portal.")
-                : i18n.t("This reply is logged on the case but not sent to the customer.")
-            }
-            autosize
-            minRows={3}
-            maxRows={14}
-            value={replyText}
-            onChange={(e) => draft.typeMessage(replyField, e.currentTarget.value)}
-          />
-          <ArticlePicker
-            onInsert={(body) => draft.typeMessage(replyField, [replyText.trim(), body].filter(Boolean).join("\n\n"))}
-          />
-          <Group gap="xs">
-            {!assignedToMe &&
-              me &&
-              button(i18n.t("Assign to me"), { fields: { owner: me.id, status: "assigned" } }, !replyFields)}
-            {replyFields && button(i18n.t("Reply"), { reply: replyFields, fields: assignmentFields }, true)}
-            {replyFields &&
-              supportCase.status !== "pending" &&
-              button(i18n.t("Reply and wait for customer"), { reply: replyFields, fields: { status: "pending" } })}
-            {supportCase.status === "pending" &&
-              button(i18n.t("Log customer reply"), { fields: { status: "assigned" } })}
-            {!replyFields &&
-              supportCase.status !== "pending" &&
-              button(i18n.t("Wait for customer"), { fields: { status: "pending" } })}
-            {button(replyFields ? i18n.t("Reply and resolve") : i18n.t("Resolve"), {
-              reply: replyFields,
-              fields: { status: "closed", ...(replyFields && { resolution: replyText.trim() }) },
-            })}
+    <section className={css.case} aria-label={i18n.t("Current case")}>
+      <div className={css.caseHead}>
+        <Group gap="xs" wrap="nowrap" align="start">
+          <Title order={2} size="h3" flex={1}>
+            <RecordLink entity="case" id={id}>
+              {String(supportCase.subject)}
+            </RecordLink>
+          </Title>
+          {fieldsNamed(entity, ["priority", "status"]).map((f) => (
+            <FieldValue key={f.name} field={f} item={supportCase} />
+          ))}
+        </Group>
+        <Group gap="xs">
+          <Text size="xs" c="dimmed" flex="1 1 14rem">
+            {[supportCase.number, (supportCase.owner as RecordRef | undefined)?.title ?? i18n.t("Unassigned")]
+              .filter(Boolean)
+              .join(" · ")}{" "}
+            {isOpen && supportCase.due && (
+              <>
+                · <Deadline supportCase={supportCase} />
+              </>
+            )}
+          </Text>
+          {isOpen &&
+            me &&
+            !assignedToMe &&
+            button(i18n.t("Assign to me"), { fields: { owner: me.id, status: "assigned" } })}
+          {isOpen ? (
             <Button
-              size="compact-sm"
-              variant="subtle"
+              size="xs"
+              variant="default"
               aria-expanded={reassigning}
               onClick={() => setReassigning(!reassigning)}
             >
               {i18n.t("Reassign…")}
             </Button>
-          </Group>
-          {reassigning && <ReassignSelect onChoose={(fields) => updateCase.mutate({ fields })} />}
-        </Stack>
-      ) : (
-        button(i18n.t("Reopen"), { fields: { status: "assigned" } })
-      )}
+          ) : (
+            button(i18n.t("Reopen"), { fields: { status: "assigned" } })
+          )}
+        </Group>
+        {reassigning && <ReassignSelect onChoose={(fields) => updateCase.mutate({ fields })} />}
+      </div>
+      <Conversation supportCase={supportCase} />
       {updateCase.error && (
-        <Alert color="red" role="alert" mt="sm">
+        <Alert color="red" role="alert" m="sm" flex="none">
           {updateCase.error.message}
         </Alert>
       )}
-    </Paper>
+      {isOpen && (
+        <ReplyForm
+          supportCase={supportCase}
+          contact={contact.data}
+          usesPortal={contactUsesPortal}
+          reply={draft}
+          note={noteDraft}
+          replyActions={replyActions}
+          noteActions={noteText.trim() !== "" && button(i18n.t("Add note"), { note: noteFields }, true)}
+        />
+      )}
+    </section>
+  );
+}
+
+// Conversation shows the case's description and the messages since, and scrolls to the latest.
+function Conversation({ supportCase }: { supportCase: Item }) {
+  const { id, description, created_at: at = "" } = supportCase;
+  const entries = [
+    ...(description ? [{ id, at, kind: "customer" as const, text: String(description), author: undefined }] : []),
+    ...useConversation(id),
+  ];
+  const list = useRef<HTMLOListElement>(null);
+  const count = entries.length;
+  useLayoutEffect(() => {
+    if (count > 0) list.current?.scrollTo(0, list.current.scrollHeight);
+  }, [count]);
+  const customer = (supportCase.contact as RecordRef | undefined)?.title ?? i18n.t("Customer");
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the list
+    <ol ref={list} className={css.conversation} aria-label={i18n.t("Conversation")} tabIndex={0}>
+      {entries.map((entry) => {
+        const author = entry.author ?? (entry.kind === "customer" ? customer : "");
+        return (
+          <li key={entry.id} data-kind={entry.kind}>
+            <Avatar entity="user" title={author} size={28} />
+            <div>
+              <div className={css.author}>
+                <b>{author}</b>
+                {entry.kind === "internal" && (
+                  <span>
+                    <Icon name="lock" size={12} /> {i18n.t("Internal note")}
+                  </span>
+                )}
+                {entry.kind === "reply" && <span>{i18n.t("Public reply")}</span>}
+                <RelativeDate value={entry.at} />
+              </div>
+              <p>{entry.text}</p>
+            </div>
+          </li>
+        );
+      })}
+    </ol>
   );
 }
 

@@ -1,13 +1,18 @@
 import { i18n } from "@lingui/core";
-import { Alert, Badge, NavLink, Skeleton, Text, Title } from "@mantine/core";
+import { Alert, Button } from "@mantine/core";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
-import { useEntity } from "../../api/hooks";
-import { Countdown } from "../../ui/Countdown";
+import { useSession } from "../../api/currentUser";
+import { useEntity, useItem } from "../../api/hooks";
+import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
-import { choiceLabel } from "../../ui/labels";
+import { NewButton } from "../../ui/form/NewButton";
+import { Icon } from "../../ui/Icon";
+import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
+import { ChoiceTag } from "../../ui/Tag";
 import { CaseDetail } from "./CaseDetail";
-import { maxCases, type OpenCase, type RecordRef, useCurrentUserRecord, useOpenCases } from "./cases";
+import { maxCases, type OpenCase, useOpenCases } from "./cases";
+import { Deadline } from "./Deadline";
 import css from "./desk.module.css";
 
 interface DeskSearch {
@@ -19,7 +24,7 @@ const inQueue = (c: OpenCase, queue: string | undefined, me: string | undefined)
   if (!queue) return true;
   const owner = (c.owner as RecordRef | undefined)?.id;
   if (queue === "mine") return owner === me;
-  if (queue === "free") return !owner || c.status === "new";
+  if (queue === "free") return !owner;
   return (c.queue as RecordRef | undefined)?.id === queue;
 };
 
@@ -28,7 +33,7 @@ export function DeskPage() {
   const search = useSearch({ strict: false }) as DeskSearch;
   const navigate = useNavigate();
   const list = useOpenCases();
-  const me = useCurrentUserRecord();
+  const me = useSession().data?.user;
   const allCases = list.data?.cases ?? [];
   const cases = allCases.filter((c) => inQueue(c, search.queue, me?.id));
   // Remember the selection, so that a new case at the top of the list does not become selected while the
@@ -36,7 +41,7 @@ export function DeskPage() {
   const [lastSelectedID, setLastSelectedID] = useState<string>();
   const selectedID = search.case ?? (cases.find((c) => c.id === lastSelectedID) ?? cases[0])?.id;
   if (selectedID !== lastSelectedID) setLastSelectedID(selectedID);
-  const selected = allCases.find((c) => c.id === selectedID);
+  const selected = useItem("case", selectedID ?? "").data;
   const updateSearch = (next: DeskSearch) =>
     navigate({ to: "/desk", search: { ...search, ...next } as never, replace: true });
   useEffect(() => {
@@ -53,47 +58,58 @@ export function DeskPage() {
   ];
   const account = selected?.account as RecordRef | undefined;
   const contact = selected?.contact as RecordRef | undefined;
+  const customer = account ?? contact;
   return (
-    <>
-      <Title order={1} mb="sm">
-        {i18n.t("Help desk")}
-      </Title>
+    <div className={css.page}>
+      <PageHeader
+        title={i18n.t("Help desk")}
+        note={(list.data?.count ?? 0) > maxCases && i18n.t("Showing the first {n}.", { n: maxCases })}
+        actions={<NewButton entity="case" />}
+      />
+      <TabBar label={i18n.t("Queues")}>
+        {queueOptions.map(([queue, label]) => (
+          <Tab
+            key={queue ?? ""}
+            active={search.queue === queue}
+            count={list.data && allCases.filter((c) => inQueue(c, queue, me?.id)).length}
+            onClick={() => updateSearch({ queue, case: undefined })}
+          >
+            {label}
+          </Tab>
+        ))}
+      </TabBar>
       {list.error && !list.data && <Alert color="red">{list.error.message}</Alert>}
-      <div className={css.desk}>
-        <nav aria-label={i18n.t("Queues")} className={css.queues}>
-          {queueOptions.map(([queue, label]) => (
-            <NavLink
-              key={label}
-              component="button"
-              label={label}
-              active={search.queue === queue}
-              aria-current={search.queue === queue ? "true" : undefined}
-              onClick={() => updateSearch({ queue, case: undefined })}
-              rightSection={<Text size="sm">{allCases.filter((c) => inQueue(c, queue, me?.id)).length}</Text>}
-            />
-          ))}
-          {(list.data?.count ?? 0) > maxCases && (
-            <Text size="xs">{i18n.t("Showing the first {n}.", { n: maxCases })}</Text>
+      <div className={css.desk} data-chosen={search.case ? true : undefined}>
+        <div className={css.list}>
+          {list.data ? (
+            <CaseList cases={cases} selectedID={selectedID} onChoose={(id) => updateSearch({ case: id })} />
+          ) : (
+            <RowsSkeleton rows={8} />
           )}
-        </nav>
-        {list.data ? (
-          <CaseList cases={cases} selectedID={selectedID} onChoose={(id) => updateSearch({ case: id })} />
-        ) : (
-          <Skeleton height={320} aria-label={i18n.t("Loading")} />
-        )}
-        <div className={css.detail}>
-          {selectedID && <CaseDetail key={selectedID} id={selectedID} me={me} />}
-          {(account || contact) && (
+        </div>
+        <Button
+          className={css.back}
+          variant="subtle"
+          size="compact-sm"
+          leftSection={<Icon name="left" />}
+          onClick={() => updateSearch({ case: undefined })}
+        >
+          {i18n.t("Back to the list")}
+        </Button>
+        {selectedID && <CaseDetail key={selectedID} id={selectedID} me={me} />}
+        <div className={css.customer}>
+          {customer && (
             <CustomerSummary
-              key={account?.id ?? contact?.id}
+              key={customer.id}
               entity={account ? "account" : "contact"}
-              id={(account ?? contact)?.id ?? ""}
-              title={(account ?? contact)?.title ?? ""}
+              {...customer}
+              contactID={contact?.id}
+              exceptID={selectedID}
             />
           )}
         </div>
       </div>
-    </>
+    </div>
   );
 }
 
@@ -117,8 +133,6 @@ function useCaseHotkeys(cases: OpenCase[], selectedID: string | undefined, choos
   }, []);
 }
 
-const priorityColors: Record<string, string> = { urgent: "red", high: "orange" };
-
 function CaseList({
   cases,
   selectedID,
@@ -139,36 +153,28 @@ function CaseList({
     else row.scrollIntoView({ block: "nearest" });
     lastPosition.current = { id: selectedID, top: row.offsetTop };
   });
-  const nextStepLabels = {
-    respond: i18n.t("Response"),
-    resolve: i18n.t("Resolution"),
-    wait: i18n.t("Waiting on customer"),
-  };
   const priority = entity?.fields.find((f) => f.name === "priority");
-  if (cases.length === 0) return <Text p="md">{i18n.t("No open cases.")}</Text>;
+  if (cases.length === 0)
+    return (
+      <EmptyState
+        icon="inbox"
+        title={i18n.t("No open cases.")}
+        hint={i18n.t("Choose another queue, or create a case.")}
+      />
+    );
   return (
     <ul ref={list} className={css.cases} aria-label={i18n.t("Cases by due date")}>
       {cases.map((c) => (
         <li key={c.id}>
           <button type="button" aria-current={c.id === selectedID ? "true" : undefined} onClick={() => onChoose(c.id)}>
             <span className={css.subject}>{String(c.subject)}</span>
-            <span className={css.due}>
-              {c.due ? (
-                <>
-                  {nextStepLabels[c.nextStep]} <Countdown until={c.due} label={nextStepLabels[c.nextStep]} />
-                </>
-              ) : (
-                c.nextStep === "wait" && nextStepLabels.wait
-              )}
-            </span>
-            <span className={css.meta}>
-              {[c.number, (c.account as RecordRef | undefined)?.title].filter(Boolean).join(" · ")}
-            </span>
-            {String(c.priority) in priorityColors && priority && (
-              <Badge size="sm" tt="none" variant="light" color={priorityColors[String(c.priority)]}>
-                {choiceLabel(priority, String(c.priority))}
-              </Badge>
+            {["urgent", "high"].includes(String(c.priority)) && priority && (
+              <ChoiceTag field={priority} value={String(c.priority)} />
             )}
+            <span className={css.meta}>{(c.account as RecordRef | undefined)?.title ?? String(c.number ?? "")}</span>
+            <span className={css.meta}>
+              {c.due ? <Deadline supportCase={c} /> : c.nextStep === "wait" && i18n.t("Waiting on customer")}
+            </span>
           </button>
         </li>
       ))}

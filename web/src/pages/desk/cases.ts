@@ -1,9 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { fetchPage, get } from "../../api/client";
-import { useSession } from "../../api/currentUser";
-import type { Api, Item } from "../../api/types";
-
-export type RecordRef = Api["RecordRef"];
+import type { Item, RecordRef } from "../../api/types";
+import { openCases } from "../../ui/status";
 
 // OpenCase is an open case with its next SLA target.
 export interface OpenCase extends Item {
@@ -11,7 +9,6 @@ export interface OpenCase extends Item {
   nextStep: "respond" | "resolve" | "wait";
 }
 
-export const openCasesFilter = 'status in ["new", "assigned", "pending"]';
 const fields =
   "number,subject,status,priority,account,contact,queue,owner,respond_by,resolve_by,responded_at,paused_at,escalated";
 
@@ -44,11 +41,7 @@ export const useOpenCases = () =>
   useQuery({
     queryKey: ["list", "case", "desk"],
     queryFn: async ({ signal }) => {
-      const response = await fetchPage(
-        "case",
-        { filter: openCasesFilter, fields, expand: "*", limit: maxCases },
-        signal,
-      );
+      const response = await fetchPage("case", { filter: openCases, fields, expand: "*", limit: maxCases }, signal);
       return {
         cases: response.items.map(toOpenCase).sort(compareByDueDate),
         count: response.count ?? response.items.length,
@@ -56,19 +49,10 @@ export const useOpenCases = () =>
     },
   });
 
-// useCurrentUserRecord returns the user record of the signed-in user.
-export function useCurrentUserRecord(): Item | undefined {
-  const { data: session } = useSession();
-  const email = session?.actor ?? "";
-  const me = useQuery({
-    queryKey: ["list", "user", "me", email],
-    queryFn: ({ signal }) =>
-      fetchPage("user", { filter: `email == ${JSON.stringify(email)}`, fields: "name", limit: 1 }, signal),
-    enabled: email !== "",
-    staleTime: 600_000,
-  });
-  return me.data?.items[0];
-}
+// fillPlaceholders replaces {customer}, {number} and {agent} in a saved reply. A placeholder without a value stays, so
+// that the agent notices it.
+export const fillPlaceholders = (text: string, values: Record<string, unknown>): string =>
+  text.replace(/\{(customer|number|agent)\}/g, (placeholder, name) => String(values[name] ?? placeholder));
 
 // useArticles searches for articles. If the query is empty, it lists published articles.
 export const useArticles = (query: string, enabled: boolean) =>

@@ -14,6 +14,7 @@ import {
 } from "@mantine/core";
 import type { FileProfile } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
+import { Icon } from "../../ui/Icon";
 import { FormatOptions } from "./FormatOptions";
 import { type ImportSettings, mappedPathOf, mappingTargetsOf } from "./settings";
 
@@ -117,7 +118,7 @@ export function ImportOptions({ schema, entity, setup, profile, onChange }: Prop
                   aria-label={i18n.t("Remove")}
                   onClick={() => updateSettings({ constants: setup.constants.toSpliced(i, 1) })}
                 >
-                  ✕
+                  <Icon name="close" size={14} />
                 </ActionIcon>
               </Group>
             );

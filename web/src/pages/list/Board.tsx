@@ -3,27 +3,30 @@ import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useCallback, useEffect } from "react";
 import { queryClient } from "../../api/hooks";
-import { listItemQuery, useRecordsPerChoice, useReport } from "../../api/lists";
+import { listItemQuery, useRecordsPerChoice } from "../../api/lists";
 import { etagOf, updateRecord } from "../../api/records";
+import { amountField, useTotals } from "../../api/totals";
 import type { Entity, Field, Item } from "../../api/types";
 import { BoardColumn } from "./BoardColumn";
-import { amountField, choiceValueOf, columnValues, summarizeColumns } from "./board";
+import { choiceValueOf, columnValues } from "./board";
 import classes from "./list.module.css";
 
 interface Props {
   entity: Entity;
   groupField: Field;
-  fields: Field[];
   items: Item[]; // the list's first records, shown until the per-column records load
   query: { entity: string; filter: string; sort: string; fields: string };
 }
 
 // Board shows records in one column per value of a choice field.
-export function Board({ entity, groupField, fields, items, query }: Props) {
-  const moneyField = amountField(entity);
-  const measure = moneyField ? `count,sum(${moneyField.name}) as total` : "count";
-  const report = useReport({ entity: entity.name, filter: query.filter, group: groupField.name, measure });
-  const columnSummaries = summarizeColumns(report.data);
+export function Board({ entity, groupField, items, query }: Props) {
+  const amount = amountField(entity);
+  const { totals } = useTotals({
+    entity: entity.name,
+    filter: query.filter,
+    fields: amount ? [amount] : [],
+    group: groupField.name,
+  });
   const recordsPerColumn = useRecordsPerChoice(query, groupField.name);
   const move = useMutation({
     mutationFn: ({ item, to }: { item: Item; to: string }) =>
@@ -59,14 +62,15 @@ export function Board({ entity, groupField, fields, items, query }: Props) {
     pendingMove?.item.id === item.id ? pendingMove.to : choiceValueOf(item, groupField);
   return (
     <section className={classes.board} aria-label={i18n.t("Board by {field}", { field: groupField.label })}>
-      {columnValues(groupField, columnSummaries).map((value) => (
+      {columnValues(groupField, totals?.groups).map((value) => (
         <BoardColumn
           key={value}
-          {...{ entity, groupField, value, fields, money: moneyField, columnOf }}
+          {...{ entity, groupField, value, totals, columnOf }}
           query={query}
-          sum={columnSummaries.get(value)}
           initialItems={initialItems}
-          loaded={!recordsPerColumn.isFetching && report.isSuccess}
+          loaded={
+            recordsPerColumn.isSuccess && !recordsPerColumn.isPlaceholderData && !move.isPending && totals !== undefined
+          }
           onMove={onMove}
         />
       ))}

@@ -1,38 +1,38 @@
 import { draggable } from "@atlaskit/pragmatic-drag-and-drop/element/adapter";
 import { i18n } from "@lingui/core";
-import { Group, Menu } from "@mantine/core";
+import { Menu } from "@mantine/core";
 import { memo, useEffect, useRef, useState } from "react";
 import type { Entity, Field, Item } from "../../api/types";
+import { Icon } from "../../ui/Icon";
 import { optionsOf } from "../../ui/inputValue";
 import { choiceLabel } from "../../ui/labels";
+import { Tag } from "../../ui/Tag";
 import { titleOf } from "../../ui/title";
-import { textOf } from "../../ui/Value";
 import { choiceValueOf } from "./board";
+import { CardBody } from "./CardBody";
 import { TitleLink } from "./Cell";
 import classes from "./list.module.css";
-
-const maxValues = 3; // values per card
+import { quietDays } from "./quiet";
 
 interface Props {
   entity: Entity;
   groupField: Field;
-  fields: Field[];
   item: Item;
+  quiet: boolean;
   onMove: (item: Item, to: string) => void;
 }
 
-export const BoardCard = memo(({ entity, groupField, fields, item, onMove }: Props) => {
+export const BoardCard = memo(({ entity, groupField, item, quiet, onMove }: Props) => {
   const card = useRef<HTMLLIElement>(null);
   useEffect(() => {
-    if (card.current) return draggable({ element: card.current, getInitialData: () => ({ card: item }) });
+    if (!card.current) return;
+    for (const link of card.current.querySelectorAll("a")) link.draggable = false; // or the browser drags the link alone
+    return draggable({ element: card.current, getInitialData: () => ({ card: item }) });
   }, [item]);
-  const values = fields
-    .filter((f) => f !== groupField && !entity.title.includes(f.name))
-    .map((f) => ({ name: f.name, text: textOf(f, item[f.name]) }));
   const current = choiceValueOf(item, groupField);
   return (
     <li ref={card} className={classes.boardCard} data-card={item.id}>
-      <Group wrap="nowrap" justify="space-between" align="flex-start" gap={4}>
+      <div className={classes.cardHead}>
         <TitleLink entity={entity} item={item} />
         <MoveMenu
           groupField={groupField}
@@ -40,15 +40,9 @@ export const BoardCard = memo(({ entity, groupField, fields, item, onMove }: Pro
           title={titleOf(entity, item)}
           onMove={(to) => onMove(item, to)}
         />
-      </Group>
-      {values
-        .filter(({ text }) => text !== "")
-        .slice(0, maxValues)
-        .map(({ name, text }) => (
-          <div key={name} className={classes.cardValue}>
-            {text}
-          </div>
-        ))}
+      </div>
+      <CardBody entity={entity} item={item} omit={groupField.name} />
+      {quiet && <Tag color="orange">{i18n.t("No activity for {days} days", { days: quietDays })}</Tag>}
     </li>
   );
 });
@@ -67,12 +61,12 @@ function MoveMenu({ groupField, current, title, onMove }: MoveMenuProps) {
   const button = (
     <button
       type="button"
-      className={classes.moves}
+      className={classes.iconButton}
       aria-haspopup="menu"
       aria-label={i18n.t("Move {title} to…", { title })}
       onClick={() => setMounted(true)}
     >
-      ⋮
+      <Icon name="more" />
     </button>
   );
   if (!mounted) return button;

@@ -1,15 +1,17 @@
 import { dropTargetForElements } from "@atlaskit/pragmatic-drag-and-drop/element/adapter";
 import { i18n } from "@lingui/core";
-import { Button, Text, Title } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
 import { useRecords } from "../../api/lists";
+import type { Totals } from "../../api/totals";
 import type { Entity, Field, Item } from "../../api/types";
+import { Sum } from "../../ui/FieldValue";
 import { allOf, quoted } from "../../ui/filter/text";
 import { choiceLabel } from "../../ui/labels";
-import { textOf } from "../../ui/Value";
+import { ChoiceTag, Tag } from "../../ui/Tag";
 import { BoardCard } from "./BoardCard";
-import type { ColumnSummary } from "./board";
 import classes from "./list.module.css";
+import { useQuietDeals } from "./quiet";
 
 const pageSize = 20; // cards shown initially, and added by each "Show more"
 
@@ -17,9 +19,7 @@ interface Props {
   entity: Entity;
   groupField: Field;
   value: string;
-  fields: Field[];
-  money?: Field;
-  sum?: ColumnSummary;
+  totals?: Totals; // of all columns
   initialItems: Item[]; // the first records of every column, which Board loads in one request
   loaded: boolean; // initialItems and the column counts have finished loading
   query: { entity: string; filter: string; sort: string; fields: string };
@@ -33,15 +33,14 @@ export function BoardColumn({
   entity,
   groupField,
   value,
-  fields,
-  money,
-  sum,
+  totals,
   initialItems,
   loaded,
   query,
   columnOf,
   onMove,
 }: Props) {
+  const sum = totals?.groups.find((g) => String(g.value ?? "") === value);
   const count = sum?.count ?? 0;
   const [limit, setLimit] = useState(pageSize);
   const expanded = limit > pageSize;
@@ -52,24 +51,28 @@ export function BoardColumn({
   const fetchedItems = needsQuery ? (records.data?.pages.flatMap((p) => p.items) ?? []) : [];
   const itemsByID = new Map([...initialColumnItems, ...fetchedItems].map((it) => [it.id, it]));
   const items = [...itemsByID.values()].filter((it) => columnOf(it) === value);
+  const quiet = useQuietDeals(needsQuery ? items.slice(0, limit) : loaded ? initialItems : []); // the columns share one request
   const [column, isDragOver] = useCardDropTarget((item) => {
     if (columnOf(item) !== value) onMove(item, value);
   });
   const name = value ? choiceLabel(groupField, value) : i18n.t("(empty)");
   return (
-    <section ref={column} className={`${classes.lane} ${isDragOver ? classes.target : ""}`} aria-label={name}>
+    <section
+      ref={column}
+      className={`${classes.lane} ${isDragOver ? classes.target : ""}`}
+      aria-label={name}
+      data-empty={(totals && items.length + count === 0) || undefined}
+    >
       <header className={classes.laneHead}>
-        <Title order={2} size="sm">
-          {name}{" "}
-          <Text span c="dimmed" size="sm">
-            {count.toLocaleString(i18n.locale)}
-          </Text>
-        </Title>
-        <Text size="xs">{money && sum?.totals.map((total) => textOf(money, total)).join(" · ")}</Text>
+        <h2>
+          {value ? <ChoiceTag field={groupField} value={value} /> : <Tag>{name}</Tag>}{" "}
+          <small>{totals && count.toLocaleString(i18n.locale)}</small>
+        </h2>
+        <Sum amounts={sum?.sums[0]} totals={totals} />
       </header>
       <ul className={classes.laneCards}>
         {items.slice(0, limit).map((item) => (
-          <BoardCard key={item.id} {...{ entity, groupField, fields, item, onMove }} />
+          <BoardCard key={item.id} {...{ entity, groupField, item, onMove }} quiet={quiet.includes(item.id)} />
         ))}
         {(count > items.length || items.length > limit) && (
           <li>

@@ -1,69 +1,37 @@
 import { i18n } from "@lingui/core";
 import type { Entity, Field, Item } from "../../api/types";
-import { choiceLabel } from "../../ui/labels";
+import { Avatar, hasInitials } from "../../ui/Avatar";
+import { Icon } from "../../ui/Icon";
 import { RecordLink } from "../../ui/RecordLink";
 import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
 import classes from "./list.module.css";
 
-const colors = new Set([
-  "red",
-  "pink",
-  "grape",
-  "violet",
-  "indigo",
-  "blue",
-  "cyan",
-  "teal",
-  "green",
-  "lime",
-  "yellow",
-  "orange",
-]);
-
-// ChoiceBadge shows one option as a badge. It always has a label, so that users need not distinguish
-// colors.
-export function ChoiceBadge({ field, value }: { field: Field; value: string }) {
-  const color = field.options?.find((o) => o.value === value)?.color ?? "";
+// TitleLink links to the record. It shows the values of the given fields, or else the record's title.
+export function TitleLink({ entity, item, fields = [] }: { entity: Entity; item: Item; fields?: Field[] }) {
+  const text =
+    fields
+      .map((f) => textOf(f, item[f.name]))
+      .filter(Boolean)
+      .join(" ") ||
+    titleOf(entity, item) ||
+    i18n.t("Untitled");
   return (
-    <span
-      className={classes.badge}
-      style={{ background: `var(--mantine-color-${colors.has(color) ? color : "gray"}-light)` }}
-    >
-      {choiceLabel(field, value)}
-    </span>
-  );
-}
-
-export function Cell({ field, item }: { field: Field; item: Item }) {
-  const value = item[field.name];
-  if (value === undefined || value === null || value === "") return null;
-  switch (field.kind) {
-    case "choice":
-      return <ChoiceBadge field={field} value={String(value)} />;
-    case "choices":
-      return (value as string[]).map((v) => <ChoiceBadge key={v} field={field} value={v} />);
-    case "encrypted":
-      return i18n.t("Encrypted");
-    case "link": {
-      const target = value as { id: string; title?: string };
-      if (!field.target || !target.id) return textOf(field, value);
-      return (
-        <RecordLink entity={field.target} id={target.id} className={classes.link}>
-          {target.title || i18n.t("Not available at this branch")}
-        </RecordLink>
-      );
-    }
-    default:
-      return textOf(field, value);
-  }
-}
-
-// TitleLink links to the record. It shows the field's value, or the record's title if the value is empty.
-export function TitleLink({ entity, item, field }: { entity: Entity; item: Item; field?: Field }) {
-  return (
-    <RecordLink entity={entity.name} id={item.id} className={classes.title}>
-      {(field && textOf(field, item[field.name])) || titleOf(entity, item) || i18n.t("Untitled")}
+    <RecordLink entity={entity.name} id={item.id} className={classes.title} title={text}>
+      {hasInitials(entity.name) && <Avatar entity={entity.name} title={titleOf(entity, item)} />}
+      <span>{text}</span>
     </RecordLink>
   );
 }
+
+export const PreviewButton = ({ title, onClick }: { title: string; onClick: () => void }) => (
+  <button
+    type="button"
+    className={`${classes.iconButton} ${classes.onHover}`}
+    aria-label={i18n.t("Preview {title}", { title })}
+    title={i18n.t("Preview")}
+    onClick={onClick}
+  >
+    <Icon name="preview" size={15} />
+  </button>
+);

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { ActionIcon, Button, Checkbox, Group, Popover, ScrollArea, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Field } from "../../api/types";
+import { Icon, type IconName } from "../../ui/Icon";
 import { fieldsByName, moveBefore } from "./columns";
 
 interface Props {
@@ -56,13 +57,13 @@ export function ColumnsMenu({ availableFields, visibleNames, onChange, onReset }
                     <ActionIcon.Group>
                       <MoveButton
                         name={i18n.t("Move {field} left", { field: f.label })}
-                        icon="↑"
+                        icon="up"
                         disabled={f.name === visibleNames[0]}
                         onClick={() => move(f.name, -1)}
                       />
                       <MoveButton
                         name={i18n.t("Move {field} right", { field: f.label })}
-                        icon="↓"
+                        icon="down"
                         disabled={f.name === visibleNames.at(-1)}
                         onClick={() => move(f.name, 1)}
                       />
@@ -96,11 +97,11 @@ const MoveButton = ({
   onClick,
 }: {
   name: string;
-  icon: string;
+  icon: IconName;
   disabled: boolean;
   onClick: () => void;
 }) => (
   <ActionIcon size="sm" variant="subtle" color="gray" aria-label={name} disabled={disabled} onClick={onClick}>
-    {icon}
+    <Icon name={icon} size={14} />
   </ActionIcon>
 );

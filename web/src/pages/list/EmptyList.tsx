@@ -1,8 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Stack, Text } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Alert, Button, Group, Text } from "@mantine/core";
 import { Problem } from "../../api/client";
+import { useCanCreate } from "../../api/currentUser";
 import type { Entity } from "../../api/types";
+import { NewButton } from "../../ui/form/NewButton";
+import { iconOf } from "../../ui/Icon";
+import { EmptyState } from "../../ui/Panel";
+import classes from "./list.module.css";
 
 // EmptyList explains why a list is empty and offers a next step.
 export function EmptyList({
@@ -14,21 +18,28 @@ export function EmptyList({
   filtered: boolean;
   onShowAll: () => void;
 }) {
+  const canCreate = useCanCreate()(entity.name);
+  const hint = canCreate
+    ? i18n.t("Create the first one, or import them from a file.")
+    : i18n.t("Records appear here when your colleagues add them.");
   return (
-    <Stack align="center" py="xl" gap="sm">
-      <Text fw={600}>{filtered ? i18n.t("No records match your search or filters.") : i18n.t("No records yet.")}</Text>
+    <div className={`${classes.scroll} ${classes.centered}`}>
       {filtered ? (
-        <Button variant="default" onClick={onShowAll}>
-          {i18n.t("Show all")}
-        </Button>
-      ) : (
-        <Button
-          renderRoot={(props) => <Link to="/$entity/$id" params={{ entity: entity.name, id: "new" }} {...props} />}
+        <EmptyState
+          icon="search"
+          title={i18n.t("No records match your search or filters.")}
+          hint={i18n.t("Remove a filter or choose another view.")}
         >
-          {i18n.t("Create record")}
-        </Button>
+          <Button variant="default" onClick={onShowAll}>
+            {i18n.t("Show all")}
+          </Button>
+        </EmptyState>
+      ) : (
+        <EmptyState icon={iconOf(entity.name)} title={i18n.t("No records yet.")} hint={hint}>
+          <NewButton entity={entity.name}>{i18n.t("Create record")}</NewButton>
+        </EmptyState>
       )}
-    </Stack>
+    </div>
   );
 }
 

@@ -1,7 +1,5 @@
 import { i18n } from "@lingui/core";
 import { Button, Menu } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
-import { useCanImport } from "../../api/currentUser";
 import { downloadFile } from "../../api/download";
 import { useDownload } from "../../ui/useDownload";
 
@@ -13,11 +11,9 @@ interface Props {
 
 const maxSelected = 200; // the selected IDs are sent in a filter, which is limited to 8 KiB
 
-// ExportMenu exports the list, or the selected records, to a file. It also renders the Import button, if the user
-// may import.
+// ExportMenu exports the list, or the selected records, to a file.
 export function ExportMenu({ query, name, selected }: Props) {
   const n = selected.length;
-  const canImport = useCanImport();
   const download = useDownload(async (format: string) => {
     if (n > maxSelected)
       throw new Error(i18n.t("Select up to {max} records, or filter the list and select all.", { max: maxSelected }));
@@ -27,15 +23,6 @@ export function ExportMenu({ query, name, selected }: Props) {
   });
   return (
     <Menu shadow="md">
-      {canImport && (
-        <Button
-          variant="default"
-          size="xs"
-          renderRoot={(props) => <Link to="/import" search={{ entity: query.entity } as never} {...props} />}
-        >
-          {i18n.t("Import")}
-        </Button>
-      )}
       <Menu.Target>
         <Button variant="default" size="xs" loading={download.isPending}>
           {i18n.t("Export")}

@@ -1,14 +1,15 @@
-import { draggable, dropTargetForElements } from "@atlaskit/pragmatic-drag-and-drop/element/adapter";
 import { i18n } from "@lingui/core";
 import { UnstyledButton } from "@mantine/core";
-import { type KeyboardEvent, type PointerEvent, useEffect, useRef, useState } from "react";
+import { type ComponentProps, type KeyboardEvent, type PointerEvent, useState } from "react";
 import type { Field } from "../../api/types";
+import { Icon } from "../../ui/Icon";
 import { isNumericField, minColumnWidth } from "./columns";
 import classes from "./list.module.css";
 import { directionOf, sortable } from "./sort";
 
 interface Props {
   field: Field;
+  label: string;
   width: number;
   sort: string;
   onSort: (name: string, keepOthers: boolean) => void;
@@ -16,14 +17,13 @@ interface Props {
   onMove: (name: string, before: string) => void;
 }
 
-export function HeaderCell({ field, width, sort, onSort, onWidth, onMove }: Props) {
+export function HeaderCell({ field, label, width, sort, onSort, onWidth, onMove }: Props) {
   const direction = directionOf(sort, field.name);
-  const [head, isDragOver] = useColumnDrag(field.name, onMove);
-  const arrow = { ascending: " ▲", descending: " ▼", none: "" }[direction];
+  const [dragProps, isDragOver] = useColumnDrag(field.name, onMove);
   return (
     <th
       scope="col"
-      ref={head}
+      {...dragProps}
       style={{ width }}
       aria-sort={direction}
       className={[isNumericField(field) ? classes.number : "", isDragOver ? classes.over : ""].join(" ")}
@@ -35,13 +35,10 @@ export function HeaderCell({ field, width, sort, onSort, onWidth, onMove }: Prop
             onClick={(e) => onSort(field.name, e.shiftKey)}
             title={i18n.t("Sort by {field}. Hold Shift to add it to the current sort.", { field: field.label })}
           >
-            {field.label}
-            <span aria-hidden>{arrow}</span>
+            {label} {direction !== "none" && <Icon name={direction === "ascending" ? "up" : "down"} size={12} />}
           </UnstyledButton>
         ) : (
-          <span className={classes.sort} style={{ lineHeight: "2.5rem" }}>
-            {field.label}
-          </span>
+          <span className={classes.sort}>{label}</span>
         )}
         <ResizeHandle field={field} width={width} onWidth={onWidth} />
       </div>
@@ -49,40 +46,28 @@ export function HeaderCell({ field, width, sort, onSort, onWidth, onMove }: Prop
   );
 }
 
-// useColumnDrag lets a column be dragged in front of another. The columns menu is the keyboard
-// alternative.
+const columnDragType = "application/x-tradepost-column";
+
+// useColumnDrag returns the props that let a column be dragged in front of another. The columns menu is the
+// keyboard alternative. It uses the browser's own events, because the drag library would exceed a list's size budget.
 function useColumnDrag(name: string, onMove: Props["onMove"]) {
-  const head = useRef<HTMLTableCellElement>(null);
   const [isDragOver, setDragOver] = useState(false);
-  const onMoveRef = useRef(onMove);
-  onMoveRef.current = onMove;
-  useEffect(() => {
-    const element = head.current;
-    if (!element) return;
-    const isOtherColumn = (data: Record<string | symbol, unknown>) =>
-      typeof data.column === "string" && data.column !== name;
-    const cleanups = [
-      draggable({
-        element,
-        getInitialData: () => ({ column: name }),
-        canDrag: ({ input }) => !document.elementFromPoint(input.clientX, input.clientY)?.closest("hr"),
-      }),
-      dropTargetForElements({
-        element,
-        canDrop: ({ source }) => isOtherColumn(source.data),
-        onDragEnter: () => setDragOver(true),
-        onDragLeave: () => setDragOver(false),
-        onDrop: ({ source }) => {
-          setDragOver(false);
-          onMoveRef.current(String(source.data.column), name);
-        },
-      }),
-    ];
-    return () => {
-      for (const cleanup of cleanups) cleanup();
-    };
-  }, [name]);
-  return [head, isDragOver] as const;
+  const props: ComponentProps<"th"> = {
+    draggable: true,
+    onDragStart: (event) => event.dataTransfer.setData(columnDragType, name),
+    onDragOver: (event) => {
+      if (!event.dataTransfer.types.includes(columnDragType)) return;
+      event.preventDefault();
+      setDragOver(true);
+    },
+    onDragLeave: () => setDragOver(false),
+    onDrop: (event) => {
+      setDragOver(false);
+      const moved = event.dataTransfer.getData(columnDragType);
+      if (moved && moved !== name) onMove(moved, name);
+    },
+  };
+  return [props, isDragOver] as const;
 }
 
 const resizeStep = 20; // pixels per key press
@@ -90,6 +75,7 @@ const resizeStep = 20; // pixels per key press
 function ResizeHandle({ field, width, onWidth }: Pick<Props, "field" | "width" | "onWidth">) {
   const resize = (to: number) => onWidth(field.name, Math.max(minColumnWidth, Math.round(to)));
   const startResize = (event: PointerEvent<HTMLElement>) => {
+    event.preventDefault(); // or the browser starts to drag the column
     const startX = event.clientX;
     const handle = event.currentTarget;
     handle.setPointerCapture(event.pointerId);

@@ -1,18 +1,24 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Skeleton, Text, Title } from "@mantine/core";
+import { ActionIcon, Alert, Button, Menu, Skeleton } from "@mantine/core";
 import { useDisclosure, useMediaQuery } from "@mantine/hooks";
 import { Link, useParams } from "@tanstack/react-router";
 import { Suspense, useMemo } from "react";
+import { useCanImport, useSession } from "../../api/currentUser";
 import { useEntity, useSchema } from "../../api/hooks";
 import { useRows } from "../../api/lists";
 import type { Entity, Schema } from "../../api/types";
 import { Deferred } from "../../ui/Deferred";
 import { fieldsOf, pathsOf } from "../../ui/filter/paths";
 import { allOf, searchFilter } from "../../ui/filter/text";
+import { NewButton } from "../../ui/form/NewButton";
+import { Icon } from "../../ui/Icon";
 import { pluralOf } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
+import { PageHeader, RowsSkeleton } from "../../ui/Panel";
+import { defaultSortOf, presetsOf } from "../../ui/presets";
+import { statusFields } from "../../ui/status";
 import { ColumnsMenu } from "./ColumnsMenu";
-import { fieldsByName, moveBefore, useColumnPreferences } from "./columns";
+import { fieldsByName, moveBefore, titleColumnFields, useColumnPreferences } from "./columns";
 import { EmptyList, ListError } from "./EmptyList";
 import { ExportMenu } from "./ExportMenu";
 import classes from "./list.module.css";
@@ -23,14 +29,17 @@ import { RecordTable } from "./RecordTable";
 import { SelectionBar } from "./SelectionBar";
 import { useSelection } from "./selection";
 import { toggleSort } from "./sort";
-import { ViewsMenu } from "./ViewsMenu";
+import { usePreview } from "./usePreview";
+import { ViewTabs } from "./ViewTabs";
 import { ViewTypeSelect } from "./ViewTypeSelect";
 
 // Less common views are loaded on demand.
 const MapView = lazy(() => import("./map/MapView"));
 const Board = lazy(() => import("./Board").then((m) => ({ default: m.Board })));
 const RecycleBin = lazy(() => import("../recyclebin/RecycleBin").then((m) => ({ default: m.RecycleBin })));
-const TotalsView = lazy(() => import("./TotalsView").then((m) => ({ default: m.TotalsView })));
+const GroupedTable = lazy(() => import("./GroupedTable").then((m) => ({ default: m.GroupedTable })));
+const Preview = lazy(() => import("./Preview").then((m) => ({ default: m.Preview })));
+const FilterChips = lazy(() => import("./FilterChips").then((m) => ({ default: m.FilterChips })));
 const FilterPanel = lazy(() => import("../../ui/filter/FilterPanel").then((m) => ({ default: m.FilterPanel })));
 
 export function ListPage() {
@@ -52,6 +61,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
   const [columnPreferences, setColumnPreferences] = useColumnPreferences(entity.name);
   const isNarrowScreen = useMediaQuery("(max-width: 48em)", undefined, { getInitialValueInEffect: false });
   const [filterOpen, filterPanel] = useDisclosure();
+  const [toolsOpen, tools] = useDisclosure();
   const [recycleBinOpen, recycleBin] = useDisclosure();
   const availableFields = useMemo(() => fieldsOf(entity), [entity]);
   const visibleFieldNames = params.fields || columnPreferences.fields || (entity.effective_layout.list ?? []).join(",");
@@ -59,75 +69,165 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
     () => fieldsByName(availableFields, visibleFieldNames.split(",")),
     [availableFields, visibleFieldNames],
   );
+  const columnNames = fields.map((f) => f.name);
   const boardField = availableFields.find((f) => f.name === params.board && f.kind === "choice");
   const mapField = availableFields.find((f) => f.name === params.board && f.kind === "address");
-  const totalsField = availableFields.find((f) => f.name === params.sums);
-  const filter = allOf(params.filter, searchFilter(entity, params.q));
-  const queryFields = [...fields.map((f) => f.name), ...entity.title, ...(boardField ? [boardField.name] : [])];
-  const query = { entity: entity.name, filter, sort: params.sort, fields: [...new Set(queryFields)].join(",") };
+  const groupField = availableFields.find((f) => f.name === params.group);
+  const canImport = useCanImport();
+  const presets = presetsOf(entity, useSession().data?.user?.id);
+  const preset = presets.find((p) => p.id === params.view);
+  const viewFilter = allOf(preset?.filter ?? "", params.filter);
+  const filter = allOf(viewFilter, searchFilter(entity, params.q));
+  const sort = params.sort || preset?.sort || defaultSortOf(entity);
+  const otherNames = [
+    ...entity.title,
+    ...(entity.effective_layout.card ?? []),
+    ...statusFields,
+    params.board,
+    "created_at",
+  ];
+  const queryFields = new Set([...columnNames, ...fieldsByName(availableFields, otherNames).map((f) => f.name)]);
+  const query = { entity: entity.name, filter, sort, fields: [...queryFields].join(",") };
   const { first: records, count, counted, rows } = useRows(query);
   const selection = useSelection(rows.items, filter, records.isPlaceholderData);
+  const isTable = !boardField && !mapField && !groupField && !isNarrowScreen;
+  const [preview, setPreview] = usePreview(rows, isTable ? `${filter} ${sort}` : undefined);
   const setVisibleFields = (fields: string[]) => {
     if (params.fields) updateParams({ fields: fields.join(",") }, true);
     else setColumnPreferences({ ...columnPreferences, fields: fields.join(",") });
   };
   const showAll = () => updateParams({ filter: "", q: "", sort: "", view: "" });
-  const listProps = { entity, fields, rows };
+  const loading = <Skeleton className={classes.scroll} />;
+
+  const content = () => {
+    if (records.error) return <ListError error={records.error} onRetry={() => records.refetch()} onReset={showAll} />;
+    if (records.isPending)
+      return (
+        <div className={`${classes.scroll} ${classes.padded}`}>
+          <RowsSkeleton rows={12} />
+        </div>
+      );
+    if (rows.items.size === 0) return <EmptyList entity={entity} filtered={filter !== ""} onShowAll={showAll} />;
+    if (mapField) return <MapView entity={entity} field={mapField} filter={filter} />;
+    if (groupField) return <GroupedTable key={groupField.name} {...{ entity, fields, query, groupField }} />;
+    if (boardField)
+      return (
+        <Deferred key="board" fallback={loading}>
+          <Board entity={entity} groupField={boardField} items={[...rows.items.values()]} query={query} />
+        </Deferred>
+      );
+    if (isNarrowScreen) return <RecordCards {...{ entity, fields, rows }} />;
+    return (
+      <Deferred key="table" fallback={loading}>
+        <RecordTable
+          {...{ entity, fields, rows, filter, selection, sort }}
+          previewed={preview?.index}
+          onPreview={setPreview}
+          onSort={(name, keepOthers) =>
+            updateParams({ sort: toggleSort(sort, name, keepOthers) || (params.sort ? "" : name) })
+          }
+          widths={columnPreferences.widths ?? {}}
+          onWidth={(name, width) =>
+            setColumnPreferences({ ...columnPreferences, widths: { ...columnPreferences.widths, [name]: width } })
+          }
+          onMove={(name, before) => setVisibleFields(moveBefore(columnNames, name, before))}
+        />
+      </Deferred>
+    );
+  };
+
   return (
     <div className={classes.page}>
-      <Group justify="space-between" wrap="nowrap">
-        <Group gap="sm" align="baseline">
-          <Title order={1}>{pluralOf(entity)}</Title>
-          <Text c="dimmed" size="sm" role="status">
-            {count !== undefined && i18n.t("{count, plural, one {# record} other {# records}}", { count })}
-          </Text>
-        </Group>
-        <Button
-          renderRoot={(props) => <Link to="/$entity/$id" params={{ entity: entity.name, id: "new" }} {...props} />}
-        >
-          {i18n.t("New")}
-        </Button>
-      </Group>
-      <Group gap="xs">
-        <ViewsMenu
-          entity={entity}
-          params={params}
-          fields={fields.map((f) => f.name).join(",")}
-          onChange={updateParams}
-        />
+      <PageHeader
+        title={pluralOf(entity)}
+        note={count !== undefined && i18n.t("{count, plural, one {# record} other {# records}}", { count })}
+        actions={<NewButton entity={entity.name} />}
+      />
+      <ViewTabs
+        entity={entity}
+        presets={presets}
+        params={{ ...params, filter: viewFilter, sort, fields: columnNames.join(",") }}
+        onChange={updateParams}
+      />
+      <div className={classes.toolbar}>
         <QuickSearch text={params.q} onChange={(q) => updateParams({ q }, true)} />
         <Button
           size="xs"
           variant={params.filter ? "light" : "default"}
+          leftSection={<Icon name="funnel" size={14} />}
           aria-expanded={filterOpen}
           onClick={filterPanel.toggle}
         >
-          {params.filter ? i18n.t("Filter (active)") : i18n.t("Filter")}
+          {i18n.t("Filter")}
         </Button>
-        <ColumnsMenu
-          availableFields={availableFields}
-          visibleNames={fields.map((f) => f.name)}
-          onChange={setVisibleFields}
-          onReset={() => {
-            setColumnPreferences({});
-            updateParams({ fields: "" }, true);
-          }}
-        />
-        <ViewTypeSelect fields={availableFields} params={params} onChange={updateParams} />
-        <ExportMenu
-          query={{ entity: entity.name, filter, sort: params.sort, fields: fields.map((f) => f.name).join(",") }}
-          name={pluralOf(entity)}
-          selected={selection.everything ? [] : [...selection.selected.keys()]}
-        />
-        <Button size="xs" variant="default" onClick={recycleBin.open}>
-          {i18n.t("Recycle bin")}
-        </Button>
-      </Group>
-      {recycleBinOpen && (
-        <Suspense>
-          <RecycleBin entity={entity.name} onClose={recycleBin.close} />
-        </Suspense>
-      )}
+        <ActionIcon
+          variant="default"
+          size={30}
+          hiddenFrom="sm"
+          aria-label={i18n.t("List options")}
+          aria-expanded={toolsOpen}
+          onClick={tools.toggle}
+        >
+          <Icon name="more" />
+        </ActionIcon>
+        {params.filter && (
+          <Suspense>
+            <FilterChips
+              fields={pathsOf(schema, entity)}
+              filter={params.filter}
+              onChange={(filter) => updateParams({ filter })}
+              onEdit={filterPanel.open}
+            />
+          </Suspense>
+        )}
+        {(toolsOpen || !isNarrowScreen) && (
+          <div className={classes.tools}>
+            <ViewTypeSelect fields={availableFields} params={params} onChange={updateParams} />
+            {(isTable || groupField) && (
+              <ColumnsMenu
+                availableFields={availableFields}
+                visibleNames={columnNames}
+                onChange={setVisibleFields}
+                onReset={() => {
+                  setColumnPreferences({});
+                  updateParams({ fields: "" }, true);
+                }}
+              />
+            )}
+            <ExportMenu
+              query={{
+                ...query,
+                fields: [...titleColumnFields(entity, fields), ...fields.slice(1)].map((f) => f.name).join(","),
+              }}
+              name={pluralOf(entity)}
+              selected={selection.everything ? [] : [...selection.selected.keys()]}
+            />
+            <Menu shadow="md" position="bottom-end">
+              <Menu.Target>
+                <Button size="xs" variant="default" rightSection={<Icon name="expand" size={14} />}>
+                  {i18n.t("More")}
+                </Button>
+              </Menu.Target>
+              <Menu.Dropdown>
+                {canImport && (
+                  <Menu.Item
+                    leftSection={<Icon name="upload" />}
+                    component={Link}
+                    to="/import"
+                    search={{ entity: entity.name } as never}
+                  >
+                    {i18n.t("Import")}
+                  </Menu.Item>
+                )}
+                <Menu.Item leftSection={<Icon name="trash" />} onClick={recycleBin.open}>
+                  {i18n.t("Recycle bin")}
+                </Menu.Item>
+              </Menu.Dropdown>
+            </Menu>
+          </div>
+        )}
+      </div>
+      <Suspense>{recycleBinOpen && <RecycleBin entity={entity.name} onClose={recycleBin.close} />}</Suspense>
       {filterOpen && (
         <Suspense>
           <FilterPanel
@@ -140,61 +240,20 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
         </Suspense>
       )}
       <SelectionBar entity={entity} filter={filter} selection={selection} count={counted ? count : undefined} />
-      {records.error ? (
-        <ListError error={records.error} onRetry={() => records.refetch()} onReset={showAll} />
-      ) : records.isPending ? (
-        <Skeleton className={classes.scroll} />
-      ) : rows.items.size === 0 ? (
-        <EmptyList entity={entity} filtered={filter !== ""} onShowAll={showAll} />
-      ) : mapField ? (
-        <Suspense fallback={<Skeleton className={classes.scroll} />}>
-          <MapView entity={entity} field={mapField} filter={filter} />
-        </Suspense>
-      ) : totalsField ? (
-        <Suspense fallback={<Skeleton className={classes.scroll} />}>
-          <TotalsView
-            {...{ entity, fields, filter }}
-            groupField={totalsField}
-            onOpen={(condition) => updateParams({ filter: allOf(params.filter, condition), sums: "" })}
-          />
-        </Suspense>
-      ) : boardField ? (
-        <Suspense fallback={<Skeleton className={classes.scroll} />}>
-          <Deferred fallback={<Skeleton className={classes.scroll} />}>
-            <Board
+      <div className={classes.content}>
+        <Suspense fallback={loading}>{content()}</Suspense>
+        <Suspense>
+          {preview && (
+            <Preview
               entity={entity}
-              groupField={boardField}
-              fields={fields}
-              items={[...rows.items.values()]}
-              query={query}
+              {...preview}
+              count={rows.count}
+              onMove={setPreview}
+              onClose={() => setPreview(undefined)}
             />
-          </Deferred>
+          )}
         </Suspense>
-      ) : isNarrowScreen ? (
-        <RecordCards {...listProps} />
-      ) : (
-        <Deferred fallback={<Skeleton className={classes.scroll} />}>
-          <RecordTable
-            {...listProps}
-            selection={selection}
-            sort={params.sort}
-            onSort={(name, keepOthers) => updateParams({ sort: toggleSort(params.sort, name, keepOthers) })}
-            widths={columnPreferences.widths ?? {}}
-            onWidth={(name, width) =>
-              setColumnPreferences({ ...columnPreferences, widths: { ...columnPreferences.widths, [name]: width } })
-            }
-            onMove={(name, before) =>
-              setVisibleFields(
-                moveBefore(
-                  fields.map((f) => f.name),
-                  name,
-                  before,
-                ),
-              )
-            }
-          />
-        </Deferred>
-      )}
+      </div>
     </div>
   );
 }

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { CloseButton, TextInput } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { useState } from "react";
+import { Icon } from "../../ui/Icon";
 import { useUrlSync } from "../../ui/useUrlSync";
 
 // QuickSearch searches the list as the user types.
@@ -16,7 +17,9 @@ export function QuickSearch({ text, onChange }: { text: string; onChange: (text:
     <TextInput
       type="search"
       size="xs"
-      w={{ base: "100%", sm: 220 }}
+      w={{ base: 120, sm: 220 }}
+      flex={{ base: 1, sm: "none" }}
+      leftSection={<Icon name="search" size={14} />}
       aria-label={i18n.t("Search this list")}
       placeholder={i18n.t("Search this list")}
       value={input}

@@ -2,25 +2,28 @@ import { i18n } from "@lingui/core";
 import { Checkbox } from "@mantine/core";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { type CSSProperties, useCallback, useEffect, useRef } from "react";
-import { useFavorites, useSetFavorite } from "../../api/favorites";
+import { useBookmarked } from "../../api/bookmarks";
 import type { Rows } from "../../api/lists";
+import { isAdditive, useTotals } from "../../api/totals";
 import type { Entity, Field } from "../../api/types";
+import { useDensity } from "../../shell/preferences";
 import { pluralOf } from "../../ui/labels";
-import { defaultWidthOf } from "./columns";
+import { columnLabel, defaultWidthOf } from "./columns";
 import { HeaderCell } from "./HeaderCell";
 import classes from "./list.module.css";
-import { LoadingRow, Row } from "./Row";
+import { LoadingRow, Row, TotalsRow } from "./Row";
 import type { Selection } from "./selection";
 import { useCellNavigation } from "./useCellNavigation";
 
-const checkboxWidth = 40; // pixels; must match the style sheet
+const checkboxWidth = 36; // pixels; must match the style sheet
 const prefetchRows = 30; // rows prefetched above and below the viewport
 const fetchDelayMs = 60; // milliseconds that rows must stay in view before they are fetched
 const maxHeight = 32_000_000; // pixels; browsers cannot render a much taller element
 
 // rowHeightFor returns the row height in pixels. Rows shrink in lists of about a million records, to stay
 // within maxHeight.
-const rowHeightFor = (count: number) => Math.max(20, Math.min(40, Math.floor(maxHeight / Math.max(count, 1))));
+const rowHeightFor = (count: number, compact: boolean) =>
+  Math.max(20, Math.min(compact ? 34 : 42, Math.floor(maxHeight / Math.max(count, 1))));
 
 export interface RecordListProps {
   entity: Entity;
@@ -29,6 +32,9 @@ export interface RecordListProps {
 }
 
 interface Props extends RecordListProps {
+  filter: string;
+  previewed?: number; // index of the row that is shown in the preview
+  onPreview: (index: number) => void;
   selection: Selection;
   sort: string;
   onSort: (name: string, keepOthers: boolean) => void;
@@ -42,6 +48,9 @@ export function RecordTable({
   entity,
   fields,
   rows: { items, count, show },
+  filter,
+  previewed,
+  onPreview,
   selection,
   sort,
   onSort,
@@ -50,12 +59,12 @@ export function RecordTable({
   onMove,
 }: Props) {
   const scroll = useRef<HTMLDivElement>(null);
-  const rowHeight = rowHeightFor(count);
+  const rowHeight = rowHeightFor(count, useDensity()[0] === "compact");
   const rows = useVirtualizer({
     count,
     getScrollElement: () => scroll.current,
     estimateSize: () => rowHeight,
-    scrollPaddingStart: 40, // header height
+    scrollPaddingEnd: 72, // height of the header and the footer
     overscan: 4,
   });
   const visible = rows.getVirtualItems();
@@ -75,17 +84,23 @@ export function RecordTable({
     (index: number, extendRange: boolean) => selectionRef.current.select(index, extendRange),
     [],
   );
-  const [starred, setFavorite] = useFavoriteIDs(entity.name);
+  const [starred, setFavorite] = useBookmarked("favorite", entity.name);
+  const summed = fields.filter(isAdditive);
+  const hasFooter = summed.length > 0;
+  const { totals } = useTotals({ entity: entity.name, filter, fields: summed }, hasFooter);
+  useEffect(() => {
+    if (previewed !== undefined) rows.scrollToIndex(previewed);
+  }, [previewed, rows]);
   const allChecked = everything || (items.size > 0 && selected.size === items.size);
-  const width = (f: Field) => widths[f.name] ?? (f === fields[0] ? 280 : defaultWidthOf(f));
+  const width = (f: Field) => widths[f.name] ?? defaultWidthOf(f, f === fields[0]);
   const bottomSpacerHeight = rows.getTotalSize() - (visible.at(-1)?.end ?? 0);
   return (
     <div className={classes.scroll} ref={scroll} style={{ "--row": `${rowHeight}px` } as CSSProperties}>
       <table
         className={classes.table}
-        style={{ width: fields.reduce((sum, f) => sum + width(f), checkboxWidth), minWidth: "100%" }}
+        style={{ width: fields.reduce((sum, f) => sum + width(f), checkboxWidth) }}
         aria-label={i18n.t("List of {plural}", { plural: pluralOf(entity) })}
-        aria-rowcount={count + 1}
+        aria-rowcount={count + (hasFooter ? 2 : 1)}
       >
         <thead>
           <tr aria-rowindex={1}>
@@ -100,7 +115,13 @@ export function RecordTable({
               />
             </th>
             {fields.map((f) => (
-              <HeaderCell key={f.name} field={f} width={width(f)} {...{ sort, onSort, onWidth, onMove }} />
+              <HeaderCell
+                key={f.name}
+                field={f}
+                label={columnLabel(entity, fields, f)}
+                width={width(f)}
+                {...{ sort, onSort, onWidth, onMove }}
+              />
             ))}
           </tr>
         </thead>
@@ -112,7 +133,8 @@ export function RecordTable({
             return (
               <Row
                 key={item.id}
-                {...{ entity, fields, item, index }}
+                {...{ entity, fields, item, index, onPreview }}
+                previewed={index === previewed}
                 selected={everything || selected.has(item.id)}
                 starred={starred.has(item.id)}
                 locked={selection.locked}
@@ -123,23 +145,14 @@ export function RecordTable({
           })}
           <Spacer height={bottomSpacerHeight} />
         </tbody>
+        {hasFooter && (
+          <tfoot>
+            <TotalsRow fields={fields} totals={totals} rowIndex={count + 2} />
+          </tfoot>
+        )}
       </table>
     </div>
   );
-}
-
-// useFavoriteIDs returns the IDs of favorite records and a function that adds or removes a favorite.
-function useFavoriteIDs(entity: string) {
-  const { data } = useFavorites();
-  const { mutate, isPending, variables } = useSetFavorite();
-  const setFavorite = useCallback(
-    (id: string, isFavorite: boolean) => mutate({ entity, id, favorite: isFavorite }),
-    [entity, mutate],
-  );
-  const starred = new Set(data?.filter((f) => f.entity === entity).map((f) => f.id));
-  if (isPending && variables.favorite) starred.add(variables.id);
-  if (isPending && !variables.favorite) starred.delete(variables.id);
-  return [starred, setFavorite] as const;
 }
 
 // Spacer takes up the height of the rows that are not rendered.

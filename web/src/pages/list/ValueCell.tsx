@@ -3,10 +3,10 @@ import { type KeyboardEvent, Suspense, useRef, useState } from "react";
 import { fetchItem } from "../../api/hooks";
 import { pendingFieldIds } from "../../api/records";
 import type { Field, Item } from "../../api/types";
+import { FieldValue } from "../../ui/FieldValue";
 import { isLockedValue } from "../../ui/issued";
 import { lazy } from "../../ui/lazy";
 import { SyncIndicator } from "../../ui/SyncIndicator";
-import { Cell } from "./Cell";
 import { isEditable, isNumericField } from "./columns";
 import classes from "./list.module.css";
 
@@ -37,7 +37,7 @@ export function ValueCell({ entity, field, item }: Props) {
     setEditing(false);
     cell.current?.focus();
   };
-  const content = <Cell field={field} item={item} />;
+  const content = <FieldValue field={field} item={item} />;
   return (
     <td
       ref={cell}

@@ -3,7 +3,7 @@ import { Select } from "@mantine/core";
 import type { Field } from "../../api/types";
 import type { ListParams } from "./params";
 
-type ViewTypeParams = Pick<ListParams, "board" | "sums">;
+type ViewTypeParams = Pick<ListParams, "board" | "group">;
 
 interface Props {
   fields: Field[];
@@ -13,7 +13,7 @@ interface Props {
 
 const groupable = (field: Field) => ["choice", "bool", "link"].includes(field.kind);
 
-// ViewTypeSelect switches between the table, board, map and totals views.
+// ViewTypeSelect switches between the table, board, map and grouped views.
 export function ViewTypeSelect({ fields, params, onChange }: Props) {
   const choiceFields = fields.filter((f) => f.kind === "choice");
   const addressFields = fields.filter((f) => f.kind === "address");
@@ -22,7 +22,7 @@ export function ViewTypeSelect({ fields, params, onChange }: Props) {
   return (
     <Select
       size="xs"
-      w={190}
+      w={176}
       aria-label={i18n.t("View as")}
       data={[
         { value: "/", label: i18n.t("Table") },
@@ -30,14 +30,14 @@ export function ViewTypeSelect({ fields, params, onChange }: Props) {
         ...addressFields.map((f) => ({ value: `${f.name}/`, label: i18n.t("Map by {field}", { field: f.label }) })),
         ...groupableFields.map((f) => ({
           value: `/${f.name}`,
-          label: i18n.t("Totals by {field}", { field: f.label }),
+          label: i18n.t("Group by {field}", { field: f.label }),
         })),
       ]}
-      value={`${params.board}/${params.sums}`}
+      value={`${params.board}/${params.group}`}
       allowDeselect={false}
       onChange={(to) => {
-        const [board = "", sums = ""] = (to ?? "/").split("/");
-        onChange({ board, sums });
+        const [board = "", group = ""] = (to ?? "/").split("/");
+        onChange({ board, group });
       }}
     />
   );

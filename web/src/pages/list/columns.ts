@@ -1,19 +1,38 @@
 import { useLocalStorage } from "@mantine/hooks";
-import type { Field, Kind } from "../../api/types";
+import type { Entity, Field, Kind } from "../../api/types";
+import { fieldsNamed } from "../../ui/labels";
 
 const widths: Partial<Record<Kind, number>> = {
-  bool: 90,
+  bool: 100,
   integer: 110,
-  decimal: 140,
-  date: 120,
-  instant: 180,
-  choice: 150,
+  decimal: 130,
+  date: 116,
+  instant: 150,
+  choice: 132,
+  phone: 150,
+  link: 190,
+  email: 220,
   address: 260,
 };
 
 export const minColumnWidth = 60; // pixels
 
-export const defaultWidthOf = (field: Field) => widths[field.kind] ?? 200;
+export function defaultWidthOf(field: Field, isFirst: boolean): number {
+  if (isFirst) return field.series ? 190 : 250;
+  if (field.name === "stage") return 160;
+  return field.target === "user" ? 150 : (widths[field.kind] ?? 170);
+}
+
+// titleColumnFields returns the fields that the first column shows. If that is a title field, it also shows those
+// that have no column, so that a contact appears with the full name.
+export function titleColumnFields(entity: Entity, columns: Field[]): Field[] {
+  const [first, ...others] = columns;
+  if (!first || !entity.title.includes(first.name)) return first ? [first] : [];
+  return fieldsNamed(entity, entity.title).filter((f) => !others.some((c) => c.name === f.name));
+}
+
+export const columnLabel = (entity: Entity, columns: Field[], field: Field) =>
+  field === columns[0] && titleColumnFields(entity, columns).length > 1 ? entity.label : field.label;
 
 export const isNumericField = (field: Field) => field.kind === "integer" || field.kind === "decimal";
 

@@ -3,16 +3,16 @@ import { useCallback, useMemo } from "react";
 
 // ListParams is the state of a list in the URL: its filter, sort order and columns.
 export interface ListParams {
-  view: string; // ID of the saved view that the list started from
+  view: string; // ID of the ready-made view that applies, or of the saved view that the list started from
   filter: string; // filter expression
   sort: string; // sort keys, such as "name,-close_date"
   fields: string; // comma-separated columns; "" uses those stored in this browser
   q: string; // quick search text
   board: string; // choice field for a board, or address field for a map; "" for a table
-  sums: string; // field to group totals by; "" lists individual records
+  group: string; // field to group the rows of a table by
 }
 
-const emptyParams: ListParams = { view: "", filter: "", sort: "", fields: "", q: "", board: "", sums: "" };
+const emptyParams: ListParams = { view: "", filter: "", sort: "", fields: "", q: "", board: "", group: "" };
 
 export type UpdateParams = (patch: Partial<ListParams>, replace?: boolean) => void;
 

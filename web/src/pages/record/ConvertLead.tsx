@@ -72,7 +72,6 @@ function ConvertDialog({ lead, onClose }: { lead: Item; onClose: () => void }) {
   return (
     <Modal opened onClose={onClose} title={i18n.t("Convert lead")} closeButtonProps={{ "aria-label": i18n.t("Close") }}>
       <form
-        onKeyDown={(e) => e.stopPropagation()} // keep Enter from reaching the record page, which would save the record
         onSubmit={(e) => {
           e.preventDefault();
           convert.mutate();

@@ -1,17 +1,22 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Text } from "@mantine/core";
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { Alert, Button, Group, Stack, Text } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
-import { callApi, fetchPage } from "../../api/client";
-import { queryClient } from "../../api/hooks";
-import { etagOf, updateRecord } from "../../api/records";
+import { callApi } from "../../api/client";
+import { useCanCreate } from "../../api/currentUser";
+import { queryClient, useEntity } from "../../api/hooks";
+import { createdKey, etagOf, updateRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
-import { CompactRecordTable } from "./CompactRecordTable";
-import { createdKey } from "./editing";
-import css from "./lines.module.css";
+import { FieldValue, hasValue } from "../../ui/FieldValue";
+import { fieldsNamed } from "../../ui/labels";
+import { RecordChip } from "../../ui/RecordChip";
+import { StepBar } from "../../ui/StepBar";
+import { titleOf } from "../../ui/title";
+import { useChildren } from "./document";
 import { PaymentDialog } from "./PaymentDialog";
 import { QuantitiesDialog } from "./QuantitiesDialog";
+import css from "./record.module.css";
 import { type Action, stepsOf } from "./steps";
 
 const actionLabels: Record<Action, () => string> = {
@@ -27,8 +32,6 @@ const actionLabels: Record<Action, () => string> = {
   markShipped: () => i18n.t("Mark as shipped"),
   markDelivered: () => i18n.t("Mark as delivered"),
   print: () => i18n.t("Print"),
-  quote: () => i18n.t("Create quote"),
-  win: () => i18n.t("Mark as won"),
 };
 
 const statusByAction: Partial<Record<Action, string>> = {
@@ -37,28 +40,43 @@ const statusByAction: Partial<Record<Action, string>> = {
   issue: "issued",
   markShipped: "in_transit",
   markDelivered: "delivered",
-  win: "Closed Won",
+};
+
+// The entity that an action creates. The action is hidden from users who may not create it.
+const createdBy: Partial<Record<Action, string>> = {
+  order: "order",
+  ship: "shipment",
+  invoice: "invoice",
+  return: "return_order",
+  pay: "payment",
+  credit: "credit_note",
 };
 
 interface Props {
   document: Entity;
   item: Item;
-  lines: Item[];
+  lineEntity: Entity;
+  canEdit: boolean;
   busy: boolean; // true while the lines are being edited, which disables the actions that change data
 }
 
 // DocumentProgress shows a document's progress and the actions that advance it.
-export function DocumentProgress({ document, item, lines, busy }: Props) {
+export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: Props) {
   const navigate = useNavigate();
   const [dialog, setDialog] = useState<Action>();
-  const stageField = document.fields.find((f) => f.name === "stage");
-  const { steps, actions } = stepsOf(document.name, item, stageField?.options);
+  const { data: lines = [], isSuccess: linesLoaded } = useChildren(lineEntity.name, document.name, item.id);
+  const seesInvoices = useEntity("invoice") !== undefined && document.name === "order";
+  const invoices = useChildren("invoice", "order", item.id, seesInvoices && Boolean(item.invoice_status)).data;
+  const canCreate = useCanCreate();
+  const { steps, actions: possibleActions } = stepsOf(document.name, item, seesInvoices ? (invoices ?? []) : undefined);
+  const actions = possibleActions.filter((action) =>
+    createdBy[action] ? canCreate(createdBy[action]) : canEdit || action === "print",
+  );
   const refresh = () => queryClient.invalidateQueries({ queryKey: ["item", document.name, item.id] });
   const runAction = useMutation({
     mutationFn: async (action: Action) => {
       const status = statusByAction[action];
-      if (status)
-        return updateRecord(document.name, item.id, etagOf(item), { [stageField ? "stage" : "status"]: status });
+      if (status) return updateRecord(document.name, item.id, etagOf(item), { status });
       const created = await callApi("POST", `quote/${item.id}/order`, { body: {} });
       const id = created.records?.[0]?.id;
       if (id) {
@@ -71,58 +89,43 @@ export function DocumentProgress({ document, item, lines, busy }: Props) {
   if (steps.length === 0) return null;
   const handlerFor = (action: Action) =>
     action in statusByAction || action === "order" ? () => runAction.mutate(action) : () => setDialog(action);
-  const currentStepIndex = steps.findIndex((step) => step.state !== "done");
+  const currentStepIndex = steps.findLastIndex((step) => step.state !== "open");
   return (
-    <div className={css.progress}>
-      <ol className={css.steps} aria-label={i18n.t("Progress")}>
-        {steps.map((step, i) => (
-          <li key={step.label} data-state={step.state} aria-current={i === currentStepIndex ? "step" : undefined}>
-            {step.label}
-            {step.state === "partly" && ` (${i18n.t("partial")})`}
-          </li>
-        ))}
-      </ol>
-      <Group gap="xs">
-        {actions.map((action, i) =>
-          action === "quote" ? (
-            <Button
-              key={action}
-              size="compact-sm"
-              variant="default"
-              component={Link}
-              to="/quote/new"
-              search={{ account: item.account, opportunity: { id: item.id, title: item.name } } as never}
-            >
-              {actionLabels.quote()}
-            </Button>
-          ) : action === "print" ? (
-            <Button
-              key={action}
-              size="compact-sm"
-              variant="default"
-              component={Link}
-              to="/$entity/$id/paper"
-              params={{ entity: document.name, id: item.id } as never}
-            >
-              {actionLabels.print()}
-            </Button>
-          ) : (
-            <Button
-              key={action}
-              size="compact-sm"
-              variant={i === 0 ? "filled" : "default"}
-              disabled={busy || (lines.length === 0 && !stageField)}
-              loading={runAction.isPending && runAction.variables === action}
-              onClick={handlerFor(action)}
-            >
-              {actionLabels[action]()}
-            </Button>
-          ),
-        )}
-        {lines.length === 0 && actions.length > 0 && !stageField && (
-          <Text size="sm">{i18n.t("Add at least one line first.")}</Text>
-        )}
-      </Group>
+    <Stack gap="xs">
+      <div className={css.progress}>
+        <StepBar
+          label={i18n.t("Progress")}
+          steps={steps.map((step, i) => ({ ...step, current: i === currentStepIndex }))}
+        />
+        <Group gap="xs">
+          {actions.map((action, i) =>
+            action === "print" ? (
+              <Button
+                key={action}
+                variant="default"
+                component={Link}
+                to="/$entity/$id/paper"
+                params={{ entity: document.name, id: item.id } as never}
+              >
+                {actionLabels.print()}
+              </Button>
+            ) : (
+              <Button
+                key={action}
+                variant={i === 0 && action !== "return" ? "filled" : "default"}
+                disabled={busy || lines.length === 0}
+                loading={runAction.isPending && runAction.variables === action}
+                onClick={handlerFor(action)}
+              >
+                {actionLabels[action]()}
+              </Button>
+            ),
+          )}
+          {linesLoaded && lines.length === 0 && actions.length > 0 && (
+            <Text size="sm">{i18n.t("Add at least one line first.")}</Text>
+          )}
+        </Group>
+      </div>
       {item.approval === "waiting" && (
         <Alert color="orange" role="status" title={i18n.t("Pending approval by head office")}>
           {String(item.shortfall ?? "")}
@@ -138,7 +141,7 @@ export function DocumentProgress({ document, item, lines, busy }: Props) {
           {runAction.error.message}
         </Alert>
       )}
-      <RelatedDocuments document={document.name} item={item} />
+      <RelatedDocuments document={document} item={item} />
       {dialog === "pay" && <PaymentDialog invoice={item} onClose={() => setDialog(undefined)} />}
       {(dialog === "ship" || dialog === "invoice" || dialog === "credit" || dialog === "return") && (
         <QuantitiesDialog
@@ -149,43 +152,52 @@ export function DocumentProgress({ document, item, lines, busy }: Props) {
           onClose={() => setDialog(undefined)}
         />
       )}
-    </div>
+    </Stack>
   );
-}
-
-interface RelatedSpec {
-  entity: string;
-  fields: string[];
-  appliesTo: (item: Item) => boolean;
 }
 
 const amountOf = (value: unknown) => Number((value as { amount?: string } | undefined)?.amount ?? 0);
 
-const relatedByEntity: Record<string, RelatedSpec[]> = {
-  quote: [
-    { entity: "order", fields: ["status", "order_date", "total"], appliesTo: (q) => q.status === "closed_accepted" },
-  ],
-  order: [
-    { entity: "shipment", fields: ["status", "shipped_date"], appliesTo: (o) => Boolean(o.shipment_status) },
-    { entity: "invoice", fields: ["status", "total", "balance"], appliesTo: (o) => Boolean(o.invoice_status) },
-  ],
-  invoice: [
-    { entity: "payment", fields: ["payment_date", "amount", "method"], appliesTo: (i) => amountOf(i.paid) !== 0 },
-    { entity: "credit_note", fields: ["status", "credit_date", "total"], appliesTo: (i) => amountOf(i.credited) !== 0 },
-  ],
+// The entities of the documents that are created from each kind of document, and whether there can be any yet.
+const relatedByEntity: Record<string, Record<string, (item: Item) => boolean>> = {
+  quote: { order: (q) => q.status === "closed_accepted" },
+  order: { shipment: (o) => Boolean(o.shipment_status), invoice: (o) => Boolean(o.invoice_status) },
+  invoice: { payment: (i) => amountOf(i.paid) !== 0, credit_note: (i) => amountOf(i.credited) !== 0 },
 };
 
-// RelatedDocuments lists the documents created from this one.
-function RelatedDocuments({ document, item }: { document: string; item: Item }) {
-  return relatedByEntity[document]
-    ?.filter((f) => f.appliesTo(item))
-    .map((f) => <RelatedList key={f.entity} {...f} document={document} id={item.id} />);
+// RelatedDocuments links to the documents before and after this one.
+function RelatedDocuments({ document, item }: { document: Entity; item: Item }) {
+  const sources = fieldsNamed(document, ["opportunity", "quote", "order"]).filter((f) => hasValue(item, f));
+  return (
+    <ul className={css.documents} aria-label={i18n.t("Related documents")}>
+      {sources.map((f) => (
+        <li key={f.name}>
+          <small>{f.label}</small> <FieldValue field={f} item={item} />
+        </li>
+      ))}
+      {Object.entries(relatedByEntity[document.name] ?? {}).map(
+        ([entity, exists]) =>
+          exists(item) && <Successors key={entity} name={entity} document={document.name} id={item.id} />,
+      )}
+    </ul>
+  );
 }
 
-function RelatedList({ document, id, entity, fields }: RelatedSpec & { document: string; id: string }) {
-  const list = useQuery({
-    queryKey: ["list", entity, "of", document, id],
-    queryFn: ({ signal }) => fetchPage(entity, { filter: `${document} == "${id}"`, limit: 20, expand: "*" }, signal),
+function Successors({ name, document, id }: { name: string; document: string; id: string }) {
+  const entity = useEntity(name);
+  const items = useChildren(name, document, id, entity !== undefined).data;
+  if (!entity) return null;
+  return items?.map((item) => {
+    const [summary] = fieldsNamed(
+      entity,
+      item.status === "issued" ? ["payment_status", "total"] : ["status", "amount"],
+    );
+    return (
+      <li key={item.id}>
+        <small>{entity.label}</small>{" "}
+        <RecordChip entity={name} id={item.id} title={titleOf(entity, item) || entity.label} />{" "}
+        {summary && <FieldValue field={summary} item={item} />}
+      </li>
+    );
   });
-  return <CompactRecordTable entity={entity} items={list.data?.items ?? []} fields={fields} />;
 }

@@ -4,6 +4,8 @@ import { useDebouncedValue } from "@mantine/hooks";
 import type { KeyboardEvent } from "react";
 import { etagOf, pendingFieldIds, type RecordReview } from "../../api/records";
 import type { Field, Item } from "../../api/types";
+import { FieldValue } from "../../ui/FieldValue";
+import { Icon } from "../../ui/Icon";
 import { Input } from "../../ui/Input";
 import { isMultiline, toInputValue, validateInput } from "../../ui/inputValue";
 import { SyncIndicator } from "../../ui/SyncIndicator";
@@ -28,10 +30,10 @@ const hyperlinkKinds = new Set<Field["kind"]>(["email", "phone", "url", "link"])
 
 export function FieldRow({ field, item, editing, reviews, justSaved, pending, first }: Props) {
   const value = item[field.name];
-  const widthClass = isMultiline(field) ? css.wide : undefined;
+  const widthClass = isMultiline(field) || reviews.length > 0 ? css.wide : undefined;
   if (editing.isOpen(field)) {
     return (
-      <div className={widthClass}>
+      <div className={`${css.open} ${widthClass ?? ""}`}>
         <dt hidden>{field.label}</dt>
         <FieldInput
           field={field}
@@ -42,7 +44,8 @@ export function FieldRow({ field, item, editing, reviews, justSaved, pending, fi
       </div>
     );
   }
-  const content = <Value field={field} value={value} links />;
+  const isTag = field.kind === "choice" || field.kind === "choices";
+  const content = isTag ? <FieldValue field={field} item={item} /> : <Value field={field} value={value} links />;
   const editLabel = i18n.t("Edit {field}", { field: field.label });
   return (
     <div className={widthClass}>
@@ -61,11 +64,11 @@ export function FieldRow({ field, item, editing, reviews, justSaved, pending, fi
           <UnstyledButton
             id={editButtonID(field.name)}
             className={css.edit}
-            ml={hyperlinkKinds.has(field.kind) && value ? 4 : undefined}
             aria-label={`${editLabel}${hyperlinkKinds.has(field.kind) ? "" : `: ${textOf(field, value)}`}`}
             onClick={() => editing.begin(field)}
           >
-            {hyperlinkKinds.has(field.kind) || field.kind === "encrypted" || !value ? null : content}
+            {hyperlinkKinds.has(field.kind) || field.kind === "encrypted" || (value ?? "") === "" ? null : content}
+            <Icon name="edit" size={12} />
           </UnstyledButton>
         )}
         {reviews.map((review) => (

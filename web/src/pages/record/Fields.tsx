@@ -1,8 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Button, Paper, Title } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useDebouncedValue, useDisclosure } from "@mantine/hooks";
 import { pendingFieldIds, type RecordReview } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
+import { fieldsNamed } from "../../ui/labels";
+import { Panel } from "../../ui/Panel";
 import { type Editing, isEditable } from "./editing";
 import { FieldRow } from "./FieldRow";
 import css from "./record.module.css";
@@ -13,11 +15,6 @@ interface Props {
   editing: Editing;
   reviews: RecordReview[];
 }
-
-export const fieldsOf = (entity: Entity, names: string[]): Field[] =>
-  names
-    .map((name) => entity.fields.find((f) => f.name === name))
-    .filter((f) => f !== undefined && !f.retired) as Field[];
 
 // Fields renders the field sections of a record page. Empty fields are hidden until the user expands them.
 export function Fields({ entity, item, editing, reviews }: Props) {
@@ -30,21 +27,19 @@ export function Fields({ entity, item, editing, reviews }: Props) {
   );
   const sections = (entity.effective_layout.page ?? []).map((s) => ({
     ...s,
-    fields: fieldsOf(entity, s.fields ?? []),
+    fields: fieldsNamed(entity, s.fields),
   }));
   const firstEditableField = sections.flatMap((s) => s.fields).find(isEditable);
   const isVisible = (f: Field) =>
     showEmpty || editing.isOpen(f) || reviews.some((review) => review.field === f.name) || (item[f.name] ?? "") !== "";
   const hiddenCount = sections.flatMap((s) => s.fields).filter((f) => !isVisible(f)).length;
   return (
-    <>
+    <Panel title={i18n.t("Details")}>
       {sections.map(
         (section) =>
           section.fields.some(isVisible) && (
-            <Paper key={section.label} component="section" withBorder p="md" aria-label={section.label}>
-              <Title order={2} size="h5" mb="xs">
-                {section.label}
-              </Title>
+            <div key={section.label} className={css.section}>
+              <h3>{section.label}</h3>
               <dl className={css.fields}>
                 {section.fields.filter(isVisible).map((field) => (
                   <FieldRow
@@ -59,16 +54,23 @@ export function Fields({ entity, item, editing, reviews }: Props) {
                   />
                 ))}
               </dl>
-            </Paper>
+            </div>
           ),
       )}
       {(hiddenCount > 0 || showEmpty) && (
-        <Button variant="subtle" size="compact-sm" onClick={emptyFields.toggle} aria-expanded={showEmpty}>
+        <Button
+          variant="subtle"
+          size="compact-sm"
+          mt="xs"
+          ms={-8}
+          onClick={emptyFields.toggle}
+          aria-expanded={showEmpty}
+        >
           {showEmpty
             ? i18n.t("Hide empty fields")
             : i18n.t("{n, plural, one {Show # empty field} other {Show # empty fields}}", { n: hiddenCount })}
         </Button>
       )}
-    </>
+    </Panel>
   );
 }

@@ -78,7 +78,9 @@ export function Files({ entity, id }: { entity: string; id: string }) {
     <Paper
       component="section"
       withBorder
-      p="md"
+      radius="lg"
+      px="md"
+      py="sm"
       aria-label={i18n.t("Files")}
       className={isDragOver ? css.over : undefined}
     >

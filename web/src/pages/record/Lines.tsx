@@ -12,55 +12,43 @@ import {
   Title,
   VisuallyHidden,
 } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
-import { type KeyboardEvent, useState } from "react";
+import { type KeyboardEvent, useEffect, useState } from "react";
 import { flushSync } from "react-dom";
-import { fetchPage } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { mutate } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { useDraft } from "../../ui/draft";
 import { isLocked } from "../../ui/issued";
 import { Value } from "../../ui/Value";
-import { DocumentProgress } from "./DocumentProgress";
+import { useChildren } from "./document";
 import css from "./lines.module.css";
 import { addLine, columnsOf, focusCell, Sheet } from "./Sheet";
 import { LineAlerts, Totals } from "./Totals";
 import { type LinesState, useLines } from "./useLines";
 
+interface Props {
+  document: Entity;
+  item: Item;
+  lineEntity: Entity;
+  canEdit: boolean;
+  onEditing: (editing: boolean) => void;
+}
+
 // Lines shows and edits the lines of a saved document.
-export function Lines({ document, item, lineEntity }: { document: Entity; item: Item; lineEntity: Entity }) {
-  const linesQuery = useQuery({
-    queryKey: ["list", lineEntity.name, "of", document.name, item.id],
-    queryFn: ({ signal }) =>
-      fetchPage(
-        lineEntity.name,
-        { filter: `${document.name} == "${item.id}"`, limit: 1000, expand: "product" },
-        signal,
-      ),
-  });
-  if (linesQuery.error && !linesQuery.data) return <Alert color="red">{linesQuery.error.message}</Alert>;
-  if (!linesQuery.data) return <Skeleton height={160} aria-label={i18n.t("Loading")} />;
-  const items = [...linesQuery.data.items].sort((a, b) => Number(a.line_number ?? 1e9) - Number(b.line_number ?? 1e9));
-  return <LoadedLines document={document} item={item} lineEntity={lineEntity} items={items} />;
+export function Lines(props: Props) {
+  const { data, error } = useChildren(props.lineEntity.name, props.document.name, props.item.id);
+  if (error && !data) return <Alert color="red">{error.message}</Alert>;
+  if (!data) return <Skeleton height={160} aria-label={i18n.t("Loading")} />;
+  return <LoadedLines {...props} items={data} />;
 }
 
 const currencyOf = (value: unknown) => (value as Money | undefined)?.currency;
 
-function LoadedLines({
-  document,
-  item,
-  lineEntity,
-  items,
-}: {
-  document: Entity;
-  item: Item;
-  lineEntity: Entity;
-  items: Item[];
-}) {
+function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: Props & { items: Item[] }) {
   const draft = useDraft(`${document.name}/${item.id}/lines`);
   const hasDraft = Object.keys(draft.typed).length > 0;
   const [open, setOpen] = useState(hasDraft);
+  useEffect(() => onEditing(open), [open, onEditing]);
   const [saving, setSaving] = useState(false);
   const currency =
     String(item.currency ?? "") ||
@@ -102,14 +90,22 @@ function LoadedLines({
   };
 
   return (
-    <Paper component="section" withBorder p="md" aria-label={lineEntity.plural} onKeyDown={onKeyDown}>
-      <DocumentProgress document={document} item={item} lines={items} busy={open} />
+    <Paper
+      component="section"
+      withBorder
+      radius="lg"
+      px="md"
+      py="sm"
+      fz="sm"
+      aria-label={lineEntity.plural}
+      onKeyDown={onKeyDown}
+    >
       <Group justify="space-between" mb="xs">
         <Title order={2} size="h5">
           {lineEntity.plural}
         </Title>
-        {!open && !isLocked(document.name, item) && (
-          <Button size="compact-sm" variant="light" onClick={startEditing}>
+        {!open && canEdit && !isLocked(document.name, item) && (
+          <Button size="compact-sm" variant="subtle" onClick={startEditing}>
             {i18n.t("Edit lines")}
           </Button>
         )}
@@ -201,7 +197,7 @@ export function LinesEditor({ document, id, lineEntity, currency, editor }: Line
 
 function LinesTable({ lineEntity, items }: { lineEntity: Entity; items: Item[] }) {
   const fields = columnsOf(lineEntity).filter(
-    (f) => f.name === "quantity" || items.some((i) => Number(i[f.name] ?? 1) !== 0),
+    (f) => f.name === "quantity" || items.some((i) => Number(i[f.name] ?? 0) !== 0),
   );
   const amount = lineEntity.fields.find((f) => f.name === "amount");
   if (items.length === 0) return <Text size="sm">{i18n.t("No lines yet.")}</Text>;
@@ -214,7 +210,7 @@ function LinesTable({ lineEntity, items }: { lineEntity: Entity; items: Item[] }
             const product = item.product as { id: string; title?: string } | undefined;
             return (
               <Table.Tr key={item.id}>
-                <Table.Td className={css.product}>{String(item.description ?? product?.title ?? "–")}</Table.Td>
+                <Table.Td className={css.name}>{String(item.description ?? product?.title ?? "–")}</Table.Td>
                 {fields.map((f) => (
                   <Table.Td key={f.name} data-label={f.label} className={css.amount}>
                     <Value field={f} value={item[f.name]} />

@@ -1,20 +1,22 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Paper, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { useNavigate, useRouterState, useSearch } from "@tanstack/react-router";
-import { type KeyboardEvent, useEffect, useRef, useState } from "react";
+import { type KeyboardEvent, useEffect, useEffectEvent, useState } from "react";
 import { get } from "../../api/client";
-import { queryClient, useEntity, useSchema } from "../../api/hooks";
-import { mutate, newID, type Op } from "../../api/records";
-import type { Entity, Field, Item } from "../../api/types";
+import { fetchItem, queryClient, useEntity, useSchema } from "../../api/hooks";
+import { createdKey, mutate, newID, type Op } from "../../api/records";
+import type { Entity, Field, Item, Money, RecordRef } from "../../api/types";
 import { useDraft } from "../../ui/draft";
+import { FormContext } from "../../ui/form/context";
+import { type FieldErrors, validateFields } from "../../ui/form/errors";
+import { newLabel } from "../../ui/form/NewButton";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
-import { lineEntityOf } from "./document";
-import { createdKey } from "./editing";
-import { type FieldErrors, validateFields } from "./errors";
-import { fieldsOf } from "./Fields";
+import { fieldsNamed } from "../../ui/labels";
+import css from "../../ui/parts.module.css";
+import { childrenQuery, lineEntityOf } from "./document";
 import { LinesEditor } from "./Lines";
-import css from "./record.module.css";
+import { cellValue, numericFields } from "./rows";
 import { LineAlerts, Totals } from "./Totals";
 import { useLines } from "./useLines";
 
@@ -44,22 +46,21 @@ export function NewDocument() {
 function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: Entity }) {
   const prefill = useSearch({ strict: false }) as Record<string, unknown>;
   const navigate = useNavigate();
-  const draft = useDraft(`${entity.name}/new`);
-  const linesDraft = useDraft(`${entity.name}/new/lines`);
+  const source = (prefill.opportunity as RecordRef | undefined)?.id; // each opportunity has its own draft
+  const draftKey = [entity.name, "new", source].filter(Boolean).join("/");
+  const draft = useDraft(draftKey);
+  const linesDraft = useDraft(`${draftKey}/lines`);
   const [newRecordID] = useState(newID);
   const id = draft.etag || newRecordID; // a new record has no ETag, so its draft stores the record's ID there
   const [errors, setErrors] = useState<FieldErrors>({});
   const [saving, setSaving] = useState(false);
-  useEffect(() => {
-    document.title = `${i18n.t("New: {what}", { what: entity.label })} · Tradepost`;
-  }, [entity]);
 
   const requiredCustomFieldNames = entity.fields
     .filter((f) => f.required && f.id > 1000 && !f.read_only && !f.retired)
     .map((f) => f.name);
-  const fields = fieldsOf(entity, [...formFieldNames, ...requiredCustomFieldNames]);
-  const addressFields = fieldsOf(entity, addressFieldNames);
-  const hiddenFields = fieldsOf(entity, ["price_book", "opportunity"]);
+  const fields = fieldsNamed(entity, [...formFieldNames, ...requiredCustomFieldNames]);
+  const addressFields = fieldsNamed(entity, addressFieldNames);
+  const hiddenFields = fieldsNamed(entity, ["price_book", "opportunity"]);
   const allFields = [...fields, ...addressFields, ...hiddenFields];
   const today = toDateTimeLocal(new Date()).slice(0, 10);
   const initialValue = (f: Field) => prefill[f.name] ?? (f.required && f.kind === "date" ? today : undefined);
@@ -95,21 +96,44 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     const accountID = field.name === "account" && (value as { id: string } | null)?.id;
     if (accountID) copyFromAccount(accountID);
   };
-  const copyFromAccountRef = useRef(copyFromAccount);
-  copyFromAccountRef.current = copyFromAccount;
-  const [initialAccount] = useState(() =>
-    draft.etag ? undefined : (prefill.account as { id: string } | undefined)?.id,
-  );
+  // copyFromOpportunity copies the lines of an opportunity. One without lines becomes a single line.
+  const copyFromOpportunity = async (opportunityID: string) => {
+    const [deal, lines] = await Promise.all([
+      fetchItem("opportunity", opportunityID),
+      queryClient.fetchQuery(childrenQuery("opportunity_line", "opportunity", opportunityID)).catch(() => []),
+    ]);
+    const amount = deal.amount as Money | undefined;
+    const sources =
+      lines.length > 0 || !amount
+        ? lines
+        : [{ ...deal, product: undefined, description: deal.name, unit_price: amount }];
+    const copied = fieldsNamed(lineEntity, ["product", "description", ...numericFields]);
+    const cells = (item: Item) =>
+      copied.filter((f) => item[f.name] !== undefined).map((f) => [f.name, cellValue({ key: "", item, typed: {} }, f)]);
+    editor.sheet.add(sources.map((item) => Object.fromEntries(cells(item))));
+    if (amount?.currency) for (const f of fieldsNamed(entity, ["currency"])) draft.type(f, amount.currency, newID());
+  };
+  // A form that was opened from an account or an opportunity starts with its values, unless there is a draft.
+  const [copying, setCopying] = useState(() => !draft.etag && Boolean(prefill.account ?? prefill.opportunity));
+  const copyPrefill = useEffectEvent(async () => {
+    const [accountID, opportunityID] = [prefill.account, prefill.opportunity].map(
+      (ref) => (ref as RecordRef | undefined)?.id,
+    );
+    if (accountID) await copyFromAccount(accountID);
+    if (opportunityID && editor.sheet.rows.length === 0)
+      await copyFromOpportunity(opportunityID).catch(editor.showError);
+    setCopying(false);
+  });
   useEffect(() => {
-    if (initialAccount) copyFromAccountRef.current(initialAccount); // the form was opened from an account's page
-  }, [initialAccount]);
+    if (copying) copyPrefill();
+  }, [copying]);
 
   const save = async () => {
     const invalid = validateFields(allFields, typed);
     setErrors(invalid);
     const firstInvalid = fields.find((f) => invalid[f.name]);
     if (firstInvalid) document.getElementsByName(firstInvalid.name)[0]?.focus();
-    if (firstInvalid || saving || !editor.validate()) return;
+    if (firstInvalid || saving || copying || !editor.validate()) return;
     setSaving(true);
     try {
       const written = await mutate(`${entity.name}.create`, [createOp, ...editor.ops]);
@@ -140,11 +164,13 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
 
   return (
     <Stack gap="md" onKeyDown={onKeyDown}>
-      <Title order={1}>{i18n.t("New: {what}", { what: entity.label })}</Title>
-      <Paper component="section" withBorder p="md" aria-label={entity.label}>
-        <div className={css.form}>{fields.map((f, i) => renderInput(f, i === 0))}</div>
+      <Title order={1}>{newLabel(entity)}</Title>
+      <Paper component="section" withBorder radius="lg" p="md" aria-label={entity.label}>
+        <FormContext value={{ entity: entity.name, account: typed.account as RecordRef | null }}>
+          <div className={css.form}>{fields.map((f, i) => renderInput(f, i === 0))}</div>
+        </FormContext>
       </Paper>
-      <Paper component="section" withBorder p="md" aria-label={lineEntity.plural}>
+      <Paper component="section" withBorder radius="lg" p="md" aria-label={lineEntity.plural}>
         <Title order={2} size="h5" mb="xs">
           {lineEntity.plural}
         </Title>
@@ -158,7 +184,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
         <Totals document={entity} item={editor.documentPreview} />
         <LineAlerts editor={editor} />
         <Group gap="sm" mt="sm">
-          <Button onClick={save} loading={saving}>
+          <Button onClick={save} loading={saving || copying}>
             {i18n.t("Save")}
           </Button>
           <Button
@@ -177,7 +203,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
           )}
         </Group>
       </Paper>
-      <Paper component="section" withBorder p="md" aria-label={i18n.t("Addresses")}>
+      <Paper component="section" withBorder radius="lg" p="md" aria-label={i18n.t("Addresses")}>
         <div className={css.form}>{addressFields.map((f) => renderInput(f))}</div>
       </Paper>
     </Stack>

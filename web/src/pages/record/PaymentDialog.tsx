@@ -4,15 +4,15 @@ import { type FormEvent, useState } from "react";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createOrUpdate, newID } from "../../api/records";
 import type { Item } from "../../api/types";
+import { type FieldErrors, serverErrors, validateFields } from "../../ui/form/errors";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
-import { type FieldErrors, serverErrors, validateFields } from "./errors";
-import { fieldsOf } from "./Fields";
+import { fieldsNamed } from "../../ui/labels";
 
 // PaymentDialog records a payment for an invoice. The amount defaults to the balance due.
 export function PaymentDialog({ invoice, onClose }: { invoice: Item; onClose: () => void }) {
   const paymentEntity = useEntity("payment");
-  const fields = paymentEntity ? fieldsOf(paymentEntity, ["amount", "payment_date", "method", "reference"]) : [];
+  const fields = paymentEntity ? fieldsNamed(paymentEntity, ["amount", "payment_date", "method", "reference"]) : [];
   const defaults: Record<string, unknown> = {
     amount: invoice.balance,
     payment_date: toDateTimeLocal(new Date()).slice(0, 10),

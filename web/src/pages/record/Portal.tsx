@@ -61,9 +61,11 @@ export function PortalMessages({ id }: { id: string }) {
   const timeFormat = new Intl.DateTimeFormat(i18n.locale, { dateStyle: "medium", timeStyle: "short" });
   if (!bodyField) return null;
   return (
-    <Paper withBorder p="md" onKeyDown={(e) => e.stopPropagation()}>
+    <Paper withBorder radius="lg" p="md" onKeyDown={(e) => e.stopPropagation()}>
       <Stack gap="sm">
-        <Title order={2}>{i18n.t("Customer messages")}</Title>
+        <Title order={2} size="h5">
+          {i18n.t("Customer messages")}
+        </Title>
         {messages.data?.items.map((m) => (
           <div key={m.id}>
             <Text size="sm" fw={600}>

@@ -4,12 +4,11 @@ import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
 import { callApi } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
-import { mutate, newID, type Op } from "../../api/records";
+import { createdKey, mutate, newID, type Op } from "../../api/records";
 import type { Item } from "../../api/types";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, parseNumber, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
-import { createdKey } from "./editing";
-import { fieldsOf } from "./Fields";
+import { fieldsNamed } from "../../ui/labels";
 import type { Action } from "./steps";
 
 // QuantityAction is an action that can apply to part of each line's quantity.
@@ -78,7 +77,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
   const [saving, setSaving] = useState(false);
   const [errorMessage, setErrorMessage] = useState("");
   if (!targetEntity) return null;
-  const fields = fieldsOf(targetEntity, spec.promptFields);
+  const fields = fieldsNamed(targetEntity, spec.promptFields);
 
   const save = async (event: FormEvent) => {
     event.preventDefault();

@@ -1,90 +1,153 @@
 import { i18n } from "@lingui/core";
-import { Badge, Button, Group, Menu, Text, Title } from "@mantine/core";
+import { ActionIcon, Anchor, Button, Group, Menu, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Suspense, useState } from "react";
-import { useFavorites, useSetFavorite } from "../../api/favorites";
+import { Link } from "@tanstack/react-router";
+import { type ReactNode, Suspense, useState } from "react";
+import { useBookmarked } from "../../api/bookmarks";
+import { useCanCreate } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
+import { Avatar } from "../../ui/Avatar";
+import { FieldValue, hasValue } from "../../ui/FieldValue";
+import { Icon } from "../../ui/Icon";
+import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
+import { statusField } from "../../ui/Rows";
 import { Star } from "../../ui/Star";
-import { ConvertLead } from "./ConvertLead";
+import css from "./record.module.css";
 
+const ConvertLead = lazy(() => import("./ConvertLead").then((m) => ({ default: m.ConvertLead })));
 const MergeDialog = lazy(() => import("./MergeDialog").then((m) => ({ default: m.MergeDialog })));
 const ShareDialog = lazy(() => import("./ShareDialog").then((m) => ({ default: m.ShareDialog })));
+const PortalInvite = lazy(() => import("./Portal").then((m) => ({ default: m.PortalInvite })));
 
-// RecordHeader shows a record's title and the actions that apply to the whole record.
-export function RecordHeader({
-  entity,
-  item,
-  title,
-  locked,
-  onEdit,
-}: {
+interface Props {
   entity: Entity;
   item: Item;
   title: string;
   locked: boolean; // part of an issued document
-  onEdit: () => void;
-}) {
+  onEdit?: () => void; // undefined if the user may not edit the record
+  status: ReactNode; // when and whether the record was saved
+  actions?: ReactNode; // the main actions
+  figures?: ReactNode; // more key figures
+  children?: ReactNode; // the record's progress
+}
+
+// RecordHeader shows a record's title, its key figures and the actions that apply to the whole record.
+export function RecordHeader({ entity, item, title, locked, onEdit, status, actions, figures, children }: Props) {
   const [dialog, setDialog] = useState<"share" | "merge">();
   const deleteRecord = useMutation({
     mutationFn: () => removeRecord(entity.name, item.id, etagOf(item)),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name, item.id] }),
   });
-  const favorites = useFavorites();
-  const setFavorite = useSetFavorite();
-  const starred = setFavorite.isPending
-    ? setFavorite.variables.favorite
-    : (favorites.data?.some((f) => f.entity === entity.name && f.id === item.id) ?? false);
+  const [favorites, setFavorite] = useBookmarked("favorite", entity.name);
+  const [follows, setFollow] = useBookmarked("follow", entity.name);
+  const canFollow = useCanCreate()("follow");
+  const following = follows.has(item.id);
   const fulfilled = entity.name === "order" && Boolean(item.shipment_status || item.invoice_status);
+  const state = statusField(entity);
   const close = () => setDialog(undefined);
   return (
-    <Group justify="space-between" align="start">
-      <div>
-        <Group gap={4}>
-          <Badge variant="light" tt="none">
-            {entity.label}
-          </Badge>
-          <Star
-            title={title}
-            starred={starred}
-            onToggle={() => setFavorite.mutate({ entity: entity.name, id: item.id, favorite: !starred })}
-          />
+    <div className={css.header}>
+      <div className={css.headline}>
+        <Avatar entity={entity.name} title={title} size={40} />
+        <div className={css.name}>
+          <Group gap={2}>
+            <Anchor component={Link} to={`/${entity.name}`} size="xs" c="dimmed" lh="1.5rem">
+              {entity.plural}
+            </Anchor>
+            <Star
+              title={title}
+              starred={favorites.has(item.id)}
+              onToggle={() => setFavorite(item.id, !favorites.has(item.id))}
+            />
+          </Group>
+          <Group gap="0 0.5rem">
+            <Title order={1}>{title}</Title>
+            {state && <FieldValue field={state} item={item} />}
+          </Group>
+        </div>
+        <Group gap="xs" maw="100%">
+          <Suspense>
+            {actions}
+            {entity.name === "lead" && item.status !== "converted" && onEdit && <ConvertLead lead={item} />}
+            {entity.name === "contact" && onEdit && <PortalInvite id={item.id} />}
+          </Suspense>
+          {entity.name === "case" && (
+            <Button component={Link} to="/desk" search={{ case: item.id } as never}>
+              {i18n.t("Open in help desk")}
+            </Button>
+          )}
+          {canFollow && (
+            <Button
+              variant={following ? "light" : "default"}
+              leftSection={<Icon name={following ? "check" : "bell"} size={14} />}
+              onClick={() => setFollow(item.id, !following)}
+            >
+              {following ? i18n.t("Following") : i18n.t("Follow")}
+            </Button>
+          )}
+          {onEdit && (
+            <Button variant="default" onClick={onEdit}>
+              {i18n.t("Edit")}
+            </Button>
+          )}
+          <Menu position="bottom-end" shadow="md">
+            <Menu.Target>
+              <ActionIcon
+                variant="default"
+                size="input-sm"
+                className={css.more}
+                aria-label={i18n.t("More actions")}
+                loading={deleteRecord.isPending}
+              >
+                <Icon name="more" />
+              </ActionIcon>
+            </Menu.Target>
+            <Menu.Dropdown>
+              <Menu.Item onClick={() => setDialog("share")}>{i18n.t("Share…")}</Menu.Item>
+              {!locked && onEdit && <Menu.Item onClick={() => setDialog("merge")}>{i18n.t("Merge…")}</Menu.Item>}
+              {!locked && !fulfilled && onEdit && (
+                <Menu.Item color="red" onClick={() => deleteRecord.mutate()}>
+                  {i18n.t("Delete")}
+                </Menu.Item>
+              )}
+            </Menu.Dropdown>
+          </Menu>
         </Group>
-        <Title order={1} style={{ overflowWrap: "anywhere" }}>
-          {title}
-        </Title>
       </div>
-      <Group gap="xs">
-        {entity.name === "lead" && item.status !== "converted" && <ConvertLead lead={item} />}
-        <Button variant="default" onClick={onEdit}>
-          {i18n.t("Edit")}
-        </Button>
-        <Menu position="bottom-end">
-          <Menu.Target>
-            <Button variant="default">{i18n.t("More…")}</Button>
-          </Menu.Target>
-          <Menu.Dropdown>
-            <Menu.Item onClick={() => setDialog("share")}>{i18n.t("Share…")}</Menu.Item>
-            {!locked && <Menu.Item onClick={() => setDialog("merge")}>{i18n.t("Merge…")}</Menu.Item>}
-          </Menu.Dropdown>
-        </Menu>
-        {!locked && !fulfilled && (
-          <Button variant="subtle" color="red" loading={deleteRecord.isPending} onClick={() => deleteRecord.mutate()}>
-            {i18n.t("Delete")}
-          </Button>
-        )}
-      </Group>
       {deleteRecord.error && (
         <Text c="red" role="alert">
           {deleteRecord.error.message}
         </Text>
       )}
+      <div className={css.summary}>
+        <ul className={css.figures} aria-label={i18n.t("Key figures")}>
+          {fieldsNamed(entity, entity.effective_layout.header)
+            .filter((f) => hasValue(item, f))
+            .map((f) => (
+              <Figure key={f.name} label={f.label} strong={f.money}>
+                <FieldValue field={f} item={item} />
+              </Figure>
+            ))}
+          {figures}
+        </ul>
+        {status}
+      </div>
+      {children}
       <Suspense>
         {dialog === "share" && <ShareDialog entity={entity} id={item.id} title={title} onClose={close} />}
         {dialog === "merge" && <MergeDialog entity={entity} item={item} title={title} onClose={close} />}
       </Suspense>
-    </Group>
+    </div>
   );
 }
+
+// Figure is one key figure in the header.
+export const Figure = ({ label, strong, children }: { label: string; strong?: boolean; children: ReactNode }) => (
+  <li data-strong={strong || undefined}>
+    <small>{label}</small>
+    <div>{children}</div>
+  </li>
+);

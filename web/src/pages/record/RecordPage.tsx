@@ -1,39 +1,37 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Grid, Skeleton, Stack, Tabs, Text, Title } from "@mantine/core";
+import { Alert, Button, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useParams } from "@tanstack/react-router";
-import { type KeyboardEvent, Suspense, useEffect } from "react";
+import { type KeyboardEvent, Suspense, useEffect, useState } from "react";
 import { Problem } from "../../api/client";
 import { useSession } from "../../api/currentUser";
 import { queryClient, useEntity, useItem, useSchema } from "../../api/hooks";
 import { restoreDeletedRecord } from "../../api/records";
 import { useSidebar } from "../../api/sidebar";
-import type { Entity, Item } from "../../api/types";
+import type { Entity, Item, RecordRef } from "../../api/types";
 import { recordVisit } from "../../shell/recent";
 import { Deferred } from "../../ui/Deferred";
 import { useDraft } from "../../ui/draft";
+import { FormContext } from "../../ui/form/context";
 import { billingDocumentOf, isLocked, withLockedFields } from "../../ui/issued";
+import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { titleOf } from "../../ui/title";
-import { CustomerOverview } from "./CustomerOverview";
+import { CustomerFigures } from "./CustomerOverview";
 import { lineEntityOf } from "./document";
 import { useEditing } from "./editing";
-import { Fields, fieldsOf } from "./Fields";
-import { Files } from "./Files";
-import { PortalInvite, PortalMessages } from "./Portal";
+import { Fields } from "./Fields";
+import { isCustomer, RecordBody } from "./RecordBody";
 import { RecordHeader } from "./RecordHeader";
-import { RecordTimeline, timelineEntities } from "./RecordTimeline";
-import { Related } from "./Related";
 import css from "./record.module.css";
 import { SaveBar } from "./SaveBar";
 import { SaveStatus } from "./SaveStatus";
 
 // Loaded lazily, because many record pages never show them.
-const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
-const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
+const DocumentProgress = lazy(() => import("./DocumentProgress").then((m) => ({ default: m.DocumentProgress })));
+const DealActions = lazy(() => import("./StageBar").then((m) => ({ default: m.DealActions })));
+const StageBar = lazy(() => import("./StageBar").then((m) => ({ default: m.StageBar })));
 const ReviewCard = lazy(() => import("../reviews/ReviewCard").then((m) => ({ default: m.ReviewCard })));
-
-const entitiesShownInOverview = new Set(["contact", "opportunity", "order", "invoice", "case", "feedback", "activity"]);
 
 export function RecordPage() {
   const { entity: name = "", id = "" } = useParams({ strict: false });
@@ -65,10 +63,14 @@ function useLockedDocument(entity: string, item: Item): Item | undefined {
 
 function RecordView({ entity: definition, item }: { entity: Entity; item: Item }) {
   const lockedDocument = useLockedDocument(definition.name, item);
-  const entity = lockedDocument ? withLockedFields(definition, lockedDocument) : definition;
+  const { reviews, error, can_edit: canEdit } = useSidebar(definition.name, item.id);
+  const editable = lockedDocument ? withLockedFields(definition, lockedDocument) : definition;
+  const editing = useEditing(editable, item);
+  const { typed } = editing.draft; // stays on screen when the permission to edit is revoked
+  const entity = canEdit
+    ? editable
+    : { ...editable, fields: editable.fields.map((f) => (f.name in typed ? f : { ...f, read_only: true })) };
   const locked = lockedDocument !== undefined;
-  const editing = useEditing(entity, item);
-  const { reviews, error } = useSidebar(entity.name, item.id);
   const title = titleOf(entity, item) || entity.label;
   useEffect(() => {
     document.title = `${title} · Tradepost`;
@@ -79,6 +81,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
   }, [actor, entity.name, item.id, title]);
   const isEditing = editing.all || Object.keys(editing.draft.typed).length > 0;
   const onKeyDown = (event: KeyboardEvent) => {
+    if ((event.target as Element).closest("form, [role=dialog]")) return; // they handle Enter themselves
     const inPlainInput =
       event.target instanceof HTMLInputElement && event.target.getAttribute("aria-haspopup") === null;
     if (
@@ -90,22 +93,41 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
       editing.save();
     }
   };
-  const fieldSections = <Fields entity={entity} item={item} editing={editing} reviews={reviews} />;
+  const [editingLines, setEditingLines] = useState(false);
   const lineEntity = lineEntityOf(useSchema().data?.entities ?? [], entity.name);
-  const customerEntity = (entity.name === "account" || entity.name === "contact") && entity.name;
-  const excludedEntities = customerEntity ? entitiesShownInOverview : new Set([lineEntity?.name ?? ""]);
-  const customerOverview = customerEntity && <CustomerOverview entity={customerEntity} id={item.id} title={title} />;
+  const [stageField] = entity.name === "opportunity" ? fieldsNamed(entity, ["stage"]) : [];
+  const stageProps = stageField && { entity, field: stageField, deal: item, onChange: editing.apply };
+  const account =
+    entity.name === "account"
+      ? { id: item.id, title }
+      : ((editing.draft.typed.account ?? item.account) as RecordRef | undefined);
   return (
-    <Stack gap="md" onKeyDown={onKeyDown}>
-      <RecordHeader entity={entity} item={item} title={title} locked={locked} onEdit={() => editing.begin()} />
-      <SaveStatus item={item} locked={locked} editing={editing} reviews={reviews} />
+    <Stack gap="sm" onKeyDown={onKeyDown}>
+      <RecordHeader
+        {...{ entity, item, title, locked }}
+        onEdit={canEdit ? () => editing.begin() : undefined}
+        status={<SaveStatus item={item} locked={locked} editing={editing} reviews={reviews} />}
+        actions={stageProps && <DealActions {...stageProps} />}
+        figures={isCustomer(entity.name) && <CustomerFigures entity={entity.name} id={item.id} title={title} />}
+      >
+        <Suspense fallback={<Skeleton height={32} />}>
+          {stageProps && <StageBar {...stageProps} />}
+          {lineEntity && !stageField && (
+            <DocumentProgress
+              document={entity}
+              item={item}
+              lineEntity={lineEntity}
+              busy={editingLines}
+              canEdit={canEdit}
+            />
+          )}
+        </Suspense>
+      </RecordHeader>
       {error && (
         <Alert color="red" title={i18n.t("Could not load files and conflicts")}>
           {error.message}
         </Alert>
       )}
-      {entity.name === "contact" && <PortalInvite id={item.id} />}
-      {entity.name === "case" && <PortalMessages id={item.id} />}
       {reviews
         .filter((review) => !review.field)
         .map((review) => (
@@ -119,40 +141,18 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
             )}
           </Alert>
         ))}
-      {lineEntity && (
-        <Suspense fallback={<Skeleton height={160} />}>
-          <Lines document={entity} item={item} lineEntity={lineEntity} />
-        </Suspense>
-      )}
       <Deferred>
-        <Grid>
-          <Grid.Col span={{ base: 12, lg: 7 }}>
-            <Stack gap="md">
-              {customerOverview || fieldSections}
-              {timelineEntities.has(entity.name) && <RecordTimeline entity={entity.name} id={item.id} />}
-              <Files entity={entity.name} id={item.id} />
-            </Stack>
-          </Grid.Col>
-          <Grid.Col span={{ base: 12, lg: 5 }}>
-            <Stack gap="md">
-              {customerOverview && fieldSections}
-              <Tabs defaultValue="related" keepMounted={false}>
-                <Tabs.List mb="sm">
-                  <Tabs.Tab value="related">{i18n.t("Related")}</Tabs.Tab>
-                  <Tabs.Tab value="history">{i18n.t("History")}</Tabs.Tab>
-                </Tabs.List>
-                <Tabs.Panel value="related">
-                  <Related entity={entity} id={item.id} title={title} exclude={excludedEntities} />
-                </Tabs.Panel>
-                <Tabs.Panel value="history">
-                  <Suspense>
-                    <History entity={entity} id={item.id} />
-                  </Suspense>
-                </Tabs.Panel>
-              </Tabs>
-            </Stack>
-          </Grid.Col>
-        </Grid>
+        <RecordBody
+          {...{ entity, item, title, lineEntity, canEdit }}
+          editingAll={editing.all}
+          editingLines={editingLines}
+          onEditingLines={setEditingLines}
+          details={
+            <FormContext value={{ entity: entity.name, account }}>
+              <Fields entity={entity} item={item} editing={editing} reviews={reviews} />
+            </FormContext>
+          }
+        />
       </Deferred>
       {isEditing && (
         <SaveBar
@@ -168,7 +168,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
 }
 
 function DeletedRecordNotice({ entity, id }: { entity: Entity; id: string }) {
-  const unsavedFields = fieldsOf(entity, Object.keys(useDraft(`${entity.name}/${id}`).typed));
+  const unsavedFields = fieldsNamed(entity, Object.keys(useDraft(`${entity.name}/${id}`).typed));
   const restoreRecord = useMutation({
     mutationFn: () => restoreDeletedRecord(entity.name, id),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name, id] }),

@@ -1,14 +1,15 @@
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { fetchPage } from "../../api/client";
+import { RowsSkeleton } from "../../ui/Panel";
 import type { TimelineEvent } from "./events";
 import { EventList } from "./Timeline";
 
-// timelineEntities are the entities other than accounts and contacts that have a timeline. An activity
-// refers to each through a link field named after the entity.
-export const timelineEntities = new Set(["lead", "opportunity", "case", "order"]);
+// timelineEntities are the entities that have a timeline. An activity refers to each through a link field named
+// after the entity.
+export const timelineEntities = new Set(["account", "contact", "lead", "opportunity", "case", "order"]);
 
-// RecordTimeline is the timeline of a lead, opportunity, case or order.
+// RecordTimeline shows the activities of a record, and the stage changes of an opportunity.
 export function RecordTimeline({ entity, id }: { entity: string; id: string }) {
   const [limit, setLimit] = useState(10);
   const filter = `${entity} == "${id}"`;
@@ -34,7 +35,7 @@ export function RecordTimeline({ entity, id }: { entity: string; id: string }) {
     placeholderData: (old) => old,
     meta: { dependsOn: ["activity", "stage_change"] },
   });
-  if (!timeline.data) return null;
+  if (!timeline.data) return timeline.error ? null : <RowsSkeleton />;
   return (
     <EventList
       parentEntity={entity}

@@ -1,11 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Accordion, Alert, Anchor, Group, Loader, Text } from "@mantine/core";
+import { Accordion, Alert, Group, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { fetchPage } from "../../api/client";
 import { useSchema } from "../../api/hooks";
-import type { Entity, Field } from "../../api/types";
-import { CompactRecordTable } from "./CompactRecordTable";
+import type { Section } from "../../api/overview";
+import type { Entity, Field, Item, RecordRef } from "../../api/types";
+import { NewButton } from "../../ui/form/NewButton";
+import { Panel, RowsSkeleton } from "../../ui/Panel";
+import { RecordRow, Rows } from "../../ui/Rows";
+import css from "./record.module.css";
 import { ViewAllLink } from "./ViewAllLink";
 
 interface Relation {
@@ -14,6 +17,12 @@ interface Relation {
 }
 
 const shownSeparately = new Set(["file", "file_part"]); // shown in their own section of the page
+
+// The related lists that are expanded when a record opens.
+const openByDefault: Record<string, string[]> = {
+  opportunity: ["contact_role.opportunity", "quote.opportunity"],
+  product: ["price.product"],
+};
 
 // relationsOf returns the link fields that refer to the named entity. The fields of its child entities
 // come first.
@@ -43,23 +52,32 @@ export function Related({
   const relations = relationsOf(useSchema().data?.entities ?? [], entity.name).filter(
     (r) => !exclude.has(r.entity.name),
   );
-  if (relations.length === 0) return <Text size="sm">{i18n.t("No related records.")}</Text>;
+  if (relations.length === 0) return null;
   return (
-    <Accordion multiple order={3} chevronPosition="left" variant="filled">
-      {relations.map(({ entity: relatedEntity, field }) => {
-        const hasMultipleLinks = relations.filter((r) => r.entity === relatedEntity).length > 1;
-        return (
-          <Accordion.Item key={`${relatedEntity.name}.${field.name}`} value={`${relatedEntity.name}.${field.name}`}>
-            <Accordion.Control>
-              {hasMultipleLinks ? `${relatedEntity.plural} (${field.label})` : relatedEntity.plural}
-            </Accordion.Control>
-            <Accordion.Panel>
-              <RelatedList entity={relatedEntity} field={field} id={id} title={title} />
-            </Accordion.Panel>
-          </Accordion.Item>
-        );
-      })}
-    </Accordion>
+    <Panel title={i18n.t("Related")}>
+      <Accordion
+        multiple
+        order={3}
+        keepMounted={false}
+        defaultValue={openByDefault[entity.name]}
+        variant="unstyled"
+        classNames={{ control: css.relation, label: css.relationLabel, content: css.relationList }}
+      >
+        {relations.map(({ entity: relatedEntity, field }) => {
+          const hasMultipleLinks = relations.filter((r) => r.entity === relatedEntity).length > 1;
+          return (
+            <Accordion.Item key={`${relatedEntity.name}.${field.name}`} value={`${relatedEntity.name}.${field.name}`}>
+              <Accordion.Control>
+                {hasMultipleLinks ? `${relatedEntity.plural} (${field.label})` : relatedEntity.plural}
+              </Accordion.Control>
+              <Accordion.Panel>
+                <RelatedList entity={relatedEntity} field={field} id={id} title={title} />
+              </Accordion.Panel>
+            </Accordion.Item>
+          );
+        })}
+      </Accordion>
+    </Panel>
   );
 }
 
@@ -70,14 +88,15 @@ function RelatedList({ entity, field, id, title }: Relation & { id: string; titl
       fetchPage(entity.name, { filter: `${field.name} == "${id}"`, limit: 20, expand: "*" }, signal),
   });
   if (list.error) return <Alert color="red">{list.error.message}</Alert>;
-  if (!list.data) return <Loader size="sm" aria-label={i18n.t("Loading")} />;
-  const fields = (entity.effective_layout.list ?? [])
-    .filter((name) => name !== field.name && name !== "owner")
-    .slice(0, 4);
+  if (!list.data) return <RowsSkeleton rows={1} />;
   return (
     <>
-      <CompactRecordTable entity={entity.name} items={list.data.items} fields={fields} />
-      <Group justify="space-between" mt="xs">
+      <Rows>
+        {list.data.items.map((item) => (
+          <RecordRow key={item.id} item={item} omit={field.name} />
+        ))}
+      </Rows>
+      <Group justify="space-between">
         <Text size="sm" c="dimmed">
           {list.data.items.length === 0 && i18n.t("None")}
           {list.data.next && (
@@ -86,17 +105,44 @@ function RelatedList({ entity, field, id, title }: Relation & { id: string; titl
             </ViewAllLink>
           )}
         </Text>
-        <Anchor
-          component={Link}
-          size="sm"
-          to="/$entity/new"
-          params={{ entity: entity.name } as never}
-          search={{ [field.name]: { id, title } } as never}
-          aria-label={i18n.t("New: {what}", { what: entity.label })}
-        >
-          {i18n.t("New")}
-        </Anchor>
+        <NewButton entity={entity.name} prefill={{ [field.name]: { id, title } }} size="compact-sm" variant="subtle" />
       </Group>
     </>
+  );
+}
+
+interface PanelProps {
+  label: string;
+  entity: string;
+  linkField: string; // the field of the entity that refers to parent
+  parent: RecordRef;
+  section: Section;
+  noteOf: (item: Item) => string | undefined;
+}
+
+const rowsPerPanel = 4;
+
+// RelatedPanel shows the first records of a related list that has already been loaded.
+export function RelatedPanel({ label, entity, linkField, parent, section, noteOf }: PanelProps) {
+  const count = section.items.length + section.more;
+  return (
+    <Panel
+      title={label}
+      note={count.toLocaleString(i18n.locale)}
+      actions={
+        <NewButton entity={entity} prefill={{ [linkField]: parent }} size="compact-sm" variant="subtle" me={-8} />
+      }
+    >
+      <Rows>
+        {section.items.slice(0, rowsPerPanel).map((item) => (
+          <RecordRow key={item.id} item={item} omit={linkField} note={noteOf(item)} />
+        ))}
+      </Rows>
+      {count > rowsPerPanel && (
+        <ViewAllLink entity={entity} linkField={linkField} id={parent.id}>
+          {i18n.t("View all")}
+        </ViewAllLink>
+      )}
+    </Panel>
   );
 }

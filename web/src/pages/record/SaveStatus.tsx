@@ -4,6 +4,7 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { useStatus } from "../../api/hooks";
 import { pendingFieldIds, type RecordReview, useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
+import { formatRelativeTime } from "../../ui/relativeTime";
 import type { Editing } from "./editing";
 
 interface Props {
@@ -25,7 +26,7 @@ export function SaveStatus({ item, locked, editing, reviews }: Props) {
     lastSave && reviews.find((reviewItem) => reviewItem.node === lastSave.node && reviewItem.seq === lastSave.seq);
   return (
     <Group gap="xs" mih={28}>
-      <Text size="sm" role="status" fw={lastSave ? 600 : undefined} c={lastSave ? undefined : "dimmed"}>
+      <Text size="xs" role="status" fw={lastSave ? 600 : undefined} c={lastSave ? undefined : "dimmed"}>
         {statusText(item, editing, review, offlineOrSlow, userName)}
       </Text>
       {fieldReviews[0] && (
@@ -71,6 +72,6 @@ function statusText(
   if (editing.lastSave) return i18n.t("Saved and synced");
   return i18n.t("Last modified by {who}, {when}", {
     who: userName(item.updated_by),
-    when: new Date(item.updated_at ?? "").toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" }),
+    when: item.updated_at ? formatRelativeTime(item.updated_at) : "",
   });
 }

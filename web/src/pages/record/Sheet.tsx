@@ -6,6 +6,7 @@ import { fetchPage, get } from "../../api/client";
 import { previewMutation } from "../../api/preview";
 import { etagOf, type Op } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
+import { Icon, type IconName } from "../../ui/Icon";
 import { type InputValue, isEmpty, toInputValue } from "../../ui/inputValue";
 import { Value } from "../../ui/Value";
 import css from "./lines.module.css";
@@ -172,10 +173,23 @@ const textOfRow = (row: Row): string => {
   return String(row.typed.description ?? row.item?.description ?? product?.title ?? "");
 };
 
-const SheetRow = memo(function SheetRow({ n, row, fields, previewResult, errors, sheet, handlersRef }: RowProps) {
+const SheetRow = memo(function SheetRow({
+  n,
+  row,
+  fields,
+  previewResult,
+  currency,
+  errors,
+  sheet,
+  handlersRef,
+}: RowProps) {
   const cell = (name: string) => `${row.key}/${name}`;
   const label = (name: string) => i18n.t("{name}, line {n}", { name, n });
   const cellErrors = errors ?? {};
+  const product = row.typed.product === undefined ? row.item?.product : row.typed.product;
+  const priced = previewResult ?? row.item; // undefined until the server has looked for a price
+  const lacksPrice =
+    product && priced && !priced.unit_price && fields.some((f) => f.name === "unit_price" && !cellValue(row, f));
   return (
     <Table.Tr>
       <Table.Td
@@ -194,6 +208,13 @@ const SheetRow = memo(function SheetRow({ n, row, fields, previewResult, errors,
           }}
           onChoose={(product) => handlersRef.current.applyProduct(row, product)}
         />
+        {Boolean(lacksPrice) && (
+          <Text size="xs" c="var(--app-warning)" role="status">
+            {currency
+              ? i18n.t("This product has no price in {currency}. Enter a unit price.", { currency })
+              : i18n.t("This product has no price. Enter a unit price.")}
+          </Text>
+        )}
       </Table.Td>
       {fields.map((f) => {
         const typed = cellValue(row, f);
@@ -220,15 +241,13 @@ const SheetRow = memo(function SheetRow({ n, row, fields, previewResult, errors,
       </Table.Td>
       <Table.Td className={css.tools}>
         <Group gap={2} wrap="nowrap" justify="end">
-          <RowButton label={i18n.t("Move line {n} up", { n })} onClick={() => sheet.current.move(row, -1)}>
-            ↑
-          </RowButton>
-          <RowButton label={i18n.t("Move line {n} down", { n })} onClick={() => sheet.current.move(row, 1)}>
-            ↓
-          </RowButton>
-          <RowButton label={i18n.t("Remove line {n}", { n })} onClick={() => sheet.current.remove(row)}>
-            ×
-          </RowButton>
+          <RowButton label={i18n.t("Move line {n} up", { n })} onClick={() => sheet.current.move(row, -1)} icon="up" />
+          <RowButton
+            label={i18n.t("Move line {n} down", { n })}
+            onClick={() => sheet.current.move(row, 1)}
+            icon="down"
+          />
+          <RowButton label={i18n.t("Remove line {n}", { n })} onClick={() => sheet.current.remove(row)} icon="close" />
         </Group>
       </Table.Td>
     </Table.Tr>
@@ -245,18 +264,17 @@ function areRowPropsEqual(a: RowProps, b: RowProps): boolean {
       p.row.typed,
       p.row.item && etagOf(p.row.item),
       p.previewResult,
+      p.currency,
       p.errors,
       i18n.locale,
     ]);
   return fingerprint(a) === fingerprint(b);
 }
 
-function RowButton({ label, onClick, children }: { label: string; onClick: () => void; children: string }) {
+function RowButton({ label, icon, onClick }: { label: string; icon: IconName; onClick: () => void }) {
   return (
     <ActionIcon variant="subtle" color="gray" size="sm" tabIndex={-1} aria-label={label} onClick={onClick}>
-      <Text span aria-hidden="true">
-        {children}
-      </Text>
+      <Icon name={icon} size={14} />
     </ActionIcon>
   );
 }

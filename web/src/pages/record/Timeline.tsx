@@ -1,37 +1,24 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Checkbox, Chip, Group, Paper, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Button, Checkbox, Chip, Group } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
+import { useCanCreate } from "../../api/currentUser";
 import { queryClient, useEntity } from "../../api/hooks";
-import type { Overview } from "../../api/overview";
-import { etagOf, updateRecord } from "../../api/records";
+import { etagOf, updateRecord, useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
+import { IconTile } from "../../ui/Avatar";
+import { RelativeDate } from "../../ui/FieldValue";
+import { ActivityComposer } from "../../ui/form/ActivityComposer";
+import { activityIconOf, iconOf } from "../../ui/Icon";
+import { choiceLabel } from "../../ui/labels";
+import { EmptyState } from "../../ui/Panel";
+import { RecordLink } from "../../ui/RecordLink";
+import { isOverdue } from "../../ui/status";
 import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
-import { ActivityComposer } from "./ActivityComposer";
-import { channelOf, eventsOf, type TimelineEvent } from "./events";
+import { channelOf, type TimelineEvent } from "./events";
 import css from "./record.module.css";
-
-interface Props {
-  parentEntity: string;
-  id: string;
-  overview: Overview;
-  onMore?: () => void;
-}
-
-// CustomerTimeline is the timeline of an account or contact.
-export function CustomerTimeline({ parentEntity, id, overview, onMore }: Props) {
-  return (
-    <EventList
-      parentEntity={parentEntity}
-      id={id}
-      events={eventsOf(overview)}
-      more={overview.activities.more > 0}
-      onMore={onMore}
-    />
-  );
-}
 
 interface EventListProps {
   parentEntity: string;
@@ -45,18 +32,25 @@ interface EventListProps {
 // the events by channel (see channelOf).
 export function EventList({ parentEntity, id, events, more, onMore }: EventListProps) {
   const activityEntity = useEntity("activity");
+  const canLog = useCanCreate()("activity");
   const [channel, setChannel] = useState("");
   const channels = [...new Set(events.map(channelOf))];
   const visibleEvents = events.filter((event) => channel === "" || channelOf(event) === channel);
   return (
-    <Paper component="section" withBorder p="md" aria-label={i18n.t("Timeline")}>
-      <Title order={2} size="h5" mb="xs">
-        {i18n.t("Timeline")}
-      </Title>
-      {activityEntity && <ActivityComposer activity={activityEntity} parentEntity={parentEntity} id={id} />}
-      {channels.length > 1 && (
+    <section aria-label={i18n.t("Timeline")}>
+      {activityEntity && canLog && (
+        <ActivityComposer activity={activityEntity} draftKey={`activity/of/${id}`} links={{ [parentEntity]: id }} />
+      )}
+      {events.length === 0 && (
+        <EmptyState
+          icon="note"
+          title={i18n.t("No activity yet")}
+          hint={i18n.t("Notes, calls, tasks, and meetings that you log appear here.")}
+        />
+      )}
+      {channels.length > 1 && events.length > 4 && (
         <Chip.Group value={channel} onChange={(value) => setChannel(String(value))}>
-          <Group gap={6} mt="md" role="radiogroup" aria-label={i18n.t("Filter by type")}>
+          <Group gap={4} mt="sm" className={css.filters} role="radiogroup" aria-label={i18n.t("Filter by type")}>
             <Chip size="xs" value="">
               {i18n.t("All")}
             </Chip>
@@ -68,11 +62,11 @@ export function EventList({ parentEntity, id, events, more, onMore }: EventListP
           </Group>
         </Chip.Group>
       )}
-      <Stack gap="xs" mt="md" component="ol" p={0} m={0}>
+      <ol className={css.timeline}>
         {visibleEvents.slice(0, onMore ? 10 : undefined).map((event) => (
           <EventRow key={event.item.id} event={event} />
         ))}
-      </Stack>
+      </ol>
       {onMore && (more || visibleEvents.length > 10) && (
         <Button variant="subtle" size="compact-sm" mt="xs" onClick={onMore}>
           {i18n.t("Show more")}
@@ -89,7 +83,7 @@ export function EventList({ parentEntity, id, events, more, onMore }: EventListP
           {i18n.t("View all activities")}
         </Anchor>
       )}
-    </Paper>
+    </section>
   );
 }
 
@@ -102,58 +96,57 @@ function ChannelLabel({ name }: { name: string }) {
 
 function EventRow({ event: { entity: name, item, at } }: { event: TimelineEvent }) {
   const entity = useEntity(name);
+  const stageField = useEntity("opportunity")?.fields.find((f) => f.name === "stage") ?? {};
+  const userName = useUserName();
   if (!entity) return null;
   const fieldText = (field: string) => {
     const f = entity.fields.find((f) => f.name === field);
-    return f ? textOf(f, item[field]) : "";
+    const isBareID = f?.kind === "link" && typeof item[field] === "string";
+    return f && !isBareID ? textOf(f, item[field]) : "";
   };
-  const occurredAt = at.length === 10 ? new Date(`${at}T00:00:00`) : new Date(at);
-  const typeLabel = name === "activity" ? fieldText("kind") : entity.label;
-  const isTask = name === "activity" && item.kind === "task";
-  const details = [
-    fieldText("direction"),
-    fieldText("contact"),
-    fieldText("result"),
-    name === "activity" ? fieldText("owner") : fieldText("status"),
-  ];
-  const stageChange =
-    name === "stage_change" && [fieldText("from_stage"), fieldText("to_stage")].filter(Boolean).join(" → ");
+  const isActivity = name === "activity";
+  const isTask = isActivity && item.kind === "task";
+  const typeLabel = isActivity ? fieldText("kind") : entity.label;
+  const author = name === "stage_change" ? userName(item.created_by) : isActivity && fieldText("owner");
+  const details = [typeLabel, ...["direction", "result", "contact", "status", "total"].map(fieldText), author];
+  const stages = [item.from_stage, item.to_stage].filter(Boolean).map((s) => choiceLabel(stageField, String(s)));
   return (
-    <Stack component="li" gap={0} className={css.event}>
-      <Group gap="xs">
-        <Badge variant="light" tt="none" color={isTask && !item.done ? "orange" : undefined}>
-          {typeLabel}
-        </Badge>
-        <Text size="sm" c="dimmed">
-          {occurredAt.toLocaleString(
-            i18n.locale,
-            at.length === 10 ? { dateStyle: "medium" } : { dateStyle: "medium", timeStyle: "short" },
+    <li className={css.entry}>
+      <IconTile
+        name={isActivity ? activityIconOf(item.kind) : iconOf(name)}
+        color={colorsByChannel[channelOf({ entity: name, item, at })]}
+      />
+      <div>
+        <div className={css.entryHead}>
+          {name === "stage_change" ? (
+            <b>{stages.join(" → ")}</b>
+          ) : (
+            <RecordLink entity={name} id={item.id}>
+              {titleOf(entity, item) || typeLabel}
+            </RecordLink>
           )}
-        </Text>
-        {isTask && <DoneCheckbox item={item} due={fieldText("due_date")} />}
-      </Group>
-      {stageChange ? (
-        <Text size="sm">{stageChange}</Text>
-      ) : (
-        <Anchor
-          component={Link}
-          to="/$entity/$id"
-          params={{ entity: name, id: item.id } as never}
-          size="sm"
-          c="var(--mantine-color-text)"
-        >
-          {titleOf(entity, item) || typeLabel}
-        </Anchor>
-      )}
-      <Text size="sm" c="dimmed">
-        {details.filter(Boolean).join(" · ")}
-      </Text>
-    </Stack>
+          <RelativeDate value={at} />
+        </div>
+        {isActivity && Boolean(item.body) && <p>{String(item.body)}</p>}
+        <small>{details.filter(Boolean).join(" · ")}</small>
+        {isTask && <DoneCheckbox item={item} />}
+      </div>
+    </li>
   );
 }
 
+const colorsByChannel: Record<string, string> = {
+  call: "green",
+  email: "blue",
+  meeting: "violet",
+  task: "orange",
+  note: "yellow",
+  case: "red",
+  order: "cyan",
+};
+
 // DoneCheckbox completes or reopens a task.
-function DoneCheckbox({ item, due }: { item: Item; due: string }) {
+function DoneCheckbox({ item }: { item: Item }) {
   const toggle = useMutation({
     mutationFn: (done: boolean) => updateRecord("activity", item.id, etagOf(item), { done }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["item"] }),
@@ -165,7 +158,15 @@ function DoneCheckbox({ item, due }: { item: Item; due: string }) {
       my={6}
       checked={done}
       onChange={(event) => toggle.mutate(event.currentTarget.checked)}
-      label={done || !due ? i18n.t("Done") : i18n.t("Due {date}", { date: due })}
+      label={
+        done || !item.due_date ? (
+          i18n.t("Done")
+        ) : (
+          <>
+            {i18n.t("Due:")} <RelativeDate value={String(item.due_date)} overdue={isOverdue(item, "due_date")} />
+          </>
+        )
+      }
       error={toggle.error?.message}
     />
   );

@@ -16,6 +16,8 @@ export const ViewAllLink = ({
   <Anchor
     component={Link}
     size="sm"
+    lh="1.5rem"
+    display="inline-block"
     to="/$entity"
     params={{ entity } as never}
     search={{ filter: `${linkField} == "${id}"` } as never}

@@ -1,11 +1,11 @@
 import { i18n } from "@lingui/core";
 import { useRef, useState } from "react";
 import { queryClient } from "../../api/hooks";
-import { etagOf, undoOrThrow, updateRecord, type WriteResult } from "../../api/records";
+import { createdKey, etagOf, type Fields, undoOrThrow, updateRecord, type WriteResult } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
 import { type Draft, type DraftState, useDraft } from "../../ui/draft";
+import { type FieldErrors, serverErrors, validateFields } from "../../ui/form/errors";
 import { type InputValue, toApiValue, toInputValue } from "../../ui/inputValue";
-import { type FieldErrors, serverErrors, validateFields } from "./errors";
 
 // Editing is the edit state of a record page, for one inline field or for all fields.
 export interface Editing {
@@ -15,6 +15,7 @@ export interface Editing {
   begin: (field?: Field) => void; // starts editing the field, or all fields if none is given
   end: (field?: Field) => void; // stops editing the field, or all fields, and discards the unsaved input
   save: () => Promise<void>;
+  apply: (fields: Fields) => Promise<void>; // saves API values at once, as an edit that can be undone; rejects on failure
   saving: boolean;
   errors: FieldErrors;
   clearError: (field: Field) => void;
@@ -24,9 +25,6 @@ export interface Editing {
   undo: () => Promise<void>;
   undoError: string; // why the last edit could not be undone
 }
-
-// createdKey is the query key under which a create response is cached for the new record's page.
-export const createdKey = (id: string) => ["written", id];
 
 export const editButtonID = (field: string) => `edit-${field}`;
 
@@ -87,6 +85,15 @@ export function useEditing(entity: Entity, item: Item): Editing {
     close();
   };
 
+  const apply = async (fields: Fields) => {
+    const written = await updateRecord(entity.name, item.id, etagOf(item), fields);
+    if (written.record)
+      queryClient.setQueryData(["item", entity.name, item.id], withLinkTitles(entity, written.record, item, {}));
+    setLastSave(written);
+    setSavedFields(Object.keys(fields));
+    setUndoError("");
+  };
+
   const undo = async () => {
     if (!lastSave) return;
     setUndoError("");
@@ -122,6 +129,7 @@ export function useEditing(entity: Entity, item: Item): Editing {
       close();
     },
     save,
+    apply,
     saving,
     errors,
     clearError: (field) => setErrors(({ [field.name]: _, ...others }) => others),

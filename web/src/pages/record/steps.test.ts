@@ -22,3 +22,15 @@ test.each(["invoice", "credit_note"])("a void %s has no step left", (entity) => 
     actions: ["print"],
   });
 });
+
+test.each([
+  ["all", [], "open"],
+  ["all", ["open"], "open"],
+  ["all", ["settled", "open"], "partly"],
+  ["partly", ["settled"], "partly"],
+  ["all", ["settled", "settled"], "done"],
+])("an order that is invoiced %s, with invoices %j, has the payment state %s", (invoice_status, payments, want) => {
+  const invoices = payments.map((payment_status) => ({ status: "issued", payment_status }));
+  const { steps } = stepsOf("order", { status: "confirmed", invoice_status } as never, invoices as never);
+  expect(steps.at(-1)).toEqual({ label: "Paid", state: want });
+});

@@ -1,11 +1,6 @@
 import { i18n } from "@lingui/core";
-import type { Item, Option } from "../../api/types";
-
-// Step is one stage in the progress of a document.
-export interface Step {
-  label: string;
-  state: "done" | "partly" | "open";
-}
+import type { Item } from "../../api/types";
+import type { Step } from "../../ui/StepBar";
 
 export type Action =
   | "send"
@@ -19,14 +14,22 @@ export type Action =
   | "credit"
   | "markDelivered"
   | "markShipped"
-  | "print"
-  | "quote"
-  | "win";
+  | "print";
 
 const stateOf = (status: unknown): Step["state"] => (status === "partly" ? "partly" : status ? "done" : "open");
 
-// stepsOf returns a document's steps and its available actions, the most likely action first.
-export function stepsOf(entity: string, item: Item, stages: Option[] = []): { steps: Step[]; actions: Action[] } {
+// paymentState returns how much of an order is paid. It is paid in full only once it is invoiced in full.
+function paymentState(invoices: Item[], invoiced: Step["state"]): Step["state"] {
+  const issued = invoices.filter((i) => i.status !== "void");
+  if (!issued.some((i) => i.status === "issued" && i.payment_status !== "open")) return "open";
+  return invoiced === "done" && issued.every((i) => i.status === "issued" && i.payment_status === "settled")
+    ? "done"
+    : "partly";
+}
+
+// stepsOf returns a document's steps and its available actions, the most likely action first. invoices are
+// those of an order, or undefined if the user cannot see invoices.
+export function stepsOf(entity: string, item: Item, invoices?: Item[]): { steps: Step[]; actions: Action[] } {
   const status = String(item.status ?? "");
   const step = (label: string, state: boolean | Step["state"]): Step => ({
     label,
@@ -35,19 +38,6 @@ export function stepsOf(entity: string, item: Item, stages: Option[] = []): { st
   const draftStep = step(i18n.t("Draft"), true);
   if (status === "void") return { steps: [draftStep, step(i18n.t("Voided"), true)], actions: ["print"] };
   switch (entity) {
-    case "opportunity": {
-      const pipeline = stages.filter((s) => s.value !== "Closed Lost");
-      const stageIndex = pipeline.findIndex((s) => s.value === item.stage);
-      return {
-        steps:
-          stageIndex < 0
-            ? []
-            : pipeline.map((s, i) =>
-                step(s.label ?? s.value, i < stageIndex || (s.value === "Closed Won" && i === stageIndex)),
-              ),
-        actions: stageIndex < 0 || item.stage === "Closed Won" ? [] : ["win", "quote"],
-      };
-    }
     case "quote": {
       const closed = status.startsWith("closed");
       return {
@@ -71,13 +61,14 @@ export function stepsOf(entity: string, item: Item, stages: Option[] = []): { st
       if (shippedState !== "open") actions.push("return");
       return {
         steps: [
-          draftStep,
+          item.quote ? step(i18n.t("Quoted"), true) : draftStep,
           step(i18n.t("Confirmed"), !unconfirmed),
           step(
             i18n.t("Shipped"),
             shippedState === "open" && ["shipped", "delivered", "invoiced"].includes(status) ? "done" : shippedState,
           ),
           step(i18n.t("Invoiced"), invoicedState),
+          ...(invoices ? [step(i18n.t("Paid"), paymentState(invoices, invoicedState))] : []),
         ],
         actions,
       };

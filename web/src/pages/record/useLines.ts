@@ -5,7 +5,7 @@ import { useMutationPreview } from "../../api/preview";
 import type { Op } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
 import type { DraftState } from "../../ui/draft";
-import { serverErrors } from "./errors";
+import { serverErrors } from "../../ui/form/errors";
 import { invalidFields, opsOf, type Row, type Sheet, sheetOf } from "./rows";
 import { columnsOf } from "./Sheet";
 

@@ -13,6 +13,7 @@ import {
   useSaveReport,
 } from "../../api/reports";
 import type { Schema } from "../../api/types";
+import { Icon } from "../../ui/Icon";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { displayName } from "../../ui/report/names";
 
@@ -60,7 +61,7 @@ export function SaveMenu({ schema, saved, draft, changed }: Props) {
       {saved.id && (
         <Menu shadow="md" position="bottom-end">
           <Menu.Target>
-            <Button size="xs" variant="default" rightSection={<span aria-hidden>▾</span>}>
+            <Button size="xs" variant="default" rightSection={<Icon name="expand" size={14} />}>
               {i18n.t("More")}
             </Button>
           </Menu.Target>

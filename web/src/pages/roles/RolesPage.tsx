@@ -5,8 +5,8 @@ import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import { useUsers } from "../../api/users";
-import { Icon } from "../../shell/Icon";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { Icon } from "../../ui/Icon";
 import { AccessChecker } from "./AccessChecker";
 import { roleDescription } from "./labels";
 

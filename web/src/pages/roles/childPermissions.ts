@@ -2,7 +2,16 @@ import { actions, type Permission } from "../../api/permissions";
 import type { Entity } from "../../api/types";
 
 // Entities that hold per-user data, created by the user or by the app.
-const perUserEntities = ["saved_view", "share", "favorite", "mass_update", "mass_update_part", "break_glass"];
+const perUserEntities = [
+  "saved_view",
+  "share",
+  "favorite",
+  "follow",
+  "notification_state",
+  "mass_update",
+  "mass_update_part",
+  "break_glass",
+];
 
 export const isForPerUserEntity = (permission: Permission) => perUserEntities.includes(permission.entity);
 

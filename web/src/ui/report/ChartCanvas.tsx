@@ -50,7 +50,13 @@ export default function ChartCanvas({ kind, chart, height, onOpen }: Props) {
       instance.dispose();
     };
   }, []);
-  const renderKey = JSON.stringify([kind, scheme, chart.labels, chart.series.map((s) => [s.name, s.values])]);
+  const renderKey = JSON.stringify([
+    kind,
+    scheme,
+    chart.currency,
+    chart.labels,
+    chart.series.map((s) => [s.name, s.values]),
+  ]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the key changes whenever the chart needs redrawing
   useEffect(() => chartRef.current?.setOption(chartOptions(kind, chart, scheme), true), [renderKey]);
   return <div ref={container} style={{ height }} aria-hidden="true" />;
@@ -77,13 +83,13 @@ function chartOptions(kind: ChartKind, chart: Chart, scheme: "light" | "dark") {
     data: chart.labels,
     inverse: !chart.timeSeries,
     axisTick: { show: false },
-    axisLabel: { ...text, ...(chart.timeSeries ? {} : { width: 120, overflow: "truncate" }) },
+    axisLabel: { ...text, ...(chart.timeSeries ? {} : { width: 140, overflow: "truncate" }) },
   };
   const values = {
     type: "value",
     splitNumber: 4,
-    axisLabel: { ...text, formatter: formatCompact },
-    splitLine: { lineStyle: { color: scheme === "dark" ? "#424242" : "#dee2e6" } },
+    axisLabel: { ...text, formatter: (n: number) => formatCompact(n, chart.currency) },
+    splitLine: { lineStyle: { color: scheme === "dark" ? "#36383d" : "#e3e6ea" } },
   };
   if (kind === "funnel")
     return { ...common, ...funnelOptions(chart, categoryAxis, text, scheme === "dark" ? "#1a1a1a" : "#ffffff") };
@@ -99,7 +105,6 @@ function chartOptions(kind: ChartKind, chart: Chart, scheme: "light" | "dark") {
       data: s.values,
       barMaxWidth: 28,
       symbolSize: 7,
-      connectNulls: true,
       lineStyle: { width: 2.5 },
       itemStyle: kind === "line" ? {} : { borderRadius: chart.timeSeries ? [3, 3, 0, 0] : [0, 3, 3, 0] },
     })),
@@ -129,7 +134,7 @@ function funnelOptions(chart: Chart, categoryAxis: object, text: object, insideC
     return {
       ...text,
       show: true,
-      formatter: formatCompact(value),
+      formatter: formatCompact(value, chart.currency),
       position: inside ? "inside" : "right",
       ...(inside ? { color: insideColor } : {}),
     };

@@ -5,6 +5,7 @@ import { Suspense, useMemo } from "react";
 import { useSchema } from "../../api/hooks";
 import type { ChartType, ReportParams, ReportResult } from "../../api/reports";
 import { lazy } from "../lazy";
+import { EmptyState } from "../Panel";
 import { BigNumber } from "./BigNumber";
 import { chartOf } from "./chart";
 import { Pivot } from "./Pivot";
@@ -22,19 +23,22 @@ interface Props {
   result: ReportResult;
   name: string;
   height?: number; // chart height in pixels
+  statedCurrency?: string; // the page already says that amounts are converted to it
 }
 
 // ReportView shows a report's result. It falls back to a table if the chart type does not fit.
-export function ReportView({ query, chartType, result, name, height = 260 }: Props) {
+export function ReportView({ query, chartType, result, name, height = 260, statedCurrency }: Props) {
   const schema = useSchema().data;
   const shape = useMemo(() => schema && shapeOf(schema, query, result), [schema, query, result]);
   if (!shape) return null;
   return (
     <>
       {shape.rows.length === 0 && shape.groups.length > 0 ? (
-        <Text size="sm" c="dimmed">
-          {i18n.t("No data yet.")}
-        </Text>
+        <EmptyState
+          icon="chart"
+          title={i18n.t("No data yet.")}
+          hint={i18n.t("No records match the filter and period of this report.")}
+        />
       ) : (
         <ReportBody
           shape={shape}
@@ -44,7 +48,7 @@ export function ReportView({ query, chartType, result, name, height = 260 }: Pro
           height={height}
         />
       )}
-      <ExclusionNotes result={result} />
+      <ExclusionNotes result={result} statedCurrency={statedCurrency} />
     </>
   );
 }
@@ -54,8 +58,8 @@ export function effectiveChartType(chartType: ChartType, shape: Pick<Shape, "gro
   const groups = shape.groups.length;
   if (chartType === "number") return groups === 0 ? chartType : "table";
   if (chartType === "pivot") return groups === 2 ? chartType : "table";
-  const maxGroups = chartType === "funnel" || chartType === "map" ? 1 : 2;
-  return groups === 0 || groups > maxGroups ? "table" : chartType;
+  if (groups === 0 || groups > 2) return "table";
+  return groups === 2 && (chartType === "funnel" || chartType === "map") ? "bars" : chartType;
 }
 
 function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType; name: string; height: number }) {
@@ -66,38 +70,50 @@ function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType;
   if (chartType === "number") return <BigNumber entity={entity} shape={shape} />;
   if (chartType === "pivot") return <Pivot entity={entity} shape={shape} label={name} />;
   const table = <ReportTable entity={entity} shape={shape} label={name} />;
-  const mixesCurrencies = new Set(firstMeasureOf(shape).rows.flatMap((row) => row.currency || [])).size > 1;
-  const showsOneSeries = chartType === "funnel" || chartType === "map";
-  if (chartType === "table" || !chart || (showsOneSeries && mixesCurrencies)) return table;
+  if (chartType === "table" || !chart) return table;
+  // A funnel and a map can show only one series, so several are drawn as bars.
+  const kind = chart.series.length > 1 && (chartType === "funnel" || chartType === "map") ? "bars" : chartType;
   return (
     <>
       <Suspense fallback={<Skeleton height={height} />}>
-        {chartType === "map" ? (
+        {kind === "map" ? (
           <CountryMap shape={firstMeasureOf(shape)} onOpen={openRecords} />
         ) : (
-          <ChartCanvas kind={chartType} chart={chart} height={height} onOpen={openRecords} />
+          <ChartCanvas kind={kind} chart={chart} height={height} onOpen={openRecords} />
         )}
       </Suspense>
       <details className={classes.numbers}>
-        <summary>{i18n.t("Data for “{name}”", { name })}</summary>
+        <summary aria-label={`${i18n.t("Show data")}: ${name}`}>{i18n.t("Show data")}</summary>
         {table}
       </details>
     </>
   );
 }
 
-function ExclusionNotes({ result }: { result: ReportResult }) {
-  const recordsWithoutRate = result.missing_rates?.reduce((sum, u) => sum + u.records, 0);
-  const notes: [string, number | undefined][] = [
+// ExclusionNotes says which currency the amounts were converted to, and which records the report leaves out.
+function ExclusionNotes({ result, statedCurrency }: { result: ReportResult; statedCurrency?: string }) {
+  const { currency, missing_rates: missingRates = [] } = result;
+  const counts: [string, number | undefined][] = [
     [i18n.t("Rows not shown but included in the total"), result.omitted],
     [i18n.t("Records excluded because of mixed currencies"), result.mixed],
-    [i18n.t("Records excluded because of a missing exchange rate"), recordsWithoutRate],
   ];
-  const texts = notes.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(i18n.locale)}.`] : []));
-  if (texts.length === 0) return null;
+  const warnings = counts.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(i18n.locale)}.`] : []));
+  if (missingRates.length > 0) {
+    const list = missingRates.map((m) => `${m.records.toLocaleString(i18n.locale)} (${m.currency || "–"})`).join(", ");
+    warnings.push(`${i18n.t("Records excluded because of a missing exchange rate")}: ${list}.`);
+  }
   return (
-    <Text size="xs" c="dimmed">
-      {texts.join(" ")}
-    </Text>
+    <>
+      {currency && currency !== statedCurrency && (
+        <Text size="xs" c="dimmed">
+          {i18n.t("Converted to {currency}", { currency })}
+        </Text>
+      )}
+      {warnings.length > 0 && (
+        <Text size="xs" c="var(--app-warning)">
+          {warnings.join(" ")}
+        </Text>
+      )}
+    </>
   );
 }

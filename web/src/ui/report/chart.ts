@@ -1,3 +1,4 @@
+import { i18n } from "@lingui/core";
 import type { Money } from "../../api/types";
 import { numberFormat } from "../format";
 import { fillBuckets } from "./buckets";
@@ -16,6 +17,7 @@ export interface Series {
 export interface Chart {
   labels: string[];
   series: Series[];
+  currency?: string; // of the values, if all series have the same
   timeSeries: boolean; // the labels are dates, laid out from left to right
 }
 
@@ -45,18 +47,26 @@ export function chartOf(report: Shape): Chart {
       series.set(seriesKey, entry);
     }
     const index = keys.indexOf(key(row));
-    entry.values[index] = numberOf(row.values[0]);
+    entry.values[index] = row.values[0] === null ? missingValue : numberOf(row.values[0]);
     entry.rows[index] = row;
   }
+  const currencies = new Set(shape.rows.flatMap((row) => (row.values[0] as Money | null)?.currency ?? []));
   return {
     labels: keys.map((k) => groupLabel(firstGroup, JSON.parse(k))),
     series: [...series.values()],
+    currency: currencies.size === 1 ? [...currencies][0] : undefined,
     timeSeries: firstGroup.bucket !== undefined,
   };
 }
 
 // formatCompact formats a number in compact notation.
-export const formatCompact = (n: number) => numberFormat({ notation: "compact", maximumFractionDigits: 1 }).format(n);
+export const formatCompact = (n: number, currency?: string) =>
+  numberFormat({
+    notation: "compact",
+    minimumFractionDigits: 0,
+    maximumFractionDigits: 1,
+    ...(currency && { style: "currency", currency }),
+  }).format(n);
 
 // formatRounded formats an amount of 1,000 or more without cents, and other numbers with at most two
 // decimals.
@@ -72,4 +82,22 @@ export function formatRounded(value: unknown): string {
     minimumFractionDigits: digits,
     maximumFractionDigits: digits,
   }).format(n);
+}
+
+// comparisonText compares a total with that of the previous period. A total is null if it has no records, or amounts in
+// several currencies. isSum says that no records mean zero. The text is "" if there is nothing to compare with.
+export function comparisonText(current: unknown, previous: unknown, isSum = false): string {
+  if (previous === null) return "";
+  const before = formatRounded(previous);
+  const differentCurrency = current !== null && (current as Money).currency !== (previous as Money).currency;
+  if (differentCurrency || numberOf(previous) === 0 || (current === null && !isSum))
+    return i18n.t("Previous period: {before}", { before });
+  const change = (numberOf(current) - numberOf(previous)) / Math.abs(numberOf(previous));
+  const nearlyAll = change > -1 && change < -0.99; // must not be rounded to -100%
+  const format = numberFormat({
+    style: "percent",
+    signDisplay: "exceptZero",
+    ...(nearlyAll && { maximumFractionDigits: 1, roundingMode: "trunc" }),
+  });
+  return i18n.t("{part} vs. previous period ({before})", { part: format.format(change), before });
 }

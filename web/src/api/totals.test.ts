@@ -1,0 +1,27 @@
+import { expect, test } from "vitest";
+import { addDecimals, groupsOf } from "./totals";
+import type { Field } from "./types";
+
+test("decimals are added exactly", () => {
+  expect(addDecimals("0.1", "0.2")).toBe("0.3");
+  expect(addDecimals("-0.05", "0.01")).toBe("-0.04");
+  expect(addDecimals("12345678901234567890.5", "1")).toBe("12345678901234567891.5");
+});
+
+test("groups and the grand total have one sum per currency", () => {
+  const amount = { id: 1, name: "amount", label: "Amount", kind: "decimal" } as Field;
+  const columns = ["stage", "currency", "count", "sum0"].map((name) => ({ name, kind: "text" as const }));
+  const euros = (amount: string) => ({ amount, currency: "EUR" });
+  const pounds = { amount: "7", currency: "GBP" };
+  const rows = [
+    ["won", "EUR", 2, euros("1.50")],
+    ["won", "GBP", 1, pounds],
+    [null, "EUR", 1, euros("0.50")],
+  ];
+  const { groups, grandTotal } = groupsOf({ columns, rows, totals: [] }, [amount]);
+  expect(groups.map((g) => [g.condition, g.count, g.sums])).toEqual([
+    ['== "won"', 3, [[euros("1.50"), pounds]]],
+    ["== null", 1, [[euros("0.50")]]],
+  ]);
+  expect(grandTotal).toEqual({ count: 4, sums: [[euros("2.00"), pounds]] });
+});

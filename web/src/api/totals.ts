@@ -1,0 +1,108 @@
+import { quoted } from "../ui/filter/text";
+import { useCompanyCurrency } from "./hooks";
+import { type Report, useReport } from "./lists";
+import type { Entity, Field, Money } from "./types";
+
+export interface Sums {
+  count: number;
+  sums: (Money | string)[][]; // per field; a money field has one sum per currency
+}
+
+export interface GroupTotals extends Sums {
+  value: unknown;
+  condition: string; // operator and value that select this group when appended to the field name, such as == "won"
+}
+
+export interface Totals {
+  groups: GroupTotals[];
+  grandTotal: Sums;
+  convertedTo?: string; // the currency that the amounts were converted to
+}
+
+interface TotalsParams {
+  entity: string;
+  filter: string;
+  fields: Field[]; // the fields to sum
+  group?: string;
+}
+
+// useTotals counts and sums the records that match a filter. Amounts in several currencies are converted to the
+// organization's currency. If a rate is missing, each currency keeps its own sum, so that nothing is left out.
+export function useTotals({ entity, filter, fields, group }: TotalsParams, enabled = true) {
+  const params = { entity, filter, group, measure: measureOf(fields), expand: "*" } as const;
+  const report = useReport(params, enabled);
+  const exact = report.data && !report.isPlaceholderData ? groupsOf(report.data, fields) : undefined;
+  const currency = useCompanyCurrency();
+  const convert = currency !== "" && (exact?.grandTotal.sums.some((sums) => sums.length > 1) ?? false);
+  const { data: converted, isPlaceholderData, isFetching, error } = useReport({ ...params, currency }, convert);
+  let totals: Totals | undefined = exact;
+  if (convert && (isPlaceholderData || !converted)) totals = isFetching && !error ? undefined : exact;
+  else if (convert && converted && !converted.missing_rates)
+    totals = { ...groupsOf(converted, fields), convertedTo: currency };
+  return { totals, error: report.error, refetch: report.refetch };
+}
+
+// isAdditive reports whether a field holds amounts whose sum means something, unlike prices.
+export const isAdditive = (f: Field) => f.money === true && !["unit_price", "price", "cost"].includes(f.name);
+
+// amountField returns the field that represents the value of an entity's records: the first amount on their cards.
+export const amountField = (entity: Entity): Field | undefined =>
+  entity.effective_layout.card
+    ?.map((name) => entity.fields.find((f) => f.name === name))
+    .find((f) => f && isAdditive(f));
+
+const measureOf = (summedFields: Field[]) =>
+  ["count", ...summedFields.map((f, i) => `sum(${f.name}) as sum${i}`)].join(",");
+
+// groupsOf returns the totals of each group in a report, and the grand total. The report has one row per
+// group and currency, so it merges the rows of each group.
+export function groupsOf(report: Report, summedFields: Field[]): Totals {
+  const columnIndex = (name: string) => report.columns.findIndex((c) => c.name === name);
+  const emptySums = (): Sums => ({ count: 0, sums: summedFields.map(() => []) });
+  const grandTotal = emptySums();
+  const groups = new Map<string, GroupTotals>();
+  for (const row of report.rows) {
+    const condition = conditionOf(row[0]);
+    const group = groups.get(condition) ?? { ...emptySums(), value: row[0], condition };
+    groups.set(condition, group);
+    for (const totals of [group, grandTotal]) {
+      totals.count += Number(row[columnIndex("count")]);
+      for (const [i, sums] of totals.sums.entries())
+        addToSums(sums, row[columnIndex(`sum${i}`)] as Money | string | null);
+    }
+  }
+  return { groups: [...groups.values()], grandTotal };
+}
+
+function conditionOf(value: unknown): string {
+  if (value === null || value === undefined || value === "") return "== null";
+  if (typeof value === "boolean") return `== ${value}`;
+  return `== ${quoted(typeof value === "object" ? (value as { id: string }).id : String(value))}`;
+}
+
+const currencyOf = (sum: Money | string) => (typeof sum === "object" ? sum.currency : "");
+const amountOf = (sum: Money | string) => (typeof sum === "object" ? sum.amount : String(sum));
+
+function addToSums(sums: (Money | string)[], addend: Money | string | null) {
+  if (addend === null || addend === undefined) return;
+  const index = sums.findIndex((s) => currencyOf(s) === currencyOf(addend));
+  if (index < 0) {
+    sums.push(addend);
+    return;
+  }
+  const amount = addDecimals(amountOf(sums[index] as Money | string), amountOf(addend));
+  sums[index] = typeof addend === "object" ? { ...addend, amount } : amount;
+}
+
+// addDecimals adds two decimal strings exactly, avoiding floating-point errors.
+export function addDecimals(a: string, b: string): string {
+  const places = Math.max(...[a, b].map((n) => n.split(".")[1]?.length ?? 0));
+  const toScaledInteger = (n: string) => {
+    const [units = "0", fraction = ""] = n.split(".");
+    return BigInt(units + fraction.padEnd(places, "0"));
+  };
+  const sum = toScaledInteger(a) + toScaledInteger(b);
+  const digits = (sum < 0n ? -sum : sum).toString().padStart(places + 1, "0");
+  const point = digits.length - places;
+  return `${sum < 0n ? "-" : ""}${digits.slice(0, point)}${places ? `.${digits.slice(point)}` : ""}`;
+}

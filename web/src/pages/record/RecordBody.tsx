@@ -1,0 +1,102 @@
+import { i18n } from "@lingui/core";
+import { Paper, Skeleton } from "@mantine/core";
+import { type ReactNode, Suspense, useState } from "react";
+import type { Entity, Item } from "../../api/types";
+import { lazy } from "../../ui/lazy";
+import { RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
+import { CustomerRelations, CustomerTimeline } from "./CustomerOverview";
+import { Files } from "./Files";
+import { RecordTimeline, timelineEntities } from "./RecordTimeline";
+import { Related } from "./Related";
+import css from "./record.module.css";
+
+// Loaded lazily, because many record pages never show them.
+const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
+const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
+const PortalMessages = lazy(() => import("./Portal").then((m) => ({ default: m.PortalMessages })));
+
+export const isCustomer = (entity: string) => entity === "account" || entity === "contact";
+
+// The related entities that a customer's page shows in panels of their own.
+const customerRelations = ["contact", "opportunity", "order", "invoice", "case", "feedback"];
+
+interface Props {
+  entity: Entity;
+  item: Item;
+  title: string;
+  lineEntity?: Entity;
+  details: ReactNode; // the record's fields
+  canEdit: boolean;
+  editingAll: boolean;
+  editingLines: boolean;
+  onEditingLines: (editing: boolean) => void;
+}
+
+// RecordBody arranges a record page around what the record is for: the timeline of a customer or an opportunity,
+// the lines of a document, and otherwise the details.
+export function RecordBody({
+  entity,
+  item,
+  title,
+  lineEntity,
+  details,
+  canEdit,
+  editingAll,
+  editingLines,
+  onEditingLines,
+}: Props) {
+  const { name } = entity;
+  const hasTimeline = timelineEntities.has(name);
+  const [showHistory, setShowHistory] = useState(!hasTimeline);
+  const focus = lineEntity && name !== "opportunity" ? "lines" : hasTimeline ? "timeline" : "details";
+  const customer = isCustomer(name) && ({ entity: name, id: item.id, title } as const);
+  const shownElsewhere = new Set([
+    lineEntity?.name ?? "",
+    "stage_change",
+    "message",
+    ...(hasTimeline ? ["activity"] : []),
+    ...(customer ? customerRelations : []),
+  ]);
+  const lines = lineEntity && (
+    <Suspense fallback={<Skeleton height={160} />}>
+      <Lines document={entity} item={item} lineEntity={lineEntity} canEdit={canEdit} onEditing={onEditingLines} />
+    </Suspense>
+  );
+  return (
+    <div className={css.body} data-focus={editingLines ? "lines" : focus} data-editing={editingAll || undefined}>
+      <div className={css.main}>
+        {focus === "details" && details}
+        {focus === "lines" && lines}
+        <Suspense>{name === "case" && <PortalMessages id={item.id} />}</Suspense>
+        <Paper withBorder radius="lg" className={css.activity}>
+          <TabBar label={i18n.t("Activity")}>
+            {hasTimeline && (
+              <Tab active={!showHistory} onClick={() => setShowHistory(false)}>
+                {i18n.t("Timeline")}
+              </Tab>
+            )}
+            <Tab active={showHistory} onClick={() => setShowHistory(true)}>
+              {i18n.t("History")}
+            </Tab>
+          </TabBar>
+          <Suspense fallback={<RowsSkeleton />}>
+            {showHistory && <History entity={entity} id={item.id} />}
+            {!showHistory &&
+              (customer ? (
+                <CustomerTimeline {...customer} />
+              ) : (
+                hasTimeline && <RecordTimeline entity={name} id={item.id} />
+              ))}
+          </Suspense>
+        </Paper>
+        {focus === "timeline" && lines}
+      </div>
+      {focus !== "details" && <div className={css.details}>{details}</div>}
+      <div className={css.related}>
+        {customer && <CustomerRelations {...customer} />}
+        <Related entity={entity} id={item.id} title={title} exclude={shownElsewhere} />
+        <Files entity={name} id={item.id} />
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,56 @@
+import { i18n } from "@lingui/core";
+import { Alert, Button, Group, Title } from "@mantine/core";
+import { useMarkRead, useNotifications } from "../api/notifications";
+import { EmptyState, RowsSkeleton } from "../ui/Panel";
+import { Rows } from "../ui/Rows";
+import { Tag } from "../ui/Tag";
+import { UpdateRow } from "../ui/UpdateRow";
+
+// NotificationList shows the user's notifications. Opening one marks it as read.
+export function NotificationList({ onOpen }: { onOpen: () => void }) {
+  const { data: items, error } = useNotifications();
+  const markRead = useMarkRead();
+  const unread = items?.filter((n) => n.unread).map((n) => n.key) ?? [];
+  const failure = error ?? markRead.error;
+  return (
+    <>
+      <Group justify="space-between" mih={28}>
+        <Title order={2} size="h5">
+          {i18n.t("Notifications")}
+        </Title>
+        {unread.length > 0 && (
+          <Button
+            size="compact-sm"
+            variant="subtle"
+            loading={markRead.isPending}
+            onClick={() => markRead.mutate(unread)}
+          >
+            {i18n.t("Mark all as read")}
+          </Button>
+        )}
+      </Group>
+      {failure && <Alert color="red">{failure.message}</Alert>}
+      {!items && !error && <RowsSkeleton />}
+      {items?.length === 0 && (
+        <EmptyState
+          icon="bell"
+          title={i18n.t("No notifications")}
+          hint={i18n.t("Mentions, assignments, and due tasks appear here. Follow a record to see its changes too.")}
+        />
+      )}
+      <Rows>
+        {items?.map((n) => (
+          <UpdateRow
+            key={n.key}
+            update={n}
+            marker={n.unread && <Tag color="cyan">{i18n.t("Unread")}</Tag>}
+            onOpen={() => {
+              if (n.unread) markRead.mutate([n.key]);
+              onOpen();
+            }}
+          />
+        ))}
+      </Rows>
+    </>
+  );
+}

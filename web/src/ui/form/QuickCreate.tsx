@@ -1,0 +1,17 @@
+import { FormDialog } from "./FormDialog";
+import { newLabel } from "./NewButton";
+import { NewRecordForm, type NewRecordProps } from "./NewRecordForm";
+
+// QuickCreate creates a record in a dialog. Closing the dialog keeps the draft.
+export const QuickCreate = ({ onClose, onCreated, ...form }: NewRecordProps & { onClose: () => void }) => (
+  <FormDialog title={newLabel(form.entity)} onClose={onClose}>
+    <NewRecordForm
+      {...form}
+      onDiscard={onClose}
+      onCreated={(record) => {
+        onClose();
+        onCreated(record);
+      }}
+    />
+  </FormDialog>
+);

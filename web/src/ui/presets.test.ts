@@ -1,0 +1,20 @@
+import { i18n } from "@lingui/core";
+import { expect, test } from "vitest";
+import type { Entity } from "../api/types";
+import { presetsOf } from "./presets";
+
+i18n.loadAndActivate({ locale: "en", messages: {} });
+
+const entity = (name: string, fields: string) =>
+  ({ name, fields: fields.split(" ").map((name) => ({ name })) }) as Entity;
+
+test("this month ends with the year in December", () => {
+  const [preset] = presetsOf(entity("payment", "payment_date"), "u", new Date(2026, 11, 31, 23, 59));
+  expect(preset?.filter).toBe('payment_date >= date("2026-12-01") && payment_date < date("2027-01-01")');
+});
+
+test("a view is left out if the user cannot see one of its fields", () => {
+  const ids = (fields: string) => presetsOf(entity("invoice", fields), "u").map((p) => p.id);
+  expect(ids("status payment_status due_date invoice_date")).toEqual(["overdue", "unpaid", "drafts"]);
+  expect(ids("status due_date invoice_date")).toEqual(["drafts"]);
+});

@@ -1,0 +1,118 @@
+import { i18n } from "@lingui/core";
+import type { Entity } from "../api/types";
+import { isoDate } from "./dates";
+import { openCases, openDeals, openTasks, unpaidInvoices, unshippedOrders, wonDeals } from "./status";
+
+// A Preset is a ready-made view. Unlike that of a saved view, its filter depends on the user and the date.
+export interface Preset {
+  id: string;
+  label: string;
+  filter: string;
+  sort: string;
+}
+
+// presetsOf returns the ready-made views of an entity for the user with the given ID. It leaves out those that use
+// a field which the user cannot see.
+export function presetsOf(entity: Entity, userID: string | undefined, now = new Date()): Preset[] {
+  const fields = new Set(entity.fields.filter((f) => !f.retired).map((f) => f.name));
+  if (!userID) fields.delete("owner");
+  return (definitions(userID, now)[entity.name]?.() ?? [])
+    .map(([id, label, filter, sort]) => ({ id, label, filter, sort }))
+    .filter((p) => fieldsIn(`${p.filter} ${p.sort}`).every((name) => fields.has(name)));
+}
+
+const fieldsIn = (text: string): string[] =>
+  text.replace(/"[^"]*"|\b(?:in|null|true|date|timestamp|id)\b/g, "").match(/[a-z_]+/g) ?? [];
+
+type Definition = [id: string, label: string, filter: string, sort: string];
+
+function definitions(userID: string | undefined, now: Date): Record<string, () => Definition[]> {
+  const mine = `owner == "${userID}"`;
+  const today = `date("${isoDate(now)}")`;
+  const thisMinute = `timestamp("${now.toISOString().slice(0, 16)}:00Z")`; // a filter that changed on every render would refetch
+  const month = (n: number) => `date("${isoDate(new Date(now.getFullYear(), now.getMonth() + n, 1))}")`;
+  const thisMonth = (field: string) => `${field} >= ${month(0)} && ${field} < ${month(1)}`;
+  const openLeads = 'status in ["new", "assigned", "in_process"]';
+  return {
+    account: () => [
+      ["mine", i18n.t("My accounts"), mine, "name"],
+      ["recent", i18n.t("Recently added"), "", "-id"],
+    ],
+    contact: () => [
+      ["mine", i18n.t("My contacts"), mine, "last_name"],
+      ["recent", i18n.t("Recently added"), "", "-id"],
+    ],
+    lead: () => [
+      ["mine", i18n.t("My open leads"), `${mine} && ${openLeads}`, "-id"],
+      ["uncontacted", i18n.t("Uncontacted leads"), 'status in ["new", "assigned"]', "-id"],
+    ],
+    opportunity: () => [
+      ["mine", i18n.t("My open deals"), `${mine} && ${openDeals}`, "close_date"],
+      ["open", i18n.t("Open pipeline"), openDeals, "close_date"],
+      ["closing", i18n.t("Closing this month"), `${thisMonth("close_date")} && ${openDeals}`, "close_date"],
+      ["overdue", i18n.t("Past close date"), `close_date < ${today} && ${openDeals}`, "close_date"],
+      ["won", i18n.t("Won this month"), `${thisMonth("close_date")} && ${wonDeals}`, "-close_date"],
+    ],
+    activity: () => [
+      ["mine", i18n.t("My open tasks"), `${mine} && ${openTasks}`, "due_date"],
+      ["overdue", i18n.t("Overdue tasks"), `${openTasks} && due_date < ${today}`, "due_date"],
+    ],
+    case: () => [
+      ["mine", i18n.t("My cases"), `${mine} && ${openCases}`, "resolve_by"],
+      ["unassigned", i18n.t("Unassigned cases"), `${openCases} && owner == null`, "respond_by"],
+      [
+        "overdue",
+        i18n.t("Missed a deadline"),
+        `${openCases} && (status != "pending" && resolve_by < ${thisMinute} || responded_at == null && respond_by < ${thisMinute})`,
+        "resolve_by",
+      ],
+      ["open", i18n.t("Open cases"), openCases, "resolve_by"],
+    ],
+    quote: () => [
+      ["open", i18n.t("Open quotes"), '!(status in ["closed_accepted", "closed_lost", "closed_dead"])', "valid_until"],
+      ["mine", i18n.t("My quotes"), mine, "-quote_date"],
+    ],
+    order: () => [
+      ["mine", i18n.t("My orders"), mine, "-order_date"],
+      ["to_ship", i18n.t("Orders to ship"), unshippedOrders, "required_date"],
+      ["late", i18n.t("Late orders"), `${unshippedOrders} && required_date < ${today}`, "required_date"],
+      [
+        "to_invoice",
+        i18n.t("Orders to invoice"),
+        'status in ["shipped", "delivered"] && !(invoice_status in ["all", "too_much"])',
+        "order_date",
+      ],
+    ],
+    shipment: () => [["in_transit", i18n.t("Shipments in transit"), 'status == "in_transit"', "shipped_date"]],
+    invoice: () => [
+      ["overdue", i18n.t("Overdue invoices"), `${unpaidInvoices} && due_date < ${today}`, "due_date"],
+      ["unpaid", i18n.t("Unpaid invoices"), unpaidInvoices, "due_date"],
+      ["drafts", i18n.t("Draft invoices"), 'status == "draft"', "-invoice_date"],
+    ],
+    payment: () => [
+      ["month", i18n.t("Received this month"), thisMonth("payment_date"), "-payment_date"],
+      ["unallocated", i18n.t("Unallocated payments"), "invoice == null", "-payment_date"],
+    ],
+  };
+}
+
+// The default order of each list. Every one has an index, so that a list of a million records opens at once.
+const defaultSorts: Record<string, string> = {
+  account: "name",
+  contact: "last_name,first_name",
+  product: "name",
+  user: "name",
+  activity: "-at",
+  quote: "-quote_date",
+  order: "-order_date",
+  invoice: "-invoice_date",
+  payment: "-payment_date",
+  feedback: "-given_at",
+};
+
+export function defaultSortOf(entity: Entity): string {
+  const sort = defaultSorts[entity.name];
+  return sort && fieldsIn(sort).every((name) => entity.fields.some((f) => f.name === name && !f.retired))
+    ? sort
+    : "-id";
+}

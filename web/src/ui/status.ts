@@ -1,0 +1,49 @@
+import type { Item } from "../api/types";
+import { isDateOnly, isoDate } from "./dates";
+
+// The filters for records that need work. They match the built-in reports in crm/catalog/dashboards.go. The closed
+// stages of a custom pipeline are recognized by the forecast category and probability that they set.
+export const wonDeals = '(stage == "Closed Won" || forecast_category == "Closed")';
+export const openDeals =
+  '!(stage in ["Closed Won", "Closed Lost"]) && forecast_category != "Closed" && (forecast_category != "Omitted" || probability != 0)';
+export const openCases = 'status in ["new", "assigned", "pending"]';
+export const openTasks = 'kind == "task" && done != true';
+export const unshippedOrders = 'status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])';
+export const unpaidInvoices = 'status == "issued" && payment_status != "settled"';
+
+const isOneOf = (value: unknown, ...options: string[]) => options.includes(String(value));
+
+export const isOpenDeal = (o: Item) =>
+  !isOneOf(o.stage, "Closed Won", "Closed Lost") &&
+  o.forecast_category !== "Closed" &&
+  (o.forecast_category !== "Omitted" || Number(o.probability) !== 0);
+
+// The due dates, by entity and field, and whether a record still has to meet them.
+const deadlines: Record<string, (item: Item) => boolean> = {
+  "opportunity.close_date": isOpenDeal,
+  "activity.due_date": (a) => a.done !== true,
+  "case.respond_by": (c) => !c.responded_at && isOneOf(c.status, "new", "assigned", "pending"),
+  "case.resolve_by": (c) => isOneOf(c.status, "new", "assigned"),
+  "order.required_date": (o) =>
+    isOneOf(o.status, "open", "confirmed") && !isOneOf(o.shipment_status, "all", "too_much"),
+  "invoice.due_date": (i) => i.status === "issued" && i.payment_status !== "settled",
+};
+
+// statusFields are the fields that isOverdue reads besides the due date.
+export const statusFields = [
+  "stage",
+  "forecast_category",
+  "probability",
+  "status",
+  "done",
+  "responded_at",
+  "shipment_status",
+  "payment_status",
+];
+
+// isOverdue reports whether a field holds a due date that the record has missed.
+export function isOverdue(item: Item, field: string, now = new Date()): boolean {
+  if (!item[field] || !deadlines[`${item.entity}.${field}`]?.(item)) return false;
+  const due = String(item[field]);
+  return isDateOnly(due) ? due < isoDate(now) : Date.parse(due) < now.getTime();
+}
