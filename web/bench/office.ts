@@ -59,6 +59,6 @@ async function ensureUser(address: string, token: string): Promise<void> {
   const email = "ana@example.com";
   const existing = await request("GET", `user?filter=${encodeURIComponent(`email == "${email}"`)}`);
   if (existing.items.length > 0) return;
-  const created = await request("POST", "user", { name: "Ana Reis", email });
+  const created = await request("POST", "user", { name: "Ana Reis", email, roles: ["admin"] });
   await request("POST", `user/${created.record.id}/password`, { password });
 }
