@@ -72,6 +72,9 @@ func (r *Record) Clone() *Record {
 
 // SetCell replaces or inserts the cell.
 func (r *Record) SetCell(c Cell) {
+	if len(c.Elems) == 0 { // a set cannot be encoded without a stamp for each element
+		c.Elems = ElemStamps(c.Value, c.Stamp)
+	}
 	i, ok := slices.BinarySearchFunc(r.Cells, c.Field, func(c Cell, f FieldID) int { return cmp.Compare(c.Field, f) })
 	if ok {
 		r.Cells[i] = c

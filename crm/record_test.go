@@ -44,3 +44,16 @@ func TestAppendRecord_ManyAuthors(t *testing.T) {
 		small, large = min(small, timeEncoding(few)), min(large, timeEncoding(many))
 	}
 }
+
+func TestSetCell_SetWithoutElementStampsCanBeDecoded(t *testing.T) {
+	r := &Record{Entity: 1, Stamp: Stamp{Rev: 7}}
+	want := ChoicesValue("a", "b")
+	r.SetCell(Cell{Field: 20, Value: want, Stamp: r.Stamp})
+	got, err := DecodeRecord(r.Entity, r.ID, AppendRecord(nil, r))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !got.Value(20).Equal(want) {
+		t.Errorf("got %v, want %v", got.Value(20), want)
+	}
+}
