@@ -28,8 +28,8 @@ func SetAdmission(tx *store.Tx, n crm.NodeID, a Admission) error {
 }
 
 // computeAdmission computes the Admission for a Hello. The first half hashes the disk's edit history, and the
-// second half the replication position of its base. Both halves also cover the disk's incarnation and the
-// masters' LastSeq.
+// second half the replication position of its base, including a staged catch-up. Both halves also cover the disk's
+// incarnation and the masters' LastSeq.
 //
 // There are two halves because a disk can make more edits before it learns of its admission. Those edits
 // change the first half but not the second. New disks are indistinguishable, so their Admission is zero.
@@ -41,7 +41,7 @@ func (s NodeStatus) computeAdmission(h *syncproto.Hello) (a Admission) {
 	edits := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 edits %d %d %x %d", h.Incarnation, h.NextSeq, h.Chain, s.State.LastSeq))
 	copy(a[:admissionHalfLen], edits[:])
 	if !s.ThawPending() {
-		base := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 base %d %d %d %d", h.Incarnation, h.Timeline, h.Cursor, s.State.LastSeq))
+		base := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 base %d %d %d %d %d", h.Incarnation, h.Timeline, h.Cursor, h.Staged, s.State.LastSeq))
 		copy(a[admissionHalfLen:], base[:])
 	}
 	return a
