@@ -66,7 +66,7 @@ async function create(cluster: Cluster, entity: string, fields: Record<string, s
 const inDays = (n: number) => isoDate(new Date(), n);
 
 test("sales: log a call, create a deal, win it and quote it", { tags: ["smoke"] }, async ({ cluster, browser }) => {
-  const account = await create(cluster, "account", { name: "Wombat Freight", territory: "sydney", currency: "AUD" });
+  const account = await create(cluster, "account", { name: "Possum Freight", territory: "sydney", currency: "AUD" });
   const contact = await create(cluster, "contact", { first_name: "Noor", last_name: "Quibell", account });
   const user = await hire(cluster, browser, "Sam Seller", "sales");
   const { page } = user;
@@ -83,20 +83,20 @@ test("sales: log a call, create a deal, win it and quote it", { tags: ["smoke"] 
   expect(logged.map((a) => `${a.kind} ${a.due_date}`).sort()).toEqual(["call undefined", `task ${inDays(3)}`]);
 
   await user.button("New opportunity");
-  await user.type(dialog.getByRole("textbox", { name: "Name" }), "Pallets for Wombat");
+  await user.type(dialog.getByRole("textbox", { name: "Name" }), "Pallets for Possum");
   await user.click(dialog.getByRole("combobox", { name: "Account" }));
-  await user.pick(dialog.getByRole("combobox", { name: "Account" }), "Wombat Freight");
+  await user.pick(dialog.getByRole("combobox", { name: "Account" }), "Possum Freight");
   await expect.poll(() => dialog.getByLabel("Currency for Amount").inputValue()).toBe("AUD");
   await page.keyboard.press("Tab");
   await page.keyboard.press("Tab");
   await user.type(dialog.getByRole("textbox", { name: "Amount", exact: true }), "4200");
   await user.button("Save");
-  await page.getByRole("heading", { level: 1, name: "Pallets for Wombat" }).waitFor();
+  await page.getByRole("heading", { level: 1, name: "Pallets for Possum" }).waitFor();
   user.finish("create a deal", 4);
 
   await user.goHome();
   await user.click(
-    page.getByRole("region", { name: "Opportunities closing soon" }).getByRole("link", { name: "Pallets for Wombat" }),
+    page.getByRole("region", { name: "Opportunities closing soon" }).getByRole("link", { name: "Pallets for Possum" }),
   );
   await user.button("Mark as won");
   await page.getByRole("button", { name: "Mark as won" }).waitFor({ state: "detached" });
@@ -108,7 +108,7 @@ test("sales: log a call, create a deal, win it and quote it", { tags: ["smoke"] 
   const total = { amount: "4200.00", currency: "AUD" };
   await expect
     .poll(() => cluster.list("m1", "quote", `account == "${account}"`))
-    .toMatchObject([{ total, opportunity: { title: "Pallets for Wombat" } }]);
+    .toMatchObject([{ total, opportunity: { title: "Pallets for Possum" } }]);
   expect(await cluster.list("m1", "opportunity", `account == "${account}"`)).toMatchObject([
     { stage: "Closed Won", close_date: inDays(0) },
   ]);
