@@ -21,15 +21,15 @@ export function InputMoney({ value, onChange, ...common }: Props) {
       autoComplete="off"
       value={value.amount}
       onChange={(e) => onChange({ ...value, amount: e.currentTarget.value })}
-      rightSectionWidth={64}
+      rightSectionWidth={80}
       rightSection={
         <TextInput
           aria-label={i18n.t("Currency for {field}", { field: common.label ?? common["aria-label"] ?? "" })}
           variant="unstyled"
           size="sm"
-          w={48}
+          w={68}
           maxLength={3}
-          placeholder="EUR"
+          placeholder={i18n.t("Currency")}
           value={value.currency}
           onChange={(e) => onChange({ ...value, currency: e.currentTarget.value.toUpperCase() })}
         />
