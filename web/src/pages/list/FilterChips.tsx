@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
 import { CloseButton } from "@mantine/core";
 import type { Field } from "../../api/types";
-import { type Condition, formatFilter, type Group, isGroup, needsValue, parseFilter } from "../../ui/filter/filter";
+import { type Condition, formatFilter, type Group, needsValue, parseFilter } from "../../ui/filter/filter";
 import { operatorLabels } from "../../ui/filter/operators";
+import { phraseOf } from "../../ui/filter/phrase";
 import { useValueText } from "../../ui/useValueText";
 import { textOf } from "../../ui/Value";
 import classes from "./list.module.css";
@@ -23,17 +24,19 @@ export function FilterChips({ fields, filter, onChange, onEdit }: Props) {
   const parts: (Condition | Group | undefined)[] = parsed?.join === "&&" ? parsed.parts : [parsed];
   const without = (i: number) =>
     parsed?.join === "&&" ? formatFilter({ ...parsed, parts: parsed.parts.toSpliced(i, 1) }, kindOf) : "";
+  const renderTerm = (term: Condition | string, position: number) =>
+    typeof term === "string" ? (
+      term
+    ) : (
+      <ConditionText key={position} condition={term} field={fieldOf(term.field) as Field} />
+    );
   return (
     <ul className={classes.chips} aria-label={i18n.t("Active filters")}>
       {parts.map((part, i) => (
         // biome-ignore lint/suspicious/noArrayIndexKey: chips have no state, and equal conditions may repeat
         <li key={i}>
           <button type="button" onClick={onEdit} title={filter}>
-            {!part || isGroup(part) ? (
-              i18n.t("Advanced condition")
-            ) : (
-              <ConditionText condition={part} field={fieldOf(part.field) as Field} />
-            )}
+            {part ? phraseOf(part).map(renderTerm) : i18n.t("Advanced condition")}
           </button>
           <CloseButton
             size={24}
@@ -57,7 +60,7 @@ function ConditionText({ condition: { operator, value }, field }: { condition: C
   const more = value.length > 1 ? ` +${value.length - 1}` : "";
   return (
     <>
-      {field.label} {operatorLabels(field)[operator === "in" && value.length === 1 ? "==" : operator]}{" "}
+      {field.label} {operatorLabels(field)[operator]}{" "}
       {needsValue(operator) && <b>{field.kind === "link" ? linkTitle + more : value.map(textFor).join(", ")}</b>}
     </>
   );
