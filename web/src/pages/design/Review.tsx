@@ -3,7 +3,7 @@ import { Alert, Badge, Button, Group, List, Modal, Stack, Text } from "@mantine/
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
 import { applyDesign, type EntityDesign, previewDesign, type SchemaChange } from "../../api/design";
-import { type FormError, offlineImpact, propertyLabel, toFormError } from "./labels";
+import { describeDetail, type FormError, offlineImpact, toFormError } from "./labels";
 
 interface Proposal {
   design: EntityDesign;
@@ -91,15 +91,9 @@ function ChangeSummary({ change }: { change: SchemaChange }) {
         </Badge>
       </Group>
       <List size="sm">
-        {change.details?.map((detail) => {
-          const [property = "", ...rest] = detail.split(": ");
-          const value = { true: i18n.t("Yes"), false: i18n.t("No") }[rest.join(": ")] ?? rest.join(": ");
-          return (
-            <List.Item key={detail}>
-              {propertyLabel(property)}: {value.length > 200 ? `${value.slice(0, 200)}…` : value}
-            </List.Item>
-          );
-        })}
+        {change.details?.map((detail) => (
+          <List.Item key={detail}>{describeDetail(detail)}</List.Item>
+        ))}
       </List>
       {change.records !== undefined && (
         <Alert color="orange" mt="xs" p="xs">

@@ -58,6 +58,15 @@ export function propertyLabel(property: string): string {
   return labels[property] ?? property;
 }
 
+// describeDetail returns the text for one "property: value" detail of a schema change. It leaves out the value of a
+// layout, which is JSON and which the editor already previews.
+export function describeDetail(detail: string): string {
+  const [property = "", ...rest] = detail.split(": ");
+  if (property === "layout") return propertyLabel(property);
+  const value = { true: i18n.t("Yes"), false: i18n.t("No") }[rest.join(": ")] ?? rest.join(": ");
+  return `${propertyLabel(property)}: ${value.length > 200 ? `${value.slice(0, 200)}…` : value}`;
+}
+
 // scopeLabel names the scope of an entity.
 export const scopeLabel = (scope: "territory" | "site" | "company"): string =>
   ({ territory: i18n.t("Territory data"), site: i18n.t("Site settings"), company: i18n.t("Company settings") })[scope];
