@@ -18,3 +18,8 @@ test("a view is left out if the user cannot see one of its fields", () => {
   expect(ids("status payment_status due_date invoice_date")).toEqual(["overdue", "unpaid", "drafts"]);
   expect(ids("status due_date invoice_date")).toEqual(["drafts"]);
 });
+
+test("my cases that wait for the customer come after those with a deadline", () => {
+  const [mine] = presetsOf(entity("case", "owner status paused_at resolve_by"), "u");
+  expect(mine).toMatchObject({ id: "mine", sort: "paused_at,resolve_by" });
+});
