@@ -162,7 +162,7 @@ function CurrencySelect({ currency, onChange }: { currency: string; onChange: (c
   return (
     <Select
       size="xs"
-      w={company ? 150 : 180}
+      w={company ? 140 : 180}
       aria-label={i18n.t("Currency")}
       data={[
         ...(company ? [] : [{ value: "", label: i18n.t("Original currencies") }]),
@@ -191,7 +191,7 @@ function DashboardSelect(props: {
   return (
     <Select
       size="xs"
-      w={150}
+      w={140}
       aria-label={i18n.t("Dashboard")}
       data={[
         ...(ownOptions.length > 0 ? [{ group: i18n.t("Created by me"), items: ownOptions }] : []),

@@ -53,7 +53,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
       <div className={css.headline}>
         <Avatar entity={entity.name} title={title} size={40} />
         <div className={css.name}>
-          <Group gap={2}>
+          <Group gap={2} className={css.breadcrumb}>
             <Anchor component={Link} to={`/${entity.name}`} size="xs" c="dimmed" lh="1.5rem">
               {entity.plural}
             </Anchor>
@@ -63,12 +63,12 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
               onToggle={() => setFavorite(item.id, !favorites.has(item.id))}
             />
           </Group>
-          <Group gap="0 0.5rem">
+          <Group gap="0 0.5rem" className={css.titleRow}>
             <Title order={1}>{title}</Title>
             {state && <FieldValue field={state} item={item} />}
           </Group>
         </div>
-        <Group gap="xs" maw="100%">
+        <Group gap="xs" maw="100%" className={css.mainActions}>
           <Suspense>
             {actions}
             {entity.name === "lead" && item.status !== "converted" && onEdit && <ConvertLead lead={item} />}
@@ -79,6 +79,8 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
               {i18n.t("Open in help desk")}
             </Button>
           )}
+        </Group>
+        <Group gap="xs">
           {canFollow && (
             <Button
               variant={following ? "light" : "default"}
