@@ -116,7 +116,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
           <Board entity={entity} groupField={boardField} items={[...rows.items.values()]} query={query} />
         </Deferred>
       );
-    if (isNarrowScreen) return <RecordCards {...{ entity, fields, rows }} />;
+    if (isNarrowScreen) return <RecordCards {...{ entity, fields, rows, filter }} />;
     return (
       <Deferred key="table" fallback={loading}>
         <RecordTable

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useRef } from "react";
-import { FieldValue } from "../../ui/FieldValue";
+import { amountField, useTotals } from "../../api/totals";
+import { FieldValue, Sum } from "../../ui/FieldValue";
 import { pluralOf } from "../../ui/labels";
 import { statusField } from "../../ui/Rows";
 import { CardBody } from "./CardBody";
@@ -10,7 +11,7 @@ import classes from "./list.module.css";
 import type { RecordListProps } from "./RecordTable";
 
 // RecordCards shows the records of a list on a narrow screen.
-export function RecordCards({ entity, rows: { items, count, show } }: RecordListProps) {
+export function RecordCards({ entity, filter, rows: { items, count, show } }: RecordListProps & { filter: string }) {
   const scroll = useRef<HTMLDivElement>(null);
   const virtualizer = useVirtualizer({
     count,
@@ -22,6 +23,8 @@ export function RecordCards({ entity, rows: { items, count, show } }: RecordList
   const [from = 0, to = 0] = [visible[0]?.index, visible.at(-1)?.index];
   useEffect(() => show(from, Math.min(to + 20, count - 1)), [from, to, count, show]);
   const status = statusField(entity);
+  const amount = amountField(entity);
+  const { totals } = useTotals({ entity: entity.name, filter, fields: amount ? [amount] : [] }, amount !== undefined);
   return (
     <div className={classes.scroll} ref={scroll}>
       <ul
@@ -52,6 +55,11 @@ export function RecordCards({ entity, rows: { items, count, show } }: RecordList
           );
         })}
       </ul>
+      {amount && (
+        <div className={classes.cardsTotal}>
+          {i18n.t("Total")} <Sum amounts={totals?.grandTotal.sums[0]} totals={totals} exact />
+        </div>
+      )}
     </div>
   );
 }
