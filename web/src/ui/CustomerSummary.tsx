@@ -85,7 +85,7 @@ export function CustomerSummary({ entity, id, title, contactID = "", exceptID }:
               </Title>
               <Rows>
                 {items.map((item) => (
-                  <RecordRow key={item.id} item={item} omit={entity} note={lateness(item)} />
+                  <RecordRow key={item.id} item={item} omit={entity} dateField="at" note={lateness(item)} />
                 ))}
               </Rows>
             </div>
