@@ -188,6 +188,9 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 	if err != nil {
 		return MutationResult{}, err
 	}
+	if err := logEvents(f.view, m.Mutation, env, dec); err != nil {
+		return MutationResult{}, err
+	}
 	if err := f.writeDecision(dec); err != nil {
 		return MutationResult{}, err
 	}

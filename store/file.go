@@ -28,6 +28,7 @@ type Options struct {
 	OnCommit        func(CommitStats) // called after each commit, in the committing goroutine
 	OnSyncFailure   func(error)       // called in the writing goroutine when the sync of a visible write fails, and with nil after recovery
 	MaxHistoryBytes int               // bytes of field history that a base file keeps, dropping the oldest first; 0 means DefaultMaxHistoryBytes
+	MaxEvents       int               // events that a base file keeps, dropping the oldest first; 0 means DefaultMaxEvents
 	WriteAheadLog   bool              // commit to a write-ahead log, which suits many small commits; always on for a journal
 	CheckpointBytes int               // size of the write-ahead log at which a checkpoint begins; 0 means DefaultCheckpointBytes
 	Disk            *Disk             // fault injection hooks for tests; nil in production

@@ -84,6 +84,7 @@ func goldenBase(tx *Tx) error {
 	return errors.Join(tx.SetRev(7), tx.SetTimeline(1), tx.SetMeta("applied", []byte{1, 2, 3}), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)),
 		tx.SetNode(NodeState{Node: 3, Incarnation: 1, LastSeq: 9, LastHash: crm.ChainHash{1}, LastHLC: crm.NewHLC(1_700_000_000_000), Cursor: 6, MinPendingSeenRev: 5, LastContactMillis: 1_700_000_000_000, FrozenReason: "forked"}),
 		tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition, Message: "a person decides"}),
+		tx.AppendEvent(&Event{EventPosition: EventPosition{6, 1}, Kind: EventUpdated, Record: moved.Ref(), At: 9, Actor: "ana", From: Ownership{Territory: 16}, To: Ownership{17, recordID(7), recordID(8)}, Fields: []crm.FieldID{accountName}}),
 		tx.Stage([]byte{1, 2}, []byte("staged")), stageForLoad(tx))
 }
 

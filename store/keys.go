@@ -11,7 +11,7 @@ import (
 
 // formatVersion is the version of the layout below, for both files. Files of any other version are
 // rejected.
-const formatVersion = 8
+const formatVersion = 9
 
 // fileKind is the type of a file: base or journal.
 type fileKind string
@@ -33,7 +33,7 @@ type bucket struct {
 // The buckets. Renaming one or changing a layout requires a new formatVersion.
 var (
 	bucketFormat         = bucket{"tradepost", `"kind" | "format" | "log"`, `"base" or "journal" | version:4 | crc:4 salt:8 commit:8`}
-	bucketState          = bucket{"state", `"rev" "timeline" "schema" "layout" "history" "next/"entity:2`, "crc:4 number:8"}
+	bucketState          = bucket{"state", `"rev" "timeline" "schema" "layout" "history" "events" "next/"entity:2`, "crc:4 number:8"}
 	bucketMeta           = bucket{"meta", "name", "crc:4 blob"}
 	bucketLive           = bucket{"live/entity:2", "id:16", "crc:4 record (crc over entity:2 id:16 record)"}
 	bucketDead           = bucket{"dead", "entity:2 id:16", "crc:4 record"}
@@ -52,6 +52,7 @@ var (
 	bucketStage          = bucket{"stage", "any", "crc:4 item"}
 	bucketLoad           = bucket{"load", "part:4 block:4", "crc:4, then for each record in key order: 0x12 entity:2 id:16 size:uvarint record"}
 	bucketHistory        = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
+	bucketEvents         = bucket{"events", "rev:8 index:4", "crc:4 kind:1 hlc:8 entity:2 id:16 actor_size:1 actor; if kind has bit 0x80, territory:4 owner:16 parent:16 before and after; each changed field:2"}
 	bucketIdempotency    = bucket{"idempotency", "key:16", "crc:4 key record"}
 	bucketExpiry         = bucket{"expiry", "expires_ms:8 key:16", "empty; one for each idempotency key"}
 
@@ -68,7 +69,7 @@ var (
 // docs/internals/storage-format.md.
 var bucketsByFileKind = map[fileKind][]bucket{
 	baseFile: {bucketFormat, bucketState, bucketMeta, bucketLive, bucketDead, bucketFeed, bucketTombstoneFeed, bucketMovedOut, bucketIndex, bucketRoots,
-		bucketTombstoneLinks, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketLoad, bucketHistory, bucketIdempotency, bucketExpiry},
+		bucketTombstoneLinks, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketLoad, bucketHistory, bucketEvents, bucketIdempotency, bucketExpiry},
 	journalFile: {bucketFormat, bucketJournalState, bucketMeta, bucketOutbox, bucketTail, bucketOverlay, bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords,
 		bucketTouch, bucketTouched, bucketSeries, bucketIdempotency, bucketExpiry},
 }

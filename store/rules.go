@@ -37,6 +37,7 @@ var bucketRules = map[fileKind][]bucketRule{
 		{bucketStage, 0, true, acceptAnyBody},
 		{bucketLoad, loadKeySize, true, acceptAnyBody},
 		{bucketHistory, historyKeySize, true, checkRecordBody},
+		{bucketEvents, eventKeySize, true, func(k, v []byte) error { _, err := decodeEvent(k, v); return err }},
 		{bucketIdempotency, len(crm.KeyID{}), true, checkIdempotencyEntry},
 		{bucketExpiry, expiryKeySize, false, requireEmptyBody},
 	},

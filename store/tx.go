@@ -40,6 +40,7 @@ type Tx struct {
 	counts        map[crm.EntityID]uint64            // counts changed and not yet written
 	historyTable  *table                             // the history bucket; nil if it is not open or does not exist
 	historyGrowth int                                // bytes added to the history by this transaction
+	eventsAdded   int                                // events appended and not yet counted
 }
 
 var _ crm.View = (*Tx)(nil)
@@ -80,12 +81,12 @@ func (tx *Tx) Commit() error {
 	return nil
 }
 
-// flush writes the buffered rows, digests and counts, and trims the history.
+// flush writes the buffered rows, digests and counts, and trims the history and the event log.
 func (tx *Tx) flush() error {
 	if !tx.Writable() {
 		return tx.f.wrapError("commit", berrors.ErrTxNotWritable)
 	}
-	return errors.Join(tx.Prepare(), tx.writeSums(), tx.writeCounts(), tx.trimHistory())
+	return errors.Join(tx.Prepare(), tx.writeSums(), tx.writeCounts(), tx.trimHistory(), trimEvents(tx))
 }
 
 // Prepare does the part of Commit that can be slow even on a fast disk: it updates the derived rows, which

@@ -1,0 +1,33 @@
+package master
+
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// logEvents appends an event for each business record that the decision of m changes. Call it before the records
+// are written. It is in the same transaction, so a change is in the log exactly once.
+func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) error {
+	if env.AtMaster && m.Intent == crm.IntentReencrypt { // only ciphertexts change; a branch could claim the intent falsely
+		return nil
+	}
+	for i, r := range dec.Writes {
+		if r.Entity < crm.FirstEntity {
+			continue
+		}
+		old, err := v.Record(r.Entity, r.ID)
+		if err != nil {
+			return err
+		}
+		ev, changed := store.EventOf(v.Schema().EntityByID(r.Entity), old, r)
+		if !changed {
+			continue
+		}
+		ev.Rev, ev.Index, ev.At, ev.Actor = env.Rev, uint32(i), env.HLC, m.Actor
+		if err := v.AppendEvent(&ev); err != nil {
+			return err
+		}
+	}
+	return nil
+}
