@@ -129,6 +129,8 @@ var Catalog = []Group{
 			"Retry later."},
 		{"no_leader", 503, ExitUnavailable, "The masters have no quorum.",
 			"Wait for an election, or bring a majority of the masters back online."},
+		{"cursor_expired", 410, ExitFailed, "The change feed no longer has the events after the cursor, or the cluster was restored.",
+			"Get a new cursor with `after=now`, read the records again, and continue from that cursor."},
 		{"stale", 503, ExitUnavailable, "The requested consistency level was not reached in time.",
 			"Request a weaker level, or retry when the node is online."},
 		{"timeout", 504, ExitDeadline, "The request timed out. A saved edit is still pending.",

@@ -50,7 +50,7 @@ func newConcurrencyLimits() concurrencyLimits {
 // record have none.
 func (l concurrencyLimits) forRoute(r *route) []*concurrencyLimit {
 	switch {
-	case slices.Contains(r.mediaTypes, mediaEventStream):
+	case slices.Contains(r.mediaTypes, mediaEventStream) || r.has(longPoll):
 		return []*concurrencyLimit{l.streams}
 	case r.has(parsesUpload):
 		return []*concurrencyLimit{l.parses, l.nodeParses}

@@ -60,6 +60,7 @@ const (
 	excludedFromDemand // not counted in the request rates that the placement planner uses
 	parsesUpload       // reads an import file; see concurrencyLimits
 	scansEntity        // may examine every record of an entity, so it is limited like a report
+	longPoll           // waits for changes, so it is limited like an event stream
 )
 
 func (r *route) has(o routeOption) bool { return r.options&o != 0 }

@@ -30,6 +30,7 @@ func (s *Server) routes() []route {
 func (s *Server) recordRoutes() []route {
 	const recordPath = "/api/v1/{entity}/{id}"
 	files := records.Files{DetectType: http.DetectContentType}
+	feed := records.Feed{Stopping: s.stopping}
 	return withTag("records",
 		newRoute("GET /api/v1/{entity}", "list", staffAndCustomers, app.AuditRead, handleRead("list", records.List), "List {entity} records"),
 		newRoute("POST /api/v1/{entity}", "create", staffAndCustomers, app.AuditEdit, handleCall(records.Create), "Create one {entity}", created),
@@ -54,6 +55,7 @@ func (s *Server) recordRoutes() []route {
 		newRoute("GET /api/v1/lookup", "lookup", staff, app.AuditRead, handleRead("point", records.Lookup), "Find one record by its external ID, another key or its name"),
 		newRoute("GET /api/v1/search", "search", staffAndCustomers, app.AuditRead, handleRead("search", records.Search), "Search records by keyword or phone number"),
 		newRoute("GET /api/v1/changes", "changes", staffAndCustomers, app.AuditRead, handleStream(s.streamChanges, mediaEventStream), "Stream changes as server-sent events: ready, change, reload and ended", noDeadline),
+		newRoute("GET /api/v1/events", "list_events", staff, app.AuditRead, handleCall(feed.Events).onlyIf(s.cfg.App.Env().Master, "list events", "a master"), "Read the change feed from a cursor, at a master", longPoll),
 		newRoute("GET /api/v1/export", "export", staff, app.AuditExport, handleStream(exportRecords, mediaTypes(records.MediaTypes)...), "Export records to a file"),
 		newRoute("GET /api/v1/duplicates", "list_duplicates", staff, app.AuditRead, handleCall(records.ListDuplicates).withQueryMetrics("duplicates"), "List likely duplicates, most likely first", noDeadline),
 		newRoute("GET /api/v1/recycle-bin", "list_deleted", staff, app.AuditRead, handleRead("bin", records.RecycleBin), "List deleted records that can be restored"),

@@ -120,7 +120,7 @@ func sitePage() page {
 		{"Requests", []panel{
 			chart("Request rate", "reqps", rate("tradepost_http_requests_total", "kind")),
 			chart("Error rate (4xx and 5xx)", "reqps", rate(`tradepost_http_request_duration_seconds_count{code_class=~"4xx|5xx"}`, "code_class", "method", "route").top10()),
-			chart("Slowest routes, p99", "s", percentile(99, `tradepost_http_request_duration_seconds_bucket{route!="/api/v1/changes"}`, "method", "route").top10()),
+			chart("Slowest routes, p99", "s", percentile(99, `tradepost_http_request_duration_seconds_bucket{route!~"/api/v1/(changes|events)"}`, "method", "route").top10()),
 		}},
 		{"", []panel{
 			chart("Query latency, p99", "s", percentile(99, "tradepost_query_duration_seconds_bucket", "kind")),

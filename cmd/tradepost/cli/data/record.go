@@ -19,7 +19,7 @@ import (
 
 func recordCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "record", Short: "Manage records of any entity"}, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c),
-		recordDelete(c), recordRestore(c), recordListDeleted(c), recordHistory(c), recordReveal(c))
+		recordDelete(c), recordRestore(c), recordListDeleted(c), recordHistory(c), recordEvents(c), recordReveal(c))
 }
 
 // fetchEntity returns the node's current schema and the named entity in it.
