@@ -176,6 +176,7 @@ func TestScrubFindsEachValue(t *testing.T) {
 	db := populatedBase(t)
 	j := populatedJournal(t, db)
 	key := &crm.IdempotencyEntry{Expires: 1}
+	appendUpdates(t, db, account(1, 16, 2, "Acme"), 3, 4)
 	if err := errors.Join(db.Update(func(tx *Tx) error { return tx.PutIdempotencyEntry(key) }), j.Update(func(tx *JournalTx) error { return tx.PutIdempotencyEntry(key) })); err != nil {
 		t.Fatal(err)
 	}
