@@ -37,8 +37,14 @@ func webPage(pattern string, audit app.AuditPolicy, serve pageFunc) route {
 	return newRoute(pattern, "", anyone, audit, handler{serve: func(x *exchange) error { return serve(x, x.r) }}, "")
 }
 
-// pageRoutes returns the routes of the web app, the portal and the sign-in pages.
-func (s *Server) pageRoutes() (out []route) {
+// pageRoutes returns the routes of the web app, the portal, the sign-in pages and the API reference.
+func (s *Server) pageRoutes() []route {
+	// The reference's files hold no data. Its script reads /openapi.json with the caller's credentials.
+	out := []route{
+		webPage("GET /api/reference", app.AuditDenials, s.staticFileHandler("reference.html", "text/html; charset=utf-8")),
+		webPage("GET /api/reference.js", app.AuditDenials, s.staticFileHandler("reference.js", "text/javascript; charset=utf-8")),
+		webPage("GET /api/reference.css", app.AuditDenials, s.staticFileHandler("reference.css", "text/css; charset=utf-8")),
+	}
 	if s.cfg.Web != nil {
 		out = append(out,
 			webPage("GET /{$}", app.AuditDenials, redirectToApp),
