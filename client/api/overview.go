@@ -1,5 +1,10 @@
 package api
 
+import (
+	"bytes"
+	"encoding/json"
+)
+
 // An Overview is a consistent snapshot of one customer's data at a node.
 type Overview struct {
 	Record        Record                `json:"record"`            // the account or contact, with its addresses
@@ -44,4 +49,14 @@ type Balance struct {
 type Money struct {
 	Amount   string `json:"amount"`
 	Currency string `json:"currency"` // ISO 4217
+}
+
+// UnmarshalJSON also accepts a decimal string, which is how a record returns an amount without a currency.
+func (m *Money) UnmarshalJSON(b []byte) error {
+	if bytes.HasPrefix(b, []byte(`"`)) {
+		m.Currency = ""
+		return json.Unmarshal(b, &m.Amount)
+	}
+	type object Money
+	return json.Unmarshal(b, (*object)(m))
 }

@@ -51,6 +51,20 @@ func (r Record) MarshalJSON() ([]byte, error) {
 	return json.Marshal(out)
 }
 
+// Decode stores the record in the struct that v points to, by the rules of encoding/json. Tags name the
+// fields, and "id" and "etag". Use string for decimals, dates and links, [Money] for amounts, and
+// [RecordRef] for expanded links. The error has crm.CodeInvalid if a value does not fit its Go type.
+func (r Record) Decode(v any) error {
+	b, err := r.MarshalJSON()
+	if err == nil {
+		err = json.Unmarshal(b, v)
+	}
+	if err != nil {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "decode " + r.Entity, Item: r.ID, Message: "the record does not fit the Go type; compare the type with the entity's fields", Err: err}
+	}
+	return nil
+}
+
 // Text formats a field for display: strings without quotes, amounts with their currency, sets joined by
 // ";", and an expanded link as its title. It returns "" if the field has no value.
 func (r *Record) Text(field string) string {
