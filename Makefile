@@ -26,7 +26,7 @@ SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Clone|Feed|FSM|Grants|Intake|Outcom
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
-.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
+.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web test-sdk sdk check-sdk e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
 
 all: require-go require-node check test
 
@@ -68,6 +68,13 @@ web/node_modules/.package-lock.json: web/package-lock.json | require-node
 web/dist/index.html: web/node_modules/.package-lock.json docs/api/openapi.json $(shell find web/src web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
 	cd web && npm run build
 
+# Builds the TypeScript SDK.
+sdk: client/ts/node_modules/.package-lock.json
+	cd client/ts && npm run build
+
+client/ts/node_modules/.package-lock.json: client/ts/package-lock.json | require-node
+	cd client/ts && npm ci --no-audit --no-fund
+
 # Runs a demo cluster until interrupted. With STORY=1, runs the scripted scenario and exits.
 demo: build
 	./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
@@ -83,7 +90,7 @@ test-smoke: build
 	$(GOTEST) -count 1 -run '^(TestSeeds|TestFixedSeeds)$$' ./test/sim -seed 1 -seeds 20
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- --tags-filter smoke
 
-test-e2e: e2e-programs test-web
+test-e2e: e2e-programs test-web test-sdk
 	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 30m $(E2E_PACKAGES)
 	cd test/oidc && $(GOTEST) -count 1 ./...
 
@@ -101,6 +108,10 @@ test-slow: web
 # Runs the browser tests in Chromium against a temporary cluster.
 test-web: build
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser
+
+# Runs the TypeScript SDK's tests and examples against a temporary cluster.
+test-sdk: build sdk
+	cd client/ts && $(WITH_BINARY) $(IN_MEMORY) npm test
 
 # Tests skip themselves when their program is missing, so check first: a green run must mean that they ran.
 e2e-programs:
@@ -125,11 +136,14 @@ test-security:
 	$(GO) test -count 1 -v -run 'TestEncryptedFields_NoPlaintextOnDisk|TestPermissions_EnforcedOnEveryChannel|TestVerify_Finds|TestAudit_Proof' ./test/e2e ./server/httpapi ./internal/audit ./cmd/tradepost
 	$(GO) test -count 1 -v ./test/hostile
 
-check: format vet lint layers dashboards check-web
+check: format vet lint layers dashboards check-web check-sdk
 
 # Checks the web app. Fails if a message is missing from the translation catalogs or is not translated.
 check-web: web/node_modules/.package-lock.json
 	cd web && npm run check
+
+check-sdk: sdk
+	cd client/ts && npm run check
 
 format:
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "not formatted (run: gofmt -w .):"; echo "$$out"; exit 1; fi
@@ -181,4 +195,4 @@ bench-web: web
 	cd web && npm run bench
 
 clean:
-	rm -rf tradepost dist web/dist/*
+	rm -rf tradepost dist web/dist/* client/ts/dist

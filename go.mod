@@ -3,7 +3,7 @@ module github.com/tradepost-crm/tradepost
 go 1.26.0
 
 // npm packages may hold Go files.
-ignore ./web/node_modules
+ignore node_modules
 
 require (
 	cel.dev/cel-go v0.33.2
