@@ -18,6 +18,7 @@ type Channel string
 const (
 	API    Channel = "api"     // the HTTP API, and so the web app and the CLI
 	Portal Channel = "portal"  // the customer portal
+	MCP    Channel = "mcp"     // the MCP endpoint
 	SignIn Channel = "sign-in" // changes of passwords, passkeys and other credentials
 	Job    Channel = "job"     // an import, a mass update, or the undo of either
 	System Channel = "system"  // scheduled work and alerts

@@ -13,6 +13,7 @@ log_level: info
 log_format: json
 public_metrics: true    # serve /metrics without authentication; use only on a private network
 trusted_proxies: []     # remote reverse proxies trusted to report the client address, e.g. 10.1.0.5
+mcp_writers: []         # service accounts that may create and update records through MCP
 egress_allow: []        # private networks the node may connect to, e.g. for your OpenID provider; see docs/administration/authentication.md
 file_mb: 10             # maximum attachment size on this node, up to 100
 pdf_fonts: []           # font files for Chinese, Japanese, Korean, Thai and other scripts in PDF reports

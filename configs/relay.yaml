@@ -11,6 +11,7 @@ advertise:
 log_level: info
 log_format: text
 trusted_proxies: []     # remote reverse proxies trusted to report the client address, e.g. 10.1.0.5
+mcp_writers: []         # service accounts that may create and update records through MCP
 egress_allow: []        # private networks the node may connect to, e.g. for your OpenID provider; see docs/administration/authentication.md
 file_mb: 10             # maximum attachment size on this node, up to 100
 pdf_fonts: []           # font files for Chinese, Japanese, Korean, Thai and other scripts in PDF reports

@@ -13,6 +13,7 @@ traces:                 # OpenTelemetry; see docs/operations/monitoring.md
   endpoint: ""          # OTLP/HTTP collector, e.g. http://127.0.0.1:4318; empty disables tracing
   sample: 0.01          # fraction of edits and requests to trace; use the same value on all nodes
 trusted_proxies: []     # remote reverse proxies trusted to report the client address, e.g. 10.1.0.5
+mcp_writers: []         # service accounts that may create and update records through MCP
 egress_allow: []        # private networks the node may connect to, e.g. for your OpenID provider; see docs/administration/authentication.md
 file_mb: 10             # maximum attachment size on this node, up to 100
 pdf_fonts: []           # font files for Chinese, Japanese, Korean, Thai and other scripts in PDF reports

@@ -25,6 +25,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/probe"
 )
 
+var serviceAccountName = regexp.MustCompile(`^[a-z0-9-]+$`)
+
 // Settings is the configuration of a node. The YAML file uses the same keys (see configs/ for samples). In
 // order of precedence, values come from flags, environment variables, the file and the defaults.
 type Settings struct {
@@ -49,6 +51,7 @@ type Settings struct {
 	AuditMB        int            `yaml:"audit_mb"`        // size limit of the audit log in MB, above which the oldest entries are deleted; 0 means no limit
 	ReadQuota      anomaly.Policy `yaml:"read_quota"`      // number of distinct records that a user may read per hour
 	RateLimit      int            `yaml:"rate_limit"`      // records that one user, service account or address may scan per second, averaged over a minute; 0 means no limit
+	MCPWriters     []string       `yaml:"mcp_writers"`     // names of the service accounts that may create and update records through MCP at this node; all others can only read
 	FileMB         int            `yaml:"file_mb"`         // maximum size in MB of an attachment uploaded at this node
 	PDFFonts       []string       `yaml:"pdf_fonts"`       // TrueType or OpenType files for scripts that the built-in font of PDF reports lacks, in order of preference
 	Scrub          Scrub          `yaml:"scrub"`           // background verification of the node's files
@@ -201,6 +204,11 @@ func (s *Settings) Validate() error {
 			if _, err := access.ParseIPRange(text); err != nil {
 				return Invalid(item, "%q is not an IP address or a network such as 10.2.0.0/16", text)
 			}
+		}
+	}
+	for _, name := range s.MCPWriters {
+		if !serviceAccountName.MatchString(name) {
+			return Invalid("mcp_writers", "%q is not the name of a service account; use lower-case letters, digits and dashes, such as assistant", name)
 		}
 	}
 	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateMail, s.validateBackup} {

@@ -25,6 +25,15 @@ type jsonMember struct {
 // that JSON parsers disagree on: invalid UTF-8, duplicate names (ignoring case), unpaired surrogates and
 // trailing data.
 func readObject(w http.ResponseWriter, r *http.Request) ([]jsonMember, error) {
+	body, err := readJSONBody(w, r)
+	if err != nil {
+		return nil, err
+	}
+	return parseObject(body)
+}
+
+// readJSONBody checks the media type of the request body and reads it, up to api.MaxBody bytes.
+func readJSONBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if ct := r.Header.Get("Content-Type"); ct != "" {
 		if media, _, err := mime.ParseMediaType(ct); err != nil || media != "application/json" {
 			return nil, &crm.Error{Code: api.CodeMediaType, Item: "Content-Type", Message: fmt.Sprintf("%.60q is not application/json", ct)}
@@ -37,7 +46,7 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]jsonMember, error) {
 		}
 		return nil, app.Invalid("body", "cannot read the request body: %v", err)
 	}
-	return parseObject(body)
+	return body, nil
 }
 
 func parseObject(body []byte) ([]jsonMember, error) {

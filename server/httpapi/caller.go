@@ -35,6 +35,9 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 		}
 		return c, unauthorizedError(err)
 	}
+	if rt.allow == serviceAccounts && (c.Session != "" || !access.IsServiceAccount(c.Actor)) {
+		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this endpoint requires the API key of a service account; create one with tradepost user service-account add"}
+	}
 	if rt.allow != staffPendingMFA {
 		if err := c.pendingMFA.Err(); err != nil {
 			return c, err

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -66,20 +67,20 @@ func (l concurrencyLimits) forRoute(r *route) []*concurrencyLimit {
 	return nil
 }
 
-// serveWithin serves an authenticated request once it has acquired a slot from each of the limits.
-func (s *Server) serveWithin(limits []*concurrencyLimit, x *exchange) error {
+// runWithin calls run once the caller has acquired a slot from each of the limits.
+func (s *Server) runWithin(ctx context.Context, limits []*concurrencyLimit, c *app.Call, run func() error) error {
 	if len(limits) == 0 {
-		return s.serveClient(x)
+		return run()
 	}
-	l, key, holder := limits[0], crm.FoldCase(x.call.Actor), "you have"
+	l, key, holder := limits[0], crm.FoldCase(c.Actor), "you have"
 	if l.perNode {
 		key, holder = "", "this node has"
 	}
-	err := l.Do(x.ctx(), key, func() error { return s.serveWithin(limits[1:], x) })
+	err := l.Do(ctx, key, func() error { return s.runWithin(ctx, limits[1:], c, run) })
 	if !errors.Is(err, concurrency.ErrLimit) {
 		return err
 	}
 	s.limiter.rejections.WithLabelValues("actor").Inc()
-	x.call.SkipAudit() // a flood of rejected requests must not fill the audit log
+	c.SkipAudit() // a flood of rejected requests must not fill the audit log
 	return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("%s %d %s in progress, which is the limit; try again when one has ended", holder, l.Running, l.requests)}
 }

@@ -61,6 +61,9 @@ type Config struct {
 	Demo         *Demo  // nil: the demo routes do not exist
 	CookieSuffix string // appended to cookie names; must differ between nodes that share a host name
 
+	Version    string   // the release that the MCP endpoint reports
+	MCPWriters []string // names of the service accounts that may use the MCP write tools
+
 	Web         fs.FS  // the web app's files; nil: no web app
 	PortalColor string // the customer portal's color, such as #1864ab; "": the default
 

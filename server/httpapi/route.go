@@ -35,6 +35,7 @@ const (
 	staffPendingMFA                            // staff, even if the session still lacks a second factor
 	staff                                      // users, service accounts and the node's operator
 	staffAndCustomers                          // staff and customers; the route is also in the portal
+	serviceAccounts                            // service accounts only
 	admins                                     // callers with all permissions; a change or an export needs a recent sign-in
 )
 

@@ -75,7 +75,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
 	routes := s.routes()
-	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.pageRoutes(), s.demoRoutes()) {
+	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.mcpRoutes(), s.pageRoutes(), s.demoRoutes()) {
 		if r.allow == 0 || r.audit == 0 {
 			return nil, fmt.Errorf("httpapi: %s %s lacks a permission or an audit policy", r.method, r.path)
 		}
@@ -210,7 +210,7 @@ func (s *Server) serve(x *exchange) error {
 	if rt.has(noDeadline) {
 		x.clearDeadlines()
 	}
-	return s.serveWithin(rt.limits, x)
+	return s.runWithin(x.ctx(), rt.limits, &x.call, func() error { return s.serveClient(x) })
 }
 
 // handlePanic sends an internal error for a handler that panicked, or aborts the connection if the
