@@ -204,6 +204,7 @@ func systemEntities() []*Entity {
 			field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
+		jobQueueEntity(), queuedJobEntity(), webhookEntity(),
 	}
 }
 

@@ -13,7 +13,7 @@ func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) 
 		return nil
 	}
 	for i, r := range dec.Writes {
-		if r.Entity < crm.FirstEntity {
+		if r.Entity.IsSystem() {
 			continue
 		}
 		old, err := v.Record(r.Entity, r.ID)

@@ -19,13 +19,16 @@ import (
 	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/reports/render"
+	"github.com/tradepost-crm/tradepost/app/webhook"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
@@ -63,6 +66,7 @@ type Node struct {
 	lease              *lease // replicas only
 	prober             *probe.Prober
 	jobs               *jobs.Jobs
+	queue              *queue.Runner // masters with HTTP only
 	reports            *reports.Service
 	accounts           *accounts.Service
 	authenticator      *identity.Authenticator // nil without HTTP
@@ -167,6 +171,10 @@ func (n *Node) open() error {
 	if n.jobs, err = jobs.Open(n.jobsConfig()); err != nil {
 		return err
 	}
+	if n.master != nil {
+		n.queue = queue.NewRunner(n.app, n.master, webhook.Sender{Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
+		n.registry.MustRegister(n.queue.Metrics())
+	}
 	if err := n.openSignIn(); err != nil {
 		return err
 	}
@@ -241,6 +249,9 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	}
 	if n.backups != nil {
 		loops = append(loops, n.backups.Run)
+	}
+	if n.queue != nil {
+		loops = append(loops, n.queue.Run)
 	}
 	if n.jobs != nil {
 		loops = append(loops, n.jobs.Run)

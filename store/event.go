@@ -32,6 +32,11 @@ type EventPosition struct {
 	Index uint32 // position of the record among the writes of the decision
 }
 
+// Before reports whether p comes before q.
+func (p EventPosition) Before(q EventPosition) bool {
+	return p.Rev < q.Rev || p.Rev == q.Rev && p.Index < q.Index
+}
+
 const eventKeySize = 8 + 4
 
 func (p EventPosition) key() []byte {

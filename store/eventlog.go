@@ -99,7 +99,7 @@ type EventPage struct {
 // [ErrEventsTrimmed] or has code corrupt.
 func (l EventLog) Read(after EventPosition, entities []*crm.Entity, limit int) (EventPage, error) {
 	page, tx := EventPage{Next: after}, l.r.base
-	if start, err := l.Start(); err != nil || bytes.Compare(after.key(), start.key()) < 0 {
+	if start, err := l.Start(); err != nil || after.Before(start) {
 		return page, cmp.Or(err, ErrEventsTrimmed)
 	}
 	c := tx.topBucket(bucketEvents).Cursor()

@@ -81,18 +81,24 @@ func readEvents(rd *app.Reader, in EventsInput) (out api.EventPage, err error) {
 	rd.RecordsScanned += page.Examined
 	out = api.EventPage{Items: []api.Event{}, Next: eventCursor(lineage.Timeline, page.Next), HasMore: page.More}
 	for _, ev := range page.Events {
-		e := rd.Schema().EntityByID(ev.Record.Entity)
-		item := api.Event{ID: eventCursor(lineage.Timeline, ev.EventPosition), Type: ev.Kind.String(), Entity: e.Name,
-			Record: rd.Disclose(e.Name, ev.Record.ID), Rev: ev.Rev, At: ev.At.Time()}
-		if e.FieldByID(crm.FieldUpdatedBy) != nil {
-			item.Actor = ev.Actor
-		}
-		for _, f := range ev.Fields {
-			item.Fields = append(item.Fields, e.FieldByID(f).Name)
-		}
+		item := ToAPIEvent(rd.Schema(), lineage.Timeline, ev)
+		rd.Disclose(item.Entity, ev.Record.ID)
 		out.Items = append(out.Items, item)
 	}
 	return out, nil
+}
+
+// ToAPIEvent converts an event to its API form. schema must be that of the Reader that returned the event.
+func ToAPIEvent(schema *crm.Schema, timeline uint64, ev store.Event) api.Event {
+	e := schema.EntityByID(ev.Record.Entity)
+	out := api.Event{ID: eventCursor(timeline, ev.EventPosition), Type: ev.Kind.String(), Entity: e.Name, Record: ev.Record.ID.String(), Rev: ev.Rev, At: ev.At.Time()}
+	if e.FieldByID(crm.FieldUpdatedBy) != nil {
+		out.Actor = ev.Actor
+	}
+	for _, f := range ev.Fields {
+		out.Fields = append(out.Fields, e.FieldByID(f).Name)
+	}
+	return out
 }
 
 // eventEntities parses a list of entity names. It returns nil for "".

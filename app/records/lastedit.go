@@ -111,7 +111,7 @@ func recordsChangedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
 			case copied:
 			case s.Seq == edit.Seq:
 				minRev, *edit = s.Rev, s
-				if !found[rec.Ref()] && rec.Entity >= crm.FirstEntity {
+				if !found[rec.Ref()] && !rec.Entity.IsSystem() {
 					found[rec.Ref()], out = true, append(out, rec)
 				}
 			default:

@@ -29,7 +29,7 @@ func (t Schema) Schema() (*crm.Schema, error) {
 	var list []*crm.Entity
 	for i := range t.Entities {
 		entity := &t.Entities[i]
-		if entity.ID < crm.FirstEntity {
+		if entity.ID.IsSystem() {
 			continue // crm.NewSchema adds the system entities
 		}
 		e := entity.Entity

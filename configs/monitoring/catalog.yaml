@@ -219,6 +219,21 @@
   labels: [code_class, kind]
   roles: [master, replica]
   help: 'Requests served, by kind: read or write (from users and API clients), or other (probes, pages, administration, clients sent to another node).'
+- name: tradepost_job_queue_attempts_total
+  type: counter
+  labels: [result]
+  roles: [master]
+  help: Attempts of queued jobs that this node has recorded, by the job's resulting state.
+- name: tradepost_job_queue_jobs
+  type: gauge
+  labels: [state]
+  roles: [master]
+  help: Waiting and failed jobs in the masters' queue, each counted up to 1,000.
+- name: tradepost_job_queue_paused
+  type: gauge
+  labels: []
+  roles: [master]
+  help: 1 if an administrator or a restore has paused the masters' job queue.
 - name: tradepost_lease_seconds
   type: gauge
   labels: []

@@ -71,6 +71,8 @@ const (
 	Follow            crm.EntityID = 77
 	NotificationState crm.EntityID = 78
 	SavedReply        crm.EntityID = 79
+
+	// 80 to 82 are system entities; see crm.EntityJobQueue.
 )
 
 // Entities returns new copies of the built-in entity definitions. Each entity comes after the entities

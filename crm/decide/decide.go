@@ -209,6 +209,9 @@ func (d *decider) decision() crm.Decision {
 }
 
 func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
+	if d.env.AtMaster && len(d.m.Ops) > 0 && d.m.Ops[0].Entity.BelongsToQueue() { // the caller gets the error, and there is no user data to review
+		return crm.Decision{Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev, Kind: crm.Rejected, Code: rej.reason.Code, Message: rej.Error()}}, nil
+	}
 	kind, outcome := "rejected", crm.Rejected
 	if rej.shouldPark() {
 		kind, outcome = "parked", crm.Parked

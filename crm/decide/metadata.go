@@ -74,7 +74,7 @@ func metaKeyOf(r *crm.Record) metaKey {
 func metadataRecordsOf(s *crm.Schema) map[metaKey]*crm.Record {
 	out := map[metaKey]*crm.Record{}
 	for _, e := range s.Entities {
-		if e.ID < crm.FirstEntity {
+		if e.ID.IsSystem() {
 			continue
 		}
 		for _, op := range crm.MetadataOps(e) {

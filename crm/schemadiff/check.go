@@ -23,7 +23,7 @@ const maxLabelBytes = 120
 // already checked that nodes can run with the schema. These checks catch likely admin mistakes.
 func check(oldSchema, newSchema *crm.Schema) error {
 	for _, e := range newSchema.Entities {
-		if e.ID < crm.FirstEntity {
+		if e.ID.IsSystem() {
 			continue
 		}
 		old := oldSchema.EntityByID(e.ID)

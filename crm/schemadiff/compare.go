@@ -23,7 +23,7 @@ func (p *planner) compare(after *crm.Schema) {
 			}
 			continue
 		}
-		if e.ID >= crm.FirstEntity {
+		if !e.ID.IsSystem() {
 			changed = append(changed, p.compareEntity(old, e)...)
 		}
 	}

@@ -50,7 +50,7 @@ func New(s *crm.Schema, spec Spec) (*Plan, error) {
 		}
 	}
 	for _, e := range s.Entities {
-		if e.ID >= crm.FirstEntity {
+		if !e.ID.IsSystem() {
 			e := *e
 			e.Fields = slices.Clone(e.Fields)
 			p.entities = append(p.entities, &e)

@@ -68,7 +68,7 @@ func schemaAfter(t *testing.T, s *crm.Schema, p *Plan) *crm.Schema {
 		return out
 	}
 	for _, e := range s.Entities {
-		if e.ID >= crm.FirstEntity {
+		if !e.ID.IsSystem() {
 			for _, op := range crm.MetadataOps(e) {
 				write(op)
 			}

@@ -42,7 +42,7 @@ func Client(allowed []netip.Prefix) *http.Client {
 // caller's context must set a timeout.
 func Transport(allowed []netip.Prefix) http.RoundTripper {
 	return &http.Transport{DialContext: Dialer(allowed).DialContext, TLSHandshakeTimeout: timeout, ResponseHeaderTimeout: time.Minute,
-		MaxResponseHeaderBytes: maxHeader, ForceAttemptHTTP2: true, MaxIdleConns: 10, IdleConnTimeout: time.Minute}
+		MaxResponseHeaderBytes: maxHeader, ForceAttemptHTTP2: true, MaxIdleConns: 100, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute}
 }
 
 // Dialer returns a dialer with the same address restrictions as Client, for protocols other than HTTP.

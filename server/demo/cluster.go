@@ -162,6 +162,7 @@ func (c *Cluster) addMember(name string, role auth.Role, site string, location w
 // memberSettings returns the settings of m, the n-th node of the cluster, counting from 0.
 func (c *Cluster) memberSettings(m *Member, n int) config.Settings {
 	s := config.Default()
+	s.EgressAllow = []string{"127.0.0.1"} // so that a developer can try webhooks with a local receiver
 	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Location.City, m.Location.Country
 	s.Listen = config.Addresses{HTTP: m.Name + wanHTTPPort}
 	s.WAN.Every = c.opts.ProbeInterval

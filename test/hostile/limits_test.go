@@ -30,7 +30,7 @@ var classes = func() map[string]class {
 			dashboard dashboard_card report_schedule machine_model`,
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule permission territory site join_token service_account pipeline stage calendar
-			service_level queue retention_rule processing exchange_rate board_note cost_center`,
+			service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook`,
 		special: `user credential node purge erasure break_glass allocation credit_limit`,
 	} {
 		for _, name := range strings.Fields(names) {

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
-import { Client, type ClientOptions } from "../src/index.js";
+import { Client, type ClientOptions, verifyWebhook } from "../src/index.js";
 import { run, startCluster } from "./cluster.js";
 
 const { master, branch, tokenFile, cli, stop } = await startCluster();
@@ -42,6 +46,22 @@ describe("Client", { timeout: 240_000 }, () => {
     await cli("node", "set", "1", "--url", master); // the demo may not have done so yet
     apiKey = await cli("user", "service-account", "add", "shop", "--role", "admin");
     await connect({ token: branchToken }).accounts.page({ consistency: "leader" }); // the branch now has the key
+  });
+
+  test("verifies the webhook request for an edit at the branch", async (t) => {
+    const receiver = createServer().listen(0, "127.0.0.1");
+    t.after(() => receiver.close());
+    await once(receiver, "listening");
+    const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+    const added = await cli("webhook", "add", "leads", "--url", url, "--events", "lead.created", "-o", "json");
+    const { secret } = JSON.parse(added).item;
+    const received = once(receiver, "request");
+    await connect().crm.records("lead").create({ last_name: "Costa" });
+    const [request, response] = await received;
+    const body = await text(request);
+    response.setHeader("Connection", "close").end();
+    assert.equal(verifyWebhook(body, request.headers, secret).type, "lead.created");
+    assert.throws(() => verifyWebhook(body.replace("lead", "case"), request.headers, secret), /signature/);
   });
 
   test("the examples compile with a node's types, and run", async () => {

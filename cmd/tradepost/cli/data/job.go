@@ -16,7 +16,7 @@ import (
 
 func jobCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "job", Short: "Manage imports and mass updates",
+		Use: "job", Short: "Manage imports, mass updates and the job queue",
 		Long: `List, cancel and resume imports and mass updates, and undo imports.
 
 A job belongs to the node on which it was started. The node keeps it for 14 days after it
@@ -54,7 +54,7 @@ ends.`,
 		}
 		return cl.FailedRows(cmd.Context(), id, c.Stdout)
 	}
-	cli.CommandGroup(cmd, list, remove, failedRows,
+	cli.CommandGroup(cmd, list, remove, failedRows, jobQueueCommand(c),
 		jobActionCommand(c, "show", "Show the status and failures of a job", "", false),
 		jobActionCommand(c, "cancel", "Stop a job without reverting its changes", "", true),
 		jobActionCommand(c, "resume", "Resume a stopped job", "", true),

@@ -1,0 +1,142 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Status returns the state of the queue. Like the other use cases of this package, it is for administrators at a master.
+func Status(ctx context.Context, c *app.Call, _ app.None) (out api.QueueStatus, err error) {
+	err = Read(ctx, c, func(rd *store.Reader) error {
+		s, err := readState(rd)
+		waiting, waitingErr := Find(rd, Filter{State: api.QueuedWaiting, Limit: api.MaxJobsCounted})
+		failed, failedErr := Find(rd, Filter{State: api.QueuedFailed, Limit: api.MaxJobsCounted})
+		out = api.QueueStatus{Paused: s.paused, Node: s.node, Waiting: len(waiting.Records), Failed: len(failed.Records)}
+		return cmp.Or(err, waitingErr, failedErr)
+	})
+	return out, err
+}
+
+// Pause stops starting jobs. New jobs are still queued.
+func Pause(ctx context.Context, c *app.Call, _ app.None) (api.QueueStatus, error) {
+	return allowTimeline(ctx, c, "job.pause", func(state) crm.Value { return crm.IntegerValue(0) })
+}
+
+// Resume lets jobs run again after Pause or a restore.
+func Resume(ctx context.Context, c *app.Call, _ app.None) (api.QueueStatus, error) {
+	return allowTimeline(ctx, c, "job.resume", func(s state) crm.Value { return s.timeline })
+}
+
+func allowTimeline(ctx context.Context, c *app.Call, intent string, timeline func(state) crm.Value) (api.QueueStatus, error) {
+	err := Edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
+		s, err := readState(rd)
+		s.set(rd, req, Values{crm.QueueTimeline: timeline(s)})
+		return err
+	})
+	if err != nil {
+		return api.QueueStatus{}, err
+	}
+	return Status(ctx, c, app.None{})
+}
+
+// ListInput is the input of List.
+type ListInput struct {
+	State string `query:"state" doc:"waiting, done, failed or canceled"`
+	records.Paging
+}
+
+// List returns a page of jobs, latest first.
+func List(ctx context.Context, c *app.Call, in ListInput) (out api.QueuedJobList, err error) {
+	err = Read(ctx, c, func(rd *store.Reader) error {
+		out, err = ListGroup(rd, crm.RecordID{}, in)
+		return err
+	})
+	return out, err
+}
+
+// ListGroup is like List for the jobs of one group, or of all if group is zero.
+func ListGroup(rd *store.Reader, group crm.RecordID, in ListInput) (api.QueuedJobList, error) {
+	state := api.QueuedJobState(in.State)
+	if !slices.Contains([]api.QueuedJobState{"", api.QueuedWaiting, api.QueuedDone, api.QueuedFailed, api.QueuedCanceled}, state) {
+		return api.QueuedJobList{}, app.Invalid("state", "%q is not waiting, done, failed or canceled", app.Truncate(in.State))
+	}
+	page, err := Find(rd, Filter{Group: group, State: state, Limit: in.Limit, Cursor: in.Cursor, LatestFirst: true})
+	out := api.QueuedJobList{Items: []api.QueuedJob{}, Next: page.Next}
+	for _, rec := range page.Records {
+		out.Items = append(out.Items, Job{rec}.toAPI())
+	}
+	return out, err
+}
+
+// JobID is the input of a use case about one job.
+type JobID struct {
+	Job crm.RecordID `path:"job" doc:"ID of the job"`
+}
+
+// Retry makes a job due now, whatever its state, and restarts its retry schedule.
+func Retry(ctx context.Context, c *app.Call, in JobID) (app.None, error) {
+	return app.None{}, setState(ctx, c, "job.retry", in.Job, api.QueuedWaiting)
+}
+
+// Cancel cancels a waiting or failed job. It does not interrupt an attempt that has started.
+func Cancel(ctx context.Context, c *app.Call, in JobID) (app.None, error) {
+	return app.None{}, setState(ctx, c, "job.cancel", in.Job, api.QueuedCanceled)
+}
+
+func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, state api.QueuedJobState) error {
+	return Edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
+		rec, err := rd.Record(crm.EntityQueuedJob, id)
+		switch {
+		case err != nil:
+			return err
+		case rec == nil || rec.Deleted:
+			return &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "no such job; run `tradepost job queue list`"}
+		case state == api.QueuedCanceled && Job{rec}.state() == api.QueuedDone:
+			return app.Invalid(id.String(), "the job is done, so it cannot be canceled")
+		}
+		Update(rd, req, rec, inState(state, c.App.Now()))
+		return nil
+	})
+}
+
+// RetryAll retries the jobs of a group that ended in a state between two times, and returns their number. After an
+// error, some of them may have been retried.
+func RetryAll(ctx context.Context, c *app.Call, group crm.RecordID, state api.QueuedJobState, since, until time.Time) (int, error) {
+	return editAll(ctx, c, "job.retry", Filter{Group: group, State: state, Since: since, Until: until}, func(rd *store.Reader, req *crm.Request, r *crm.Record) {
+		Update(rd, req, r, inState(api.QueuedWaiting, until.Add(time.Millisecond))) // so that it cannot end in the range again
+	})
+}
+
+// DeleteGroup deletes all jobs of a group.
+func DeleteGroup(ctx context.Context, c *app.Call, group crm.RecordID) error {
+	for _, state := range []api.QueuedJobState{api.QueuedWaiting, api.QueuedDone, api.QueuedFailed, api.QueuedCanceled} {
+		if _, err := editAll(ctx, c, "job.delete", Filter{Group: group, State: state}, Delete); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// editAll edits the jobs that match f in batches, and returns their number. An edited job must no longer match.
+func editAll(ctx context.Context, c *app.Call, intent string, f Filter, edit func(*store.Reader, *crm.Request, *crm.Record)) (total int, err error) {
+	f.Limit = batchSize
+	for n := batchSize; n == batchSize && err == nil; total += n {
+		err = Edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
+			page, err := Find(rd, f)
+			for _, rec := range page.Records {
+				edit(rd, req, rec)
+			}
+			n = len(page.Records)
+			return err
+		})
+	}
+	return total, err
+}

@@ -1,0 +1,270 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const (
+	// pollInterval is how often a master checks for due jobs and for a change of the node that runs them.
+	pollInterval = time.Second
+	// maxRunningPerGroup limits each group separately, so that a receiver that hangs delays only its own jobs.
+	maxRunningPerGroup = 16
+	// retention is how long a job is kept after it ended.
+	retention = 14 * 24 * time.Hour
+	// batchSize is the number of jobs that one edit deletes, retries or cancels.
+	batchSize = 200
+)
+
+// A Handler creates and runs one kind of job. It must be safe for concurrent use.
+type Handler interface {
+	// Groups returns the groups whose jobs may run now.
+	Groups(rd *store.Reader) ([]crm.RecordID, error)
+	// Enqueue adds the next new jobs of a group to req, if there are any.
+	Enqueue(rd *store.Reader, req *crm.Request, group crm.RecordID, now time.Time) error
+	// Run makes one attempt. It must return when ctx ends. The job may have run before without a recorded result.
+	Run(ctx context.Context, c *app.Call, j Job) Result
+}
+
+// Masters describes the Raft cluster.
+type Masters interface {
+	Leading() bool
+	LocalHealth(context.Context) (api.AutopilotState, error)
+}
+
+// A Runner runs the jobs while the queue is assigned to this master. At the leader it also makes that assignment.
+type Runner struct {
+	app      *app.App
+	masters  Masters
+	handlers []Handler
+	attempts *prometheus.CounterVec
+
+	// Owned by the goroutine that calls Run:
+	running map[crm.RecordID][]crm.RecordID // job IDs by group
+	workers sync.WaitGroup
+	ended   chan Job
+}
+
+// NewRunner returns a Runner for a master.
+func NewRunner(a *app.App, masters Masters, handlers ...Handler) *Runner {
+	attempts := meter.Counters("job_queue_attempts_total", "Attempts of queued jobs that this node has recorded, by the job's resulting state.", "result")
+	return &Runner{app: a, masters: masters, handlers: handlers, running: map[crm.RecordID][]crm.RecordID{}, ended: make(chan Job, batchSize),
+		attempts: meter.InitSeries(attempts, string(api.QueuedDone), string(api.QueuedWaiting), string(api.QueuedFailed))}
+}
+
+func (r *Runner) call() *app.Call {
+	return &app.Call{App: r.app, Caller: app.Caller{Actor: app.ClusterActor, Channel: app.System}, Consistency: app.Local}
+}
+
+// Run runs jobs until ctx ends, waits for the running ones to stop, and returns nil. A step that fails is logged and
+// retried.
+func (r *Runner) Run(ctx context.Context) error {
+	defer r.workers.Wait()
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	var changes <-chan crm.Change
+	for {
+		polling := false
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			polling = true
+		case _, open := <-changes:
+			if !open {
+				changes = nil
+			}
+		case j := <-r.ended:
+			r.release(j)
+		}
+		for range len(changes) {
+			<-changes
+		}
+		for range len(r.ended) {
+			r.release(<-r.ended)
+		}
+		assigned, err := r.step(ctx, polling)
+		r.logFailure(ctx, err)
+		if assigned && changes == nil { // only now, so that an unused queue adds no work to a commit
+			changes = r.app.Subscribe(ctx)
+		}
+	}
+}
+
+func (r *Runner) release(j Job) {
+	r.running[j.Group()] = slices.DeleteFunc(r.running[j.Group()], func(id crm.RecordID) bool { return id == j.ID })
+}
+
+func (r *Runner) logFailure(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard {
+		r.app.Env().Logger.Warn("failed to update the job queue; will retry", "error", err)
+	}
+}
+
+// step queues new jobs and starts the due ones, and reports whether the queue is assigned to this master.
+func (r *Runner) step(ctx context.Context, polling bool) (assigned bool, err error) {
+	var s state
+	f, err := r.app.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) (err error) {
+		s, err = readState(rd)
+		return err
+	})
+	if err != nil || s.record == nil || !f.Connected {
+		return false, err
+	}
+	leading := r.masters.Leading()
+	if leading && polling {
+		err = errors.Join(r.assign(ctx), r.prune(ctx))
+	}
+	if s.node != r.app.Env().Self && (s.node != 0 || !leading) {
+		return false, err
+	}
+	for _, h := range r.handlers {
+		var groups []crm.RecordID
+		err = errors.Join(err, Read(ctx, r.call(), func(rd *store.Reader) (err error) {
+			groups, err = h.Groups(rd)
+			return err
+		}))
+		for _, group := range groups {
+			enqueue := func(rd *store.Reader, req *crm.Request) error { return h.Enqueue(rd, req, group, r.app.Now()) }
+			if err = errors.Join(err, Edit(ctx, r.call(), "job.enqueue", enqueue)); s.paused == "" {
+				err = errors.Join(err, r.startDue(ctx, h, group))
+			}
+		}
+	}
+	return true, err
+}
+
+// assign assigns the queue to a reachable master with the platform role. It writes only if the choice changes, so an
+// idle cluster stays idle.
+func (r *Runner) assign(ctx context.Context) error {
+	health, err := r.masters.LocalHealth(ctx)
+	if err != nil {
+		return err
+	}
+	return Edit(ctx, r.call(), "job.assign", func(rd *store.Reader, req *crm.Request) error {
+		var candidates []crm.NodeID
+		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
+			if err != nil {
+				return err
+			}
+			if n := crm.NodeID(rec.Value(crm.NodeNumber).Int()); health.Server(n).Reachable && discovery.NodeOf(rec).Serves(discovery.Platform) {
+				candidates = append(candidates, n)
+			}
+		}
+		s, err := readState(rd)
+		if n := chooseNode(r.app.Env().Self, s.node, candidates); err == nil && n != s.node {
+			s.set(rd, req, Values{crm.QueueNode: crm.IntegerValue(int64(n))})
+		}
+		return err
+	})
+}
+
+// prune deletes a batch of the jobs that ended before the retention period.
+func (r *Runner) prune(ctx context.Context) error {
+	return Edit(ctx, r.call(), "job.prune", func(rd *store.Reader, req *crm.Request) error {
+		for _, state := range []api.QueuedJobState{api.QueuedDone, api.QueuedFailed, api.QueuedCanceled} {
+			page, err := Find(rd, Filter{State: state, Until: r.app.Now().Add(-retention), Limit: batchSize})
+			if err != nil {
+				return err
+			}
+			for _, rec := range page.Records {
+				Delete(rd, req, rec)
+				req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: rec.Entity, Record: rec.ID, Field: crm.JobTime, Value: rec.Value(crm.JobTime)})
+			}
+		}
+		return nil
+	})
+}
+
+func (r *Runner) startDue(ctx context.Context, h Handler, group crm.RecordID) error {
+	if len(r.running[group]) == maxRunningPerGroup {
+		return nil
+	}
+	return Read(ctx, r.call(), func(rd *store.Reader) error {
+		page, err := Find(rd, Filter{Group: group, State: api.QueuedWaiting, Until: r.app.Now(), Limit: maxRunningPerGroup})
+		for _, rec := range page.Records {
+			if running := r.running[group]; len(running) < maxRunningPerGroup && !slices.Contains(running, rec.ID) {
+				r.running[group] = append(running, rec.ID)
+				r.workers.Go(func() { r.attempt(ctx, h, Job{rec}) })
+			}
+		}
+		return err
+	})
+}
+
+// attempt runs a job and records the result. While the result cannot be recorded, it keeps the job's slot, so that a
+// master without a quorum does not repeat the job.
+func (r *Runner) attempt(ctx context.Context, h Handler, j Job) {
+	start := r.app.Now()
+	result := h.Run(ctx, r.call(), j)
+	end := r.app.Now()
+	for ctx.Err() == nil {
+		err := r.record(ctx, j, result, start, end)
+		if err == nil {
+			break
+		}
+		r.logFailure(ctx, err)
+		select {
+		case <-ctx.Done():
+		case <-time.After(pollInterval):
+		}
+	}
+	select {
+	case <-ctx.Done():
+	case r.ended <- j:
+	}
+}
+
+// record saves the result of an attempt, unless the job was canceled or recorded by another master meanwhile.
+func (r *Runner) record(ctx context.Context, j Job, result Result, start, end time.Time) error {
+	var v Values
+	err := Edit(ctx, r.call(), "job.attempt", func(rd *store.Reader, req *crm.Request) error {
+		current, err := rd.Record(j.Entity, j.ID)
+		if current == nil || current.Stamp != j.Stamp {
+			return err
+		}
+		if v, err = j.afterAttempt(result, r.app.Env().Self, start, end); err != nil {
+			return err
+		}
+		if Update(rd, req, current, v); result.Also != nil {
+			return result.Also(rd, req)
+		}
+		return nil
+	})
+	if err == nil && v != nil {
+		r.attempts.WithLabelValues(v[crm.JobState].Str()).Inc()
+	}
+	return err
+}
+
+// Metrics returns a collector for the attempts of this node and the state of the queue.
+func (r *Runner) Metrics() prometheus.Collector {
+	jobs := meter.NewFuncCollector("job_queue_jobs", "Waiting and failed jobs in the masters' queue, each counted up to 1,000.", func(report meter.ReportFunc) {
+		if s, err := Status(context.Background(), r.call(), app.None{}); err == nil {
+			report(float64(s.Waiting), string(api.QueuedWaiting))
+			report(float64(s.Failed), string(api.QueuedFailed))
+		}
+	}, "state")
+	paused := meter.NewFuncCollector("job_queue_paused", "1 if an administrator or a restore has paused the masters' job queue.", func(report meter.ReportFunc) {
+		_ = Read(context.Background(), r.call(), func(rd *store.Reader) error { // the series is absent after an error
+			s, err := readState(rd)
+			if err == nil {
+				report(meter.BoolValue(s.paused != ""))
+			}
+			return err
+		})
+	})
+	return meter.NewScrape(r.attempts, jobs, paused)
+}

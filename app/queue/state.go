@@ -1,0 +1,88 @@
+package queue
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+var stateID = crm.RecordID{}.Derive("job queue")
+
+// A state is the state of the queue.
+type state struct {
+	record   *crm.Record // nil until the queue is first used
+	timeline crm.Value   // the cluster's current timeline
+	node     crm.NodeID  // see crm.QueueNode
+	paused   string      // the reason; "" if jobs may run
+}
+
+func readState(rd *store.Reader) (s state, err error) {
+	lineage, err := rd.Lineage()
+	if err != nil {
+		return s, err
+	}
+	s.timeline = crm.IntegerValue(int64(lineage.Timeline))
+	if s.record, err = rd.Record(crm.EntityJobQueue, stateID); s.record == nil {
+		return s, err
+	}
+	s.node = crm.NodeID(s.record.Value(crm.QueueNode).Int())
+	switch allowed := s.record.Value(crm.QueueTimeline); {
+	case allowed.Int() == 0:
+		s.paused = "an administrator paused the queue"
+	case !allowed.Equal(s.timeline):
+		s.paused = "the cluster was restored, so jobs may have run before"
+	}
+	return s, nil
+}
+
+// set adds a change of the state to req.
+func (s state) set(rd *store.Reader, req *crm.Request, v Values) {
+	if s.record != nil {
+		Update(rd, req, s.record, v)
+		return
+	}
+	req.Ops = append(req.Ops, v.Op(crm.OpCreate, crm.EntityJobQueue, stateID))
+	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: crm.EntityJobQueue, Record: stateID})
+}
+
+// Activate adds the creation of the queue's state to req, unless it exists. Call it in the edit that creates a group:
+// no job runs before.
+func Activate(rd *store.Reader, req *crm.Request) error {
+	s, err := readState(rd)
+	if err == nil && s.record == nil {
+		s.set(rd, req, Values{crm.QueueTimeline: s.timeline})
+	}
+	return err
+}
+
+// chooseNode returns the master that should run the jobs, or 0 for the leader. candidates are the reachable masters
+// with the platform role. The leader is preferred, because its edits need no forwarding, and is also the fallback.
+func chooseNode(leader, current crm.NodeID, candidates []crm.NodeID) crm.NodeID {
+	switch {
+	case len(candidates) == 0 || slices.Contains(candidates, leader):
+		return 0
+	case slices.Contains(candidates, current):
+		return current
+	}
+	return slices.Min(candidates)
+}
+
+// Read calls fn with a Reader that shows the queue's secret entities, and all other records. The caller must be an
+// administrator or the node itself.
+func Read(ctx context.Context, c *app.Call, fn func(*store.Reader) error) error {
+	_, err := c.App.TrustedNode(c.Channel).Read(ctx, c.Consistency, fn)
+	return err
+}
+
+// Edit builds an edit with the Reader of [Read], and commits it for the caller unless it has no ops.
+func Edit(ctx context.Context, c *app.Call, intent string, build app.Builder) error {
+	req := crm.Request{Intent: intent}
+	err := Read(ctx, c, func(rd *store.Reader) error { return build(rd, &req) })
+	if err == nil && len(req.Ops) > 0 {
+		_, err = c.Commit(ctx, req)
+	}
+	return err
+}

@@ -1,0 +1,55 @@
+package api
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A QueuedJobState is the state of a job in the masters' queue.
+type QueuedJobState string
+
+// The states of a queued job.
+const (
+	QueuedWaiting  QueuedJobState = "waiting" // due at its time, or running
+	QueuedDone     QueuedJobState = "done"
+	QueuedFailed   QueuedJobState = "failed" // it has no retries left
+	QueuedCanceled QueuedJobState = "canceled"
+)
+
+// A QueuedJob is a job in the masters' queue, such as the delivery of one event to one webhook.
+type QueuedJob struct {
+	ID       string          `json:"id"` // for a delivery, also its webhook-id header
+	Kind     string          `json:"kind"`
+	Group    string          `json:"group"` // for a delivery, the ID of the webhook
+	State    QueuedJobState  `json:"state" enum:"waiting,done,failed,canceled"`
+	Time     time.Time       `json:"time"` // when a waiting job is due, or when any other job ended
+	Payload  json.RawMessage `json:"payload"`
+	Attempts []JobAttempt    `json:"attempts,omitempty"` // the last 20, oldest first
+}
+
+// A JobAttempt is one run of a queued job.
+type JobAttempt struct {
+	At             time.Time  `json:"at"`
+	Node           crm.NodeID `json:"node"`
+	DurationMillis int64      `json:"duration_ms"`
+	Error          string     `json:"error,omitempty"` // empty if it succeeded
+}
+
+// A QueuedJobList is a page of jobs, latest first.
+type QueuedJobList struct {
+	Items []QueuedJob `json:"items"`
+	Next  string      `json:"next,omitempty"`
+}
+
+// MaxJobsCounted limits the counts in a QueueStatus.
+const MaxJobsCounted = 1000
+
+// A QueueStatus describes the masters' job queue.
+type QueueStatus struct {
+	Paused  string     `json:"paused,omitempty"` // why no job runs; empty if they do
+	Node    crm.NodeID `json:"node,omitempty"`   // the master that runs the jobs; omitted if it is the leader
+	Waiting int        `json:"waiting"`          // counted up to 1,000
+	Failed  int        `json:"failed"`           // counted up to 1,000
+}

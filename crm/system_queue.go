@@ -1,0 +1,71 @@
+package crm
+
+// The entities of the masters' job queue. They are secret, so only their own use cases read and write them.
+const (
+	EntityJobQueue  EntityID = 80 // the state of the queue; it has at most one record
+	EntityQueuedJob EntityID = 81
+	EntityWebhook   EntityID = 82
+)
+
+// IsSystem reports whether the entity is defined by this package instead of by metadata records.
+func (id EntityID) IsSystem() bool { return id < FirstEntity || id.BelongsToQueue() }
+
+// BelongsToQueue reports whether the entity is part of the job queue.
+func (id EntityID) BelongsToQueue() bool { return id >= EntityJobQueue && id <= EntityWebhook }
+
+// Fields of the job queue's state.
+const (
+	QueueNode     FieldID = 16 // the master that runs the jobs; empty: the leader
+	QueueTimeline FieldID = 17 // the timeline in which jobs may run; 0: an admin has paused them
+)
+
+// Fields of a queued job.
+const (
+	JobKind     FieldID = 16
+	JobGroup    FieldID = 17 // ID of the record that the job belongs to, such as a webhook
+	JobPayload  FieldID = 18 // JSON without field values, because an erasure does not reach it
+	JobState    FieldID = 19
+	JobTime     FieldID = 20 // when a waiting job is due, or when any other job ended
+	JobFailures FieldID = 21 // failed attempts since it was queued or retried
+	JobAttempts FieldID = 22 // JSON: the latest attempts
+)
+
+// Fields of a webhook.
+const (
+	WebhookName           FieldID = 16
+	WebhookURL            FieldID = 17
+	WebhookEvents         FieldID = 18 // patterns such as "account.*"
+	WebhookSecret         FieldID = 19
+	WebhookOldSecret      FieldID = 20
+	WebhookOldSecretUntil FieldID = 21
+	WebhookDisabled       FieldID = 22 // the reason; empty: enabled
+	WebhookCursorRev      FieldID = 23 // with WebhookCursorIndex, the position up to which events have been queued
+	WebhookCursorIndex    FieldID = 24
+)
+
+func queueEntity(id EntityID, name, label string, indexes []Index, fields ...*Field) *Entity {
+	return &Entity{ID: id, Name: name, Label: label, Plural: label + "s", Home: HomeHeadOffice, Scope: ScopeCompany, System: true, Secret: true,
+		Title: []string{fields[0].Name}, Indexes: indexes, Fields: fields}
+}
+
+func jobQueueEntity() *Entity {
+	return queueEntity(EntityJobQueue, "job_queue", "Job queue", nil, field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer))
+}
+
+func queuedJobEntity() *Entity {
+	return queueEntity(EntityQueuedJob, "queued_job", "Queued job",
+		[]Index{{ID: 1, Fields: []string{"group", "state", "time"}}, {ID: 2, Fields: []string{"state", "time"}}},
+		field(JobKind, "kind", "Kind", Text).with(required), field(JobGroup, "group", "Group", Text).with(required),
+		field(JobPayload, "payload", "Payload", Text), field(JobState, "state", "State", Text).with(required),
+		field(JobTime, "time", "Time", Instant).with(required).with(indexed), field(JobFailures, "failures", "Failures", Integer),
+		field(JobAttempts, "attempts", "Attempts", Text))
+}
+
+func webhookEntity() *Entity {
+	return queueEntity(EntityWebhook, "webhook", "Webhook", nil,
+		field(WebhookName, "name", "Name", Text).with(unique), field(WebhookURL, "url", "URL", Text).with(required).with(maxBytes(2000)),
+		field(WebhookEvents, "events", "Events", Choices).with(required),
+		field(WebhookSecret, "secret", "Secret", Encrypted), field(WebhookOldSecret, "old_secret", "Previous secret", Encrypted),
+		field(WebhookOldSecretUntil, "old_secret_until", "Previous secret expires", Instant), field(WebhookDisabled, "disabled", "Disabled", Text),
+		field(WebhookCursorRev, "cursor_rev", "Cursor revision", Integer), field(WebhookCursorIndex, "cursor_index", "Cursor index", Integer))
+}
