@@ -130,9 +130,9 @@ func TestEvents_ApplyPermissionsAndErasure(t *testing.T) {
 		own.want("contact removed")
 
 		master.mustPatch(t, "account", account, api.Fields{"territory": "iberia"})
-		service.want("account updated territory", "contact updated")
+		service.want("account updated", "contact updated")
 		master.mustPatch(t, "contact", contact, api.Fields{"owner": intern})
-		own.want("contact updated") // the field owner is hidden
+		own.want("contact updated")
 
 		_, err = master.api.ErasePerson(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
 		must(t, err)

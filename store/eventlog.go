@@ -155,9 +155,12 @@ func (l EventLog) restrict(ev *Event) (bool, error) {
 		return before && !after, nil
 	case ev.Rev < rec.ErasureRev():
 		return false, nil
+	case !before && after: // the whole record is new to the actor
+		ev.Fields = nil
+		return true, nil
 	}
 	ev.Fields = slices.DeleteFunc(ev.Fields, func(id crm.FieldID) bool { f := e.FieldByID(id); return f == nil || f.Retired })
-	return ev.Kind != EventUpdated || len(ev.Fields) > 0 || !before && after, nil
+	return ev.Kind != EventUpdated || len(ev.Fields) > 0, nil
 }
 
 // canRead reports whether the actor could read rec if it had ownership o. A zero o stands for the current one.
