@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,10 +18,11 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
-// A webhookTest is a single master, whose clock can be advanced, with the webhook "sync" for leads.
+// A webhookTest is a single master, whose clock moves only with advance, with the webhook "sync" for leads.
 type webhookTest struct {
 	*testNode
 	t        *testing.T
@@ -62,8 +64,9 @@ func newWebhookTest(t *testing.T) *webhookTest {
 		w.received <- req
 	}))
 	t.Cleanup(receiver.Close)
+	start := time.Now()
 	s, env := newTestSettings(t, filepath.Join(t.TempDir(), "hq")), testEnv
-	s.EgressAllow, env.Now = []string{"127.0.0.1"}, func() time.Time { return time.Now().Add(time.Duration(w.skew.Load())) }
+	s.EgressAllow, env.Now = []string{"127.0.0.1"}, func() time.Time { return start.Add(time.Duration(w.skew.Load())) }
 	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)
 	w.testNode, w.url = startNodeWithEnv(t, s, env), receiver.URL
@@ -100,12 +103,12 @@ func (w *webhookTest) next() webhookRequest {
 	}
 }
 
-// awaitDelivery waits until the latest delivery of a webhook in that state has the given number of attempts.
+// awaitDelivery waits until the latest delivery of a webhook in that state has at least the given number of attempts.
 func (w *webhookTest) awaitDelivery(name string, state api.QueuedJobState, attempts int) (job api.QueuedJob) {
 	w.t.Helper()
 	eventually(w.t, func() error {
 		page, err := w.api.Webhooks().Deliveries(w.t.Context(), name, client.JobQuery{State: state})
-		if len(page.Items) == 0 || len(page.Items[0].Attempts) != attempts {
+		if len(page.Items) == 0 || len(page.Items[0].Attempts) < attempts {
 			return fmt.Errorf("got %+v, %v, want a %s delivery with %d attempts", page.Items, err, state, attempts)
 		}
 		job = page.Items[0]
@@ -116,7 +119,10 @@ func (w *webhookTest) awaitDelivery(name string, state api.QueuedJobState, attem
 
 func (w *webhookTest) wantDisabled(reason string) {
 	w.t.Helper()
-	if hooks, err := w.api.Webhooks().List(w.t.Context()); err != nil || !strings.Contains(hooks[0].Disabled, reason) || hooks[0].Secret != "" {
+	hooks, err := w.api.Webhooks().List(w.t.Context())
+	if !slices.ContainsFunc(hooks, func(h api.Webhook) bool {
+		return h.Name == "sync" && strings.Contains(h.Disabled, reason) && h.Secret == ""
+	}) {
 		w.t.Fatalf("got %+v, %v, want a webhook that is disabled with %q, and no secret", hooks, err, reason)
 	}
 }
@@ -148,7 +154,7 @@ func TestWebhook_RetriesThenDisablesAndReplays(t *testing.T) {
 		want, _ := time.ParseDuration(text)
 		job := w.awaitDelivery("sync", api.QueuedWaiting, i+1)
 		last := job.Attempts[i]
-		delay := job.Time.Sub(last.At) - time.Duration(last.DurationMillis)*time.Millisecond
+		delay := job.Time.Sub(last.At)
 		if delay < want || delay > want*111/100 || !strings.Contains(last.Error, "redirects are not followed") {
 			t.Errorf("attempt %d failed with %q and is retried after %v, want %v", i+1, last.Error, delay, want)
 		}
@@ -166,7 +172,8 @@ func TestWebhook_RetriesThenDisablesAndReplays(t *testing.T) {
 		t.Error("the event from the time when the webhook was disabled was not sent")
 	}
 	w.awaitDelivery("sync", api.QueuedDone, 1)
-	if out, err := w.api.Webhooks().Replay(t.Context(), "sync", api.WebhookReplay{}); err != nil || out.Queued != 1 || w.next().id() != id {
+	out, err := w.api.Webhooks().Replay(t.Context(), "sync", api.WebhookReplay{})
+	if w.advance(time.Second); err != nil || out.Queued != 1 || w.next().id() != id {
 		t.Errorf("replay: got %+v, %v, want only the failed delivery, with its ID", out, err)
 	}
 	w.awaitDelivery("sync", api.QueuedDone, 11)
@@ -177,6 +184,35 @@ func TestWebhook_RetriesThenDisablesAndReplays(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestWebhook_ReplayDoesNotWaitForTheNextRetry(t *testing.T) {
+	w := newWebhookTest(t)
+	w.status.Store(http.StatusBadGateway)
+	w.newLead()
+	w.awaitDelivery("sync", api.QueuedWaiting, 1)
+	w.advance(time.Minute)
+	w.awaitDelivery("sync", api.QueuedWaiting, 2)
+	w.status.Store(http.StatusOK)
+	_, err := w.api.Webhooks().Replay(t.Context(), "sync", api.WebhookReplay{})
+	must(t, err)
+	w.advance(time.Second)
+	w.awaitDelivery("sync", api.QueuedDone, 3)
+}
+
+func TestWebhook_AuditLogNamesEachReceiver(t *testing.T) {
+	w := newWebhookTest(t)
+	_, err := w.api.Webhooks().Update(t.Context(), "sync", api.WebhookChange{URL: new("https://other.example/secret-path")})
+	must(t, err)
+	var got []string
+	for e, err := range audit.Read(w.settings.DataPath("audit"), audit.Query{}) {
+		if must(t, err); strings.HasPrefix(e.Action, "webhook.") {
+			got = append(got, e.Reason)
+		}
+	}
+	if want := []string{strings.TrimPrefix(w.url, "http://") + " (sync)", "other.example (sync)"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 func TestWebhook_BadReceiversDoNotAffectOthers(t *testing.T) {

@@ -107,11 +107,11 @@ func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, 
 	})
 }
 
-// RetryAll retries the jobs of a group that ended in a state between two times, and returns their number. After an
-// error, some of them may have been retried.
-func RetryAll(ctx context.Context, c *app.Call, group crm.RecordID, state api.QueuedJobState, since, until time.Time) (int, error) {
-	return editAll(ctx, c, "job.retry", Filter{Group: group, State: state, Since: since, Until: until}, func(rd *store.Reader, req *crm.Request, r *crm.Record) {
-		Update(rd, req, r, inState(api.QueuedWaiting, until.Add(time.Millisecond))) // so that it cannot end in the range again
+// RetryAll retries the jobs that match f at a time outside f's range, and returns their number. After an error, some of
+// them may have been retried.
+func RetryAll(ctx context.Context, c *app.Call, f Filter, due time.Time) (int, error) {
+	return editAll(ctx, c, "job.retry", f, func(rd *store.Reader, req *crm.Request, r *crm.Record) {
+		Update(rd, req, r, inState(api.QueuedWaiting, due))
 	})
 }
 

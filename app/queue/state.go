@@ -33,7 +33,7 @@ func readState(rd *store.Reader) (s state, err error) {
 	case allowed.Int() == 0:
 		s.paused = "an administrator paused the queue"
 	case !allowed.Equal(s.timeline):
-		s.paused = "the cluster was restored, so jobs may have run before"
+		s.paused = "the cluster was restored, so check that the webhooks and their secrets are still current"
 	}
 	return s, nil
 }

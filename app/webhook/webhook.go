@@ -72,9 +72,19 @@ func (in ByName) update(ctx context.Context, c *app.Call, intent string, change 
 		v, err := change(rd, hook)
 		queue.Update(rd, req, hook, v)
 		out = toAPI(hook.WithMutation(&crm.Mutation{Ops: req.Ops}))
+		c.EditLabel = auditLabel(out)
 		return err
 	})
 	return out, err
+}
+
+// auditLabel tells an auditor where a webhook sends its events. It leaves out the URL's path, which may hold a secret.
+func auditLabel(hook api.Webhook) string {
+	u, err := url.Parse(hook.URL)
+	if err != nil {
+		return hook.Name
+	}
+	return u.Host + " (" + hook.Name + ")"
 }
 
 func toAPI(r *crm.Record) api.Webhook {
@@ -82,7 +92,7 @@ func toAPI(r *crm.Record) api.Webhook {
 		NewWebhook: api.NewWebhook{Name: r.Value(crm.WebhookName).Str(), URL: r.Value(crm.WebhookURL).Str(), Events: r.Value(crm.WebhookEvents).Set()}}
 }
 
-// List returns the webhooks, oldest first.
+// List returns the webhooks, sorted by name.
 func List(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Webhook], err error) {
 	err = queue.Read(ctx, c, func(rd *store.Reader) error {
 		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityWebhook)) {
@@ -93,6 +103,7 @@ func List(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Webho
 		}
 		return nil
 	})
+	slices.SortFunc(out.Items, func(a, b api.Webhook) int { return strings.Compare(a.Name, b.Name) })
 	return out, err
 }
 
@@ -103,6 +114,7 @@ func Create(ctx context.Context, c *app.Call, in api.NewWebhook) (out api.Webhoo
 	}
 	id := c.App.NewID()
 	out = api.Webhook{ID: id.String(), NewWebhook: in}
+	c.EditLabel = auditLabel(out)
 	if out.Secret, err = newSecret(c.App.Env().Rand); err != nil {
 		return out, err
 	}
@@ -199,18 +211,20 @@ func Deliveries(ctx context.Context, c *app.Call, in DeliveriesInput) (out api.Q
 	return out, err
 }
 
-// Replay queues deliveries again, with their original IDs.
+// Replay queues deliveries again, with their original IDs. It includes those whose next retry is more than a minute away.
 func Replay(ctx context.Context, c *app.Call, in Input[api.WebhookReplay]) (out api.WebhookReplayResult, err error) {
 	hook, err := in.read(ctx, c)
 	if err != nil {
 		return out, err
 	}
-	states, now := []api.QueuedJobState{api.QueuedFailed}, c.App.Now()
+	now := c.App.Now()
+	filters := []queue.Filter{{State: api.QueuedWaiting, Since: now.Add(time.Minute)}, {State: api.QueuedFailed, Since: in.Body.Since, Until: now}}
 	if in.Body.All {
-		states = append(states, api.QueuedDone)
+		filters = append(filters, queue.Filter{State: api.QueuedDone, Since: in.Body.Since, Until: now})
 	}
-	for _, state := range states {
-		n, err := queue.RetryAll(ctx, c, hook.ID, state, in.Body.Since, now)
+	for _, f := range filters {
+		f.Group = hook.ID
+		n, err := queue.RetryAll(ctx, c, f, now.Add(time.Millisecond))
 		if err != nil {
 			return out, err
 		}

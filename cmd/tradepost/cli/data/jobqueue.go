@@ -3,6 +3,7 @@ package data
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -49,11 +50,11 @@ func jobQueueCommand(c *cli.Env) *cobra.Command {
 func writeQueueStatus(w io.Writer, s api.QueueStatus) {
 	switch {
 	case s.Paused != "":
-		fmt.Fprintf(w, "paused: %s; run `tradepost job queue resume` to continue\n", s.Paused)
+		fmt.Fprintf(w, "the queue is paused: %s; run `tradepost job queue resume` to continue\n", s.Paused)
 	case s.Node != 0:
-		fmt.Fprintf(w, "running on node %d\n", s.Node)
+		fmt.Fprintf(w, "the queue runs on node %d\n", s.Node)
 	default:
-		fmt.Fprintln(w, "running on the leader")
+		fmt.Fprintln(w, "the queue runs on the leader")
 	}
 	count := func(n int) string {
 		if n == api.MaxJobsCounted {
@@ -87,13 +88,16 @@ type queuedJobsOutput struct {
 }
 
 func (output queuedJobsOutput) write(w io.Writer) {
-	g := cli.NewGrid("id", "kind", "state", "due or ended", "attempts", "last result")
+	g := cli.NewGrid("id", "event", "state", "due or ended", "attempts", "last result")
+	g.NoTruncate = true
 	for _, j := range output.Items {
 		result := ""
 		if n := len(j.Attempts); n > 0 {
 			result = cmp.Or(j.Attempts[n-1].Error, "ok")
 		}
-		g.Add(j.ID, j.Kind, j.State, j.Time.Local().Format(time.DateTime), len(j.Attempts), result)
+		var payload api.WebhookPayload
+		_ = json.Unmarshal(j.Payload, &payload) // the cell stays empty for another kind of payload
+		g.Add(j.ID, payload.Type, j.State, j.Time.Local().Format(time.DateTime), len(j.Attempts), result)
 	}
 	if g.Render(w); output.Next != "" {
 		fmt.Fprintf(w, "more jobs follow; continue with --cursor %s\n", output.Next)

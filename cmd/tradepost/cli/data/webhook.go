@@ -76,6 +76,7 @@ func webhookEdit(c *cli.Env, use, short string, call webhookCall) *cobra.Command
 
 func writeWebhooks(w io.Writer, hooks ...api.Webhook) {
 	g := cli.NewGrid("name", "url", "events", "status")
+	g.NoTruncate = true
 	for _, h := range hooks {
 		status := "enabled"
 		if h.Disabled != "" {
@@ -93,13 +94,20 @@ func webhookList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.NewListing(hooks), func(w io.Writer) { writeWebhooks(w, hooks...) })
+			status, err := cl.JobQueue().Status(ctx)
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.NewListing(hooks), func(w io.Writer) {
+				writeWebhooks(w, hooks...)
+				writeQueueStatus(w, status)
+			})
 		})}
 }
 
 func webhookReplay(c *cli.Env) *cobra.Command {
 	var in api.WebhookReplay
-	cmd := namedWebhookCommand("replay", "Send failed deliveries again")
+	cmd := namedWebhookCommand("replay", "Send failed deliveries and delayed retries now")
 	cmd.Flags().TimeVar(&in.Since, "since", time.Time{}, []string{time.RFC3339, time.DateOnly}, "only deliveries that ended since this UTC date or RFC 3339 time")
 	cmd.Flags().BoolVar(&in.All, "all", false, "also send the deliveries that succeeded")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
