@@ -10,7 +10,7 @@ func (d *decider) checkField(t touchedField) error {
 	}
 	v := r.Value(t.field.ID)
 	if v.IsNull() {
-		if t.field.Required && !d.mayStayEmpty(t.field) {
+		if t.field.Required && !d.mayStayEmpty(r.Entity, t.field) {
 			return reject(crm.CodeRequired, t.field.Name, "the field must not be empty")
 		}
 		return nil

@@ -19,9 +19,9 @@ func (d *decider) retirementApplies(retired bool) bool {
 }
 
 // mayStayEmpty reports whether a required field may stay empty, because it is retired or the author had an
-// outdated schema.
-func (d *decider) mayStayEmpty(f *crm.Field) bool {
-	return f.Retired || d.hasOutdatedSchema()
+// outdated schema. System entities are the same in every schema, so that is no excuse for them.
+func (d *decider) mayStayEmpty(e crm.EntityID, f *crm.Field) bool {
+	return f.Retired || d.hasOutdatedSchema() && !e.IsSystem()
 }
 
 // allowsTransition is like Field.AllowsTransition, but also lets a record leave a stage that is no longer
@@ -34,7 +34,7 @@ func (d *decider) allowsTransition(f *crm.Field, from, to string) bool {
 // had an outdated schema, the value is parked in the review queue and the rest of the edit proceeds.
 func (d *decider) handleInvalidValue(i int, r *crm.Record, f *crm.Field, op *crm.Op, in crm.Input, cause error) error {
 	rej, ok := asRejection(cause)
-	if !ok || f == nil || f.ID < crm.FirstField || !d.hasOutdatedSchema() {
+	if !ok || f == nil || f.ID < crm.FirstField || r.Entity.IsSystem() || !d.hasOutdatedSchema() {
 		return cause
 	}
 	e := d.Schema().EntityByID(r.Entity)

@@ -109,3 +109,12 @@ func TestLeaveStage(t *testing.T) {
 		t.Errorf("got %+v, want accepted", d.Outcome)
 	}
 }
+
+func TestOutdated_DoesNotExcuseAnInvalidSystemRecord(t *testing.T) {
+	view := newMemView(t)
+	view.redefine(t, func(*crm.Entity) {})
+	for code, extra := range map[crm.Code][]crm.Input{crm.CodeRequired: nil, crm.CodeInvalid: {txt(crm.PurgeSite, "oslo"), txt(crm.PurgeCount, "many")}} {
+		cells := append(extra, crm.Input{Field: crm.PurgeNode, Value: crm.IntegerValue(2)}, txt(crm.PurgeTerritory, "north"), crm.Input{Field: crm.PurgeRev, Value: crm.IntegerValue(1)})
+		wantOutcome(t, view.decideWithSchema(t, view.schema.Version-1, create(crm.EntityPurge, rid(1), cells...)), crm.Rejected, code)
+	}
+}
