@@ -166,7 +166,7 @@ var optionLabels = map[string]string{"move": "Transition", "parked": "Held for r
 
 // systemEntities returns new definitions on each call, because Entity.Finish modifies them.
 func systemEntities() []*Entity {
-	return []*Entity{
+	return append([]*Entity{
 		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
 			field(MetaNumber, "number", "Number", Integer).with(unique), field(MetaName, "name", "Name", Text).with(unique),
 			field(MetaDefinition, "definition", "Definition", Text).with(required)}},
@@ -205,7 +205,7 @@ func systemEntities() []*Entity {
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(),
-	}
+	}, workflowEntities()...)
 }
 
 func ruleEntity() *Entity {

@@ -5,13 +5,18 @@ const (
 	EntityJobQueue  EntityID = 80 // the state of the queue; it has at most one record
 	EntityQueuedJob EntityID = 81
 	EntityWebhook   EntityID = 82
+
+	lastQueueEntity    EntityID = 89
+	lastPlatformEntity EntityID = 99
 )
 
 // IsSystem reports whether the entity is defined by this package instead of by metadata records.
-func (id EntityID) IsSystem() bool { return id < FirstEntity || id.BelongsToQueue() }
+func (id EntityID) IsSystem() bool {
+	return id < FirstEntity || id >= EntityJobQueue && id <= lastPlatformEntity
+}
 
 // BelongsToQueue reports whether the entity is part of the job queue.
-func (id EntityID) BelongsToQueue() bool { return id >= EntityJobQueue && id <= EntityWebhook }
+func (id EntityID) BelongsToQueue() bool { return id >= EntityJobQueue && id <= lastQueueEntity }
 
 // Fields of the job queue's state.
 const (
@@ -28,7 +33,22 @@ const (
 	JobTime     FieldID = 20 // when a waiting job is due, or when any other job ended
 	JobFailures FieldID = 21 // failed attempts since it was queued or retried
 	JobAttempts FieldID = 22 // JSON: the latest attempts
+	JobEdits    FieldID = 23 // number of edits, which each edit compares and increments
+	JobProgress FieldID = 24 // JSON: how much of a long job is done
+	JobEntity   FieldID = 25 // with JobRecord, the job's subject; see SubjectOfJob
+	JobRecord   FieldID = 26
+	JobDepth    FieldID = 27 // for a workflow run, its position in a chain of runs, from 1
 )
+
+// SubjectOfJob returns the record that a queued job is about, if it has one. The job is stored in that record's
+// territory, so that branches can show it.
+func SubjectOfJob(job *Record) (ref RecordRef, ok bool) {
+	if job.Entity != EntityQueuedJob || job.Value(JobRecord).IsNull() {
+		return ref, false
+	}
+	id, err := ParseRecordID(job.Value(JobRecord).Str())
+	return RecordRef{Entity: EntityID(job.Value(JobEntity).Int()), ID: id}, err == nil
+}
 
 // Fields of a webhook.
 const (
@@ -58,13 +78,14 @@ func queuedJobEntity() *Entity {
 		field(JobKind, "kind", "Kind", Text).with(required), field(JobGroup, "group", "Group", Text).with(required),
 		field(JobPayload, "payload", "Payload", Text), field(JobState, "state", "State", Text).with(required),
 		field(JobTime, "time", "Time", Instant).with(required).with(indexed), field(JobFailures, "failures", "Failures", Integer),
-		field(JobAttempts, "attempts", "Attempts", Text))
+		field(JobAttempts, "attempts", "Attempts", Text), field(JobEdits, "edits", "Edits", Integer), field(JobProgress, "progress", "Progress", Text),
+		field(JobEntity, "entity", "Entity", Integer), field(JobRecord, "record", "Record", Text).with(indexed), field(JobDepth, "depth", "Depth", Integer))
 }
 
 func webhookEntity() *Entity {
 	return queueEntity(EntityWebhook, "webhook", "Webhook", nil,
 		field(WebhookName, "name", "Name", Text).with(unique), field(WebhookURL, "url", "URL", Text).with(required).with(maxBytes(2000)),
-		field(WebhookEvents, "events", "Events", Choices).with(required),
+		field(WebhookEvents, "events", "Events", Choices),
 		field(WebhookSecret, "secret", "Secret", Encrypted), field(WebhookOldSecret, "old_secret", "Previous secret", Encrypted),
 		field(WebhookOldSecretUntil, "old_secret_until", "Previous secret expires", Instant), field(WebhookDisabled, "disabled", "Disabled", Text),
 		field(WebhookCursorRev, "cursor_rev", "Cursor revision", Integer), field(WebhookCursorIndex, "cursor_index", "Cursor index", Integer))

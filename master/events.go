@@ -12,6 +12,12 @@ func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) 
 	if env.AtMaster && m.Intent == crm.IntentReencrypt { // only ciphertexts change; a branch could claim the intent falsely
 		return nil
 	}
+	var depth uint8
+	for _, r := range dec.Writes { // a workflow step saves its run in the same edit
+		if r.Entity == crm.EntityQueuedJob {
+			depth = max(depth, uint8(r.Value(crm.JobDepth).Int()))
+		}
+	}
 	for i, r := range dec.Writes {
 		if r.Entity.IsSystem() {
 			continue
@@ -25,6 +31,7 @@ func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) 
 			continue
 		}
 		ev.Rev, ev.Index, ev.At, ev.Actor = env.Rev, uint32(i), env.HLC, m.Actor
+		ev.Imported, ev.Depth = crm.IsImportIntent(m.Intent), depth
 		if err := v.AppendEvent(&ev); err != nil {
 			return err
 		}

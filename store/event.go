@@ -56,6 +56,8 @@ type Event struct {
 	Actor    string        // at most 255 bytes
 	From, To Ownership     // before and after; both are zero if it did not change
 	Fields   []crm.FieldID // for EventUpdated: the fields whose value changed, ascending
+	Imported bool          // an import or its undo made the change
+	Depth    uint8         // the crm.JobDepth of the workflow run that made the change, at most 7; otherwise 0
 }
 
 // Ownership is the part of a record that determines who may read it.
@@ -139,13 +141,19 @@ func changedFields(old, r *crm.Record) (out []crm.FieldID) {
 // eventHeaderSize is the size of an encoded Event before its actor; see bucketEvents.
 const eventHeaderSize = 1 + 8 + recordKeySize + 1
 
-// eventHasOwnership is set in the encoded kind if From and To follow the actor.
-const eventHasOwnership = 0x80
+// The first byte of an encoded Event has the kind in bits 0 to 2, the depth in bits 3 to 5, and two flags.
+const (
+	eventImported     = 0x40
+	eventHasOwnership = 0x80 // From and To follow the actor
+)
 
 func appendEvent(dst []byte, ev *Event) []byte {
 	start := len(dst)
-	dst = appendRecordKey(binary.BigEndian.AppendUint64(append(dst, byte(ev.Kind)), uint64(ev.At)), RecordKey(ev.Record))
+	dst = appendRecordKey(binary.BigEndian.AppendUint64(append(dst, byte(ev.Kind)|min(ev.Depth, 7)<<3), uint64(ev.At)), RecordKey(ev.Record))
 	dst = append(append(dst, byte(len(ev.Actor))), ev.Actor...)
+	if ev.Imported {
+		dst[start] |= eventImported
+	}
 	if ev.From != ev.To {
 		dst[start] |= eventHasOwnership
 		dst = ev.To.appendTo(ev.From.appendTo(dst))
@@ -160,8 +168,8 @@ func decodeEvent(key, body []byte) (Event, error) {
 	if len(key) != eventKeySize || len(body) < eventHeaderSize {
 		return Event{}, errWrongLength
 	}
-	ev := Event{EventPosition: eventPositionAt(key), Kind: EventKind(body[0] &^ eventHasOwnership), At: crm.HLC(binary.BigEndian.Uint64(body[1:])),
-		Record: crm.RecordRef(recordKeyAt(body[:eventHeaderSize-1]))}
+	ev := Event{EventPosition: eventPositionAt(key), Kind: EventKind(body[0] & 7), At: crm.HLC(binary.BigEndian.Uint64(body[1:])),
+		Record: crm.RecordRef(recordKeyAt(body[:eventHeaderSize-1])), Imported: body[0]&eventImported != 0, Depth: body[0] >> 3 & 7}
 	if ev.Kind < EventCreated || ev.Kind > EventErased {
 		return Event{}, errors.New("unknown kind of event")
 	}

@@ -71,7 +71,7 @@ func ListGroup(rd *store.Reader, group crm.RecordID, in ListInput) (api.QueuedJo
 	page, err := Find(rd, Filter{Group: group, State: state, Limit: in.Limit, Cursor: in.Cursor, LatestFirst: true})
 	out := api.QueuedJobList{Items: []api.QueuedJob{}, Next: page.Next}
 	for _, rec := range page.Records {
-		out.Items = append(out.Items, Job{rec}.toAPI())
+		out.Items = append(out.Items, Job{rec}.ToAPI())
 	}
 	return out, err
 }
@@ -99,10 +99,10 @@ func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, 
 			return err
 		case rec == nil || rec.Deleted:
 			return &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "no such job; run `tradepost job queue list`"}
-		case state == api.QueuedCanceled && Job{rec}.state() == api.QueuedDone:
+		case state == api.QueuedCanceled && Job{rec}.State() == api.QueuedDone:
 			return app.Invalid(id.String(), "the job is done, so it cannot be canceled")
 		}
-		Update(rd, req, rec, inState(state, c.App.Now()))
+		Job{rec}.Update(rd, req, InState(state, c.App.Now()))
 		return nil
 	})
 }
@@ -111,7 +111,7 @@ func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, 
 // them may have been retried.
 func RetryAll(ctx context.Context, c *app.Call, f Filter, due time.Time) (int, error) {
 	return editAll(ctx, c, "job.retry", f, func(rd *store.Reader, req *crm.Request, r *crm.Record) {
-		Update(rd, req, r, inState(api.QueuedWaiting, due))
+		Job{r}.Update(rd, req, InState(api.QueuedWaiting, due))
 	})
 }
 

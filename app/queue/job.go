@@ -18,11 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-const (
-	maxAttemptsKept = 20
-	maxErrorBytes   = 200
-)
-
 // Values are the field values that an edit sets.
 type Values map[crm.FieldID]crm.Value
 
@@ -54,14 +49,58 @@ func Delete(rd *store.Reader, req *crm.Request, r *crm.Record) {
 	req.Ops = append(req.Ops, crm.Op{Kind: crm.OpDelete, Entity: r.Entity, Record: r.ID, BaseVersion: rd.Version(r)})
 }
 
-// NewJob returns the op that queues a job. The payload is JSON and must not contain field values.
-func NewJob(id crm.RecordID, kind string, group crm.RecordID, payload []byte, due time.Time) crm.Op {
-	v := inState(api.QueuedWaiting, due)
-	v[crm.JobKind], v[crm.JobGroup], v[crm.JobPayload] = crm.TextValue(kind), crm.TextValue(group.String()), crm.TextValue(string(payload))
-	return v.Op(crm.OpCreate, crm.EntityQueuedJob, id)
+// A Spec describes a job to queue.
+type Spec struct {
+	ID, Group crm.RecordID
+	Kind      string
+	Payload   []byte // JSON; it must not contain field values
+	Due       time.Time
+	Subject   crm.RecordRef // optional; see crm.SubjectOfJob
+	Depth     int           // see crm.JobDepth
 }
 
-func inState(state api.QueuedJobState, at time.Time) Values {
+// Values returns the values of the waiting job.
+func (s Spec) Values() Values {
+	v := InState(api.QueuedWaiting, s.Due).WithPayload(s.Payload)
+	v[crm.JobKind], v[crm.JobGroup] = crm.TextValue(s.Kind), crm.TextValue(s.Group.String())
+	if !s.Subject.ID.IsZero() {
+		v[crm.JobEntity], v[crm.JobRecord] = crm.IntegerValue(int64(s.Subject.Entity)), crm.TextValue(s.Subject.ID.String())
+		v[crm.JobDepth] = crm.IntegerValue(int64(s.Depth))
+	}
+	return v
+}
+
+// Op returns the op that queues the job under an ID that was never used.
+func (s Spec) Op() crm.Op { return s.Values().Op(crm.OpCreate, crm.EntityQueuedJob, s.ID) }
+
+// Put adds ops to req that queue the job, replacing any job with its ID, even a deleted one.
+func (s Spec) Put(rd *store.Reader, req *crm.Request) error {
+	rec, err := rd.Record(crm.EntityQueuedJob, s.ID)
+	switch {
+	case rec != nil && !rec.Deleted:
+		Job{rec}.Update(rd, req, s.Values())
+		return nil
+	case rec != nil:
+		patch := s.Values().Op(crm.OpPatch, rec.Entity, s.ID)
+		patch.BaseVersion = rd.Version(rec)
+		req.Ops = append(req.Ops, crm.Op{Kind: crm.OpRestore, Entity: rec.Entity, Record: s.ID, BaseVersion: patch.BaseVersion}, patch)
+	default:
+		req.Ops = append(req.Ops, s.Op())
+	}
+	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: crm.EntityQueuedJob, Record: s.ID})
+	return err
+}
+
+// WithPayload sets a job's payload in v, unless it is nil, and returns v.
+func (v Values) WithPayload(payload []byte) Values {
+	if payload != nil {
+		v[crm.JobPayload] = crm.TextValue(string(payload))
+	}
+	return v
+}
+
+// InState returns the values of a job that is due, or has ended, at the given time.
+func InState(state api.QueuedJobState, at time.Time) Values {
 	return Values{crm.JobState: crm.TextValue(string(state)), crm.JobTime: crm.InstantValue(at), crm.JobFailures: {}}
 }
 
@@ -70,7 +109,7 @@ type Job struct{ *crm.Record }
 
 // Group returns the ID of the record that the job belongs to.
 func (j Job) Group() crm.RecordID {
-	id, _ := crm.ParseRecordID(j.Value(crm.JobGroup).Str()) // NewJob formatted it
+	id, _ := crm.ParseRecordID(j.Value(crm.JobGroup).Str()) // Spec formatted it
 	return id
 }
 
@@ -80,44 +119,35 @@ func (j Job) Payload() []byte { return []byte(j.Value(crm.JobPayload).Str()) }
 // Failures returns the number of failed attempts since the job was queued or retried.
 func (j Job) Failures() int { return int(j.Value(crm.JobFailures).Int()) }
 
-func (j Job) state() api.QueuedJobState { return api.QueuedJobState(j.Value(crm.JobState).Str()) }
+// Kind returns the kind from the job's Spec.
+func (j Job) Kind() string { return j.Value(crm.JobKind).Str() }
 
-func (j Job) toAPI() api.QueuedJob {
-	out := api.QueuedJob{ID: j.ID.String(), Kind: j.Value(crm.JobKind).Str(), Group: j.Value(crm.JobGroup).Str(), State: j.state(),
+// Update adds a change of the job to req. The request fails with crm.CodeGuard if the job has changed since it was read.
+func (j Job) Update(rd *store.Reader, req *crm.Request, v Values) {
+	v[crm.JobEdits] = crm.IntegerValue(j.Value(crm.JobEdits).Int() + 1)
+	op := v.Op(crm.OpPatch, j.Entity, j.ID)
+	op.BaseVersion = rd.Version(j.Record)
+	req.Ops = append(req.Ops, op)
+	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: j.Entity, Record: j.ID, Field: crm.JobEdits, Value: j.Value(crm.JobEdits)})
+}
+
+// State returns the job's state.
+func (j Job) State() api.QueuedJobState { return api.QueuedJobState(j.Value(crm.JobState).Str()) }
+
+// ToAPI returns the job in its API form.
+func (j Job) ToAPI() api.QueuedJob {
+	out := api.QueuedJob{ID: j.ID.String(), Kind: j.Kind(), Group: j.Value(crm.JobGroup).Str(), State: j.State(),
 		Time: j.Value(crm.JobTime).Time(), Payload: j.Payload()}
 	_ = json.Unmarshal([]byte(j.Value(crm.JobAttempts).Str()), &out.Attempts) // empty before the first attempt
+	_ = json.Unmarshal([]byte(j.Value(crm.JobProgress).Str()), &out.Progress)
 	return out
-}
-
-// A Result is the outcome of one attempt.
-type Result struct {
-	Err        error         // nil: the job is done
-	RetryAfter time.Duration // after an error: when to run the job again; 0: it has failed
-	// Also adds ops to the edit that records the result, so that they take effect exactly once. It may be nil.
-	Also app.Builder
-}
-
-// afterAttempt returns the job's values after an attempt that ran at a node from start to end.
-func (j Job) afterAttempt(r Result, node crm.NodeID, start, end time.Time) (Values, error) {
-	v := inState(api.QueuedDone, end)
-	attempt := api.JobAttempt{At: start.UTC().Truncate(time.Millisecond), Node: node, DurationMillis: end.Sub(start).Milliseconds()}
-	if r.Err != nil {
-		if v = inState(api.QueuedFailed, end); r.RetryAfter > 0 {
-			v = inState(api.QueuedWaiting, end.Add(r.RetryAfter))
-		}
-		text := r.Err.Error()
-		attempt.Error = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
-		v[crm.JobFailures] = crm.IntegerValue(int64(j.Failures() + 1))
-	}
-	attempts := append(j.toAPI().Attempts, attempt)
-	encoded, err := json.Marshal(attempts[max(0, len(attempts)-maxAttemptsKept):])
-	v[crm.JobAttempts] = crm.TextValue(string(encoded))
-	return v, err
 }
 
 // A Filter selects jobs. Zero fields match all.
 type Filter struct {
 	Group        crm.RecordID
+	Kind         string
+	Subject      crm.RecordID
 	State        api.QueuedJobState
 	Since, Until time.Time // inclusive bounds of the job's time
 	Limit        int       // up to 1,000; 0 means 50
@@ -130,6 +160,12 @@ func Find(rd *store.Reader, f Filter) (page store.Page, err error) {
 	var conditions []string
 	if !f.Group.IsZero() {
 		conditions = append(conditions, fmt.Sprintf("group == %q", f.Group))
+	}
+	if f.Kind != "" {
+		conditions = append(conditions, fmt.Sprintf("kind == %q", f.Kind))
+	}
+	if !f.Subject.IsZero() {
+		conditions = append(conditions, fmt.Sprintf("record == %q", f.Subject))
 	}
 	if f.State != "" {
 		conditions = append(conditions, fmt.Sprintf("state == %q", f.State))
@@ -151,4 +187,10 @@ func Find(rd *store.Reader, f Filter) (page store.Page, err error) {
 		return page, err
 	}
 	return rd.List(l)
+}
+
+// IDForEvent returns the ID of a group's job for an event. It leaves out the timeline, so that an event that is queued
+// again after a restore keeps it.
+func IDForEvent(group crm.RecordID, ev store.Event) crm.RecordID {
+	return group.Derive(fmt.Sprint(uint64(ev.Rev), uint64(ev.At), ev.Record.Entity, ev.Record.ID))
 }

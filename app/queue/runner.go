@@ -34,8 +34,10 @@ type Handler interface {
 	Groups(rd *store.Reader) ([]crm.RecordID, error)
 	// Enqueue adds the next new jobs of a group to req, if there are any.
 	Enqueue(rd *store.Reader, req *crm.Request, group crm.RecordID, now time.Time) error
-	// Run makes one attempt. It must return when ctx ends. The job may have run before without a recorded result.
-	Run(ctx context.Context, c *app.Call, j Job) Result
+	// Run makes one attempt, and must either end it with [Attempt.End] or return an error. An error fails the job, but
+	// a temporary one is first retried with backoff. Run must return when ctx ends. The job may have run before without
+	// a recorded result.
+	Run(ctx context.Context, a *Attempt) error
 }
 
 // Masters describes the Raft cluster.
@@ -204,49 +206,20 @@ func (r *Runner) startDue(ctx context.Context, h Handler, group crm.RecordID) er
 	})
 }
 
-// attempt runs a job and records the result. While the result cannot be recorded, it keeps the job's slot, so that a
-// master without a quorum does not repeat the job.
+// attempt runs a job and frees its slot.
 func (r *Runner) attempt(ctx context.Context, h Handler, j Job) {
-	start := r.app.Now()
-	result := h.Run(ctx, r.call(), j)
-	end := r.app.Now()
-	for ctx.Err() == nil {
-		err := r.record(ctx, j, result, start, end)
-		if err == nil {
-			break
-		}
-		r.logFailure(ctx, err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pollInterval):
-		}
+	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", start: r.app.Now()}
+	if err := h.Run(ctx, a); err != nil && !a.ended {
+		a.Call, a.Intent = r.call(), "job.attempt"
+		_ = a.End(ctx, Result{Err: err, RetryAfter: a.Backoff(err)}) // fails only if ctx has ended or the job has changed
+	}
+	if a.ended {
+		r.attempts.WithLabelValues(string(a.State())).Inc()
 	}
 	select {
 	case <-ctx.Done():
 	case r.ended <- j:
 	}
-}
-
-// record saves the result of an attempt, unless the job was canceled or recorded by another master meanwhile.
-func (r *Runner) record(ctx context.Context, j Job, result Result, start, end time.Time) error {
-	var v Values
-	err := Edit(ctx, r.call(), "job.attempt", func(rd *store.Reader, req *crm.Request) error {
-		current, err := rd.Record(j.Entity, j.ID)
-		if current == nil || current.Stamp != j.Stamp {
-			return err
-		}
-		if v, err = j.afterAttempt(result, r.app.Env().Self, start, end); err != nil {
-			return err
-		}
-		if Update(rd, req, current, v); result.Also != nil {
-			return result.Also(rd, req)
-		}
-		return nil
-	})
-	if err == nil && v != nil {
-		r.attempts.WithLabelValues(v[crm.JobState].Str()).Inc()
-	}
-	return err
 }
 
 // Metrics returns a collector for the attempts of this node and the state of the queue.

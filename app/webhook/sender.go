@@ -26,6 +26,7 @@ import (
 )
 
 const (
+	jobKind        = "webhook"
 	requestTimeout = 15 * time.Second
 	// maxResponseBytes is how much of a response is read, so that the connection can be reused.
 	maxResponseBytes = 64 << 10
@@ -94,8 +95,7 @@ func (Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now t
 		if err != nil {
 			return err
 		}
-		// The ID leaves out the timeline, so that an event that is queued again after a restore keeps it.
-		req.Ops = append(req.Ops, queue.NewJob(id.Derive(fmt.Sprint(uint64(ev.Rev), uint64(ev.At), ev.Record.Entity, ev.Record.ID)), "webhook", id, body, now))
+		req.Ops = append(req.Ops, queue.Spec{ID: queue.IDForEvent(id, ev), Kind: jobKind, Group: id, Payload: body, Due: now}.Op())
 		if size += len(body); size > crm.MaxMutation/4 {
 			page.Next = ev.EventPosition
 			break
@@ -118,7 +118,11 @@ func disable(rd *store.Reader, req *crm.Request, id crm.RecordID, reason string)
 
 // Run sends one delivery. It disables the webhook if the receiver answers 410, or if the delivery has no retries left
 // and no other has succeeded in the last three days.
-func (s Sender) Run(ctx context.Context, c *app.Call, j queue.Job) queue.Result {
+func (s Sender) Run(ctx context.Context, a *queue.Attempt) error {
+	return a.End(ctx, s.deliver(ctx, a.Call, a.Job))
+}
+
+func (s Sender) deliver(ctx context.Context, c *app.Call, j queue.Job) queue.Result {
 	status, err := s.send(ctx, c, j)
 	switch {
 	case err == nil:

@@ -20,13 +20,20 @@ const (
 
 // A QueuedJob is a job in the masters' queue, such as the delivery of one event to one webhook.
 type QueuedJob struct {
-	ID       string          `json:"id"` // for a delivery, also its webhook-id header
-	Kind     string          `json:"kind"`
-	Group    string          `json:"group"` // for a delivery, the ID of the webhook
-	State    QueuedJobState  `json:"state" enum:"waiting,done,failed,canceled"`
-	Time     time.Time       `json:"time"` // when a waiting job is due, or when any other job ended
-	Payload  json.RawMessage `json:"payload"`
-	Attempts []JobAttempt    `json:"attempts,omitempty"` // the last 20, oldest first
+	ID       string             `json:"id"` // for a delivery, also its webhook-id header
+	Kind     string             `json:"kind"`
+	Group    string             `json:"group"` // for a delivery, the ID of the webhook
+	State    QueuedJobState     `json:"state" enum:"waiting,done,failed,canceled"`
+	Time     time.Time          `json:"time"` // when a waiting job is due, or when any other job ended
+	Payload  json.RawMessage    `json:"payload"`
+	Attempts []JobAttempt       `json:"attempts,omitempty"` // the last 20, oldest first
+	Progress *QueuedJobProgress `json:"progress,omitempty"`
+}
+
+// QueuedJobProgress says how much of a long job is done, in records or rows.
+type QueuedJobProgress struct {
+	Done  int `json:"done"`
+	Total int `json:"total,omitempty"` // 0: unknown
 }
 
 // A JobAttempt is one run of a queued job.

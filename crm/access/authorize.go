@@ -83,6 +83,9 @@ func (s *Scope) checkOp(op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, c
 	if r, err = s.targetRecord(op); err != nil || s.changesOwnSignIn(op, r) {
 		return nil, nil, err
 	}
+	if op.Entity == crm.EntityWorkflowRequest && op.Kind == crm.OpCreate && r == nil { // authorized when it is processed
+		return nil, nil, nil
+	}
 	a, ok, e := actionOf(op), true, s.view.Schema().EntityByID(op.Entity)
 	switch {
 	case r != nil:

@@ -24,6 +24,8 @@ func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 		return d.checkErasureOp(e, op)
 	case d.env.AtMaster, e.ID == crm.EntityBreakGlass: // package access authorizes break-glass grants
 		return nil
+	case e.ID == crm.EntityWorkflowRequest && op.Kind == crm.OpCreate: // authorized when it is processed
+		return nil
 	case e.ID == crm.EntityPurge:
 		namesOtherNode := func(c crm.Input) bool {
 			return c.Field == crm.PurgeNode && !c.Value.Equal(crm.IntegerValue(int64(d.m.Node))) ||

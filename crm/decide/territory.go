@@ -13,6 +13,8 @@ const territoryField = "territory"
 // assignTerritory sets a record's root and territory from its entity and parent.
 func (d *decider) assignTerritory(e *crm.Entity, r *crm.Record) error {
 	switch {
+	case e.ID == crm.EntityQueuedJob:
+		return d.assignJobTerritory(r)
 	case e.Home == crm.HomeShared:
 		d.place(r, crm.RecordID{}, crm.Shared)
 		return nil
@@ -23,6 +25,20 @@ func (d *decider) assignTerritory(e *crm.Entity, r *crm.Record) error {
 		return d.assignRootTerritory(e, r)
 	}
 	return d.assignChildTerritory(e, r)
+}
+
+// assignJobTerritory puts a job into the territory of its subject, or else into the head office territory. The job gets
+// no root, so that it outlives the subject.
+func (d *decider) assignJobTerritory(job *crm.Record) (err error) {
+	t := crm.HeadOffice
+	if ref, ok := crm.SubjectOfJob(job); ok {
+		var subject *crm.Record
+		if subject, err = d.record(ref.Entity, ref.ID); subject != nil && !subject.Deleted {
+			t = subject.Territory
+		}
+	}
+	d.place(job, crm.RecordID{}, t)
+	return err
 }
 
 // place sets r's root and territory. If the territory changes, it updates Entered so that the new
@@ -100,6 +116,9 @@ func (d *decider) assignChildTerritory(e *crm.Entity, r *crm.Record) error {
 // relocate moves a record and its descendants, in this revision, if the edit changed its parent or
 // territory.
 func (d *decider) relocate(e *crm.Entity, before, r *crm.Record) error {
+	if e.ID == crm.EntityQueuedJob {
+		return d.assignJobTerritory(r)
+	}
 	fieldName := e.Parent
 	if fieldName == "" {
 		fieldName = territoryField

@@ -1,0 +1,52 @@
+package crm
+
+// The entities of workflows. A run is a queued job whose group is the workflow.
+const (
+	EntityWorkflow        EntityID = 83 // shared, so that branches can show buttons and runs
+	EntityWorkflowVersion EntityID = 84
+	EntityWorkflowState   EntityID = 85 // has the ID of its workflow
+	EntityWorkflowRequest EntityID = 86 // a button press or an approval decision that the masters have yet to process
+)
+
+// MaxWorkflowDepth is the longest chain of runs in which each is triggered by an edit of the one before.
+const MaxWorkflowDepth = 5
+
+// Fields of a workflow. A version has only WorkflowVersion and WorkflowDefinition.
+const (
+	WorkflowName       FieldID = 16
+	WorkflowVersion    FieldID = 17
+	WorkflowDefinition FieldID = 18 // JSON
+	WorkflowDisabled   FieldID = 19 // the reason; empty: enabled
+)
+
+// Fields of a workflow's state.
+const (
+	WorkflowCursorRev   FieldID = 16 // with WorkflowCursorIndex, the position up to which events have been processed
+	WorkflowCursorIndex FieldID = 17
+	WorkflowTurns       FieldID = 18 // JSON: the number of round-robin assignments, by step
+)
+
+// Fields of a workflow request.
+const (
+	RequestWorkflow FieldID = 16 // ID
+	RequestRecord   FieldID = 17 // ID
+	RequestRun      FieldID = 18 // ID of the run that waits for a decision; empty for a button
+	RequestStep     FieldID = 19 // path of the approval step
+	RequestApproved FieldID = 20
+)
+
+func workflowEntities() []*Entity {
+	version := func() []*Field {
+		return []*Field{field(WorkflowVersion, "version", "Version", Integer), field(WorkflowDefinition, "definition", "Definition", Text)}
+	}
+	short := func(id FieldID, name, label string) *Field { return field(id, name, label, Text).with(maxBytes(64)) }
+	workflow := queueEntity(EntityWorkflow, "workflow", "Workflow", nil, field(WorkflowName, "name", "Name", Text).with(unique))
+	workflow.Home, workflow.Fields = HomeShared, append(append(workflow.Fields, version()...), field(WorkflowDisabled, "disabled", "Disabled", Text))
+	request := queueEntity(EntityWorkflowRequest, "workflow_request", "Workflow request", nil,
+		short(RequestWorkflow, "workflow", "Workflow").with(indexed), short(RequestRecord, "record", "Record").with(indexed),
+		short(RequestRun, "run", "Run"), short(RequestStep, "step", "Step"), field(RequestApproved, "approved", "Approved", Bool))
+	request.Home, request.Scope = HomeRoot, ScopeTerritory
+	return []*Entity{workflow, queueEntity(EntityWorkflowVersion, "workflow_version", "Workflow version", nil, version()...),
+		queueEntity(EntityWorkflowState, "workflow_state", "Workflow state", nil, field(WorkflowCursorRev, "cursor_rev", "Cursor revision", Integer),
+			field(WorkflowCursorIndex, "cursor_index", "Cursor index", Integer), field(WorkflowTurns, "turns", "Turns", Text)), request}
+}
