@@ -16,12 +16,13 @@ type Channel string
 
 // The channels.
 const (
-	API    Channel = "api"     // the HTTP API, and so the web app and the CLI
-	Portal Channel = "portal"  // the customer portal
-	MCP    Channel = "mcp"     // the MCP endpoint
-	SignIn Channel = "sign-in" // changes of passwords, passkeys and other credentials
-	Job    Channel = "job"     // an import, a mass update, or the undo of either
-	System Channel = "system"  // scheduled work and alerts
+	API      Channel = "api"      // the HTTP API, and so the web app and the CLI
+	Portal   Channel = "portal"   // the customer portal
+	MCP      Channel = "mcp"      // the MCP endpoint
+	SignIn   Channel = "sign-in"  // changes of passwords, passkeys and other credentials
+	Job      Channel = "job"      // an import, a mass update, or the undo of either
+	Workflow Channel = "workflow" // a step of a workflow
+	System   Channel = "system"   // scheduled work and alerts
 )
 
 // A Caller identifies the actor and the channel of a request.

@@ -4,7 +4,7 @@ package crm
 const (
 	EntityWorkflow        EntityID = 83 // shared, so that branches can show buttons and runs
 	EntityWorkflowVersion EntityID = 84
-	EntityWorkflowState   EntityID = 85 // has the ID of its workflow
+	EntityWorkflowState   EntityID = 85 // one per workflow, kept apart because it changes often
 	EntityWorkflowRequest EntityID = 86 // a button press or an approval decision that the masters have yet to process
 )
 

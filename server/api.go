@@ -36,7 +36,7 @@ func (n *Node) appConfig() app.Config {
 // apiConfig returns the configuration of this node's HTTP server.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
-		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
+		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Workflows: &n.workflows, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
 		Status: n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
 		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,
 		Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters,

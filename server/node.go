@@ -23,6 +23,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/app/webhook"
+	"github.com/tradepost-crm/tradepost/app/workflow"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -66,6 +67,7 @@ type Node struct {
 	lease              *lease // replicas only
 	prober             *probe.Prober
 	jobs               *jobs.Jobs
+	workflows          workflow.Engine
 	queue              *queue.Runner // masters with HTTP only
 	reports            *reports.Service
 	accounts           *accounts.Service
@@ -172,7 +174,7 @@ func (n *Node) open() error {
 		return err
 	}
 	if n.master != nil {
-		n.queue = queue.NewRunner(n.app, n.master, webhook.Sender{Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
+		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
 		n.registry.MustRegister(n.queue.Metrics())
 	}
 	if err := n.openSignIn(); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 // A webhookTest is a single master, whose clock moves only with advance, with the webhook "sync" for leads.
@@ -31,6 +32,7 @@ type webhookTest struct {
 	status   atomic.Int32 // of the receiver's responses
 	skew     atomic.Int64 // nanoseconds
 	received chan webhookRequest
+	mail     *smtpsink.Sink
 }
 
 type webhookRequest struct {
@@ -67,6 +69,9 @@ func newWebhookTest(t *testing.T) *webhookTest {
 	start := time.Now()
 	s, env := newTestSettings(t, filepath.Join(t.TempDir(), "hq")), testEnv
 	s.EgressAllow, env.Now = []string{"127.0.0.1"}, func() time.Time { return start.Add(time.Duration(w.skew.Load())) }
+	w.mail = smtpsink.New(t, nil, false, nil)
+	s.WebAddress = "https://crm.example.com"
+	s.Mail.Server, s.Mail.From, s.Mail.Plain = w.mail.Addr, "crm@example.com", true
 	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)
 	w.testNode, w.url = startNodeWithEnv(t, s, env), receiver.URL

@@ -128,6 +128,29 @@ func (l EventLog) Read(after EventPosition, entities []*crm.Entity, limit int) (
 	return page, nil
 }
 
+// Change returns the record of an event as it was before and after the event. before is nil if the event created it. The
+// Reader must not be restricted. It fails if the field history no longer goes back to the event.
+func (l EventLog) Change(ev Event) (before, after *crm.Record, err error) {
+	if after, err = l.r.Record(ev.Record.Entity, ev.Record.ID); after == nil {
+		return nil, nil, cmp.Or(err, errHistoryTrimmed)
+	}
+	for replaced, err := range l.r.base.History(after) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if after.Stamp.Rev <= ev.Rev {
+			return after.BeforeLastChange(replaced), after, nil
+		}
+		after = after.BeforeLastChange(replaced)
+	}
+	if ev.Kind != EventCreated || after.Stamp.Rev > ev.Rev {
+		return nil, nil, errHistoryTrimmed
+	}
+	return nil, after, nil
+}
+
+var errHistoryTrimmed = errors.New("the change is no longer in the record's history")
+
 // restrict removes from ev what the actor may not see, and reports whether anything is left.
 func (l EventLog) restrict(ev *Event) (bool, error) {
 	e := l.r.Schema().EntityByID(ev.Record.Entity)

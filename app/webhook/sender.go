@@ -108,6 +108,24 @@ func (Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now t
 	return nil
 }
 
+// CheckExists returns a crm.CodeNotFound error unless a webhook has that name.
+func CheckExists(rd *store.Reader, name string) error {
+	_, err := ByName{name}.find(rd)
+	return err
+}
+
+// Call adds the delivery of a workflow step for the record r to req. While the webhook is disabled, the delivery waits.
+func Call(rd *store.Reader, req *crm.Request, name string, id crm.RecordID, workflow string, r *crm.Record, now time.Time) error {
+	hook, err := ByName{name}.find(rd)
+	if err != nil {
+		return err
+	}
+	data := api.Event{ID: id.String(), Type: "workflow", Entity: rd.Schema().EntityByID(r.Entity).Name, Record: r.ID.String(), Rev: r.Stamp.Rev, At: now.UTC().Truncate(time.Millisecond)}
+	payload := api.WebhookPayload{Type: "workflow." + workflow, Timestamp: data.At, Data: data}
+	req.Ops = append(req.Ops, queue.Spec{ID: id, Kind: jobKind, Group: hook.ID, Payload: queue.JSON(payload), Due: now}.Op())
+	return nil
+}
+
 func disable(rd *store.Reader, req *crm.Request, id crm.RecordID, reason string) error {
 	hook, err := rd.Record(crm.EntityWebhook, id)
 	if isEnabled(hook) {

@@ -89,7 +89,7 @@ func auditLabel(hook api.Webhook) string {
 
 func toAPI(r *crm.Record) api.Webhook {
 	return api.Webhook{ID: r.ID.String(), Disabled: r.Value(crm.WebhookDisabled).Str(),
-		NewWebhook: api.NewWebhook{Name: r.Value(crm.WebhookName).Str(), URL: r.Value(crm.WebhookURL).Str(), Events: r.Value(crm.WebhookEvents).Set()}}
+		NewWebhook: api.NewWebhook{Name: r.Value(crm.WebhookName).Str(), URL: r.Value(crm.WebhookURL).Str(), Events: append([]string{}, r.Value(crm.WebhookEvents).Set()...)}}
 }
 
 // List returns the webhooks, sorted by name.
@@ -253,9 +253,6 @@ func checkURL(text string) error {
 }
 
 func checkEvents(schema *crm.Schema, patterns []string) error {
-	if len(patterns) == 0 {
-		return app.Invalid("events", "name at least one event, such as account.created, account.* or *.*")
-	}
 	for _, p := range patterns {
 		entity, eventType, _ := strings.Cut(p, ".")
 		if !slices.Contains(eventTypes, eventType) {

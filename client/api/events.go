@@ -14,8 +14,8 @@ const CursorNow = "now"
 
 // An Event is one committed change of one record. It has no field values: read the record to get them.
 type Event struct {
-	ID     string    `json:"id"` // the same at every master; also the cursor after this event
-	Type   string    `json:"type" enum:"created,updated,deleted,restored,erased,removed"`
+	ID     string    `json:"id"`                                                                   // the same at every master; also the cursor after this event
+	Type   string    `json:"type" enum:"created,updated,deleted,restored,erased,removed,workflow"` // workflow: only in a webhook that a step calls
 	Entity string    `json:"entity"`
 	Record string    `json:"record"`           // ID of the record
 	Rev    crm.Rev   `json:"rev"`              // the events of one edit have the same revision

@@ -6,7 +6,7 @@ import "time"
 type NewWebhook struct {
 	Name   string   `json:"name"` // 1 to 64 lowercase letters, digits and hyphens
 	URL    string   `json:"url"`
-	Events []string `json:"events"` // such as account.created, account.*, *.erased or *.*
+	Events []string `json:"events"` // such as account.created, account.*, *.erased or *.*; none if only workflows call it
 }
 
 // A Webhook sends events to a URL.
@@ -20,7 +20,7 @@ type Webhook struct {
 // A WebhookChange is a partial update of a webhook.
 type WebhookChange struct {
 	URL     *string  `json:"url,omitempty"`
-	Events  []string `json:"events,omitempty"`
+	Events  []string `json:"events,omitzero"`
 	Enabled *bool    `json:"enabled,omitempty"`
 }
 
@@ -37,7 +37,7 @@ type WebhookReplayResult struct {
 
 // A WebhookPayload is the body of a webhook request.
 type WebhookPayload struct {
-	Type      string    `json:"type"` // such as account.created
+	Type      string    `json:"type"` // such as account.created, or workflow.NAME for a workflow step
 	Timestamp time.Time `json:"timestamp"`
 	Data      Event     `json:"data"`
 }

@@ -1,50 +1,57 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// CodeWorkflowStep means that a step cannot be carried out for its record.
+const CodeWorkflowStep crm.Code = "workflow_step_failed"
 
 // A WorkflowDefinition says when a workflow runs and what it does. docs/administration/workflows.md describes it.
 //
 // A condition is a CEL expression over the record. A template is text in which {{ EXPRESSION }} stands for a value. A
-// duration is a whole number with the unit s, m, h or d, such as 3d.
+// duration has the units d, h, m and s, as in 3d or 1d9h.
 type WorkflowDefinition struct {
-	Name        string          `json:"name"`            // 1 to 64 lowercase letters, digits and hyphens
-	Label       string          `json:"label,omitempty"` // shown to users, also on the button; default: the name
-	Description string          `json:"description,omitempty"`
-	Entity      string          `json:"entity"`
-	Trigger     WorkflowTrigger `json:"trigger"`
-	Steps       []WorkflowStep  `json:"steps"`
+	Name        string          `json:"name" yaml:"name"`                       // 1 to 64 lowercase letters, digits and hyphens
+	Label       string          `json:"label,omitempty" yaml:"label,omitempty"` // shown to users, also on the button; default: the name
+	Description string          `json:"description,omitempty" yaml:"description,omitempty"`
+	Entity      string          `json:"entity" yaml:"entity"`
+	Trigger     WorkflowTrigger `json:"trigger" yaml:"trigger"`
+	Steps       []WorkflowStep  `json:"steps" yaml:"steps"`
 }
 
 // A WorkflowTrigger starts runs.
 type WorkflowTrigger struct {
-	Type      string   `json:"type" enum:"created,changed,matches,schedule,date,button"`
-	Condition string   `json:"condition,omitempty"` // which records; required for matches
-	Fields    []string `json:"fields,omitempty"`    // changed: one of these fields must change; default: any
-	Imports   bool     `json:"imports,omitempty"`   // created, changed, matches, date: imports also start runs
-	Cron      string   `json:"cron,omitempty"`      // schedule: five fields, such as 0 9 * * MON
-	Field     string   `json:"field,omitempty"`     // date: a date or date-time field
-	Offset    string   `json:"offset,omitempty"`    // date: duration after the field's value, or before it if negative
-	TimeZone  string   `json:"time_zone,omitempty"` // for schedules and dates; default: the company's
+	Type      string   `json:"type" yaml:"type" enum:"created,changed,matches,schedule,date,button"`
+	Condition string   `json:"condition,omitempty" yaml:"condition,omitempty"` // which records; required for matches
+	Fields    []string `json:"fields,omitempty" yaml:"fields,omitempty"`       // changed: one of these fields must change; default: any
+	Imports   bool     `json:"imports,omitempty" yaml:"imports,omitempty"`     // created, changed, matches, date: imports also start runs
+	Cron      string   `json:"cron,omitempty" yaml:"cron,omitempty"`           // schedule: five fields, such as 0 9 * * MON
+	Field     string   `json:"field,omitempty" yaml:"field,omitempty"`         // date: a date or date-time field
+	Offset    string   `json:"offset,omitempty" yaml:"offset,omitempty"`       // date: duration after the field's value, or before it if negative
+	TimeZone  string   `json:"time_zone,omitempty" yaml:"time_zone,omitempty"` // for schedules and dates; default: that of the user who first saves it
 }
 
 // A WorkflowStep is one step of a workflow. Each property applies only to the types that its comment names.
 type WorkflowStep struct {
-	Type   string `json:"type" enum:"update,create,assign,notify,email,webhook,plugin,wait,branch,approval"`
-	Entity string `json:"entity,omitempty"` // create
+	Type   string `json:"type" yaml:"type" enum:"update,create,assign,notify,email,webhook,plugin,wait,branch,approval"`
+	Entity string `json:"entity,omitempty" yaml:"entity,omitempty"` // create
 	// update, create: a template for each field. "" clears the field. A date field also takes now, now+3d or now-1h.
-	Set map[string]string `json:"set,omitempty"`
+	Set map[string]string `json:"set,omitempty" yaml:"set,omitempty"`
 	// assign, notify, approval, email: each is an email address, role:NAME, or a field of the record that holds a user,
 	// such as owner or account.owner. For email, the field may also hold a contact or an address. assign is round-robin.
-	To        []string       `json:"to,omitempty"`
-	Subject   string         `json:"subject,omitempty"`   // notify, approval, email: a template
-	Body      string         `json:"body,omitempty"`      // notify, approval, email: a template
-	Webhook   string         `json:"webhook,omitempty"`   // webhook: its name
-	Plugin    string         `json:"plugin,omitempty"`    // plugin: its name
-	Action    string         `json:"action,omitempty"`    // plugin: the name of a record action
-	Duration  string         `json:"duration,omitempty"`  // wait; approval: when it counts as rejected, by default after 30d
-	Condition string         `json:"condition,omitempty"` // branch
-	Then      []WorkflowStep `json:"then,omitempty"`      // branch, approval: if true or approved
-	Else      []WorkflowStep `json:"else,omitempty"`      // branch, approval: otherwise; a rejection then ends the run
+	To        []string       `json:"to,omitempty" yaml:"to,omitempty"`
+	Subject   string         `json:"subject,omitempty" yaml:"subject,omitempty"`     // notify, approval, email: a template
+	Body      string         `json:"body,omitempty" yaml:"body,omitempty"`           // notify, approval, email: a template
+	Webhook   string         `json:"webhook,omitempty" yaml:"webhook,omitempty"`     // webhook: its name
+	Plugin    string         `json:"plugin,omitempty" yaml:"plugin,omitempty"`       // plugin: its name
+	Action    string         `json:"action,omitempty" yaml:"action,omitempty"`       // plugin: the name of a record action
+	Duration  string         `json:"duration,omitempty" yaml:"duration,omitempty"`   // wait; approval: when it counts as rejected, by default after 30d
+	Condition string         `json:"condition,omitempty" yaml:"condition,omitempty"` // branch
+	Then      []WorkflowStep `json:"then,omitempty" yaml:"then,omitempty"`           // branch, approval: if true or approved
+	Else      []WorkflowStep `json:"else,omitempty" yaml:"else,omitempty"`           // branch, approval: otherwise; a rejection then ends the run
 }
 
 // A WorkflowVersion is a saved definition. A run keeps the version with which it started.

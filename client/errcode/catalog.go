@@ -221,6 +221,8 @@ var Catalog = []Group{
 			"Pass a key export with `--keys` and `--keys-identity`. If the keys are permanently lost, restore with `--keys-lost`."},
 		{"newer_data", 0, ExitFailed, "The master has newer records than the backup.",
 			"Follow the message to keep them, or pass `--discard-newer-records`."},
+		{"workflow_step_failed", 422, ExitFailed, "A workflow step cannot be carried out for its record.",
+			"Correct the cause that the message names, then retry the run with `tradepost job queue retry`."},
 		{"mail_refused", 502, ExitFailed, "The mail server rejected the email.",
 			"Check the address. The message includes the server's response."},
 		{"mail_unavailable", 503, ExitUnavailable, "No mail server is configured, or it is not accepting email.",

@@ -2,7 +2,6 @@ package access
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -63,7 +62,7 @@ func forbid(d *decide.Draft, item, message string) error {
 func checkBreakGlassRequest(d *decide.Draft, r *crm.Record) error {
 	m, role, offline := d.Mutation(), r.Value(crm.BreakGlassRole).Str(), r.Value(crm.BreakGlassOffline).Bool()
 	switch {
-	case !slices.ContainsFunc(d.Schema().Permissions, func(p *crm.Record) bool { return p.Value(crm.PermissionRole).Str() == role }):
+	case !RoleExists(d.Schema(), role):
 		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "role", Message: fmt.Sprintf("there is no role %q; `tradepost role list` lists the roles", role)})
 	case NeedsAuthorization(m.Actor) && !sameActor(m.Actor, r.Value(crm.BreakGlassUser).Str()):
 		return forbid(d, "user", "you can request break-glass access only for yourself")

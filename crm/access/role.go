@@ -75,6 +75,11 @@ func ChangesPrivileges(s *crm.Schema, ops []crm.Op) bool {
 	})
 }
 
+// RoleExists reports whether a role has any permission record.
+func RoleExists(s *crm.Schema, role string) bool {
+	return slices.ContainsFunc(s.Permissions, func(p *crm.Record) bool { return p.Value(crm.PermissionRole).Str() == role })
+}
+
 // A grant is the combined access of a set of roles to one entity.
 type grant struct {
 	levels        [numActions]Level

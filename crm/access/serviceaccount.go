@@ -132,7 +132,7 @@ func validateServiceAccount(d *decide.Draft, r *crm.Record) *crm.Error {
 		return invalid("name", "%q is not a valid service account name: use lower-case letters, digits and dashes", name)
 	}
 	for _, role := range r.Value(crm.ServiceAccountRoles).Set() {
-		if !slices.ContainsFunc(d.Schema().Permissions, func(p *crm.Record) bool { return p.Value(crm.PermissionRole).Str() == role }) {
+		if !RoleExists(d.Schema(), role) {
 			return invalid("roles", "there is no role %q", role)
 		}
 	}

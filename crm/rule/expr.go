@@ -3,6 +3,7 @@ package rule
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -127,6 +128,11 @@ func (x *Expr) Value(r Records) (crm.Value, error) {
 func (x *Expr) Holds(r Records) (bool, error) {
 	v, err := x.Value(r)
 	return v.Bool(), err
+}
+
+// ReadsPrevious reports whether the expression reads a value from before the edit.
+func (x *Expr) ReadsPrevious() bool {
+	return slices.ContainsFunc(x.slots, func(s slot) bool { return s.readsPrevious })
 }
 
 // An evaluation resolves the variables of an expression.

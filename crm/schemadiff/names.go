@@ -8,7 +8,7 @@ var reservedNames = []string{
 	"admin", "agenda", "app", "reviews", "audit", "backup", "recycle-bin", "call", "changes", "check", "credentials", "dashboards", "desk", "discovery", "duplicates", "events", "break-glass",
 	"export", "favorites", "fleet", "follows", "gallery", "help", "home", "import", "anomalies", "jobs", "keys", "lookup", "mutations", "new", "nodes", "notifications", "outbox", "privacy", "placement", "portal",
 	"mass-updates", "raft", "recovery", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "updates", "views", "wan",
-	"job-queue", "webhooks",
+	"job-queue", "webhooks", "workflows", "workflow-runs", "workflow-templates",
 }
 
 // Reserved reports whether the API or the app uses word as a first path segment, so that a new entity

@@ -106,7 +106,7 @@ func (s *Sender) Send(ctx context.Context, msg Message) error {
 	if err == nil {
 		err = c.DialAndSendWithContext(ctx, m)
 	}
-	if err == nil {
+	if err == nil || m.IsDelivered() { // an error after the server has accepted the email does not matter
 		return nil
 	}
 	if crmErr, ok := errors.AsType[*crm.Error](err); ok {
@@ -115,7 +115,14 @@ func (s *Sender) Send(ctx context.Context, msg Message) error {
 	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok && !sendErr.IsTemp() && sendErr.ErrorCode() >= 500 {
 		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: msg.To, Message: "the mail server rejected the email: " + oneLine(err), Err: err}
 	}
-	return &crm.Error{Code: CodeUnavailable, Op: "send mail", Item: s.Server, Message: "the email was not sent and will not be retried: " + oneLine(err), Err: err}
+	return &crm.Error{Code: CodeUnavailable, Op: "send mail", Item: s.Server, Message: "the email was not sent: " + oneLine(err), Err: err}
+}
+
+// MayBeDelivered reports whether the server may have accepted an email although Send returned err, because its answer to
+// the content was lost.
+func MayBeDelivered(err error) bool {
+	sendErr, ok := errors.AsType[*gomail.SendError](err)
+	return ok && sendErr.ErrorCode() == 0 && (sendErr.Reason == gomail.ErrSMTPDataClose || sendErr.Reason == gomail.ErrWriteContent)
 }
 
 // oneLine returns the error message on a single line.

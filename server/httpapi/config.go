@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/app/workflow"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
@@ -29,11 +30,12 @@ import (
 // Config configures a Server. App, Authenticate, Status and Registry are required. If an optional
 // operation is nil, its routes return not_found.
 type Config struct {
-	App      *app.App
-	Reports  *reports.Service  // nil: a service with the default cache
-	Accounts *accounts.Service // nil: sign-in is disabled
-	Jobs     *jobs.Jobs
-	Fleet    fleet.Service
+	App       *app.App
+	Workflows *workflow.Engine  // nil: workflows cannot be managed
+	Reports   *reports.Service  // nil: a service with the default cache
+	Accounts  *accounts.Service // nil: sign-in is disabled
+	Jobs      *jobs.Jobs
+	Fleet     fleet.Service
 
 	// Authenticate returns the actor that an Authorization header value identifies.
 	Authenticate func(header string) (actor string, err error)

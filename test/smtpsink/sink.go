@@ -122,6 +122,7 @@ func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 	return nil
 }
 
+// Data stores the email. For the local part "silent", it then closes the connection without an answer.
 func (s *session) Data(r io.Reader) error {
 	m, err := mail.ReadMessage(r)
 	if err != nil {
@@ -135,7 +136,9 @@ func (s *session) Data(r io.Reader) error {
 	if err := email.readBody(m); err != nil {
 		return err
 	}
-	s.sink.received <- email
+	if s.sink.received <- email; strings.HasPrefix(email.To, "silent@") {
+		return s.conn.Conn().Close()
+	}
 	return nil
 }
 

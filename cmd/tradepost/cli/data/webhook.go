@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-const eventsUsage = "events to send, such as account.created, account.* or *.*"
+const eventsUsage = "events to send, such as account.created, account.* or *.*; none if only workflows call the webhook"
 
 func webhookCommand(c *cli.Env) *cobra.Command {
 	var address string

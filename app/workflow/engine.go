@@ -1,0 +1,149 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Plugins runs the record actions of plug-ins.
+type Plugins interface {
+	// CheckAction returns an error unless an installed plug-in has the action for records of e.
+	CheckAction(rd *store.Reader, plugin, action string, e *crm.Entity) error
+	// ActionOps returns the changes that the action makes for r, without committing them.
+	ActionOps(ctx context.Context, rd *store.Reader, plugin, action string, e *crm.Entity, r *crm.Record) ([]crm.Op, error)
+}
+
+// An Engine is the [queue.Handler] for workflows. Each workflow is a group. It is safe for concurrent use.
+type Engine struct {
+	Plugins Plugins
+
+	cursors sync.Map // of unsavedCursor, by workflow ID
+	// assigning serializes assign steps. Guards keep the turns correct without it, but most edits would be rejected.
+	assigning sync.Mutex
+}
+
+// requestGroup has no jobs. It is listed so that Enqueue is called for requests, even if their workflow was removed.
+var requestGroup = crm.RecordID{}.Derive("workflow requests")
+
+// Groups returns all workflows, because the runs of a disabled one continue.
+func (e *Engine) Groups(rd *store.Reader) (ids []crm.RecordID, err error) {
+	requests, countErr := rd.Count(crm.EntityWorkflowRequest)
+	if requests > 0 {
+		ids = append(ids, requestGroup)
+	}
+	all, err := allWorkflows(rd)
+	for _, w := range all {
+		ids = append(ids, w.ID)
+	}
+	return ids, cmp.Or(err, countErr)
+}
+
+// Enqueue processes the next request, or a workflow's next events.
+func (e *Engine) Enqueue(rd *store.Reader, req *crm.Request, group crm.RecordID, now time.Time) error {
+	if group == requestGroup {
+		return processNextRequest(rd, req, now)
+	}
+	w, err := readWorkflow(rd, group)
+	if err != nil {
+		return ignoreNotFound(err)
+	}
+	return e.processEvents(newTrigger(rd, req, w, now))
+}
+
+func ignoreNotFound(err error) error {
+	if crm.CodeOf(err) == crm.CodeNotFound {
+		return nil
+	}
+	return err
+}
+
+// Run continues a run until it waits or ends, or runs a timer or a scan.
+func (e *Engine) Run(ctx context.Context, a *queue.Attempt) (err error) {
+	for !a.Ended() && err == nil {
+		switch a.Kind() {
+		case kindTimer:
+			err = saveTrigger(ctx, a, (*trigger).fireTimer)
+		case kindScan:
+			err = saveTrigger(ctx, a, (*trigger).scan)
+		default:
+			err = e.runStep(ctx, a)
+		}
+	}
+	return err
+}
+
+// runStep commits the current step of a run.
+func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
+	state := payloadOf[runState](a.Job)
+	if state.Step == "" {
+		return a.End(ctx, queue.Result{})
+	}
+	defer func() {
+		if err != nil && !errors.Is(err, queue.ErrSuperseded) {
+			err = storedError(state.Step, err)
+		}
+	}()
+	var p *program
+	err = queue.Read(ctx, a.Call, func(rd *store.Reader) (err error) {
+		p, err = programOfRun(rd, a.Group(), state)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	s := p.steps[state.Step]
+	a.Call.Caller, a.Intent = p.caller(), "workflow."+s.Type
+	switch s.Type {
+	case "assign":
+		e.assigning.Lock()
+		defer e.assigning.Unlock()
+	case "email":
+		if err := sendEmails(ctx, a); err != nil {
+			return err
+		}
+	}
+	return a.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
+		x, err := loadExecution(rd, req, a)
+		if err != nil {
+			return queue.Result{}, err
+		}
+		until, err := x.execute(ctx, e.Plugins)
+		return queue.Result{Payload: queue.JSON(x.state), ContinueAt: until, Running: until.IsZero() && x.state.Step != ""}, err
+	})
+}
+
+func (p *program) caller() app.Caller {
+	return app.Caller{Actor: actorOf(p.Name), Channel: app.Workflow, RequestZone: p.zone}
+}
+
+func programOfRun(rd *store.Reader, workflow crm.RecordID, state runState) (*program, error) {
+	version, err := readLive(rd, crm.EntityWorkflowVersion, versionID(workflow, state.Version))
+	if err != nil {
+		return nil, err
+	}
+	return programOf(rd.Schema(), version)
+}
+
+// loadExecution prepares the current step of a run. If the record was merged, the run continues on the survivor.
+func loadExecution(rd *store.Reader, req *crm.Request, a *queue.Attempt) (*execution, error) {
+	state := payloadOf[runState](a.Job)
+	p, err := programOfRun(rd, a.Group(), state)
+	if err != nil {
+		return nil, err
+	}
+	subject, _ := crm.SubjectOfJob(a.Record)
+	r, err := app.Survivor(rd, p.entity, subject.ID)
+	if r == nil || r.Deleted {
+		return nil, cmp.Or(err, stepError("the record was deleted; to continue, restore it and retry the run"))
+	}
+	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardExists, Entity: r.Entity, Record: r.ID})
+	return &execution{scope: p.scope(rd, r, a.Call.App.Now()), req: req, name: p.Name, workflow: a.Group(), run: a.ID, state: &state, step: p.steps[state.Step]}, nil
+}

@@ -1,0 +1,176 @@
+package workflow
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// maxRecipients limits the recipients of a notification, an approval or an email.
+const maxRecipients = 50
+
+// A recipientSource is one entry of a step's to. Exactly one field is set.
+type recipientSource struct {
+	address string
+	role    string
+	path    *query.Path
+}
+
+func (c *compiler) compileRecipient(item, text string, forEmail bool) recipientSource {
+	if role, ok := strings.CutPrefix(text, "role:"); ok {
+		c.require(role != "", item, "name a role, such as role:manager")
+		return recipientSource{role: role}
+	}
+	if strings.Contains(text, "@") {
+		v, err := (&crm.Field{Kind: crm.Email}).ParseText(text)
+		c.check(item, err)
+		return recipientSource{address: v.Str()}
+	}
+	p, err := query.ParsePath(c.schema, c.entity, text)
+	if !c.check(item, err) {
+		return recipientSource{}
+	}
+	if target := linkTarget(c.schema, p); forEmail {
+		c.require(p.Kind() == crm.Email || target != nil && target.Field("email") != nil && target.Field("email").Kind == crm.Email,
+			item, "%s is neither an email address nor a link to a record that has one", text)
+	} else {
+		c.require(target != nil && target.ID == catalog.User, item, "%s is not a link to a user", text)
+	}
+	return recipientSource{path: p}
+}
+
+// linkTarget returns the entity of the record whose ID is at p, or nil if p holds no ID.
+func linkTarget(schema *crm.Schema, p *query.Path) *crm.Entity {
+	if p.Field.ID == crm.FieldIDField {
+		return p.Entity
+	}
+	return schema.Entity(p.Field.Target)
+}
+
+// A recipient is an email address with the record that it comes from, if any.
+type recipient struct {
+	address string
+	record  *crm.Record
+}
+
+func (r recipient) isUser() bool { return r.record != nil && r.record.Entity == catalog.User }
+
+// canRead reports whether the recipient is a user who may read rec.
+func (r recipient) canRead(s scope, rec *crm.Record) (bool, error) {
+	if !r.isUser() {
+		return false, nil
+	}
+	rd, err := s.rd.As(r.address, access.Read, s.now)
+	if err != nil {
+		return false, err
+	}
+	visible, err := rd.FilterRecord(rec)
+	return visible != nil, err
+}
+
+func userByEmail(rd *store.Reader, address string) (*crm.Record, error) {
+	e := rd.Schema().EntityByID(catalog.User)
+	id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(address))
+	if !ok {
+		return nil, err
+	}
+	return rd.Record(e.ID, id)
+}
+
+// recipientsOf returns the distinct recipients of a step, without inactive users and people who have opted out of email.
+// Except for an email, they are users who may read the record, or who could once it is assigned to them.
+func recipientsOf(s scope, st *step) (out []recipient, err error) {
+	for _, source := range st.to {
+		found, err := source.resolve(s, st.Type != "assign")
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range found {
+			if slices.ContainsFunc(out, func(o recipient) bool { return strings.EqualFold(o.address, r.address) }) {
+				continue
+			}
+			if ok, err := r.isEligible(s, st.Type); err != nil {
+				return nil, err
+			} else if ok {
+				out = append(out, r)
+			}
+		}
+	}
+	if len(out) > maxRecipients && st.Type != "assign" {
+		return nil, stepError("there are %d recipients, and the limit is %d; name fewer", len(out), maxRecipients)
+	}
+	return out, nil
+}
+
+func (r recipient) isEligible(s scope, stepType string) (bool, error) {
+	switch {
+	case r.address == "" || r.isUser() && !fieldValue(s.rd, r.record, "active").Bool():
+		return false, nil
+	case stepType == "email":
+		return r.record == nil || !fieldValue(s.rd, r.record, "has_opted_out_of_email").Bool(), nil
+	case stepType == "assign" && r.isUser():
+		assigned := s.record.Clone()
+		assigned.SetCell(crm.Cell{Field: s.entity.Field("owner").ID, Value: crm.LinkValue(r.record.ID)})
+		return r.canRead(s, assigned)
+	}
+	return r.canRead(s, s.record)
+}
+
+func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipient, err error) {
+	switch {
+	case source.role != "":
+		return usersWithRole(s, source.role, withHeadOffice)
+	case source.address != "":
+		user, err := userByEmail(s.rd, source.address)
+		return []recipient{{source.address, user}}, err
+	}
+	p, r := source.path, s.record
+	if p.Link != nil {
+		if r, err = app.LinkedRecord(s.rd, s.entity, r, p.Link.Name); r == nil {
+			return nil, err
+		}
+	}
+	if p.Kind() == crm.Email {
+		return []recipient{{p.Value(r).Str(), r}}, nil
+	}
+	if r, err = s.rd.Record(linkTarget(s.rd.Schema(), p).ID, p.Value(r).Link()); r == nil || r.Deleted {
+		return nil, err
+	}
+	return []recipient{{fieldValue(s.rd, r, "email").Str(), r}}, nil
+}
+
+// usersWithRole returns the users with a role whose site holds the record's territory, and optionally those at head office
+// who may read the record.
+func usersWithRole(s scope, role string, withHeadOffice bool) (out []recipient, err error) {
+	for user, err := range s.rd.Scan(s.rd.Schema().EntityByID(catalog.User)) {
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(fieldValue(s.rd, user, "roles").Set(), role) {
+			continue
+		}
+		r, held := recipient{fieldValue(s.rd, user, "email").Str(), user}, true
+		permissions, err := access.Of(s.rd, r.address)
+		if permissions != nil {
+			held, err = permissions.HoldsTerritory(s.record.Territory)
+		}
+		if !held && err == nil && withHeadOffice {
+			if held, err = permissions.HoldsTerritory(crm.HeadOffice); held {
+				held, err = r.canRead(s, s.record)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		if held {
+			out = append(out, r)
+		}
+	}
+	return out, nil
+}

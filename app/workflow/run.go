@@ -1,0 +1,120 @@
+package workflow
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+)
+
+// The kinds of job in a workflow's group.
+const (
+	kindRun   = "workflow"
+	kindTimer = "workflow_timer" // starts a run when a record's date comes
+	kindScan  = "workflow_scan"  // visits every record, to start scheduled runs or to set timers
+)
+
+// The values of api.WorkflowStepResult.Result.
+const (
+	resultTrue        = "true"
+	resultFalse       = "false"
+	resultApproved    = "approved"
+	resultRejected    = "rejected"
+	resultExpired     = "expired"
+	resultNoRecipient = "no_recipient"
+	resultUnknown     = "unknown"
+)
+
+// A runState is the payload of a run.
+type runState struct {
+	Version  int                      `json:"version"`
+	Step     string                   `json:"step,omitempty"` // path of the current step; "": none is left
+	Log      []api.WorkflowStepResult `json:"log,omitempty"`
+	Approval *approval                `json:"approval,omitempty"` // set once the current step has requested it
+	// Mail has a key for each recipient to whom the current step may have sent an email. The value is true if the mail
+	// server has confirmed it.
+	Mail map[string]bool `json:"mail,omitempty"`
+}
+
+// payloadOf decodes what this package has stored in a job.
+func payloadOf[T any](j queue.Job) (out T) {
+	_ = json.Unmarshal(j.Payload(), &out)
+	return out
+}
+
+// complete logs the current step and moves to the next.
+func (r *runState) complete(s *step, result string, now time.Time) {
+	entry := api.WorkflowStepResult{Path: s.path, Type: s.Type, At: now.UTC().Truncate(time.Millisecond), Result: result}
+	if r.Approval != nil {
+		entry.By = r.Approval.By
+	}
+	r.Log, r.Step, r.Approval, r.Mail = append(r.Log, entry), s.next, nil, nil
+	if result == resultFalse || result == resultRejected || result == resultExpired {
+		r.Step = s.otherwise
+	}
+}
+
+// newRun describes a run that no other run has caused.
+func newRun(workflow crm.RecordID, version int, id crm.RecordID, subject crm.RecordRef, now time.Time) queue.Spec {
+	return queue.Spec{ID: id, Group: workflow, Kind: kindRun, Payload: queue.JSON(runState{Version: version, Step: firstStep}), Due: now, Subject: subject, Depth: 1}
+}
+
+// refusedRun returns the op that records why a run did not start. An administrator can start it with a retry.
+func refusedRun(run queue.Spec, state api.QueuedJobState, cause string) crm.Op {
+	v := run.Values()
+	v[crm.JobState] = crm.TextValue(string(state))
+	v[crm.JobAttempts] = crm.TextValue(string(queue.JSON([]api.JobAttempt{{At: run.Due.UTC(), Error: cause}})))
+	return v.Op(crm.OpCreate, crm.EntityQueuedJob, run.ID)
+}
+
+// A cause is the workflow edit, if any, that leads to a run.
+type cause struct {
+	Depth int  `json:"depth,omitempty"`
+	Self  bool `json:"self,omitempty"` // the same workflow made the edit
+}
+
+// start returns the op that queues a run. It refuses the run if it is part of a loop, or if conditionErr is not nil.
+func (c cause) start(run queue.Spec, conditionErr error) crm.Op {
+	run.Depth = min(c.Depth+1, crm.MaxWorkflowDepth)
+	switch {
+	case conditionErr != nil:
+		return refusedRun(run, api.QueuedFailed, "the trigger's condition could not be evaluated: "+conditionErr.Error())
+	case c.Self:
+		return refusedRun(run, api.QueuedCanceled, "the workflow triggered itself; limit its trigger to other fields, or add a condition")
+	case c.Depth >= crm.MaxWorkflowDepth:
+		return refusedRun(run, api.QueuedFailed, fmt.Sprintf("more than %d workflow runs triggered each other; change a trigger to end the loop", crm.MaxWorkflowDepth))
+	}
+	return run.Op()
+}
+
+func stepError(format string, args ...any) error {
+	return &crm.Error{Code: api.CodeWorkflowStep, Message: fmt.Sprintf(format, args...)}
+}
+
+// The forms in which error messages contain field values.
+var (
+	quotedValue  = regexp.MustCompile(`"(?:\\.|[^"\\])*"|“[^”]*”`)
+	emailAddress = regexp.MustCompile(`[^\s"]+@[^\s"]+`)
+)
+
+// storedError describes the failure of a step without field values, because an erasure does not reach the queue.
+func storedError(path string, err error) error {
+	code, text := app.ErrorOf(err).Code, emailAddress.ReplaceAllString(describeError(err), "…")
+	if code != mail.CodeRefused && code != mail.CodeUnavailable { // these quote the server's answer
+		text = quotedValue.ReplaceAllString(text, "…")
+	}
+	return &crm.Error{Code: code, Op: "step " + path, Message: text}
+}
+
+func describeError(err error) string {
+	e := app.ErrorOf(err)
+	return strings.TrimPrefix(e.Item+": "+cmp.Or(e.Message, err.Error()), ": ")
+}

@@ -1,0 +1,141 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/webhook"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// An execution adds the effects of one step to an edit. It changes nothing itself, so a dry run uses it too.
+type execution struct {
+	scope
+	req           *crm.Request
+	name          string       // of the workflow
+	workflow, run crm.RecordID // the workflow is zero in a dry run of an unsaved definition
+	state         *runState
+	step          *step
+
+	// Set by resolve:
+	values        queue.Values
+	to            []recipient
+	subject, body string
+}
+
+// maxSubjectBytes is the size of an activity's subject.
+const maxSubjectBytes = 255
+
+// resolve evaluates the step's values, recipients and message.
+func (x *execution) resolve() (err error) {
+	x.values = queue.Values{}
+	for _, a := range x.step.set {
+		if x.values[a.field.ID], err = x.valueOf(a); err != nil {
+			return err
+		}
+	}
+	subject, subjectErr := x.render(x.step.subject, x.display)
+	body, bodyErr := x.render(x.step.body, x.display)
+	x.subject, x.body = clip(strings.Join(strings.Fields(subject), " "), maxSubjectBytes), body
+	x.to, err = recipientsOf(x.scope, x.step)
+	return cmp.Or(err, subjectErr, bodyErr)
+}
+
+func clip(s string, size int) string {
+	if len(s) <= size {
+		return s
+	}
+	return strings.ToValidUTF8(s[:size-len("…")], "") + "…"
+}
+
+// execute adds the step's ops to the edit and advances the state. It returns when the run continues, or zero for now.
+func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Time, err error) {
+	if err := x.resolve(); err != nil {
+		return until, err
+	}
+	s, result := x.step, ""
+	switch s.Type {
+	case "update":
+		x.update(x.values)
+	case "create":
+		x.create(s.target, effectID(x.run, s.path, ""), x.values)
+	case "assign":
+		err = x.assign()
+	case "notify":
+		result, err = notify(x)
+	case "email":
+		result = logEmail(x)
+	case "webhook":
+		err = webhook.Call(x.rd, x.req, s.Webhook, effectID(x.run, s.path, ""), x.name, x.record, x.now)
+	case "plugin":
+		var ops []crm.Op
+		ops, err = plugins.ActionOps(ctx, x.rd, s.Plugin, s.Action, x.entity, x.record)
+		x.req.Ops = append(x.req.Ops, ops...)
+	case "wait":
+		until = s.duration.after(x.now)
+	case "branch":
+		var holds bool
+		if holds, err = x.holds(s.condition); holds {
+			result = resultTrue
+		} else {
+			result = resultFalse
+		}
+	case "approval":
+		if result, err = awaitApproval(x); result == "" && err == nil {
+			return x.state.Approval.Until, nil
+		}
+	}
+	x.state.complete(s, result, x.now)
+	return until, err
+}
+
+// effectID returns the ID of a record that a step creates. key tells several of them apart.
+func effectID(run crm.RecordID, path, key string) crm.RecordID { return run.Derive(path + " " + key) }
+
+// update sets the values that differ. The step is evaluated again if one of them changes before the edit commits.
+func (x *execution) update(v queue.Values) {
+	v = maps.Clone(v)
+	maps.DeleteFunc(v, func(f crm.FieldID, value crm.Value) bool { return value.Equal(x.record.Value(f)) })
+	if len(v) > 0 {
+		queue.Update(x.rd, x.req, x.record, v)
+	}
+}
+
+// create creates a record. An activity gets the defaults that put it on the timeline of the run's record.
+func (x *execution) create(e *crm.Entity, id crm.RecordID, given queue.Values) crm.Op {
+	v := queue.Values{}
+	if e.ID == catalog.Activity {
+		v = activityDefaults(x.scope)
+	}
+	maps.Copy(v, given)
+	maps.DeleteFunc(v, func(_ crm.FieldID, value crm.Value) bool { return value.IsNull() })
+	op := v.Op(crm.OpCreate, e.ID, id)
+	x.req.Ops = append(x.req.Ops, op)
+	return op
+}
+
+// assign gives the record to the next candidate. Each territory takes turns separately, because its candidates differ.
+func (x *execution) assign() error {
+	if len(x.to) == 0 {
+		return stepError("no active user in the list has access to the record's territory; add one")
+	}
+	state, err := x.rd.Record(crm.EntityWorkflowState, stateID(x.workflow))
+	turn := 0
+	if state != nil && len(x.to) > 1 {
+		turns, key := map[string]int{}, fmt.Sprint(x.step.path, "/", uint32(x.record.Territory))
+		_ = json.Unmarshal([]byte(state.Value(crm.WorkflowTurns).Str()), &turns) // empty before the first turn
+		turn = turns[key]
+		turns[key]++
+		queue.Update(x.rd, x.req, state, queue.Values{crm.WorkflowTurns: crm.TextValue(string(queue.JSON(turns)))})
+	}
+	x.to = []recipient{x.to[turn%len(x.to)]}
+	x.update(queue.Values{x.entity.Field("owner").ID: crm.LinkValue(x.to[0].record.ID)})
+	return err
+}

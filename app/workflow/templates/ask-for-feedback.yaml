@@ -1,0 +1,18 @@
+name: ask-for-feedback
+label: Ask for feedback after a closed case
+description: Emails the contact one day after a case was closed, unless it was reopened.
+entity: case
+trigger:
+  type: date
+  field: closed_at
+  offset: 1d
+  condition: status == "closed"
+steps:
+  - type: email
+    to: [contact]
+    subject: How did we do on case {{ number }}?
+    body: |
+      Hello,
+
+      We have closed your case {{ number }}: {{ subject }}.
+      How satisfied are you with our help? Please reply with a score from 1 (poor) to 5 (excellent).

@@ -1,0 +1,26 @@
+name: remind-overdue-invoice
+label: Remind of an overdue invoice
+description: Emails the contact three days after an unpaid invoice was due, and notifies billing if it is still unpaid a week later.
+entity: invoice
+trigger:
+  type: date
+  field: due_date
+  offset: 3d
+  condition: status == "issued" && payment_status != "settled"
+steps:
+  - type: email
+    to: [contact]
+    subject: Invoice {{ number }} is overdue
+    body: |
+      Hello,
+
+      Invoice {{ number }} was due on {{ due_date }}, and {{ balance }} is still unpaid.
+      If you have already paid it, please ignore this message.
+  - type: wait
+    duration: 7d
+  - type: branch
+    condition: status == "issued" && payment_status != "settled"
+    then:
+      - type: notify
+        to: [owner, "role:billing"]
+        subject: Invoice {{ number }} is still unpaid

@@ -1,0 +1,138 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A timer is the payload of a kindTimer job. A workflow has at most one per record, and moves it when the date changes.
+type timer struct {
+	Record string `json:"record"`
+	cause
+}
+
+// dueAt returns when a date trigger fires for r, or zero if it does not. A date without a time counts from midnight.
+func (p *program) dueAt(r *crm.Record) time.Time {
+	if p.Trigger.Type != "date" || r == nil || r.Deleted || r.Value(p.fields[0]).IsNull() {
+		return time.Time{}
+	}
+	v := r.Value(p.fields[0])
+	at := v.Time()
+	if v.Kind() == crm.Date {
+		at = crm.StartOfDay(v, p.zone)
+	}
+	if at = p.offset.after(at.In(p.zone)); at.Year() >= 9999 { // a placeholder for "never", which a job's time may not hold
+		return time.Time{}
+	}
+	return at
+}
+
+// setTimer sets the record's timer. If the time has passed, the timer fires at once, but only if evenIfPast is set.
+func (t *trigger) setTimer(p *program, r *crm.Record, c cause, evenIfPast bool) error {
+	due := p.dueAt(r)
+	if due.IsZero() || due.Before(t.now) && !evenIfPast || t.changed[r.ID] {
+		return nil
+	}
+	if due.Before(t.now) {
+		due = t.now
+	} else if due.Sub(t.now) >= minRepeatInterval {
+		c = cause{}
+	}
+	t.changed[r.ID] = true
+	return queue.Spec{ID: t.ID.Derive("timer " + r.ID.String()), Group: t.ID, Kind: kindTimer, Payload: queue.JSON(timer{r.ID.String(), c}), Due: due}.Put(t.rd, t.req)
+}
+
+// saveTrigger commits what a timer or a scan does under the workflow's current version. It ends the job if the workflow
+// is disabled.
+func saveTrigger(ctx context.Context, a *queue.Attempt, do func(*trigger, *program, queue.Job) (queue.Result, error)) error {
+	return a.Save(ctx, func(rd *store.Reader, req *crm.Request) (none queue.Result, err error) {
+		w, err := readWorkflow(rd, a.Group())
+		if err != nil || !w.enabled() {
+			return none, err
+		}
+		p, err := programOf(rd.Schema(), w.Record)
+		if err != nil {
+			return none, err
+		}
+		return do(newTrigger(rd, req, w, a.Call.App.Now()), p, a.Job)
+	})
+}
+
+func (t *trigger) fireTimer(p *program, j queue.Job) (queue.Result, error) {
+	payload := payloadOf[timer](j)
+	r, err := t.rd.Record(p.entity.ID, parseID(payload.Record))
+	if due := p.dueAt(r); due.IsZero() || due.After(t.now) {
+		return queue.Result{ContinueAt: due}, err
+	}
+	return queue.Result{}, t.startOnce(p, r, r.Value(p.fields[0]).String(), payload.cause)
+}
+
+// startOnce starts a run if r meets the condition and has no run for the occasion yet.
+func (t *trigger) startOnce(p *program, r *crm.Record, occasion string, c cause) error {
+	holds, conditionErr := p.scope(t.rd, r, t.now).holds(p.condition)
+	if !holds && conditionErr == nil {
+		return nil
+	}
+	id := t.ID.Derive(r.ID.String() + occasion)
+	existing, err := t.rd.Record(crm.EntityQueuedJob, id)
+	if existing == nil {
+		t.req.Ops = append(t.req.Ops, c.start(newRun(t.ID, t.version(), id, r.Ref(), t.now), conditionErr))
+	}
+	return err
+}
+
+// A scanState is the payload of a kindScan job.
+type scanState struct {
+	Started time.Time `json:"started,omitzero"`
+	Cursor  string    `json:"cursor,omitempty"` // the records are in the order of their IDs
+	Visited int       `json:"visited,omitempty"`
+}
+
+// nextScheduled returns the next time of the schedule, or zero if there is none. It skips the second occurrence of a time
+// of day that the end of daylight saving time repeats.
+func (p *program) nextScheduled(now time.Time) time.Time {
+	if p.schedule == nil {
+		return time.Time{}
+	}
+	now = now.In(p.zone)
+	next := p.schedule.Next(now)
+	for !next.IsZero() && next.Format(time.DateTime) <= now.Format(time.DateTime) {
+		next = p.schedule.Next(next)
+	}
+	return next
+}
+
+// queueScan replaces the workflow's scan, if its trigger needs one.
+func queueScan(rd *store.Reader, req *crm.Request, workflow crm.RecordID, p *program, now time.Time) error {
+	if p.Trigger.Type != "date" && p.schedule == nil {
+		return nil
+	}
+	return queue.Spec{ID: workflow.Derive("scan"), Group: workflow, Kind: kindScan, Payload: queue.JSON(scanState{}), Due: cmp.Or(p.nextScheduled(now), now)}.Put(rd, req)
+}
+
+// scan visits the next records. After the last one, a schedule's job waits for its next time, so missed times run once.
+func (t *trigger) scan(p *program, j queue.Job) (queue.Result, error) {
+	s := payloadOf[scanState](j)
+	s.Started = cmp.Or(s.Started, t.now.UTC())
+	visit := func(r *crm.Record) error { return t.startOnce(p, r, s.Started.String(), cause{}) }
+	if p.schedule == nil { // a time that passed while the job was waiting still counts
+		visit = func(r *crm.Record) error { return t.setTimer(p, r, cause{}, !p.dueAt(r).Before(t.Stamp.HLC.Time())) }
+	}
+	for pages := 0; pages < scanPagesPerEdit && len(t.req.Ops) < opsPerEdit; pages++ {
+		page, err := t.rd.List(query.List{Entity: p.entity, Limit: scanPageSize, Cursor: s.Cursor})
+		for _, r := range page.Records {
+			err = cmp.Or(err, visit(r))
+		}
+		if s.Cursor, s.Visited = page.Next, s.Visited+len(page.Records); s.Cursor == "" || err != nil {
+			return queue.Result{Payload: queue.JSON(scanState{}), Progress: &api.QueuedJobProgress{Done: s.Visited}, ContinueAt: p.nextScheduled(t.now)}, err
+		}
+	}
+	return queue.Result{Payload: queue.JSON(s), Progress: &api.QueuedJobProgress{Done: s.Visited}, Running: true}, nil
+}

@@ -1,0 +1,160 @@
+package workflow
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const (
+	// opsPerEdit is the number of ops after which an edit takes no more events or records.
+	opsPerEdit = 100
+	// cursorSaveDelay is how long a cursor that has only skipped events stays in memory.
+	cursorSaveDelay = 5 * time.Second
+	// A scan reads up to scanPagesPerEdit pages between checkpoints.
+	scanPageSize, scanPagesPerEdit = 50, 200
+	// minRepeatInterval is the delay from which a timer that a workflow's edit has set is not part of a loop.
+	minRepeatInterval = time.Hour
+)
+
+// A trigger adds a workflow's new runs and timers to one edit.
+type trigger struct {
+	workflow
+	rd      *store.Reader
+	req     *crm.Request
+	now     time.Time
+	changed map[crm.RecordID]bool // records whose timer the edit already sets
+}
+
+func newTrigger(rd *store.Reader, req *crm.Request, w workflow, now time.Time) *trigger {
+	w.requireUnchanged(req)
+	return &trigger{workflow: w, rd: rd, req: req, now: now, changed: map[crm.RecordID]bool{}}
+}
+
+// An unsavedCursor is a position up to which a workflow had nothing to do, although its saved cursor is behind.
+type unsavedCursor struct {
+	store.EventPosition
+	since time.Time
+}
+
+func cursorValues(p store.EventPosition) queue.Values {
+	return queue.Values{crm.WorkflowCursorRev: crm.IntegerValue(int64(p.Rev)), crm.WorkflowCursorIndex: crm.IntegerValue(int64(p.Index))}
+}
+
+// processEvents handles the events after the workflow's cursor. The same edit advances the cursor, so each event starts at
+// most one run.
+func (e *Engine) processEvents(t *trigger) error {
+	if !t.enabled() {
+		return nil
+	}
+	state, err := readLive(t.rd, crm.EntityWorkflowState, stateID(t.ID))
+	if err != nil {
+		return err
+	}
+	p, err := programOf(t.rd.Schema(), t.Record)
+	if err != nil {
+		return t.disable("it no longer fits the schema: " + err.Error())
+	}
+	saved := store.EventPosition{Rev: crm.Rev(state.Value(crm.WorkflowCursorRev).Int()), Index: uint32(state.Value(crm.WorkflowCursorIndex).Int())}
+	cursor := unsavedCursor{saved, t.now}
+	if c, ok := e.cursors.Load(t.ID); ok && saved.Before(c.(unsavedCursor).EventPosition) {
+		cursor = c.(unsavedCursor)
+	}
+	page, err := t.rd.Events().Read(cursor.EventPosition, []*crm.Entity{p.entity}, opsPerEdit)
+	if errors.Is(err, store.ErrEventsTrimmed) {
+		return t.disable("changes left the event log before the workflow processed them")
+	} else if err != nil {
+		return err
+	}
+	for _, ev := range page.Events {
+		if err := t.onEvent(p, ev); err != nil {
+			return err
+		}
+	}
+	if len(t.req.Ops) > 0 || page.More || t.now.Sub(cursor.since) >= cursorSaveDelay {
+		queue.Update(t.rd, t.req, state, cursorValues(page.Next))
+	} else {
+		e.cursors.Store(t.ID, unsavedCursor{page.Next, cursor.since})
+	}
+	return nil
+}
+
+// disable disables the workflow, and adds a failed job so that monitoring notices.
+func (t *trigger) disable(reason string) error {
+	queue.Update(t.rd, t.req, t.Record, queue.Values{crm.WorkflowDisabled: crm.TextValue(reason)})
+	report := queue.Spec{ID: t.ID.Derive(fmt.Sprint("disabled ", uint64(t.Stamp.Rev))), Group: t.ID, Kind: kindRun, Payload: queue.JSON(runState{Version: t.version()}), Due: t.now}
+	t.req.Ops = append(t.req.Ops, refusedRun(report, api.QueuedFailed, "the workflow was disabled because "+reason))
+	return nil
+}
+
+// versionAt returns the version that was current at a revision.
+func (t *trigger) versionAt(rev crm.Rev) (r *crm.Record, n int, err error) {
+	r, n = t.Record, t.version()
+	for err == nil && n > 1 && r.Cell(crm.WorkflowVersion).Stamp.Rev > rev {
+		n--
+		r, err = readLive(t.rd, crm.EntityWorkflowVersion, versionID(t.ID, n))
+	}
+	return r, n, err
+}
+
+func (t *trigger) onEvent(current *program, ev store.Event) error {
+	c := cause{Depth: int(ev.Depth), Self: ev.Depth > 0 && ev.Actor == actorOf(t.name())}
+	if current.Trigger.Type == "date" && current.movesDate(ev) {
+		r, err := t.rd.Record(ev.Record.Entity, ev.Record.ID)
+		if err == nil {
+			err = t.setTimer(current, r, c, !ev.Imported || current.Trigger.Imports)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	version, n, err := t.versionAt(ev.Rev)
+	if err != nil {
+		return err
+	}
+	p, err := programOf(t.rd.Schema(), version)
+	fires := false
+	if err == nil {
+		fires, err = p.firesOn(t.rd, ev, t.now)
+	}
+	if fires || err != nil {
+		t.req.Ops = append(t.req.Ops, c.start(newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err))
+	}
+	return nil
+}
+
+func (p *program) watches(ev store.Event) bool {
+	return p.fields == nil || slices.ContainsFunc(p.fields, func(f crm.FieldID) bool { return f == crm.FieldUpdatedAt || slices.Contains(ev.Fields, f) })
+}
+
+func (p *program) movesDate(ev store.Event) bool {
+	return ev.Kind == store.EventCreated || ev.Kind == store.EventRestored || ev.Kind == store.EventUpdated && p.watches(ev)
+}
+
+// firesOn reports whether an event starts a run. The condition sees the record as the event left it, because a branch that
+// reconnects delivers several changes at once.
+func (p *program) firesOn(rd *store.Reader, ev store.Event, now time.Time) (bool, error) {
+	typ, created, updated := p.Trigger.Type, ev.Kind == store.EventCreated, ev.Kind == store.EventUpdated
+	relevant := typ == "created" && created || typ == "changed" && updated && p.watches(ev) || typ == "matches" && (created || updated)
+	if relevant = relevant && (!ev.Imported || p.Trigger.Imports); !relevant || p.condition == nil {
+		return relevant, nil
+	}
+	before, after, err := rd.Events().Change(ev)
+	if err != nil {
+		return false, err
+	}
+	if typ == "matches" && updated {
+		if matched, err := p.scope(rd, before, now).holds(p.condition); matched || err != nil {
+			return false, err
+		}
+	}
+	s := p.scope(rd, after, now)
+	s.was = before
+	return s.holds(p.condition)
+}

@@ -1,0 +1,86 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func workflowRunCommands(c *cli.Env) []*cobra.Command {
+	decide := func(use, short, decision string) *cobra.Command {
+		return workflowSubcommand(c, use+" RUN", short, exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
+			return printDoneUnless(cl.WorkflowRuns().Decide(ctx, args[0], decision), c, decision, "run "+args[0])
+		})
+	}
+	start := workflowSubcommand(c, "start NAME ID", "Press a workflow's button on a record", "request-discount "+exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
+		return printDoneUnless(cl.WorkflowRuns().Start(ctx, args[0], args[1]), c, "requested", "workflow "+args[0])
+	})
+	history := workflowSubcommand(c, "history ENTITY ID", "List the runs and buttons of a record", "lead "+exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
+		out, err := cl.WorkflowRuns().ForRecord(ctx, args[0], args[1])
+		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
+			writeRuns(c, w, out.Runs)
+			for _, b := range out.Buttons {
+				fmt.Fprintf(w, "you can start: %s\n", b.Workflow)
+			}
+		})
+	})
+	stop := workflowSubcommand(c, "stop NAME", "Disable a workflow and stop all of its runs", "assign-new-leads", func(ctx context.Context, cl *client.Client, args []string) error {
+		out, err := cl.Workflows().Stop(ctx, args[0])
+		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
+			fmt.Fprintf(w, "disabled %s and stopped %s\n", args[0], cli.FormatCount(out.Stopped, "run"))
+		})
+	})
+	stopRun := workflowSubcommand(c, "stop-run RUN", "Stop one run", exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
+		return printDoneUnless(cl.WorkflowRuns().Stop(ctx, args[0]), c, "stopped", "run "+args[0])
+	})
+	return []*cobra.Command{start, history, workflowRuns(c), stop, stopRun,
+		decide("approve", "Approve the request of a run", "approved"), decide("reject", "Reject the request of a run", "rejected")}
+}
+
+func workflowRuns(c *cli.Env) *cobra.Command {
+	var state, cursor string
+	cmd := workflowSubcommand(c, "runs NAME", "List the runs of a workflow, latest first", "assign-new-leads --state failed", func(ctx context.Context, cl *client.Client, args []string) error {
+		page, err := cl.WorkflowRuns().List(ctx, args[0], state, cursor)
+		output := struct {
+			SchemaVersion int `json:"schema_version"`
+			api.WorkflowRunList
+		}{cli.SchemaVersion, page}
+		return printUnless(err, c, output, func(w io.Writer) {
+			if writeRuns(c, w, page.Items); page.Next != "" {
+				fmt.Fprintf(w, "more runs follow; continue with --cursor %s\n", page.Next)
+			}
+		})
+	})
+	cmd.Flags().StringVar(&state, "state", "", "list only this state: active, done, failed or stopped")
+	cmd.Flags().StringVar(&cursor, "cursor", "", "continue after the previous page")
+	cli.CompleteFlagChoices(cmd, "state", "active", "done", "failed", "stopped")
+	return cmd
+}
+
+func writeRuns(c *cli.Env, w io.Writer, runs []api.WorkflowRun) {
+	g := cli.NewGrid("run", "workflow", "version", "record", "state", "due or ended", "steps")
+	g.NoTruncate = true
+	for _, r := range runs {
+		var steps []string
+		for _, s := range r.Steps {
+			steps = append(steps, strings.TrimSpace(s.Type+" "+s.Result+" "+s.By))
+		}
+		if r.Approval != nil {
+			steps = append(steps, "waiting for "+strings.Join(r.Approval.Approvers, " or "))
+		}
+		if r.Error != "" {
+			steps = append(steps, r.Error)
+		}
+		g.Add(r.ID, r.Workflow, r.Version, cmp.Or(r.Title, r.Record), r.State, r.Time.In(c.Location()).Format(time.DateTime), strings.Join(steps, ", "))
+	}
+	g.Render(w)
+}
