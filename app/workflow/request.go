@@ -84,7 +84,11 @@ func (v viewer) readRun(id crm.RecordID) (j queue.Job, err error) {
 		return j, err
 	}
 	subject, _ := crm.SubjectOfJob(j.Record)
-	if r, err := crm.Survivor(v.scoped.Record, subject.Entity, subject.ID); r == nil {
+	e := v.scoped.Schema().EntityByID(subject.Entity)
+	if e == nil {
+		return j, noSuchRun(id)
+	}
+	if r, err := app.Survivor(v.scoped, e, subject.ID); r == nil {
 		return j, cmp.Or(err, noSuchRun(id))
 	}
 	return j, nil

@@ -90,7 +90,7 @@ func (w *writer) count() int {
 
 func newCluster(t *testing.T, masters int) (context.Context, *Cluster) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(90+8*(*replicaKills+*leaderKills+*webhookKills))*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(90+8*(*replicaKills+*leaderKills))*time.Second)
 	t.Cleanup(cancel)
 	return ctx, startCluster(ctx, t, t.TempDir(), masters, map[string][]string{"lisbon": {"iberia"}})
 }
