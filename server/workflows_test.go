@@ -317,7 +317,7 @@ func TestWorkflow_Templates(t *testing.T) {
 
 	busy := w.mustCreate(t, "opportunity", api.Fields{"name": "Busy", "account": account})
 	w.mustCreate(t, "opportunity", api.Fields{"name": "Lost", "account": account, "stage": "Closed Lost"})
-	w.mustCreate(t, "service_level", api.Fields{"code": "default", "resolve_minutes": 30})
+	w.mustCreate(t, "service_level", api.Fields{"code": "standard", "resolve_minutes": 30})
 	late := w.mustCreate(t, "case", api.Fields{"subject": "Late", "contact": contact})
 	awaitRuns(t, w.api, "case", late, "escalate-case done update notify")
 	w.mustPatch(t, "case", late, api.Fields{"status": "closed"})
