@@ -88,11 +88,12 @@ func (w Webhooks) Replay(ctx context.Context, name string, in api.WebhookReplay)
 // A JobQuery selects a page of queued jobs.
 type JobQuery struct {
 	State  api.QueuedJobState // "": all
+	Kind   string             // such as "report"; "": all
 	Cursor string             // Next of the previous page
 }
 
 func (q JobQuery) values() url.Values {
-	return url.Values{"state": {string(q.State)}, "cursor": {q.Cursor}}
+	return url.Values{"state": {string(q.State)}, "kind": {q.Kind}, "cursor": {q.Cursor}}
 }
 
 // A JobQueue manages the masters' job queue. The client must be an administrator's, at a master.

@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
-	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -65,16 +64,8 @@ func (n *Node) jobsConfig() jobs.Config {
 		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 }
 
-func (n *Node) retention() *privacy.Retention {
-	return &privacy.Retention{Node: n.API(), Self: n.id.Node, IsLeader: n.master.Leading, Purge: n.purgeOutsideStore, Compact: n.master.CompactAndScrub, Now: n.env.Now, Rand: n.env.Rand, Logger: n.log()}
-}
-
-func (n *Node) reencryptor() *privacy.Reencryptor {
-	return &privacy.Reencryptor{Node: n.API(), Site: n.id.Site, Keys: n.keys, IsLeader: func() bool { return n.master.Status().IsLeader }, Now: n.env.Now, Logger: n.log()}
-}
-
-func (n *Node) deadlines() *sales.Deadlines {
-	return &sales.Deadlines{Node: n.API(), IsLeader: n.master.Leading, Logger: n.log()}
+func (n *Node) purger() *privacy.Purger {
+	return &privacy.Purger{Node: n.API(), Self: n.id.Node, Purge: n.purgeOutsideStore, Compact: n.master.CompactAndScrub, Logger: n.log()}
 }
 
 func (n *Node) authenticate(header string) (string, error) {

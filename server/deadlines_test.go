@@ -61,6 +61,9 @@ func testLeaderUpdatesTheRemainingCases(t *testing.T) {
 		}
 		return nil
 	})
+	if p := m.awaitJob(t, "deadlines", api.QueuedDone).Progress; p.Done != len(ops) || p.Total != len(ops) {
+		t.Errorf("got progress %+v, want all %d cases", p, len(ops))
+	}
 	updated := 0
 	for _, op := range ops {
 		if m.record(t, "case", op.Record.String()).Stamp.Rev == m.record(t, "case", last.String()).Stamp.Rev {

@@ -19,9 +19,11 @@ import (
 	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/reports/render"
+	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/app/webhook"
 	"github.com/tradepost-crm/tradepost/app/workflow"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -68,7 +70,7 @@ type Node struct {
 	prober             *probe.Prober
 	jobs               *jobs.Jobs
 	workflows          workflow.Engine
-	queue              *queue.Runner // masters with HTTP only
+	queue              *queue.Runner // masters only
 	reports            *reports.Service
 	accounts           *accounts.Service
 	authenticator      *identity.Authenticator // nil without HTTP
@@ -167,22 +169,26 @@ func (n *Node) open() error {
 		n.app = app.New(n.appConfig())
 		err = n.openProber()
 	}
-	if err != nil || n.env.NoHTTP {
+	if err == nil && !n.env.NoHTTP {
+		n.jobs, err = jobs.Open(n.jobsConfig())
+	}
+	if err != nil {
 		return err
 	}
-	if n.jobs, err = jobs.Open(n.jobsConfig()); err != nil {
-		return err
+	n.reports = reports.New(n.app, 0)
+	if n.reports.Fonts, err = render.LoadFonts(n.settings.PDFFonts); err != nil {
+		return config.Invalid("pdf_fonts", "%v", err)
 	}
 	if n.master != nil {
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
+		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask())
 		n.registry.MustRegister(n.queue.Metrics())
+	}
+	if n.env.NoHTTP {
+		return nil
 	}
 	if err := n.openSignIn(); err != nil {
 		return err
-	}
-	fonts, err := render.LoadFonts(n.settings.PDFFonts)
-	if err != nil {
-		return config.Invalid("pdf_fonts", "%v", err)
 	}
 	if n.listener, err = n.env.ListenHTTP(n.settings.Listen.HTTP); err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Message: "cannot listen on the HTTP address; choose another with --http", Err: err}
@@ -190,8 +196,6 @@ func (n *Node) open() error {
 	if n.listener, err = n.withTLS(n.listener); err != nil {
 		return err
 	}
-	n.reports = reports.New(n.app, 0)
-	n.reports.Fonts = fonts
 	n.accounts = accounts.New(accounts.Service{App: n.app, Authenticator: n.authenticator, Portal: n.portal, Tokens: n.tokens, ServiceAccountUses: n.serviceAccountUses})
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)
@@ -234,12 +238,12 @@ func (n *Node) Run(ctx context.Context) error {
 // loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.retention().Run, n.reencryptor().Run, n.deadlines().Run, n.offers.Run)
+		loops = append(loops, n.master.Run, n.purger().Run, n.offers.Run)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}
 	} else {
-		loops = append(loops, n.replica.Run, n.lease.Run, offerSender{n}.Run)
+		loops = append(loops, n.replica.Run, n.lease.Run, offerSender{n}.Run, n.reports.RunAtBranch)
 	}
 	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run)
 	loops = append(loops, n.scrubbers()...)
@@ -259,7 +263,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		loops = append(loops, n.jobs.Run)
 	}
 	if n.http != nil {
-		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.reports.Run)
+		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run)
 		loops = append(loops, func(ctx context.Context) error { return n.reports.KeepWarm(ctx, n.settings.Path("columns.json")) })
 		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.listener) }, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
 	}

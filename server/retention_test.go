@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"time"
@@ -25,11 +24,11 @@ func testRetentionErasesAndAudits(t *testing.T) {
 	_, err := m.api.Create(t.Context(), "retention_rule", api.Fields{"name": "old contacts", "entity": "contact", "months": 1, "action": "delete", "active": true}, wait)
 	must(t, err)
 
-	retention := m.retention()
-	retention.Now = func() time.Time { return time.Now().AddDate(0, 2, 0) }
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // long enough for one retention pass
-	defer cancel()
-	must(t, retention.Run(ctx))
+	m.stop()
+	env := testEnv
+	env.Now = func() time.Time { return time.Now().AddDate(0, 0, 35) }
+	m = startNodeWithEnv(t, s, env)
+	m.awaitJob(t, "retention", api.QueuedDone)
 
 	if rec := m.record(t, "contact", contact.Item.ID); !rec.Erased() {
 		t.Errorf("the contact is not erased: %v", rec)

@@ -1,23 +1,21 @@
 package privacy
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"log/slog"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 const (
-	// reencryptInterval is how often changed records are checked.
-	reencryptInterval = time.Second
 	// sweepInterval is how often all encrypted values are checked.
 	sweepInterval = 24 * time.Hour
 	// rootKeyRetention is how long a replaced root key is kept. By then, records deleted while it was current
@@ -27,87 +25,88 @@ const (
 	reencryptBatchSize = 100
 )
 
-// A Reencryptor is the leader's background task that re-encrypts values that are not under the current
-// key, because their record has moved to another territory or the root key has been rotated. It checks
-// records as they change, and all records once a day. All fields are required.
-type Reencryptor struct {
-	Node     app.Node // from [app.App.TrustedNode]
-	Site     string   // name of the node's site
-	Keys     *keyring.Keeper
-	IsLeader func() bool
-	Now      func() time.Time
-	Logger   *slog.Logger
+// ReencryptTask re-encrypts values that are not under the current key, because their record has moved to another
+// territory or the root key has been rotated. It checks changed records every second, and all records once a day. site
+// is the name of the node's site.
+func ReencryptTask(a *app.App, site string) queue.Task {
+	re := reencryptor{a.Env(), a.TrustedNode(app.System), site}
+	return queue.Task{Kind: "reencrypt", Serial: true, NewScanner: re.newScanner, Run: re.run}
 }
 
-// Run re-encrypts values until ctx ends, and then returns nil. A step that fails is logged and retried.
-func (re *Reencryptor) Run(ctx context.Context) error {
-	tick := time.NewTicker(reencryptInterval)
-	defer tick.Stop()
+type reencryptor struct {
+	app.Env
+	node app.Node
+	site string
+}
+
+// newScanner returns a scanner that also drops old root keys, once a check of all records finds that none needs them.
+func (re reencryptor) newScanner() queue.Scanner {
 	var lastSweep time.Time
 	var sweptRoot fieldcrypt.RootID
-	var checked crm.Rev // the changes up to this revision need no re-encryption
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
+	var checked crm.Rev
+	return func(ctx context.Context, c *app.Call) ([]queue.Work, error) {
+		now, since := c.App.Now(), checked
+		root := re.Keys.Ring().ActiveRoot(now)
+		if root == nil {
+			return nil, nil
 		}
-		root := re.Keys.Ring().ActiveRoot(re.Now())
-		if root == nil || !re.IsLeader() {
-			lastSweep = time.Time{}
-			continue
+		if now.Sub(lastSweep) >= sweepInterval || root.ID != sweptRoot {
+			since, lastSweep, sweptRoot = 0, now, root.ID
 		}
-		var rev crm.Rev
-		var err error
-		if re.Now().Sub(lastSweep) < sweepInterval && root.ID == sweptRoot {
-			rev, err = re.checkChanges(ctx, checked)
-		} else if rev, err = re.sweep(ctx); err == nil {
-			lastSweep, sweptRoot = re.Now(), root.ID
+		stale, rev, err := re.findStale(ctx, since, 1)
+		switch checked = rev; {
+		case len(stale) > 0:
+			return []queue.Work{{Since: since}}, err
+		case since > 0 || err != nil:
+			return nil, err
 		}
-		if err == nil {
-			checked = rev
-		} else if ctx.Err() == nil {
-			re.Logger.Warn("failed to re-encrypt values with the current keys; will retry", "error", err)
-		}
+		return nil, re.Keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+			return r.DropSuperseded(now.Add(-rootKeyRetention)), nil
+		})
 	}
 }
 
-// checkChanges re-encrypts the records that changed after revision since, and returns the revision up to which it
-// has done so. It reads the feed, because a subscription misses changes during a bulk write.
-func (re *Reencryptor) checkChanges(ctx context.Context, since crm.Rev) (crm.Rev, error) {
-	var changed []store.FeedEntry
-	f, err := re.Node.Read(ctx, app.Local, func(r *store.Reader) error {
+func (re reencryptor) run(ctx context.Context, a *queue.Attempt) error {
+	stale, _, err := re.findStale(ctx, queue.WorkOf(a.Job).Since, math.MaxInt)
+	if err != nil {
+		return err
+	}
+	return queue.RunBatches(ctx, a, stale, reencryptBatchSize, func(batch []crm.RecordRef) error {
+		ops, err := re.patches(ctx, batch)
+		if len(ops) == 0 || err != nil {
+			return err
+		}
+		return re.commitBisect(ctx, ops)
+	})
+}
+
+// findStale returns the records that changed after revision since and need re-encryption, and the revision at which it
+// began. It stops once it has found enough. It reads the feed, because a subscription misses changes during a bulk write.
+func (re reencryptor) findStale(ctx context.Context, since crm.Rev, enough int) (stale []crm.RecordRef, _ crm.Rev, _ error) {
+	var changed []crm.RecordRef
+	f, err := re.node.Read(ctx, app.Local, func(r *store.Reader) error {
 		entities := encryptedEntities(r.Schema())
 		for c, err := range r.ChangesAfter(since) {
 			if err != nil {
 				return err
 			}
-			if !c.Deleted && c.Entity >= crm.FirstEntity && slices.Contains(entities, c.Entity) {
-				changed = append(changed, c)
+			if !c.Deleted && (c.Entity >= crm.FirstEntity || since == 0) && slices.Contains(entities, c.Entity) {
+				changed = append(changed, crm.RecordRef{Entity: c.Entity, ID: c.ID})
 			}
 		}
 		return nil
 	})
 	for page := range slices.Chunk(changed, query.MaxLimit) {
-		if err == nil {
-			_, err = re.reencrypt(ctx, func(r *store.Reader) ([]*crm.Record, error) { return liveRecords(r, page) })
+		if err = cmp.Or(err, ctx.Err()); err != nil || len(stale) >= enough {
+			break
+		}
+		var ops []crm.Op
+		ops, err = re.patches(ctx, page)
+		for _, op := range ops {
+			stale = append(stale, op.Ref())
 		}
 	}
-	return f.Rev, err
-}
-
-// liveRecords returns those of the changed records that still exist.
-func liveRecords(r *store.Reader, changed []store.FeedEntry) (out []*crm.Record, err error) {
-	for _, c := range changed {
-		rec, err := r.Record(c.Entity, c.ID)
-		if err != nil {
-			return nil, err
-		}
-		if rec != nil && !rec.Deleted {
-			out = append(out, rec)
-		}
-	}
-	return out, nil
+	return stale, f.Rev, err
 }
 
 func encryptedEntities(s *crm.Schema) (out []crm.EntityID) {
@@ -128,49 +127,16 @@ func encryptedFields(e *crm.Entity) (out []*crm.Field) {
 	return out
 }
 
-// sweep re-encrypts, page by page, all values that are under an old key, and then drops the root keys that
-// are no longer needed. It returns the revision at which it began.
-func (re *Reencryptor) sweep(ctx context.Context) (crm.Rev, error) {
-	var entities []crm.EntityID
-	f, err := re.Node.Read(ctx, app.Local, func(r *store.Reader) error {
-		entities = encryptedEntities(r.Schema())
-		return nil
-	})
-	rejected := 0
-	for _, id := range entities {
-		l := query.List{Limit: query.MaxLimit}
-		for more := true; more && err == nil; more = l.Cursor != "" {
-			var n int
-			n, err = re.reencrypt(ctx, func(r *store.Reader) ([]*crm.Record, error) {
-				l.Entity = r.Schema().EntityByID(id)
-				page, err := r.List(l)
-				l.Cursor = page.Next
-				return page.Records, err
-			})
-			rejected += n
-		}
-	}
-	if err != nil || rejected > 0 { // the old keys are still needed
-		return f.Rev, err
-	}
-	return f.Rev, re.Keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
-		return r.DropSuperseded(re.Now().Add(-rootKeyRetention)), nil
-	})
-}
-
-// reencrypt calls read to get records, and re-encrypts those of their values that are under an old key. It
-// returns the number of records that stay unchanged because the masters rejected the edit.
-func (re *Reencryptor) reencrypt(ctx context.Context, read func(*store.Reader) ([]*crm.Record, error)) (rejected int, err error) {
-	var ops []crm.Op
-	_, err = re.Node.Read(ctx, app.Local, func(r *store.Reader) error {
-		ops = ops[:0]
-		records, err := read(r)
-		if err != nil {
-			return err
-		}
-		encryptor := re.Keys.Encryptor(r, re.Site)
-		for _, rec := range records {
-			if crm.IsCredentialCopy(rec) { // a copy is updated together with the original credential
+// patches returns the ops that re-encrypt those values of the records that are under an old key.
+func (re reencryptor) patches(ctx context.Context, refs []crm.RecordRef) (ops []crm.Op, err error) {
+	_, err = re.node.Read(ctx, app.Local, func(r *store.Reader) error {
+		encryptor := re.Keys.Encryptor(r, re.site)
+		for _, ref := range refs {
+			rec, err := r.Record(ref.Entity, ref.ID)
+			if err != nil {
+				return err
+			}
+			if rec == nil || rec.Deleted || crm.IsCredentialCopy(rec) { // a copy is updated together with the original credential
 				continue
 			}
 			op := crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, BaseVersion: r.Version(rec)}
@@ -192,30 +158,19 @@ func (re *Reencryptor) reencrypt(ctx context.Context, read func(*store.Reader) (
 		}
 		return nil
 	})
-	for len(ops) > 0 && err == nil {
-		batch := ops[:min(len(ops), reencryptBatchSize)]
-		ops = ops[len(batch):]
-		var n int
-		n, err = re.commitBisect(ctx, batch)
-		rejected += n
-	}
-	return rejected, err
+	return ops, err
 }
 
-// commitBisect commits ops and returns how many were rejected. It splits a rejected edit in half and
-// retries, so that one record that violates a rule does not keep the others under old keys.
-func (re *Reencryptor) commitBisect(ctx context.Context, ops []crm.Op) (rejected int, err error) {
-	_, err = re.Node.Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: crm.IntentReencrypt, Ops: ops})
+// commitBisect commits ops and returns the first error. It splits a rejected edit in half and retries, so that one
+// record that violates a rule does not keep the others under old keys.
+func (re reencryptor) commitBisect(ctx context.Context, ops []crm.Op) error {
+	_, err := re.node.Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: crm.IntentReencrypt, Ops: ops})
 	switch code := crm.CodeOf(err); {
-	case err == nil:
-		return 0, nil
-	case code == crm.CodeUnavailable || code == crm.CodeNoLeader || code == crm.CodeTimeout || code == crm.CodeStale:
-		return 0, err
+	case err == nil || ctx.Err() != nil || code == crm.CodeUnavailable || code == crm.CodeNoLeader || code == crm.CodeTimeout || code == crm.CodeStale:
+		return err
 	case len(ops) == 1:
 		re.Logger.Warn("re-encryption of a record was rejected; keeping its old keys", "record", ops[0].Record, "error", err)
-		return 1, nil
+		return &crm.Error{Code: code, Op: "re-encrypt", Item: ops[0].Record.String(), Message: "the edit was rejected, so the old keys are kept; see the node's log, correct the record and retry the job"}
 	}
-	first, err := re.commitBisect(ctx, ops[:len(ops)/2])
-	second, secondErr := re.commitBisect(ctx, ops[len(ops)/2:])
-	return first + second, errors.Join(err, secondErr)
+	return cmp.Or(re.commitBisect(ctx, ops[:len(ops)/2]), re.commitBisect(ctx, ops[len(ops)/2:]))
 }

@@ -2,124 +2,59 @@ package privacy
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"log/slog"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 const (
-	// acknowledgeInterval is how often a master checks for erasures to acknowledge.
-	acknowledgeInterval = 10 * time.Second
-	// purgePauseFactor is the pause after purging erased data, as a multiple of the time that the purge took.
-	// Everything erased during the pause is purged in one pass.
-	purgePauseFactor = 20
-	// retentionInterval is how often the leader applies the retention rules.
+	// retentionInterval is how often the retention rules are applied.
 	retentionInterval = time.Hour
 	// retentionBatchSize is the maximum number of records that a retention rule processes per
 	// retentionInterval.
 	retentionBatchSize = 250
 )
 
-// Retention is the background task of a master that acknowledges erasures. At the leader it also applies
-// the retention rules, and erases records whose hold has ended. All fields are required.
-type Retention struct {
-	Node     app.Node   // from [app.App.TrustedNode]
-	Self     crm.NodeID // this master
-	IsLeader func() bool
-	// Purge removes the encryption keys and job files of erased records, which the node keeps outside its
-	// store.
-	Purge func(context.Context) error
-	// Compact removes data erased up to a revision from the master's files and Raft log.
-	Compact func(context.Context, crm.Rev) error
-	Now     func() time.Time
-	Rand    io.Reader
-	Logger  *slog.Logger
+// RetentionTask applies the retention rules, and erases records whose hold has ended.
+func RetentionTask() queue.Task {
+	return queue.Task{Kind: "retention", Interval: retentionInterval, Serial: true, NewScanner: func() queue.Scanner { return scanRetention }, Run: applyRetention}
 }
 
-// Run processes erasures and retention rules until ctx ends, and then returns nil. A step that fails is
-// logged and retried.
-func (ret *Retention) Run(ctx context.Context) error {
-	tick := time.NewTicker(acknowledgeInterval)
-	defer tick.Stop()
-	var lastRetention, nextPurge time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		var err error
-		if start := time.Now(); start.After(nextPurge) {
-			err = ret.acknowledgeErasures(ctx)
-			nextPurge = time.Now().Add(purgePauseFactor * time.Since(start))
-		}
-		if now := ret.Now(); err == nil && ret.IsLeader() && now.Sub(lastRetention) >= retentionInterval {
-			lastRetention = now
-			err = ret.ApplyRules(ctx, now)
-		}
-		if err != nil && ctx.Err() == nil {
-			ret.Logger.Warn("failed to process erasures or retention rules; will retry", "error", err)
-		}
+func scanRetention(ctx context.Context, c *app.Call) ([]queue.Work, error) {
+	if edits, err := PlanRetention(ctx, c.App, app.Local); len(edits) == 0 || err != nil {
+		return nil, err
 	}
+	return []queue.Work{{}}, nil
 }
 
-// acknowledgeErasures purges erased data from this master and acknowledges each erasure that all replicas
-// have already acknowledged. It waits for the replicas because their unsent edits about the person still
-// pass through the Raft log.
-func (ret *Retention) acknowledgeErasures(ctx context.Context) error {
-	var pending []crm.RecordID
-	var compactRev crm.Rev
-	_, err := ret.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
-		pending, compactRev = nil, 0
-		var nodes []*crm.Record
-		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
-			if err != nil {
-				return err
-			}
-			nodes = append(nodes, rec)
+func applyRetention(ctx context.Context, a *queue.Attempt) error {
+	edits, err := PlanRetention(ctx, a.Call.App, crm.Consistency{Level: crm.Leader}) // a lagging follower could miss that a rule was deactivated
+	if err != nil {
+		return err
+	}
+	return queue.RunBatches(ctx, a, edits, 1, func(edit []crm.Request) error {
+		if err == nil { // the edits of one erasure depend on each other
+			_, err = a.Call.Commit(ctx, edit[0])
 		}
-		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityErasure)) {
-			if err != nil {
-				return err
-			}
-			since, needsAck := crm.ReadyToErase(rec, nodes, ret.Self)
-			compactRev = max(compactRev, since)
-			if needsAck && len(pending) < crm.MaxOps {
-				pending = append(pending, rec.ID)
-			}
-		}
-		return nil
+		return err
 	})
-	if err != nil || compactRev == 0 {
-		return err
-	}
-	if len(pending) > 0 {
-		if err := ret.Purge(ctx); err != nil {
-			return err
-		}
-	}
-	if err := ret.Compact(ctx, compactRev); err != nil || len(pending) == 0 {
-		return err
-	}
-	_, err = ret.Node.Commit(ctx, crm.ErasureAckRequest(ret.Self, pending))
-	return err
 }
 
 func allRecords(rd *store.Reader) privacy.Records {
 	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan}
 }
 
-// ApplyRules processes one batch for each retention rule and for each hold that has ended. A rule erases only
-// the records that its author is allowed to erase.
-func (ret *Retention) ApplyRules(ctx context.Context, now time.Time) error {
+// PlanRetention returns the edits that are due: one batch for each retention rule, and the erasures of each hold that has
+// ended. A rule erases only the records that its author is allowed to erase.
+func PlanRetention(ctx context.Context, a *app.App, consistency crm.Consistency) ([]crm.Request, error) {
 	var edits []crm.Request
-	_, err := ret.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+	now, log := a.Now(), a.Env().Logger
+	_, err := a.TrustedNode(app.System).Read(ctx, consistency, func(rd *store.Reader) error {
 		edits = nil
 		records := allRecords(rd)
 		rules, invalidRules, err := privacy.Rules(records)
@@ -127,16 +62,15 @@ func (ret *Retention) ApplyRules(ctx context.Context, now time.Time) error {
 			return err
 		}
 		for _, name := range invalidRules {
-			ret.Logger.Warn("skipping retention rule that refers to an unknown entity or field", "rule", name)
+			log.Warn("skipping retention rule that refers to an unknown entity or field", "rule", name)
 		}
-		newID := func() crm.RecordID { return crm.NewRecordID(now, ret.Rand) }
 		for _, r := range rules {
 			if !r.Active || r.Action != privacy.Delete && r.Action != privacy.Anonymize {
 				continue
 			}
 			erasable, err := erasableBy(rd, r)
 			if crm.CodeOf(err) == crm.CodeForbidden {
-				ret.Logger.Warn("skipping retention rule", "rule", r.Name, "error", err)
+				log.Warn("skipping retention rule", "rule", r.Name, "error", err)
 				continue
 			} else if err != nil {
 				return err
@@ -146,23 +80,15 @@ func (ret *Retention) ApplyRules(ctx context.Context, now time.Time) error {
 				return err
 			}
 			if len(due.Records) > 0 {
-				ret.Logger.Info("applying retention rule", "rule", r.Name, "records", len(due.Records), "remaining", due.Count-len(due.Records))
-				edits = append(edits, due.Request(now, newID()))
+				log.Info("retention rule has expired records", "rule", r.Name, "records", len(due.Records), "remaining", due.Count-len(due.Records))
+				edits = append(edits, due.Request(now, a.NewID()))
 			}
 		}
-		expired, err := privacy.EraseExpired(records, privacy.KeepRules(rules), now, rd.Version, newID)
+		expired, err := privacy.EraseExpired(records, privacy.KeepRules(rules), now, rd.Version, a.NewID)
 		edits = append(edits, expired...)
 		return err
 	})
-	for _, req := range edits {
-		if err == nil {
-			_, err = ret.Node.Commit(ctx, req)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("retention: %w", err)
-	}
-	return nil
+	return edits, err
 }
 
 // EraseAgain repeats erasures after a restore. persons lists the erased persons as "entity:id". EraseAgain

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -25,7 +26,7 @@ func Status(ctx context.Context, c *app.Call, _ app.None) (out api.QueueStatus, 
 	return out, err
 }
 
-// Pause stops starting jobs. New jobs are still queued.
+// Pause stops starting outbound jobs. New ones are still queued.
 func Pause(ctx context.Context, c *app.Call, _ app.None) (api.QueueStatus, error) {
 	return allowTimeline(ctx, c, "job.pause", func(state) crm.Value { return crm.IntegerValue(0) })
 }
@@ -50,6 +51,7 @@ func allowTimeline(ctx context.Context, c *app.Call, intent string, timeline fun
 // ListInput is the input of List.
 type ListInput struct {
 	State string `query:"state" doc:"waiting, done, failed or canceled"`
+	Kind  string `query:"kind" doc:"Only jobs of this kind, such as webhook, report or retention"`
 	records.Paging
 }
 
@@ -68,12 +70,35 @@ func ListGroup(rd *store.Reader, group crm.RecordID, in ListInput) (api.QueuedJo
 	if !slices.Contains([]api.QueuedJobState{"", api.QueuedWaiting, api.QueuedDone, api.QueuedFailed, api.QueuedCanceled}, state) {
 		return api.QueuedJobList{}, app.Invalid("state", "%q is not waiting, done, failed or canceled", app.Truncate(in.State))
 	}
-	page, err := Find(rd, Filter{Group: group, State: state, Limit: in.Limit, Cursor: in.Cursor, LatestFirst: true})
+	page, err := Find(rd, Filter{Group: group, Kind: in.Kind, State: state, Limit: in.Limit, Cursor: in.Cursor, LatestFirst: true})
 	out := api.QueuedJobList{Items: []api.QueuedJob{}, Next: page.Next}
 	for _, rec := range page.Records {
-		out.Items = append(out.Items, Job{rec}.ToAPI())
+		item := Job{rec}.ToAPI()
+		if item.GroupName, err = groupName(rd, Job{rec}); err != nil {
+			return out, err
+		}
+		out.Items = append(out.Items, item)
 	}
 	return out, err
+}
+
+// groupName returns the title of the record that a job belongs to, or "" if there is none.
+func groupName(rd *store.Reader, j Job) (string, error) {
+	source := WorkOf(j).Source
+	for _, e := range rd.Schema().Entities {
+		id := j.Group()
+		if e.ID == catalog.SavedReport || e.ID == catalog.Dashboard {
+			id = source
+		} else if !e.Secret || e.ID == crm.EntityQueuedJob {
+			continue
+		}
+		if rec, err := rd.Record(e.ID, id); err != nil {
+			return "", err
+		} else if rec != nil {
+			return e.TitleOf(rec), nil
+		}
+	}
+	return "", nil
 }
 
 // JobID is the input of a use case about one job.
@@ -86,7 +111,7 @@ func Retry(ctx context.Context, c *app.Call, in JobID) (app.None, error) {
 	return app.None{}, setState(ctx, c, "job.retry", in.Job, api.QueuedWaiting)
 }
 
-// Cancel cancels a waiting or failed job. It does not interrupt an attempt that has started.
+// Cancel cancels a waiting or failed job. A running attempt is interrupted within a second, and what it has done stays.
 func Cancel(ctx context.Context, c *app.Call, in JobID) (app.None, error) {
 	return app.None{}, setState(ctx, c, "job.cancel", in.Job, api.QueuedCanceled)
 }

@@ -3,7 +3,6 @@ package queue
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -28,15 +27,16 @@ const (
 	batchSize = 200
 )
 
-// A Handler creates and runs one kind of job. It must be safe for concurrent use.
+// A Handler creates and runs one kind of job. While it has groups, it is called after each change. Its jobs wait while
+// the queue is paused. It must be safe for concurrent use.
 type Handler interface {
 	// Groups returns the groups whose jobs may run now.
 	Groups(rd *store.Reader) ([]crm.RecordID, error)
 	// Enqueue adds the next new jobs of a group to req, if there are any.
 	Enqueue(rd *store.Reader, req *crm.Request, group crm.RecordID, now time.Time) error
 	// Run makes one attempt, and must either end it with [Attempt.End] or return an error. An error fails the job, but
-	// a temporary one is first retried with backoff. Run must return when ctx ends. The job may have run before without
-	// a recorded result.
+	// a temporary one is first retried with backoff. Run must return when ctx ends, which it also does when the job is
+	// canceled or the queue moves to another master. The job may have run before without a recorded result.
 	Run(ctx context.Context, a *Attempt) error
 }
 
@@ -51,19 +51,32 @@ type Runner struct {
 	app      *app.App
 	masters  Masters
 	handlers []Handler
+	tasks    []Task
 	attempts *prometheus.CounterVec
 
 	// Owned by the goroutine that calls Run:
-	running map[crm.RecordID][]crm.RecordID // job IDs by group
-	workers sync.WaitGroup
-	ended   chan Job
+	running     map[crm.RecordID]map[crm.RecordID]context.CancelFunc // by group and job
+	assignment  context.Context                                      // ends when this master loses the queue; nil while it does not have it
+	unassign    context.CancelFunc
+	changes     <-chan crm.Change // nil without a subscription
+	unsubscribe context.CancelFunc
+	workers     sync.WaitGroup
+	ended       chan Job
+	stopping    <-chan struct{} // closed when nothing receives from ended anymore
 }
 
 // NewRunner returns a Runner for a master.
 func NewRunner(a *app.App, masters Masters, handlers ...Handler) *Runner {
-	attempts := meter.Counters("job_queue_attempts_total", "Attempts of queued jobs that this node has recorded, by the job's resulting state.", "result")
-	return &Runner{app: a, masters: masters, handlers: handlers, running: map[crm.RecordID][]crm.RecordID{}, ended: make(chan Job, batchSize),
-		attempts: meter.InitSeries(attempts, string(api.QueuedDone), string(api.QueuedWaiting), string(api.QueuedFailed))}
+	return &Runner{app: a, masters: masters, handlers: handlers, running: map[crm.RecordID]map[crm.RecordID]context.CancelFunc{}, ended: make(chan Job, batchSize),
+		attempts: meter.Counters("job_queue_attempts_total", "Attempts of queued jobs that this node has recorded, by the job's kind and resulting state.", "kind", "result")}
+}
+
+// AddTasks adds periodic tasks. Call it before Run.
+func (r *Runner) AddTasks(tasks ...Task) {
+	r.tasks = append(r.tasks, tasks...)
+	for _, t := range tasks {
+		meter.InitSeries(r.attempts.MustCurryWith(prometheus.Labels{"kind": t.Kind}), string(api.QueuedDone), string(api.QueuedWaiting), string(api.QueuedFailed))
+	}
 }
 
 func (r *Runner) call() *app.Call {
@@ -73,10 +86,10 @@ func (r *Runner) call() *app.Call {
 // Run runs jobs until ctx ends, waits for the running ones to stop, and returns nil. A step that fails is logged and
 // retried.
 func (r *Runner) Run(ctx context.Context) error {
+	r.stopping = ctx.Done()
 	defer r.workers.Wait()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	var changes <-chan crm.Change
 	for {
 		polling := false
 		select {
@@ -84,29 +97,55 @@ func (r *Runner) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			polling = true
-		case _, open := <-changes:
+		case _, open := <-r.changes:
 			if !open {
-				changes = nil
+				r.setSubscribed(ctx, false)
 			}
 		case j := <-r.ended:
 			r.release(j)
 		}
-		for range len(changes) {
-			<-changes
+		for range len(r.changes) {
+			<-r.changes
 		}
 		for range len(r.ended) {
 			r.release(<-r.ended)
 		}
-		assigned, err := r.step(ctx, polling)
-		r.logFailure(ctx, err)
-		if assigned && changes == nil { // only now, so that an unused queue adds no work to a commit
-			changes = r.app.Subscribe(ctx)
-		}
+		r.logFailure(ctx, r.step(ctx, polling))
 	}
 }
 
 func (r *Runner) release(j Job) {
-	r.running[j.Group()] = slices.DeleteFunc(r.running[j.Group()], func(id crm.RecordID) bool { return id == j.ID })
+	running := r.running[j.Group()]
+	if delete(running, j.ID); len(running) == 0 {
+		delete(r.running, j.Group())
+	}
+}
+
+func (r *Runner) setSubscribed(ctx context.Context, subscribed bool) {
+	switch {
+	case subscribed && r.changes == nil:
+		ctx, r.unsubscribe = context.WithCancel(ctx)
+		r.changes = r.app.Subscribe(ctx)
+	case !subscribed && r.changes != nil:
+		r.unsubscribe()
+		r.changes = nil
+	}
+}
+
+// setAssigned starts the scans when this master gets the queue, and stops them and the attempts when it loses it.
+func (r *Runner) setAssigned(ctx context.Context, assigned bool) {
+	switch {
+	case assigned && r.assignment == nil:
+		ctx, r.unassign = context.WithCancel(ctx)
+		r.assignment = ctx
+		for _, t := range r.tasks {
+			r.workers.Go(func() { t.keepScanning(ctx, r.call()) })
+		}
+	case !assigned && r.assignment != nil:
+		r.setSubscribed(ctx, false)
+		r.unassign()
+		r.assignment = nil
+	}
 }
 
 func (r *Runner) logFailure(ctx context.Context, err error) {
@@ -115,23 +154,65 @@ func (r *Runner) logFailure(ctx context.Context, err error) {
 	}
 }
 
-// step queues new jobs and starts the due ones, and reports whether the queue is assigned to this master.
-func (r *Runner) step(ctx context.Context, polling bool) (assigned bool, err error) {
+// step queues new jobs and starts the due ones.
+func (r *Runner) step(ctx context.Context, polling bool) error {
 	var s state
 	f, err := r.app.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) (err error) {
-		s, err = readState(rd)
+		if s, err = readState(rd); err == nil && polling {
+			err = r.stopCanceled(rd)
+		}
 		return err
 	})
-	if err != nil || s.record == nil || !f.Connected {
-		return false, err
+	if err != nil {
+		return err
 	}
 	leading := r.masters.Leading()
+	r.setAssigned(ctx, s.node == r.app.Env().Self || s.node == 0 && leading)
+	if s.record == nil || !f.Connected {
+		return nil
+	}
 	if leading && polling {
 		err = errors.Join(r.assign(ctx), r.prune(ctx))
 	}
-	if s.node != r.app.Env().Self && (s.node != 0 || !leading) {
-		return false, err
+	if polling {
+		err = errors.Join(err, r.startTasks(ctx, s))
 	}
+	if r.assignment != nil {
+		err = errors.Join(err, r.stepHandlers(r.assignment, s))
+	}
+	return err
+}
+
+// stopCanceled stops the attempts whose jobs were canceled or deleted.
+func (r *Runner) stopCanceled(rd *store.Reader) error {
+	for _, running := range r.running {
+		for id, stop := range running {
+			rec, err := rd.Record(crm.EntityQueuedJob, id)
+			if err != nil {
+				return err
+			}
+			if rec == nil || rec.Deleted || (Job{rec}).State() == api.QueuedCanceled {
+				stop()
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Runner) startTasks(ctx context.Context, s state) (err error) {
+	for _, t := range r.tasks {
+		if t.Outbound && s.paused != "" {
+			continue
+		}
+		if err = errors.Join(err, r.startDue(ctx, t.Run, t.group(r.app.Env().Self))); r.assignment != nil {
+			err = errors.Join(err, r.startDue(r.assignment, t.Run, t.group(0)))
+		}
+	}
+	return err
+}
+
+func (r *Runner) stepHandlers(ctx context.Context, s state) (err error) {
+	inUse := false
 	for _, h := range r.handlers {
 		var groups []crm.RecordID
 		err = errors.Join(err, Read(ctx, r.call(), func(rd *store.Reader) (err error) {
@@ -139,13 +220,16 @@ func (r *Runner) step(ctx context.Context, polling bool) (assigned bool, err err
 			return err
 		}))
 		for _, group := range groups {
+			inUse = true
+			r.setSubscribed(ctx, true) // before Enqueue reads, so that no change is missed
 			enqueue := func(rd *store.Reader, req *crm.Request) error { return h.Enqueue(rd, req, group, r.app.Now()) }
 			if err = errors.Join(err, Edit(ctx, r.call(), "job.enqueue", enqueue)); s.paused == "" {
-				err = errors.Join(err, r.startDue(ctx, h, group))
+				err = errors.Join(err, r.startDue(ctx, h.Run, group))
 			}
 		}
 	}
-	return true, err
+	r.setSubscribed(ctx, inUse) // unused handlers must add no work to a commit
+	return err
 }
 
 // assign assigns the queue to a reachable master with the platform role. It writes only if the choice changes, so an
@@ -190,34 +274,41 @@ func (r *Runner) prune(ctx context.Context) error {
 	})
 }
 
-func (r *Runner) startDue(ctx context.Context, h Handler, group crm.RecordID) error {
+func (r *Runner) startDue(ctx context.Context, run func(context.Context, *Attempt) error, group crm.RecordID) error {
 	if len(r.running[group]) == maxRunningPerGroup {
 		return nil
 	}
 	return Read(ctx, r.call(), func(rd *store.Reader) error {
 		page, err := Find(rd, Filter{Group: group, State: api.QueuedWaiting, Until: r.app.Now(), Limit: maxRunningPerGroup})
 		for _, rec := range page.Records {
-			if running := r.running[group]; len(running) < maxRunningPerGroup && !slices.Contains(running, rec.ID) {
-				r.running[group] = append(running, rec.ID)
-				r.workers.Go(func() { r.attempt(ctx, h, Job{rec}) })
+			if running := r.running[group]; len(running) == maxRunningPerGroup || running[rec.ID] != nil {
+				continue
+			} else if running == nil {
+				r.running[group] = map[crm.RecordID]context.CancelFunc{}
 			}
+			ctx, stop := context.WithCancel(ctx)
+			r.running[group][rec.ID] = stop
+			r.workers.Go(func() {
+				defer stop()
+				r.attempt(ctx, run, Job{rec})
+			})
 		}
 		return err
 	})
 }
 
 // attempt runs a job and frees its slot.
-func (r *Runner) attempt(ctx context.Context, h Handler, j Job) {
+func (r *Runner) attempt(ctx context.Context, run func(context.Context, *Attempt) error, j Job) {
 	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", start: r.app.Now()}
-	if err := h.Run(ctx, a); err != nil && !a.ended {
+	if err := run(ctx, a); err != nil && !a.ended {
 		a.Call, a.Intent = r.call(), "job.attempt"
 		_ = a.End(ctx, Result{Err: err, RetryAfter: a.Backoff(err)}) // fails only if ctx has ended or the job has changed
 	}
 	if a.ended {
-		r.attempts.WithLabelValues(string(a.State())).Inc()
+		r.attempts.WithLabelValues(j.Kind(), string(a.State())).Inc()
 	}
 	select {
-	case <-ctx.Done():
+	case <-r.stopping:
 	case r.ended <- j:
 	}
 }

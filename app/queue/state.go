@@ -15,8 +15,9 @@ var stateID = crm.RecordID{}.Derive("job queue")
 type state struct {
 	record   *crm.Record // nil until the queue is first used
 	timeline crm.Value   // the cluster's current timeline
+	allowed  crm.Value   // see crm.QueueTimeline
 	node     crm.NodeID  // see crm.QueueNode
-	paused   string      // the reason; "" if jobs may run
+	paused   string      // the reason; "" if outbound jobs may run
 }
 
 func readState(rd *store.Reader) (s state, err error) {
@@ -25,15 +26,22 @@ func readState(rd *store.Reader) (s state, err error) {
 		return s, err
 	}
 	s.timeline = crm.IntegerValue(int64(lineage.Timeline))
-	if s.record, err = rd.Record(crm.EntityJobQueue, stateID); s.record == nil {
+	switch s.record, err = rd.Record(crm.EntityJobQueue, stateID); {
+	case err != nil:
 		return s, err
+	case s.record != nil:
+		s.node, s.allowed = crm.NodeID(s.record.Value(crm.QueueNode).Int()), s.record.Value(crm.QueueTimeline)
+	case len(lineage.Forks) > 0: // restored from a backup that was taken before the first job
+		s.allowed = crm.IntegerValue(int64(lineage.Forks[0].Timeline))
+	default:
+		s.allowed = s.timeline
 	}
-	s.node = crm.NodeID(s.record.Value(crm.QueueNode).Int())
-	switch allowed := s.record.Value(crm.QueueTimeline); {
-	case allowed.Int() == 0:
+	switch {
+	case s.allowed.Equal(s.timeline):
+	case s.allowed.Int() == 0:
 		s.paused = "an administrator paused the queue"
-	case !allowed.Equal(s.timeline):
-		s.paused = "the cluster was restored, so check that the webhooks and their secrets are still current"
+	default:
+		s.paused = "the cluster was restored, so check that the waiting jobs, the webhooks and their secrets are still current"
 	}
 	return s, nil
 }
@@ -53,7 +61,7 @@ func (s state) set(rd *store.Reader, req *crm.Request, v Values) {
 func Activate(rd *store.Reader, req *crm.Request) error {
 	s, err := readState(rd)
 	if err == nil && s.record == nil {
-		s.set(rd, req, Values{crm.QueueTimeline: s.timeline})
+		s.set(rd, req, Values{crm.QueueTimeline: s.allowed})
 	}
 	return err
 }

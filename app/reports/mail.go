@@ -3,8 +3,6 @@ package reports
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,12 +18,12 @@ import (
 
 const (
 	pollInterval = time.Minute      // how often to check for due reports
-	retryAfter   = 15 * time.Minute // delay before a failed report is retried
+	retryAfter   = 15 * time.Minute // delay before a branch retries a failed report
 )
 
 // A schedule makes one node email a report or a dashboard. Delivery is at most once: the run date is saved
 // in the record before any email is sent, so that neither a restart nor the next poll sends it twice. If
-// no email could be sent, the date is reset. If the node crashes in between, the record keeps the date and
+// certainly no email was sent, the date is reset. If the node crashes in between, the record keeps the date and
 // an error saying that the run was interrupted.
 type schedule struct {
 	id         crm.RecordID
@@ -41,18 +39,30 @@ type schedule struct {
 	language   string
 	node       crm.NodeID
 	lastRun    crm.Value // date of the last run
+	lastError  string
 	createdAt  time.Time
+
+	date     crm.Value // with due, the result of latestRunDate
+	due      bool
+	sender   crm.NodeID // see senderNode; set only while the schedule is due
+	atBranch bool       // the sender is a branch
 }
 
 // scheduleOf reads a schedule. If the schedule has no time zone, the author's time zone is used.
-func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record) (schedule, error) {
+func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time) (schedule, error) {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
 	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), record: r, author: access.AuthorOf(creationStamp(r)), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
 		recipients: splitRecipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), lastRun: value("last_run"),
-		createdAt: r.Value(crm.FieldCreatedAt).Time()}
+		lastError: value("last_error").Str(), createdAt: r.Value(crm.FieldCreatedAt).Time()}
 	var err error
 	if out.zone, err = app.TimeZone(value("time_zone").Str()); err != nil || value("time_zone").IsNull() {
 		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author.Actor})
+	}
+	if err != nil {
+		return out, err
+	}
+	if out.date, out.due = out.latestRunDate(now); out.due {
+		out.sender, out.atBranch, err = out.senderNode(rd)
 	}
 	return out, err
 }
@@ -89,43 +99,48 @@ func (sched schedule) runTime(day time.Time) time.Time {
 
 // senderNode returns the node that sends a schedule's reports: the node set in the schedule, otherwise the
 // lowest-numbered node at the author's site, otherwise the lowest-numbered node overall. Nodes that do not
-// serve the platform role are skipped.
-func (sched schedule) senderNode(rd *app.Reader) (crm.NodeID, error) {
+// serve the platform role are skipped. It returns 0 if there is none.
+func (sched schedule) senderNode(rd *app.Reader) (node crm.NodeID, isBranch bool, err error) {
 	site := ""
 	if e := rd.Schema().Entity("user"); e != nil {
 		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(sched.author.Actor))
 		if err != nil {
-			return 0, err
+			return 0, false, err
 		}
 		if user, err := rd.Record(e.ID, id); ok && user != nil && err == nil {
 			site = user.Value(e.Field("site").ID).Str()
 		}
 	}
-	var preferredNodes, serving, notServing []crm.NodeID
+	var preferredNodes, serving, branches []crm.NodeID
 	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 		if err != nil {
-			return 0, err
+			return 0, false, err
 		}
 		n := crm.NodeID(rec.Value(crm.NodeNumber).Int())
 		if !discovery.NodeOf(rec).Serves(discovery.Platform) {
-			notServing = append(notServing, n)
 			continue
+		}
+		if rec.Value(crm.NodeRole).Str() != "master" {
+			branches = append(branches, n)
 		}
 		if serving = append(serving, n); rec.Value(crm.NodeSite).Str() == site {
 			preferredNodes = append(preferredNodes, n)
 		}
 	}
-	if sched.node != 0 && !slices.Contains(notServing, sched.node) {
-		return sched.node, nil
+	switch {
+	case slices.Contains(serving, sched.node):
+		node = sched.node
+	case len(preferredNodes) > 0:
+		node = slices.Min(preferredNodes)
+	case len(serving) > 0:
+		node = slices.Min(serving)
 	}
-	if len(preferredNodes) == 0 {
-		preferredNodes = serving
-	}
-	return slices.Min(append(preferredNodes, ^crm.NodeID(0))), nil
+	return node, slices.Contains(branches, node), nil
 }
 
-// Run sends scheduled reports when they are due. It returns nil when ctx ends.
-func (s *Service) Run(ctx context.Context) error {
+// RunAtBranch sends the reports whose sender is this branch, which has no access to the job queue and may be offline. It
+// returns nil when ctx ends.
+func (s *Service) RunAtBranch(ctx context.Context) error {
 	if s.app.Env().Mail.Ready() != nil {
 		<-ctx.Done()
 		return nil
@@ -149,13 +164,9 @@ func (s *Service) Run(ctx context.Context) error {
 // author.
 const mailerActor = "report mailer"
 
-// SendDue sends the reports that are due. lastFailure holds when each schedule last failed; a failed
-// schedule is not retried for 15 minutes.
-func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time.Time) error {
-	var due []schedule
-	now := s.app.Now()
-	err := s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
-		due = nil
+// dueSchedules returns the schedules whose latest run is due.
+func (s *Service) dueSchedules(ctx context.Context, now time.Time) (out []schedule, err error) {
+	err = s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
 		e := rd.Schema().Entity("report_schedule")
 		if e == nil || e.Field("dashboard") == nil {
 			return nil
@@ -164,46 +175,72 @@ func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time
 			if err != nil {
 				return err
 			}
-			sched, err := scheduleOf(rd, e, rec)
+			sched, err := scheduleOf(rd, e, rec, now)
 			if err != nil {
 				return err
 			}
-			if _, isDue := sched.latestRunDate(now); !isDue || now.Sub(lastFailure[sched.id]) < retryAfter {
-				continue
-			}
-			if node, err := sched.senderNode(rd); err != nil {
-				return err
-			} else if node == s.app.Env().Self {
-				due = append(due, sched)
+			if sched.due {
+				out = append(out, sched)
 			}
 		}
 		return nil
 	})
+	return out, err
+}
+
+// SendDue sends the due reports whose sender is this node. lastFailure holds when each schedule last failed; a failed
+// schedule shows its error and is not retried for 15 minutes.
+func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time.Time) error {
+	now := s.app.Now()
+	due, err := s.dueSchedules(ctx, now)
 	for _, sched := range due {
-		if sendErr := s.mailReport(ctx, sched, lastFailure); sendErr != nil { // a failed schedule, such as one that its author may no longer edit, must not block the others
+		if sched.sender != s.app.Env().Self || now.Sub(lastFailure[sched.id]) < retryAfter {
+			continue
+		}
+		if _, err := s.mailReport(ctx, sched); err != nil {
 			lastFailure[sched.id] = now
-			err = errors.Join(err, fmt.Errorf("schedule %s: %w", sched.id, sendErr))
 		}
 	}
 	return err
 }
 
-// mailReport runs one report with its author's permissions and sends it to all recipients.
-func (s *Service) mailReport(ctx context.Context, sched schedule, lastFailure map[crm.RecordID]time.Time) error {
-	date, _ := sched.latestRunDate(s.app.Now())
-	if err := s.recordRun(ctx, sched, date, "The node stopped while sending this report. It may have been delivered."); err != nil {
-		return err
-	}
-	sent, err := s.sendEmails(ctx, sched)
-	lastError := ""
+// A delivery counts the emails of one run that the mail server has accepted, and those that it may have accepted.
+type delivery struct{ sent, unknown int }
+
+func (d delivery) mayRepeat() bool { return d == delivery{} }
+
+// mailReport runs one report with its author's permissions, sends it to all recipients, and saves the result in the
+// schedule.
+func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, err error) {
+	defer func() {
+		if err != nil {
+			s.app.Env().Logger.Warn("failed to send scheduled report", "schedule", sched.id, "sent", d.sent, "recipients", len(sched.recipients), "error", err)
+		}
+	}()
+	emails, err := s.composeEmails(ctx, sched)
 	if err != nil {
-		lastError = app.ErrorOf(err).Message
-		s.app.Env().Logger.Warn("failed to send scheduled report", "schedule", sched.id, "sent", sent, "recipients", len(sched.recipients), "error", err)
+		return d, cmp.Or(err, s.recordRun(ctx, sched, sched.lastRun, sched.lastRun, app.ErrorOf(err).Message))
 	}
-	if err != nil && sent == 0 {
-		date, lastFailure[sched.id] = sched.lastRun, s.app.Now()
+	if err := s.recordRun(ctx, sched, sched.lastRun, sched.date, "The node stopped while sending this report. It may have been delivered."); err != nil {
+		return d, err
 	}
-	return s.recordRun(context.WithoutCancel(ctx), sched, date, lastError)
+	for _, email := range emails {
+		sendErr := s.app.Env().Mail.Sender.Send(ctx, email)
+		if err = cmp.Or(err, sendErr); sendErr == nil {
+			d.sent++
+		} else if mail.MayBeDelivered(sendErr) {
+			d.unknown++
+		}
+	}
+	date, lastError := sched.date, ""
+	if err != nil {
+		if lastError = app.ErrorOf(err).Message; d.mayRepeat() {
+			date = sched.lastRun
+		} else if d.unknown > 0 {
+			lastError = "The mail server did not confirm an email. It may have been delivered."
+		}
+	}
+	return d, cmp.Or(err, s.recordRun(context.WithoutCancel(ctx), sched, sched.date, date, lastError))
 }
 
 // loadDocument loads the document to send, and checks that only the schedule's author has changed it since the
@@ -220,44 +257,45 @@ func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (doc docume
 	return doc, sched.checkEditors(rd, doc.sources)
 }
 
-// sendEmails sends the report to each recipient and returns the number of emails sent.
-func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
+// composeEmails runs the report and returns an email for each recipient.
+func (s *Service) composeEmails(ctx context.Context, sched schedule) (emails []mail.Message, err error) {
 	format, env := cmp.Or(sched.format, formatPDF), s.app.Env()
+	if env.Mail.Ready() != nil {
+		return nil, &crm.Error{Code: mail.CodeUnavailable, Op: "send report", Message: "email is not configured at head office; add an SMTP server to the mail setting of every master"}
+	}
 	call := &app.Call{App: s.app, Caller: app.DeferredCaller(sched.author), Consistency: app.Local}
 	call.RequestZone, call.Languages = sched.zone, sched.language
 	call.Reason = strings.Join(sched.recipients, " ")
 	call.BeginAudit(app.Operation{Policy: app.AuditExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String()}, s.app.Now())
 	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, web.AppTexts(sched.language))
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if err := call.AuditExport("", nil); err != nil {
-		return 0, err
+		return nil, err
 	}
-	sent := 0
-	var sendErr error
 	for _, to := range sched.recipients {
 		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Company: env.Mail.Company, Name: sched.author.Actor, Report: doc.title, Link: env.Mail.BaseURL + doc.pagePath}, sched.language)
 		if err != nil {
-			return sent, err
+			return nil, err
 		}
 		msg.Attachments = []mail.Attachment{{Name: doc.title + "." + format, Type: MediaTypes[format], Data: file}}
-		if err := env.Mail.Sender.Send(ctx, msg); err != nil {
-			sendErr = err
-			continue
-		}
-		sent++
+		emails = append(emails, msg)
 	}
-	return sent, sendErr
+	return emails, nil
 }
 
-// recordRun saves the date of the last run and its error message, if any, in the schedule.
-func (s *Service) recordRun(ctx context.Context, sched schedule, date crm.Value, lastError string) error {
+// recordRun changes the schedule's date of the last run from previous to date, and saves the error message, if any.
+func (s *Service) recordRun(ctx context.Context, sched schedule, previous, date crm.Value, lastError string) error {
 	var op crm.Op
+	var guards []crm.Guard
 	err := s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
 		e, rec, err := app.LiveRecord(rd.Reader, "report_schedule", sched.id)
 		if err != nil {
 			return err
+		}
+		if s.app.Env().Master { // two masters can run the same job during a failover, and only one may send
+			guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: e.Field("last_run").ID, Value: previous}}
 		}
 		errorValue := crm.Value{}
 		if lastError != "" {
@@ -269,7 +307,7 @@ func (s *Service) recordRun(ctx context.Context, sched schedule, date crm.Value,
 	if err != nil {
 		return err
 	}
-	_, err = s.callAs(sched.author.Actor).Commit(ctx, crm.Request{Intent: "report.mail", Ops: []crm.Op{op}})
+	_, err = s.callAs(sched.author.Actor).Commit(ctx, crm.Request{Intent: "report.mail", Ops: []crm.Op{op}, Guards: guards})
 	return err
 }
 

@@ -2,66 +2,68 @@ package sales
 
 import (
 	"context"
-	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 const (
-	// deadlineInterval is how often the leader checks whether a calendar or a service level has changed.
+	// deadlineInterval is how often to check whether a calendar or a service level has changed.
 	deadlineInterval = 5 * time.Second
 	// deadlineBatchSize is the maximum number of cases in one edit.
 	deadlineBatchSize = 250
 )
 
-// Deadlines is the background task of a master that recomputes the open deadlines of cases when a calendar or
-// service level changes. It updates the cases that the edit of a calendar did not update itself; see
-// [derive.MaxDeadlineCases]. All fields are required.
-type Deadlines struct {
-	Node     app.Node // from [app.App.TrustedNode]
-	IsLeader func() bool
-	Logger   *slog.Logger
+// DeadlinesTask recomputes the open deadlines of cases when a calendar or service level changes. It updates the cases
+// that the edit of a calendar did not update itself; see [derive.MaxDeadlineCases].
+func DeadlinesTask() queue.Task {
+	return queue.Task{Kind: "deadlines", Interval: deadlineInterval, Serial: true, NewScanner: newDeadlineScanner, Run: updateDeadlines}
 }
 
-// Run updates the deadlines after each change, and whenever this master becomes the leader, because the previous
-// leader may not have finished. It returns nil when ctx ends. A pass that fails is logged and retried.
-func (dl *Deadlines) Run(ctx context.Context) error {
-	tick := time.NewTicker(deadlineInterval)
-	defer tick.Stop()
-	var applied map[crm.RecordID]crm.Rev
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
+// newDeadlineScanner returns a scanner that checks the open cases after each change of the settings. It also checks them
+// on its first call, because the previous master may have missed a change.
+func newDeadlineScanner() queue.Scanner {
+	var checked map[crm.RecordID]crm.Rev
+	return func(ctx context.Context, c *app.Call) ([]queue.Work, error) {
+		current, err := settingRevs(ctx, c)
+		if err != nil || maps.Equal(current, checked) {
+			return nil, err
 		}
-		if !dl.IsLeader() {
-			applied = nil
-			continue
+		checked = current
+		patches, err := openCasePatches(ctx, c)
+		for batch := range slices.Chunk(patches, deadlineBatchSize) {
+			if req, err := deadlineEdit(ctx, c, batch); len(req.Ops) > 0 || err != nil { // the job reports the error
+				return []queue.Work{{}}, ctx.Err()
+			}
 		}
-		current, err := dl.settingRevs(ctx)
-		if err == nil && !maps.Equal(current, applied) {
-			err = dl.updateAll(ctx)
-		}
-		if err == nil {
-			applied = current
-		} else if ctx.Err() == nil {
-			dl.Logger.Warn("failed to update the deadlines of cases; will retry", "error", err)
-		}
+		return nil, err
 	}
 }
 
+func updateDeadlines(ctx context.Context, a *queue.Attempt) error {
+	patches, err := openCasePatches(ctx, a.Call)
+	if err != nil {
+		return err
+	}
+	return queue.RunBatches(ctx, a, patches, deadlineBatchSize, func(batch []crm.Op) error {
+		req, err := deadlineEdit(ctx, a.Call, batch)
+		if err == nil && len(req.Ops) > 0 {
+			_, err = a.Call.Commit(ctx, req)
+		}
+		return err
+	})
+}
+
 // settingRevs returns the revision of each calendar and service level.
-func (dl *Deadlines) settingRevs(ctx context.Context) (map[crm.RecordID]crm.Rev, error) {
+func settingRevs(ctx context.Context, c *app.Call) (map[crm.RecordID]crm.Rev, error) {
 	revs := map[crm.RecordID]crm.Rev{}
-	_, err := dl.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
+	err := queue.Read(ctx, c, func(rd *store.Reader) error {
 		for _, name := range []string{"calendar", "service_level"} {
 			e := rd.Schema().Entity(name)
 			if e == nil {
@@ -79,10 +81,10 @@ func (dl *Deadlines) settingRevs(ctx context.Context) (map[crm.RecordID]crm.Rev,
 	return revs, err
 }
 
-// updateAll updates all open cases. A batch that fails does not block the others.
-func (dl *Deadlines) updateAll(ctx context.Context) error {
+// openCasePatches returns an empty patch for each open case.
+func openCasePatches(ctx context.Context, c *app.Call) ([]crm.Op, error) {
 	var patches []crm.Op
-	_, err := dl.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
+	err := queue.Read(ctx, c, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("case")
 		for _, status := range derive.OpenCaseStatuses(e) {
 			for r, err := range rd.Having(e, e.Field("status"), status) {
@@ -94,33 +96,21 @@ func (dl *Deadlines) updateAll(ctx context.Context) error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	var errs []error
-	for batch := range slices.Chunk(patches, deadlineBatchSize) {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		errs = append(errs, dl.updateBatch(ctx, batch))
-	}
-	return errors.Join(errs...)
+	return patches, err
 }
 
-// updateBatch evaluates the patches in a dry run and commits only those that change a deadline, so that other
-// cases are not rewritten.
-func (dl *Deadlines) updateBatch(ctx context.Context, patches []crm.Op) error {
+// deadlineEdit evaluates the patches in a dry run and returns an edit with only those that change a deadline, so that
+// other cases are not rewritten.
+func deadlineEdit(ctx context.Context, c *app.Call, patches []crm.Op) (crm.Request, error) {
 	req := crm.Request{Actor: app.ClusterActor, Intent: derive.IntentUpdateDeadlines, Ops: patches}
-	trial, err := dl.Node.Try(ctx, req)
+	trial, err := c.App.TrustedNode(c.Channel).Try(ctx, req)
 	if err != nil {
-		return err
+		return req, err
 	}
 	moved := map[crm.RecordID]bool{}
 	for _, r := range trial.Writes {
 		moved[r.ID] = slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return c.Stamp.Rev == r.Stamp.Rev })
 	}
-	if req.Ops = slices.DeleteFunc(patches, func(op crm.Op) bool { return !moved[op.Record] }); len(req.Ops) > 0 {
-		_, err = dl.Node.Commit(ctx, req)
-	}
-	return err
+	req.Ops = slices.DeleteFunc(patches, func(op crm.Op) bool { return !moved[op.Record] })
+	return req, ctx.Err()
 }

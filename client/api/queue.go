@@ -20,14 +20,15 @@ const (
 
 // A QueuedJob is a job in the masters' queue, such as the delivery of one event to one webhook.
 type QueuedJob struct {
-	ID       string             `json:"id"` // for a delivery, also its webhook-id header
-	Kind     string             `json:"kind"`
-	Group    string             `json:"group"` // for a delivery, the ID of the webhook
-	State    QueuedJobState     `json:"state" enum:"waiting,done,failed,canceled"`
-	Time     time.Time          `json:"time"` // when a waiting job is due, or when any other job ended
-	Payload  json.RawMessage    `json:"payload"`
-	Attempts []JobAttempt       `json:"attempts,omitempty"` // the last 20, oldest first
-	Progress *QueuedJobProgress `json:"progress,omitempty"`
+	ID        string             `json:"id"` // for a delivery, also its webhook-id header
+	Kind      string             `json:"kind"`
+	Group     string             `json:"group"`                // for a delivery, the ID of the webhook
+	GroupName string             `json:"group_name,omitempty"` // in a list, the name of the job's webhook, workflow, report or dashboard
+	State     QueuedJobState     `json:"state" enum:"waiting,done,failed,canceled"`
+	Time      time.Time          `json:"time"` // when a waiting job is due, or when any other job ended
+	Payload   json.RawMessage    `json:"payload"`
+	Attempts  []JobAttempt       `json:"attempts,omitempty"` // the last 20, oldest first
+	Progress  *QueuedJobProgress `json:"progress,omitempty"`
 }
 
 // QueuedJobProgress says how much of a long job is done, in records or rows.
@@ -55,7 +56,7 @@ const MaxJobsCounted = 1000
 
 // A QueueStatus describes the masters' job queue.
 type QueueStatus struct {
-	Paused  string     `json:"paused,omitempty"` // why no job runs; empty if they do
+	Paused  string     `json:"paused,omitempty"` // why no outbound job runs; empty if they do
 	Node    crm.NodeID `json:"node,omitempty"`   // the master that runs the jobs; omitted if it is the leader
 	Waiting int        `json:"waiting"`          // counted up to 1,000
 	Failed  int        `json:"failed"`           // counted up to 1,000

@@ -13,7 +13,7 @@ import (
 const IntentUpdateDeadlines = "case.update_deadlines"
 
 // MaxDeadlineCases limits how many open cases are examined when a calendar is edited, because that edit blocks
-// all other writes. The leader updates the remaining cases afterward, with [IntentUpdateDeadlines].
+// all other writes. A queued job updates the remaining cases afterward, with [IntentUpdateDeadlines].
 const MaxDeadlineCases = 1000
 
 // calendarFields are the fields that define a calendar's business time.

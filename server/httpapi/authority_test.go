@@ -1,10 +1,8 @@
 package httpapi
 
 import (
-	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
-	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
@@ -170,8 +168,12 @@ func TestRetention_RunsWithAuthorsAuthority(t *testing.T) {
 			m := newTwoTerritories(t)
 			m.editAt(c.node, anaEmail, "create", "retention_rule", "", api.Fields{"name": "All", "entity": "account", "months": 1, "action": "delete", "active": true})
 			m.do(t, "system", "PATCH", "/api/v1/user/"+m.ana, `{"roles":["`+c.role+`"]}`, 200)
-			retention := privacy.Retention{Node: m.server.cfg.App.TrustedNode(app.System), Rand: rand.Reader, Logger: slog.New(slog.DiscardHandler)}
-			must(t, retention.ApplyRules(t.Context(), noon.AddDate(1, 0, 0)))
+			m.advance(365 * 24 * time.Hour)
+			edits, err := privacy.PlanRetention(t.Context(), m.server.cfg.App, app.Local)
+			must(t, err)
+			for _, req := range edits {
+				m.mustCommit(req)
+			}
 			list := m.do(t, "system", "GET", "/api/v1/account", "", 200)
 			if got := slices.DeleteFunc([]string{"Far", "Near"}, func(name string) bool { return !strings.Contains(list, name) }); !slices.Equal(got, c.want) {
 				t.Errorf("the accounts %q remain, want %q", got, c.want)

@@ -75,7 +75,7 @@ func keyRotate(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "rotate", Short: "Rotate the keys and re-encrypt all values",
 		Example: `  tradepost operator key rotate`,
 		Long: `Generate new field encryption keys on a master. They become active after two minutes, when
-all masters have them. The leader then re-encrypts all values in the background. The old
+all masters have them. A master then re-encrypts all values in the background. The old
 keys are dropped 90 days later.
 
 Run "tradepost operator key export" again after each rotation.

@@ -36,15 +36,17 @@ func jobQueueCommand(c *cli.Env) *cobra.Command {
 			})}
 	}
 	list := &cobra.Command{Use: "list", Short: "List queued jobs, latest first", Args: cli.WantArgs(), Example: "  tradepost job queue list --state failed"}
-	return cli.CommandGroup(&cobra.Command{Use: "queue", Short: "Manage the masters' queue of webhook deliveries"},
+	kind := list.Flags().String("kind", "", "list only this kind, such as webhook, report, retention, deadlines or reencrypt")
+	return cli.CommandGroup(&cobra.Command{Use: "queue", Short: "Manage the masters' queue of background jobs"},
 		status("status", "Show whether jobs run, and how many are waiting or failed", client.JobQueue.Status),
-		status("pause", "Stop starting jobs", client.JobQueue.Pause),
+		status("pause", "Stop starting outbound jobs, such as webhooks and emails", client.JobQueue.Pause),
 		status("resume", "Run jobs again after a pause or a restore", client.JobQueue.Resume),
 		listsQueuedJobs(c, list, func(ctx context.Context, cl *client.Client, _ []string, q client.JobQuery) (api.QueuedJobList, error) {
+			q.Kind = *kind
 			return cl.JobQueue().List(ctx, q)
 		}),
 		change("retry", "Run a job now", "queued", client.JobQueue.Retry),
-		change("cancel", "Cancel a waiting or failed job", "canceled", client.JobQueue.Cancel))
+		change("cancel", "Cancel a waiting, running or failed job", "canceled", client.JobQueue.Cancel))
 }
 
 func writeQueueStatus(w io.Writer, s api.QueueStatus) {
@@ -88,7 +90,7 @@ type queuedJobsOutput struct {
 }
 
 func (output queuedJobsOutput) write(w io.Writer) {
-	g := cli.NewGrid("id", "event", "state", "due or ended", "attempts", "last result")
+	g := cli.NewGrid("id", "kind", "name", "event", "state", "progress", "due or ended", "attempts", "last result")
 	g.NoTruncate = true
 	for _, j := range output.Items {
 		result := ""
@@ -97,9 +99,19 @@ func (output queuedJobsOutput) write(w io.Writer) {
 		}
 		var payload api.WebhookPayload
 		_ = json.Unmarshal(j.Payload, &payload) // the cell stays empty for another kind of payload
-		g.Add(j.ID, payload.Type, j.State, j.Time.Local().Format(time.DateTime), len(j.Attempts), result)
+		g.Add(j.ID, j.Kind, j.GroupName, payload.Type, j.State, formatQueuedProgress(j.Progress), j.Time.Local().Format(time.DateTime), len(j.Attempts), result)
 	}
 	if g.Render(w); output.Next != "" {
 		fmt.Fprintf(w, "more jobs follow; continue with --cursor %s\n", output.Next)
 	}
+}
+
+func formatQueuedProgress(p *api.QueuedJobProgress) string {
+	switch {
+	case p == nil:
+		return ""
+	case p.Total == 0:
+		return fmt.Sprint(p.Done)
+	}
+	return fmt.Sprintf("%d of %d", p.Done, p.Total)
 }

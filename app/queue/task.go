@@ -1,0 +1,160 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const (
+	// scanRetryDelay is the delay after a scan that failed.
+	scanRetryDelay = 10 * time.Second
+	// progressInterval is the minimum time between two edits that only save progress.
+	progressInterval = 2 * time.Second
+)
+
+// A Task is a kind of job that is found by a periodic scan, whereas a [Handler] reacts to each change. Each task scans
+// in its own goroutine, so a slow scan delays no job.
+type Task struct {
+	Kind     string
+	Interval time.Duration // between scans; 0: every second
+	Outbound bool          // its jobs have effects outside the cluster, so they wait while the queue is paused
+	Serial   bool          // there is no scan while one of its jobs is waiting or running
+	// NewScanner is called when this master gets the queue, and after an error. A Scanner can therefore assume that all
+	// the work that it has returned is queued.
+	NewScanner func() Scanner
+	Run        func(context.Context, *Attempt) error // see [Handler]
+}
+
+// A Scanner returns the work that is due. It must return none if a job would have nothing to do, so that an idle
+// cluster writes nothing.
+type Scanner func(context.Context, *app.Call) ([]Work, error)
+
+// Work describes a job of a Task.
+type Work struct {
+	Key    string       // if set, work with this key is queued only once, even if its job fails or is canceled
+	Node   crm.NodeID   // the only master that can run it; 0: the one that has the queue
+	Source crm.RecordID // the report or dashboard after which the job is named; optional
+	Since  crm.Rev      // it concerns the changes after this revision; optional
+}
+
+type workPayload struct {
+	Key    string     `json:"key,omitempty"`
+	Node   crm.NodeID `json:"node,omitempty"`
+	Source string     `json:"source,omitempty"`
+	Since  crm.Rev    `json:"since,omitempty"`
+}
+
+func (w Work) payload() []byte {
+	p := workPayload{Key: w.Key, Node: w.Node, Since: w.Since}
+	if !w.Source.IsZero() {
+		p.Source = w.Source.String()
+	}
+	return JSON(p)
+}
+
+// WorkOf returns the Work from which a task's job was queued.
+func WorkOf(j Job) Work {
+	var p workPayload
+	_ = json.Unmarshal(j.Payload(), &p)      // Work.payload encoded it
+	source, _ := crm.ParseRecordID(p.Source) // zero if there is none
+	return Work{Key: p.Key, Node: p.Node, Source: source, Since: p.Since}
+}
+
+// group returns the group of the task's jobs that have the given Work.Node.
+func (t Task) group(node crm.NodeID) crm.RecordID {
+	return stateID.Derive(fmt.Sprintf("%s/%d", t.Kind, node))
+}
+
+// keepScanning queues the task's work until ctx ends.
+func (t Task) keepScanning(ctx context.Context, c *app.Call) {
+	scan := t.NewScanner()
+	var last time.Time
+	for {
+		delay := pollInterval
+		if now := c.App.Now(); now.Sub(last).Abs() >= t.Interval && c.App.Ready() == nil {
+			last = now
+			if err := t.enqueue(ctx, c, scan); err != nil && ctx.Err() == nil {
+				c.App.Env().Logger.Warn("failed to scan for background work; will retry", "kind", t.Kind, "error", err)
+				scan, last, delay = t.NewScanner(), time.Time{}, scanRetryDelay
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(delay):
+		}
+	}
+}
+
+func (t Task) enqueue(ctx context.Context, c *app.Call, scan Scanner) error {
+	busy := false
+	err := Read(ctx, c, func(rd *store.Reader) error {
+		if n, err := rd.Count(crm.EntityQueuedJob); n == 0 || !t.Serial {
+			return err
+		}
+		page, err := Find(rd, Filter{Group: t.group(0), State: api.QueuedWaiting, Limit: 1})
+		busy = len(page.Records) > 0
+		return err
+	})
+	if busy || err != nil {
+		return err
+	}
+	work, err := scan(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, w := range work {
+		spec := Spec{ID: t.group(0).Derive(w.Key), Group: t.group(w.Node), Kind: t.Kind, Payload: w.payload(), Due: c.App.Now()}
+		if w.Key == "" {
+			spec.ID = c.App.NewID()
+		}
+		build := func(rd *store.Reader, req *crm.Request) error {
+			if queued, err := rd.Record(crm.EntityQueuedJob, spec.ID); queued != nil || err != nil {
+				return err
+			}
+			return cmp.Or(spec.Put(rd, req), Activate(rd, req))
+		}
+		err := Edit(ctx, c, "job.enqueue", build)
+		if err != nil { // another task may have activated the queue at the same time
+			err = Edit(ctx, c, "job.enqueue", build)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RunBatches calls do for each batch of up to size items, saves the progress, and ends the attempt. A temporary error
+// ends it at once. Any other error fails the job, but only after the remaining batches have run.
+func RunBatches[T any](ctx context.Context, a *Attempt, items []T, size int, do func([]T) error) error {
+	r := Result{Progress: &api.QueuedJobProgress{Total: len(items)}}
+	saved := time.Now()
+	for batch := range slices.Chunk(items, size) {
+		if ctx.Err() != nil || time.Since(saved) >= progressInterval {
+			if err := a.Checkpoint(ctx, r); err != nil {
+				return err
+			}
+			saved = time.Now()
+		}
+		switch err := do(batch); {
+		case err == nil:
+			r.Progress.Done += len(batch)
+		case isTemporary(err):
+			r.Err, r.RetryAfter = err, a.Backoff(err)
+			return a.End(ctx, r)
+		default:
+			r.Err = cmp.Or(r.Err, err)
+		}
+	}
+	return a.End(ctx, r)
+}

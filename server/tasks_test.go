@@ -1,0 +1,181 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+// awaitJob waits for a job of a kind in a state, and returns the latest.
+func (n *testNode) awaitJob(t *testing.T, kind string, state api.QueuedJobState) api.QueuedJob {
+	t.Helper()
+	var page api.QueuedJobList
+	eventually(t, func() (err error) {
+		if page, err = n.api.JobQueue().List(t.Context(), client.JobQuery{Kind: kind, State: state}); err == nil && len(page.Items) == 0 {
+			err = fmt.Errorf("no %s job is %s", kind, state)
+		}
+		return err
+	})
+	return page.Items[0]
+}
+
+// passTime lets virtual time pass.
+func passTime(d time.Duration) { <-time.After(d) }
+
+// newScheduleTest returns a stopped master with a daily report for each address, and a function that starts it 35 days
+// later, when a contact has also expired.
+func newScheduleTest(t *testing.T, sink *smtpsink.Sink, to ...string) (m *testNode, startLater func() *testNode) {
+	s, _ := newStoppedMaster(t)
+	s.EgressAllow, s.WebAddress = []string{"127.0.0.1"}, "https://crm.example.com"
+	s.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
+	m = startNode(t, s)
+	eventually(t, m.app.Ready)
+	m.mustCreate(t, "contact", api.Fields{"last_name": "Silva"})
+	m.mustCreate(t, "retention_rule", api.Fields{"name": "Old", "entity": "contact", "months": 1, "action": "delete", "active": true})
+	for _, name := range to {
+		report := m.mustCreate(t, "saved_report", api.Fields{"name": name, "entity": "account", "measure": "count"})
+		m.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 12, "to": name + "@example.com", "format": "csv"})
+	}
+	m.stop()
+	return m, func() *testNode {
+		env := testEnv
+		env.Now = func() time.Time { return time.Now().AddDate(0, 0, 35) }
+		return startNodeWithEnv(t, m.settings, env)
+	}
+}
+
+func TestTasks_QueueNothingWithoutWork(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	inVirtualTime(t, func(t *testing.T) {
+		m, _ := newScheduleTest(t, sink, "ana")
+		m = startNode(t, m.settings)
+		eventually(t, m.app.Ready)
+		m.mustCreate(t, "service_level", api.Fields{"code": "standard", "respond_minutes": 60})
+		m.mustCreate(t, "case", api.Fields{"subject": "Late"})
+		passTime(2 * time.Minute)
+		if page, err := m.api.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
+			t.Errorf("got %+v, %v, want no jobs", page.Items, err)
+		}
+	})
+}
+
+func TestTasks_ReportIsRetriedOnlyIfCertainlyUnsent(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	inVirtualTime(t, func(t *testing.T) {
+		_, startLater := newScheduleTest(t, sink, "ana", "later", "silent")
+		m := startLater()
+		must(t, m.api.JobQueue().Retry(t.Context(), m.awaitJob(t, "report", api.QueuedFailed).ID))
+		passTime(2 * time.Minute)
+		for state, want := range map[api.QueuedJobState]string{api.QueuedDone: "ana 1", api.QueuedWaiting: "later 3", api.QueuedFailed: "silent 2"} {
+			if j := m.awaitJob(t, "report", state); fmt.Sprint(j.GroupName, " ", len(j.Attempts)) != want {
+				t.Errorf("got %+v, want the name and attempts %s", j, want)
+			}
+		}
+		if n := sink.UnreadCount(); n != 2 {
+			t.Errorf("got %d emails, want 2", n)
+		}
+	})
+}
+
+func TestTasks_ReportWithoutAMailServerShowsWhy(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	inVirtualTime(t, func(t *testing.T) {
+		m, startLater := newScheduleTest(t, sink, "ana")
+		m.settings.Mail = mail.Settings{}
+		m = startLater()
+		passTime(20 * time.Second)
+		if j := m.awaitJob(t, "report", api.QueuedWaiting); !strings.Contains(fmt.Sprint(j.Attempts), "not configured") {
+			t.Errorf("got %+v, want an error about the mail settings", j)
+		}
+	})
+}
+
+func TestTasks_RunWithoutHTTP(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	inVirtualTime(t, func(t *testing.T) {
+		_, startLater := newScheduleTest(t, sink, "ana")
+		testEnv.NoHTTP = true
+		startLater()
+		if passTime(20 * time.Second); sink.UnreadCount() != 1 {
+			t.Error("the report was not sent")
+		}
+	})
+}
+
+func TestTasks_RecoveryHoldsOnlyOutboundWork(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	inVirtualTime(t, func(t *testing.T) {
+		m, startLater := newScheduleTest(t, sink, "ana", "rui")
+		_, err := recovery.Promote(t.Context(), m.settings, testEnv)
+		must(t, err)
+		m = startLater()
+		m.awaitJob(t, "retention", api.QueuedDone)
+		must(t, m.api.JobQueue().Cancel(t.Context(), m.awaitJob(t, "report", api.QueuedWaiting).ID))
+		if passTime(2 * time.Minute); sink.UnreadCount() > 0 {
+			t.Fatal("a report was sent while the queue was paused")
+		}
+		_, err = m.api.JobQueue().Resume(t.Context())
+		must(t, err)
+		if passTime(2 * time.Minute); sink.UnreadCount() != 1 {
+			t.Errorf("got %d emails, want only the one that was not canceled", sink.UnreadCount())
+		}
+	})
+}
+
+// A deposableMaster is a master whose leadership a test can end.
+type deposableMaster struct {
+	queue.Masters
+	deposed atomic.Bool
+}
+
+func (m *deposableMaster) Leading() bool { return !m.deposed.Load() }
+
+func TestJobQueue_InterruptsAttempts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s, _ := newStoppedMaster(t)
+		m := startNode(t, s)
+		masters := &deposableMaster{Masters: m.master}
+		var running atomic.Int32
+		scan := func(context.Context, *app.Call) ([]queue.Work, error) {
+			return []queue.Work{{Key: "any master"}, {Key: "this master", Node: m.id.Node}, {Key: "another master", Node: 99}}, nil
+		}
+		runner := queue.NewRunner(m.app, masters)
+		runner.AddTasks(queue.Task{Kind: "test", NewScanner: func() queue.Scanner { return scan }, Run: func(ctx context.Context, _ *queue.Attempt) error {
+			running.Add(1)
+			<-ctx.Done()
+			running.Add(-1)
+			return errors.New("interrupted")
+		}})
+		var wg sync.WaitGroup
+		wg.Go(func() { _ = runner.Run(t.Context()) })
+		t.Cleanup(wg.Wait)
+		wantRunning := func(want int32) {
+			t.Helper()
+			if passTime(20 * time.Second); running.Load() != want {
+				t.Fatalf("%d jobs are running, want %d", running.Load(), want)
+			}
+		}
+		wantRunning(2)
+		masters.deposed.Store(true)
+		wantRunning(1)
+		masters.deposed.Store(false)
+		wantRunning(2)
+		for range 3 {
+			must(t, m.api.JobQueue().Cancel(t.Context(), m.awaitJob(t, "test", api.QueuedWaiting).ID))
+		}
+		wantRunning(0)
+	})
+}
