@@ -54,6 +54,8 @@ func (b *addressBook) initOnce(f *Failover, c *Client) {
 	})
 }
 
+func (b *addressBook) isForFeed() bool { return b == &b.failover.feedBook }
+
 func (b *addressBook) isRecent(t time.Time) bool {
 	return b.now().Sub(t).Abs() < cmp.Or(b.failover.Refresh, defaultRefresh)
 }
@@ -100,10 +102,13 @@ func (b *addressBook) token(url string) string {
 // urls returns the nodes for which the client has a token, in order of preference. The home node is always
 // included. The caller must hold mu.
 func (b *addressBook) urls() (out []string) {
-	if b.failover.Sticky {
+	if b.failover.Sticky || b.isForFeed() {
 		out = append(out, b.homeURL)
 	}
 	for _, e := range b.cache.Nodes {
+		if b.isForFeed() && !e.Master {
+			continue
+		}
 		downgrade := strings.HasPrefix(b.homeURL, "https:") && !strings.HasPrefix(e.URL, "https:")
 		if e.Node == b.cache.Node {
 			out = append(out, b.homeURL)
@@ -166,6 +171,9 @@ func (b *addressBook) updatePosition(token crm.SessionToken) {
 func (b *addressBook) requiredPosition(url string) crm.SessionToken {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.isForFeed() {
+		return crm.SessionToken{} // the cursor holds the position
+	}
 	if url == b.currentURL && !b.failedAt[url].IsZero() {
 		return crm.SessionToken{} // the client saw its position at this node, so a check is needless; after a restore of the masters from a backup, it would never pass
 	}

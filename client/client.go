@@ -43,6 +43,7 @@ type request struct {
 	header       http.Header
 	body         any    // nil for no body; an io.Reader is sent as is, anything else as JSON
 	anyNode      bool   // any node that holds the records can serve the request, so it may fail over
+	anyMaster    bool   // it reads the change feed, so it may fail over to another master
 	idempotent   bool   // the route honors the idempotency key, so a retry at the same node is safe
 	key          string // the Idempotency-Key header; set by open
 }
@@ -80,7 +81,7 @@ func (c *Client) open(ctx context.Context, q request) (*http.Response, error) {
 		q.key = c.idempotencyKey()
 	}
 	switch {
-	case c.Failover != nil && q.anyNode:
+	case c.Failover != nil && (q.anyNode || q.anyMaster):
 		return c.Failover.open(ctx, c, q)
 	case q.idempotent:
 		resp, _, err := c.write(ctx, q)

@@ -23,19 +23,19 @@ type EventQuery struct {
 	Wait     time.Duration // how long to wait if there is no event, up to [api.MaxWait]
 }
 
-// Events returns one page of the change feed. BaseURL must be a master. The error has [api.CodeCursorExpired] if
-// events after the cursor are no longer available.
+// Events returns one page of the change feed. BaseURL must be a master. With a [Failover], another master answers while
+// that one is unavailable. The error has [api.CodeCursorExpired] if events after the cursor are gone.
 func (c *Client) Events(ctx context.Context, q EventQuery) (out api.EventPage, err error) {
 	query := url.Values{"after": {q.After}, "entity": {strings.Join(q.Entities, ",")}, "wait": {q.Wait.String()}}
 	if q.Limit != 0 {
 		query.Set("limit", strconv.Itoa(q.Limit))
 	}
-	_, err = c.do(ctx, request{method: "GET", path: path("events"), query: query}, &out)
+	_, err = c.do(ctx, request{method: "GET", path: path("events"), query: query, anyMaster: true}, &out)
 	return out, err
 }
 
 // FollowEvents yields the pages of the change feed, including empty ones, and waits for new events at its end. Save
-// the Next cursor of each page after processing it. While the master is unavailable, FollowEvents retries with
+// the Next cursor of each page after processing it. While no master is available, FollowEvents retries with
 // backoff. It ends with an error when ctx ends or a request fails for another reason.
 func (c *Client) FollowEvents(ctx context.Context, q EventQuery) iter.Seq2[api.EventPage, error] {
 	wait := cmp.Or(q.Wait, defaultEventWait)

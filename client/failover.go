@@ -24,7 +24,7 @@ const (
 
 // A Failover lets a [Client] read and edit records at the nearest available node, as listed by the
 // discovery service. Requests about one node, such as its status, jobs, files and change stream, always go
-// to BaseURL.
+// to BaseURL. The change feed prefers BaseURL, and fails over only to masters.
 //
 // A read may be retried at any node. A write goes to another node only if it certainly had no effect. A
 // write that got no response is retried at the same node, and may fail with [api.CodeOutcomeUnknown]. The
@@ -47,7 +47,8 @@ type Failover struct {
 	OnSwitch func(url string) // called when the client switches nodes; may be nil
 	Now      func() time.Time // nil: time.Now
 
-	book addressBook
+	book     addressBook
+	feedBook addressBook // separate, so that the change feed does not move other requests to a master
 }
 
 // CurrentURL returns the URL of the node that responded last, or "" if none has.
@@ -67,14 +68,18 @@ func isTransient(err error) bool {
 // A failoverCall is one request being tried across the nodes.
 type failoverCall struct {
 	*Failover
+	book        *addressBook
 	client      *Client
 	q           request
 	waitForNode bool // if no node is available, keep retrying until WaitTimeout
 }
 
 func (f *Failover) open(ctx context.Context, c *Client, q request) (*http.Response, error) {
-	f.book.initOnce(f, c)
-	call := &failoverCall{f, c, q, !f.Sticky}
+	call := &failoverCall{f, &f.book, c, q, !f.Sticky}
+	if q.anyMaster {
+		call.book = &f.feedBook
+	}
+	call.book.initOnce(f, c)
 	deadline := time.NewTimer(cmp.Or(f.WaitTimeout, defaultWaitTimeout))
 	defer deadline.Stop()
 	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {

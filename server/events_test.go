@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
@@ -179,5 +181,27 @@ func TestEvents_RefuseBadQueriesAndCursorsFromBeforeARecovery(t *testing.T) {
 		if _, err := master.api.Events(t.Context(), client.EventQuery{After: cursor}); crm.CodeOf(err) != api.CodeCursorExpired {
 			t.Errorf("got %v, want cursor_expired", err)
 		}
+	})
+}
+
+func TestEvents_FailOverToAnotherMaster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		first, branch := newPair(t)
+		token, err := first.api.CreateJoinToken(t.Context(), "hq", "master", time.Hour)
+		must(t, err)
+		s := newTestSettings(t, filepath.Join(t.TempDir(), "second"))
+		_, err = Join(t.Context(), s, auth.RoleMaster, token.Token, testEnv)
+		must(t, err)
+		second, failover := startNode(t, s), &client.Failover{Site: "lisbon", Tokens: map[string]string{}}
+		eventually(t, second.app.Ready)
+		for _, n := range []*testNode{first, branch} {
+			failover.Tokens[n.api.BaseURL] = n.api.Token
+			_, err = second.api.ChangeNode(t.Context(), n.id.Node, api.NodeChange{URL: &n.api.BaseURL})
+			must(t, err)
+		}
+		feed := newFeedReader(t, &client.Client{BaseURL: second.api.BaseURL, Token: second.api.Token, Failover: failover})
+		first.mustCreate(t, "lead", api.Fields{"last_name": "Costa"})
+		second.stop()
+		feed.want("lead created")
 	})
 }

@@ -45,6 +45,7 @@ export class Client<S = unknown> {
   private readonly baseUrl: string;
   private readonly transport: Transport;
   private readonly failover?: Failover;
+  private readonly feedFailover?: Failover;
 
   /** Throws a TypeError if baseUrl is not a URL. */
   constructor({ baseUrl, token, failover, timeZone, timeoutMs = 40_000, fetch = globalThis.fetch }: ClientOptions) {
@@ -53,6 +54,7 @@ export class Client<S = unknown> {
     this.api = createClient<paths>({ baseUrl: this.baseUrl, headers, fetch });
     this.transport = new Transport(headers, fetch, timeoutMs);
     this.failover = failover && new Failover(this.transport, this.baseUrl, failover);
+    this.feedFailover = failover && new Failover(this.transport, this.baseUrl, failover, true);
   }
 
   /** Returns the records of an entity, such as "account". */
@@ -69,17 +71,18 @@ export class Client<S = unknown> {
 
   /**
    * Returns one page of the change feed. baseUrl must be a master: a branch fails with not_found. It fails with
-   * cursor_expired if the events after the cursor are no longer available.
+   * cursor_expired if the events after the cursor are no longer available. With failover, another master answers while
+   * that one is unavailable.
    */
   async events({ after, entities, limit, waitMs = 0, signal }: EventQuery = {}): Promise<Schemas["EventPage"]> {
     const query = { after, entity: entities, limit, wait: `${waitMs}ms` };
     const call: Call = { method: "GET", path: ["events"], query, signal };
-    return (await this.transport.send<Schemas["EventPage"]>(this.baseUrl, call)).body;
+    return this.send(call, this.feedFailover);
   }
 
   /**
    * Yields the pages of the change feed, including empty ones, and waits for new events at its end. Save each page's
-   * next cursor after processing the page. It retries while the master is unavailable, and throws any other error.
+   * next cursor after processing the page. It retries while no master is available, and throws any other error.
    */
   async *followEvents(query: EventQuery = {}): AsyncGenerator<Schemas["EventPage"], never> {
     // The first request does not wait: it resolves "now" to a cursor, so that a retry cannot skip events.
@@ -101,9 +104,9 @@ export class Client<S = unknown> {
     }
   }
 
-  private async send<T>(call: Call): Promise<T> {
+  private async send<T>(call: Call, via = this.failover): Promise<T> {
     // The caller's own key may belong to an earlier attempt, which other nodes do not know about.
-    const failover = call.idempotencyKey === undefined ? this.failover : undefined;
+    const failover = call.idempotencyKey === undefined ? via : undefined;
     return (await (failover ? failover.send<T>(call) : this.transport.send<T>(this.baseUrl, call))).body;
   }
 }

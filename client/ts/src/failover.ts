@@ -32,6 +32,8 @@ export class Failover {
     private readonly transport: Transport,
     private readonly homeUrl: string,
     private readonly options: FailoverOptions,
+    /** For the change feed: prefer homeUrl, and otherwise use only masters. */
+    private readonly forFeed = false,
   ) {
     this.currentUrl = homeUrl;
   }
@@ -73,10 +75,12 @@ export class Failover {
 
   /** Returns the most preferred node that was not tried. Nodes that failed recently come last. */
   private nextUrl(tried: Map<string, unknown>): string | undefined {
-    const urls = this.nodes.flatMap(({ node, url }) => {
+    const urls = this.nodes.flatMap(({ node, url, master }) => {
+      if (this.forFeed && !master) return [];
       if (node === this.home?.node) return this.homeUrl;
       return this.home?.portable && url && maySendToken(url, this.homeUrl) ? url : [];
     });
+    if (this.forFeed) urls.unshift(this.homeUrl);
     const candidates = [...urls, this.homeUrl].filter((url) => !tried.has(url));
     return candidates.find((url) => !this.isRecent(this.failedAt.get(url))) ?? candidates[0];
   }
@@ -86,7 +90,7 @@ export class Failover {
       ...call,
       headers: { ...call.headers, "Tradepost-Site": this.site() },
     });
-    this.observe(url, reply.headers);
+    if (!this.forFeed) this.observe(url, reply.headers); // the feed's cursor holds its position
     if (url !== this.currentUrl) {
       this.currentUrl = url;
       this.options.onSwitch?.(url);

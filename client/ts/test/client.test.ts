@@ -151,8 +151,8 @@ describe("Client", { timeout: 240_000 }, () => {
     assert.deepEqual(new Set(network.requests.map(originOf)), new Set([branch]));
   });
 
-  test("the change feed stays at its master, resumes after a lost response, and ends on abort", async () => {
-    const { crm, network } = connect({ baseUrl: master, failover: { site: "sydney" } });
+  test("the change feed resumes after a lost response, and ends on abort", async () => {
+    const { crm, network } = connect({ baseUrl: master });
     const controller = new AbortController();
     const feed = crm.followEvents({ after: "now", entities: ["contact"], signal: controller.signal });
     assert.deepEqual((await feed.next()).value.items, []);
@@ -163,6 +163,17 @@ describe("Client", { timeout: 240_000 }, () => {
     const waiting = feed.next();
     controller.abort();
     await assert.rejects(waiting, { name: "AbortError" });
+  });
+
+  test("the change feed fails over to another master, and not to a nearer branch", async () => {
+    const { crm, network } = connect({ baseUrl: master, failover: { site: "sydney" } });
+    const feed = crm.followEvents({ after: "now", entities: ["contact"] });
+    await feed.next();
+    assert.deepEqual(new Set(network.requests.map(originOf)), new Set([master]));
+    network.fault = (request) => (originOf(request) === master ? refuseConnection() : undefined);
+    const { record } = await connect({ baseUrl: master }).crm.records("contact").create({ last_name: "Adeyemi" });
+    assert.equal((await feed.next()).value.items[0]?.record, record?.id);
+    assert.ok(!network.requests.map(originOf).includes(branch));
   });
 
   test("a long poll ends at the client's time limit", async () => {

@@ -30,7 +30,8 @@ type Hint struct {
 type Endpoint struct {
 	Node      crm.NodeID `json:"node"`
 	Site      string     `json:"site"`
-	URL       string     `json:"url,omitempty"`        // if absent, only clients that already know the address can use the node
+	URL       string     `json:"url,omitempty"` // if absent, only clients that already know the address can use the node
+	Master    bool       `json:"master,omitempty"`
 	Local     bool       `json:"local,omitempty"`      // the node is at the client's site
 	RTTMillis float64    `json:"rtt_ms,omitempty"`     // from the client's site; absent if unknown
 	Standby   bool       `json:"standby,omitempty"`    // a traffic shift assigns this client to another node
@@ -53,7 +54,7 @@ func (f Fleet) Nearest(q Query, hints map[crm.NodeID]Hint) []Endpoint {
 		if q.SignInSites != nil && !f.admitsUsersOf(n, q.SignInSites...) {
 			continue
 		}
-		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.URL, Local: n.Site == cmp.Or(q.Site, queriedNode.Site),
+		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.URL, Master: n.Master, Local: n.Site == cmp.Or(q.Site, queriedNode.Site),
 			Standby: !n.Services[q.Role].ReceivesClient(q.Key), LastError: hints[n.Node].LastError}
 		if !e.Local {
 			e.RTTMillis = float64(max(hints[n.Node].RTT, 0).Microseconds()) / 1000
