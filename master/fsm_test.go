@@ -500,7 +500,7 @@ func TestFSM_StoresReportsTrimsAndClusterVersion(t *testing.T) {
 	for _, e := range []Entry{TrimEntry{3}, TrimEntry{2}, ActivateEntry{4}, ActivateEntry{3}} {
 		b.mustApply(e)
 	}
-	for name, want := range map[string]byte{syncserver.MetaTrimmed: 3, syncserver.MetaClusterVersion: 4} {
+	for name, want := range map[string]byte{store.MetaTrimmed: 3, syncserver.MetaClusterVersion: 4} {
 		if v, err := b.tx.Meta(name); err != nil || len(v) != 8 || v[7] != want {
 			t.Errorf("%s is %x, %v", name, v, err)
 		}

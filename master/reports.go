@@ -175,7 +175,7 @@ func (m *Master) trim(ctx context.Context) error {
 	}
 	var trimRev, trimmed crm.Rev
 	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
-		if trimmed, err = syncserver.ReadTrimmedRev(tx); err != nil {
+		if trimmed, err = tx.TrimmedRev(); err != nil {
 			return err
 		}
 		membership, err := m.server.MembershipCache().At(tx)

@@ -85,6 +85,22 @@ func lowestKeyCursor(cursors []*rowCursor) int {
 	return at
 }
 
+// MetaTrimmed is the metadata key for [Tx.TrimmedRev]: 8 bytes, big-endian.
+const MetaTrimmed = "trimmed"
+
+// TrimmedRev returns the revision up to which tombstones and move-out markers were trimmed, or 0 if nothing was ever
+// trimmed.
+func (tx *Tx) TrimmedRev() (crm.Rev, error) {
+	b, err := tx.Meta(MetaTrimmed)
+	if err != nil || len(b) != 8 {
+		return 0, err
+	}
+	return crm.Rev(binary.BigEndian.Uint64(b)), nil
+}
+
+// TrimmedRev is [Tx.TrimmedRev].
+func (r *Reader) TrimmedRev() (crm.Rev, error) { return r.base.TrimmedRev() }
+
 // TrimBelow deletes the tombstones and move-out markers at or below rev and returns their number. Replicas
 // whose cursor is at least rev no longer need them.
 func (tx *Tx) TrimBelow(rev crm.Rev) (int, error) {

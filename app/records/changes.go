@@ -53,28 +53,37 @@ func Subscribe(ctx context.Context, c *app.Call, in ChangesInput) (*Subscription
 // Event converts a change to an event for the caller, or returns nil if the caller may not see it. The
 // error is [ErrPermissionsChanged] or a read error.
 func (s *Subscription) Event(ctx context.Context, c crm.Change) (ev *api.ChangeEvent, err error) {
-	if s.entities != nil && !slices.ContainsFunc(s.entities, func(e *crm.Entity) bool { return e.ID == c.Entity }) {
+	if !s.includes(c.Entity) {
 		return nil, nil
 	}
 	err = s.call.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
-		visibility := store.Visible
-		if access.NeedsAuthorization(rd.Actor) {
-			visibility, err = rd.VisibilityChange(c.Entity, c.Record)
-		}
-		switch {
-		case err != nil || visibility == store.NotVisible:
-			return err
-		case visibility == store.ScopeChanged || visibility == store.VisibilityUnknown:
-			return ErrPermissionsChanged
-		}
-		ev = &api.ChangeEvent{ID: c.Record.String(), Deleted: c.Deleted && visibility != store.NoLongerVisible, MovedOut: c.MovedOut || visibility == store.NoLongerVisible}
-		if e := rd.Schema().EntityByID(c.Entity); e != nil {
-			ev.Entity = e.Name
-		}
-		if c.Rev != crm.Pending {
-			ev.Rev = c.Rev
-		}
-		return nil
+		ev, err = changeEvent(rd, c)
+		return err
 	})
 	return ev, err
+}
+
+func (s *Subscription) includes(id crm.EntityID) bool {
+	return s.entities == nil || slices.ContainsFunc(s.entities, func(e *crm.Entity) bool { return e.ID == id })
+}
+
+func changeEvent(rd *app.Reader, c crm.Change) (ev *api.ChangeEvent, err error) {
+	visibility := store.Visible
+	if access.NeedsAuthorization(rd.Actor) {
+		visibility, err = rd.VisibilityChange(c.Entity, c.Record)
+	}
+	switch {
+	case err != nil || visibility == store.NotVisible:
+		return nil, err
+	case visibility == store.ScopeChanged || visibility == store.VisibilityUnknown:
+		return nil, ErrPermissionsChanged
+	}
+	ev = &api.ChangeEvent{ID: c.Record.String(), Deleted: c.Deleted && visibility != store.NoLongerVisible, MovedOut: c.MovedOut || visibility == store.NoLongerVisible}
+	if e := rd.Schema().EntityByID(c.Entity); e != nil {
+		ev.Entity = e.Name
+	}
+	if c.Rev != crm.Pending {
+		ev.Rev = c.Rev
+	}
+	return ev, nil
 }

@@ -20,15 +20,14 @@ const eventWriteTimeout = 30 * time.Second
 
 type changesInput struct {
 	records.ChangesInput
-	LastEventID string `header:"Last-Event-ID" doc:"ID of the ready event of an earlier stream"`
+	LastEventID string `header:"Last-Event-ID" doc:"The last event ID of an earlier stream, to resume it"`
 }
 
 // streamChanges streams server-sent events: first "ready", then one "change" per change. The stream ends
 // with "reload" if changes were missed, or with "ended" if the caller has lost access.
 //
-// The ID of "ready" is the node's session token. A client that reconnects with it gets "reload"
-// immediately unless the token is still current. Change events have no ID, because one revision may change
-// many records and the client may have received only some of them.
+// The ID of "ready" is the node's session token. At a master, the changes after it have IDs too. A client that
+// reconnects with an ID gets the changes that it missed before "ready", or else "reload".
 func (s *Server) streamChanges(x *exchange, in changesInput) error {
 	ctx, cancel := context.WithCancel(x.ctx())
 	defer cancel()
@@ -36,18 +35,27 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 	if err != nil {
 		return err
 	}
+	missed, err := sub.Missed(ctx, in.LastEventID)
+	if err != nil && !errors.Is(err, records.ErrCannotResume) && !errors.Is(err, records.ErrPermissionsChanged) {
+		return err
+	}
 	sessionToken := string(api.AppendSessionToken(nil, sub.SessionToken))
 	x.Header().Set("Content-Type", mediaEventStream)
 	x.Header().Set(api.HeaderSessionToken, sessionToken)
 	x.WriteHeader(http.StatusOK)
-	out := eventStream{x}
-	if in.LastEventID != "" && in.LastEventID != sessionToken {
-		out.sendReload("changes were missed while the stream was disconnected")
+	out := eventStream{x, sub}
+	if err != nil {
+		out.sendReload(err.Error())
 		return nil
+	}
+	for _, ev := range missed {
+		if !out.sendEvent("change", "", ev) {
+			return nil
+		}
 	}
 	heartbeat := time.NewTicker(s.cfg.HeartbeatInterval)
 	defer heartbeat.Stop()
-	for ok := out.write("event: ready\nid: " + sessionToken + "\ndata: {}\n\n"); ok; {
+	for ok := out.sendEvent("ready", sessionToken, struct{}{}); ok; {
 		select {
 		case c, open := <-sub.Changes:
 			if !open && ctx.Err() == nil {
@@ -66,7 +74,10 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 }
 
 // An eventStream writes server-sent events. Its methods report whether the stream can continue.
-type eventStream struct{ x *exchange }
+type eventStream struct {
+	x   *exchange
+	sub *records.Subscription
+}
 
 // checkAccess ends the stream if the caller has lost access. Permissions are records, so changes to them
 // arrive on the same feed and take effect immediately.
@@ -74,7 +85,7 @@ func (e eventStream) checkAccess() bool {
 	err := e.x.call.CheckAccess()
 	if err != nil {
 		p := app.Problem(err)
-		e.sendEvent("ended", api.StreamEnd{Code: p.Code, Reason: p.Detail})
+		e.sendEvent("ended", "", api.StreamEnd{Code: p.Code, Reason: p.Detail})
 	}
 	return err == nil
 }
@@ -87,17 +98,22 @@ func (e eventStream) sendChange(ev *api.ChangeEvent, err error) bool {
 	if err != nil {
 		e.x.server.log.Warn("cannot read a record for the change stream", "error", err)
 	}
-	return ev == nil || e.sendEvent("change", ev)
+	return ev == nil || e.sendEvent("change", e.sub.ResumeToken(ev), ev)
 }
 
-func (e eventStream) sendReload(reason string) { e.sendEvent("reload", api.StreamEnd{Reason: reason}) }
+func (e eventStream) sendReload(reason string) {
+	e.sendEvent("reload", "", api.StreamEnd{Reason: reason})
+}
 
-func (e eventStream) sendEvent(name string, data any) bool {
+func (e eventStream) sendEvent(name, id string, data any) bool {
 	b, err := json.Marshal(data)
 	if err != nil {
 		panic("httpapi: cannot encode event: " + err.Error())
 	}
-	return e.write("event: " + name + "\ndata: " + string(b) + "\n\n")
+	if id != "" {
+		id = "\nid: " + id
+	}
+	return e.write("event: " + name + id + "\ndata: " + string(b) + "\n\n")
 }
 
 func (e eventStream) write(text string) bool {

@@ -7,30 +7,18 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Metadata keys that record which tombstones and move-out markers the store retains.
-const (
-	MetaTrimmed    = "trimmed"  // revision up to which they were trimmed: 8 bytes, big-endian
-	metaFullCopies = "complete" // relays only, see RecordFullCopy; each entry is territory (4 bytes) ‖ revision (8 bytes), big-endian
-)
-
-// ReadTrimmedRev returns the revision up to which tombstones and move-out markers were trimmed, or 0 if
-// nothing was ever trimmed.
-func ReadTrimmedRev(tx *store.Tx) (crm.Rev, error) {
-	b, err := tx.Meta(MetaTrimmed)
-	if err != nil || len(b) != 8 {
-		return 0, err
-	}
-	return crm.Rev(binary.BigEndian.Uint64(b)), nil
-}
+// metaFullCopies is the metadata key that RecordFullCopy writes at a relay. Each entry is territory (4 bytes) ‖ revision
+// (8 bytes), big-endian.
+const metaFullCopies = "complete"
 
 // Trim drops the tombstones and move-out markers at or below rev and returns how many it dropped. It does
 // nothing if rev was already trimmed.
 func Trim(tx *store.Tx, rev crm.Rev) (int, error) {
-	trimmedRev, err := ReadTrimmedRev(tx)
+	trimmedRev, err := tx.TrimmedRev()
 	if err != nil || rev <= trimmedRev {
 		return 0, err
 	}
-	if err := tx.SetMeta(MetaTrimmed, binary.BigEndian.AppendUint64(nil, uint64(rev))); err != nil {
+	if err := tx.SetMeta(store.MetaTrimmed, binary.BigEndian.AppendUint64(nil, uint64(rev))); err != nil {
 		return 0, err
 	}
 	return tx.TrimBelow(rev)
@@ -69,7 +57,7 @@ type retention struct {
 }
 
 func readRetention(tx *store.Tx) (r retention, err error) {
-	if r.trimmedRev, err = ReadTrimmedRev(tx); err != nil {
+	if r.trimmedRev, err = tx.TrimmedRev(); err != nil {
 		return r, err
 	}
 	r.fullCopies, err = readFullCopies(tx)
