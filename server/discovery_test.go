@@ -40,6 +40,8 @@ func TestDiscovery(t *testing.T) {
 	hash, now := auth.HashBearer(p.apiKey), time.Now()
 	_, err = p.master.api.Create(t.Context(), "service_account", api.Fields{"name": "shop", "roles": []string{"admin"}, "started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:])}, 0)
 	must(t, err)
+	_, err = p.master.api.Create(t.Context(), "service_account", api.Fields{"name": "erp", "site": "lisbn", "roles": []string{"admin"}, "started": now, "until": now.Add(time.Hour), "token_hash": strings.Repeat("a", 64)}, 0)
+	wantCode(t, err, crm.CodeNotFound)
 	t.Run("OnlyAdminsSetAddresses", p.onlyAdminsSetAddresses)
 	t.Run("Shift", p.shift)
 	t.Run("Drain", p.drain)

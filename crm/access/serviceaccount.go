@@ -112,12 +112,21 @@ func (s *Scope) loadServiceAccount() ([]string, error) {
 
 // checkServiceAccounts validates the service accounts that the mutation writes.
 func checkServiceAccounts(d *decide.Draft) error {
-	for _, after := range d.Changes() {
+	for before, after := range d.Changes() {
 		if after.Entity != crm.EntityServiceAccount || after.Deleted {
 			continue
 		}
 		if invalidErr := validateServiceAccount(d, after); invalidErr != nil {
 			return d.Refuse(invalidErr)
+		}
+		name := after.Value(crm.ServiceAccountSite)
+		if name.IsNull() || before != nil && name.Equal(before.Value(crm.ServiceAccountSite)) {
+			continue
+		}
+		if site, err := crm.SiteByName(d.Before(), name.Str()); err != nil {
+			return err
+		} else if site == nil {
+			return d.Refuse(unknownSiteError("site", name.Str()))
 		}
 	}
 	return nil

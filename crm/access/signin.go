@@ -50,8 +50,12 @@ func checkSiteNames(d *decide.Draft, f *crm.Field, before, after *crm.Record) er
 			return err
 		}
 		if site == nil {
-			return d.Refuse(&crm.Error{Code: crm.CodeNotFound, Item: f.Name, Message: fmt.Sprintf("no site %q; run `tradepost site list` to see all sites", crm.Clip(name))})
+			return d.Refuse(unknownSiteError(f.Name, name))
 		}
 	}
 	return nil
+}
+
+func unknownSiteError(field, name string) *crm.Error {
+	return &crm.Error{Code: crm.CodeNotFound, Item: field, Message: fmt.Sprintf("no site %q; run `tradepost site list` to see all sites", crm.Clip(name))}
 }
