@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"io"
 	"log/slog"
+	"net/netip"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -34,6 +35,7 @@ type Config struct {
 	Audit        *audit.Log        // nil: nothing is logged
 	Anomalies    *anomaly.Detector // enforces the hourly read quota of each user; nil: no quota
 	Mail         Mailer
+	EgressAllow  []netip.Prefix   // private networks that the node may call
 	Logger       *slog.Logger     // nil: slog.Default
 	Now          func() time.Time // nil: time.Now
 	Rand         io.Reader        // for record ids and tokens; nil: crypto/rand.Reader
@@ -72,7 +74,7 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 // Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, Logger: c.Logger, Rand: c.Rand}
+	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand}
 }
 
 // Env is the part of a [Config] that use cases may use. It lacks the Node, so that they cannot
@@ -86,6 +88,8 @@ type Env struct {
 	Mail      Mailer
 	Logger    *slog.Logger
 	Rand      io.Reader
+
+	EgressAllow []netip.Prefix
 }
 
 var noKeys = new(keyring.Keeper)

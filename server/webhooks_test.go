@@ -222,8 +222,10 @@ func TestWebhook_AuditLogNamesEachReceiver(t *testing.T) {
 
 func TestWebhook_BadReceiversDoNotAffectOthers(t *testing.T) {
 	w := newWebhookTest(t)
-	w.add("hangs", w.url+"/hang")
-	w.add("metadata", "https://169.254.169.254/")
+	allowed, blocked := w.add("hangs", w.url+"/hang"), w.add("metadata", "https://169.254.169.254/")
+	if allowed.Warning != "" || !strings.Contains(blocked.Warning, "egress_allow") {
+		t.Errorf("got the warnings %q and %q, want only one about the blocked address", allowed.Warning, blocked.Warning)
+	}
 	for range 40 {
 		w.newLead()
 		w.next()

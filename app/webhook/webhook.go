@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -75,7 +76,20 @@ func (in ByName) update(ctx context.Context, c *app.Call, intent string, change 
 		c.EditLabel = auditLabel(out)
 		return err
 	})
+	if err == nil && out.Disabled == "" {
+		out.Warning = egressWarning(ctx, c, out.URL)
+	}
 	return out, err
+}
+
+// egressWarning returns a warning if this master may not call the URL. It is not an error, because the setting may be
+// about to change.
+func egressWarning(ctx context.Context, c *app.Call, address string) string {
+	u, err := url.Parse(address)
+	if err != nil || egress.CheckHost(ctx, u.Hostname(), c.App.Env().EgressAllow) == nil {
+		return ""
+	}
+	return "deliveries will fail, because " + u.Hostname() + " is not a public address; add its network to egress_allow on every master"
 }
 
 // auditLabel tells an auditor where a webhook sends its events. It leaves out the URL's path, which may hold a secret.
@@ -118,7 +132,7 @@ func Create(ctx context.Context, c *app.Call, in api.NewWebhook) (out api.Webhoo
 	if out.Secret, err = newSecret(c.App.Env().Rand); err != nil {
 		return out, err
 	}
-	return out, queue.Edit(ctx, c, "webhook.create", func(rd *store.Reader, req *crm.Request) error {
+	err = queue.Edit(ctx, c, "webhook.create", func(rd *store.Reader, req *crm.Request) error {
 		if n, err := rd.Count(crm.EntityWebhook); err != nil || n >= maxWebhooks {
 			return cmp.Or(err, app.Invalid("webhook", "there are already %d webhooks, which is the limit; remove one first", maxWebhooks))
 		}
@@ -129,6 +143,10 @@ func Create(ctx context.Context, c *app.Call, in api.NewWebhook) (out api.Webhoo
 		req.Ops = append(req.Ops, v.Op(crm.OpCreate, crm.EntityWebhook, id))
 		return cmp.Or(err, checkURL(in.URL), checkEvents(rd.Schema(), in.Events), queue.Activate(rd, req))
 	})
+	if err == nil {
+		out.Warning = egressWarning(ctx, c, in.URL)
+	}
+	return out, err
 }
 
 // Update changes a webhook. One that is enabled again continues with the events that it missed, or with the oldest that

@@ -15,6 +15,7 @@ type Webhook struct {
 	NewWebhook
 	Disabled string `json:"disabled,omitempty"` // why nothing is sent; empty if it is enabled
 	Secret   string `json:"secret,omitempty"`   // returned only when it is created or rotated
+	Warning  string `json:"warning,omitempty"`  // why deliveries would fail; returned only by an edit
 }
 
 // A WebhookChange is a partial update of a webhook.

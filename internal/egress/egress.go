@@ -8,6 +8,7 @@
 package egress
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -48,6 +49,24 @@ func Transport(allowed []netip.Prefix) http.RoundTripper {
 // Dialer returns a dialer with the same address restrictions as Client, for protocols other than HTTP.
 func Dialer(allowed []netip.Prefix) *net.Dialer {
 	return &net.Dialer{Timeout: timeout, Control: newAddressCheck(allowed)}
+}
+
+// CheckHost returns an error with [CodeRefused] if a Dialer would refuse every current address of host, and nil if the
+// name does not resolve within two seconds. It does not connect. Use it only for warnings, because DNS results can change.
+func CheckHost(ctx context.Context, host string, allowed []netip.Prefix) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	for _, ip := range ips {
+		network := "tcp6"
+		if ip = ip.Unmap(); ip.Is4() {
+			network = "tcp4"
+		}
+		if err = newAddressCheck(allowed)(network, netip.AddrPortFrom(ip, 443).String(), nil); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // newAddressCheck returns a dialer hook that checks each address just before connecting. An earlier check

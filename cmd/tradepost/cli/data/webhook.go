@@ -65,6 +65,9 @@ func webhookEdit(c *cli.Env, use, short string, call webhookCall) *cobra.Command
 		if err != nil {
 			return err
 		}
+		if hook.Warning != "" {
+			c.Note("warning: %s", hook.Warning)
+		}
 		return c.Print(cli.NewDetail(hook), func(w io.Writer) {
 			if writeWebhooks(w, hook); hook.Secret != "" {
 				fmt.Fprintf(w, "secret, which is not shown again: %s\n", hook.Secret)
