@@ -140,5 +140,5 @@ func nodeFindings(ctx context.Context, c *cli.Env, cl *client.Client) []prefligh
 	if status.MasterStatus != nil && status.Leader != 0 {
 		findings = append(findings, cluster.QuorumFinding(ctx, cl, preflight.Warning))
 	}
-	return findings
+	return append(findings, cluster.JobQueueFindings(cluster.JobQueueStatus(ctx, cl, status))...)
 }

@@ -137,3 +137,31 @@ func encryptionProblem(s api.Status) string {
 	}
 	return strings.Join(problems, "; ")
 }
+
+// JobQueueStatus returns the status of the job queue, or nil if the node does not report it, as at a branch or to a
+// caller who is not an administrator.
+func JobQueueStatus(ctx context.Context, cl *client.Client, s api.Status) *api.QueueStatus {
+	if s.MasterStatus == nil {
+		return nil
+	}
+	q, err := cl.JobQueue().Status(ctx)
+	if err != nil {
+		return nil
+	}
+	return &q
+}
+
+// JobQueueFindings warns about a paused queue and failed jobs. q may be nil.
+func JobQueueFindings(q *api.QueueStatus) (out []preflight.Finding) {
+	if q != nil && q.Paused != "" {
+		out = append(out, preflight.Finding{Check: "job queue", Severity: preflight.Warning, Detail: "outbound jobs are paused: " + q.Paused, Remedy: "Run tradepost job queue resume."})
+	}
+	if q != nil && q.Failed > 0 {
+		count := cli.FormatCount(q.Failed, "job")
+		if q.Failed == api.MaxJobsCounted {
+			count = "at least " + count
+		}
+		out = append(out, preflight.Finding{Check: "failed jobs", Severity: preflight.Warning, Detail: count + " failed", Remedy: "Run tradepost job queue list --state failed, and retry or cancel each job."})
+	}
+	return out
+}

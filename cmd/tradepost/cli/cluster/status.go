@@ -38,6 +38,7 @@ progress, and which other nodes are unreachable.`,
 		if s.Nodes, err = cl.Nodes(cmd.Context()); err != nil { // a node that is not ready must still show its own status
 			s.NodesError = err.Error()
 		}
+		s.JobQueue = JobQueueStatus(cmd.Context(), cl, s.Status)
 		s.Nodes = withoutRemoved(s.Nodes)
 		if err := c.Print(cli.NewDetail(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
 			return err
@@ -50,8 +51,9 @@ progress, and which other nodes are unreachable.`,
 // A clusterStatus is a node's own status and its view of the other nodes.
 type clusterStatus struct {
 	api.Status
-	Nodes      []api.Node `json:"nodes,omitempty"`
-	NodesError string     `json:"nodes_error,omitempty"` // why the nodes could not be listed
+	Nodes      []api.Node       `json:"nodes,omitempty"`
+	NodesError string           `json:"nodes_error,omitempty"` // why the nodes could not be listed
+	JobQueue   *api.QueueStatus `json:"job_queue,omitempty"`
 }
 
 // statusGrid returns the status table of a node, with the most important rows first.
@@ -82,6 +84,9 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 	}
 	if s.MasterStatus != nil {
 		addMasterRows(g, s, now)
+	}
+	for _, f := range JobQueueFindings(status.JobQueue) {
+		g.Add(f.Check, f.Detail+". "+f.Remedy)
 	}
 	if s.ReplicaStatus != nil {
 		addReplicaRows(g, s, now)

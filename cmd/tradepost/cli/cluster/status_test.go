@@ -132,3 +132,13 @@ var (
 	update = flag.Bool("update", false, "rewrite the golden files")
 	noon   = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 )
+
+func TestStatusShowsJobQueueProblems(t *testing.T) {
+	for _, q := range []api.QueueStatus{{Waiting: 5}, {Paused: "restored"}, {Failed: 2}} {
+		var b strings.Builder
+		statusGrid(clusterStatus{JobQueue: &q}, time.Time{}).Render(&b)
+		if strings.Contains(b.String(), "paused") != (q.Paused != "") || strings.Contains(b.String(), "2 jobs failed") != (q.Failed > 0) {
+			t.Errorf("for %+v, got:\n%s", q, &b)
+		}
+	}
+}
