@@ -221,9 +221,9 @@
   help: 'Requests served, by kind: read or write (from users and API clients), or other (probes, pages, administration, clients sent to another node).'
 - name: tradepost_job_queue_attempts_total
   type: counter
-  labels: [result]
+  labels: [kind, result]
   roles: [master]
-  help: Attempts of queued jobs that this node has recorded, by the job's resulting state.
+  help: Attempts of queued jobs that this node has recorded, by the job's kind and resulting state.
 - name: tradepost_job_queue_jobs
   type: gauge
   labels: [state]
