@@ -103,6 +103,29 @@ func TestTasks_ReportWithoutAMailServerShowsWhy(t *testing.T) {
 	})
 }
 
+func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		report := branch.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"})
+		_, err := branch.api.Create(t.Context(), "report_schedule", api.Fields{"report": report, "every": "day", "hour": 1, "to": "ana@example.com", "format": "csv", "node": branch.id.Node}, client.Wait(10*time.Second))
+		must(t, err)
+		master.stop()
+		branch.stop()
+		passTime(25 * time.Hour)
+		for wantEmails, n := range []*testNode{master, branch} {
+			s := n.settings
+			s.EgressAllow, s.WebAddress = []string{"127.0.0.1"}, "https://crm.example.com"
+			s.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
+			n = startNode(t, s)
+			if passTime(2 * time.Minute); sink.UnreadCount() != wantEmails {
+				t.Errorf("the %s alone sent %d emails, want %d", n.id.Role, sink.UnreadCount(), wantEmails)
+			}
+			n.stop()
+		}
+	})
+}
+
 func TestTasks_RunWithoutHTTP(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	inVirtualTime(t, func(t *testing.T) {

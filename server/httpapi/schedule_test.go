@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ func TestSchedule(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	s := newTestServer(t, func(c *setup) {
-		c.Core.Self, c.Core.Mail = 7, app.Mailer{Sender: sender, BaseURL: "https://lisbon.example.com"}
+		c.Core.Self, c.Core.Mail = testNodeID, app.Mailer{Sender: sender, BaseURL: "https://lisbon.example.com"}
 	})
 	s.addMasters()
 	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
@@ -34,7 +35,7 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("schedule with %v: got %v, want invalid or required", invalidFields, err)
 		}
 	}
-	s.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon", "to": "ana@example.com, rui@example.com", "format": "csv", "node": 7})
+	s.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon", "to": "ana@example.com, rui@example.com", "format": "csv", "node": testNodeID})
 	wantSent := func(elapsed time.Duration, want int) {
 		t.Helper()
 		s.mu.Lock()
@@ -56,7 +57,7 @@ func TestSchedule(t *testing.T) {
 	wantSent(5*24*time.Hour, 2)
 	s.restart(func(c *setup) { c.Core.Self = 8 })
 	wantSent(24*time.Hour, 0)
-	s.restart(func(c *setup) { c.Core.Self, sender.Server = 7, "127.0.0.1:1" })
+	s.restart(func(c *setup) { c.Core.Self, sender.Server = testNodeID, "127.0.0.1:1" })
 	wantSent(0, 0)
 	page, _, err := s.client.Page(t.Context(), "report_schedule", client.Query{})
 	must(t, err)
@@ -74,7 +75,7 @@ func newMailServer(t *testing.T) (m *permissionMatrix, users []string, sendNextD
 	m = newRBACServer(t)
 	m.addMasters()
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
-	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Sender = 7, sender })
+	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Sender = testNodeID, sender })
 	for _, name := range []string{"ana", "rui"} {
 		users = append(users, m.create(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
 	}
@@ -91,7 +92,7 @@ func newMailServer(t *testing.T) (m *permissionMatrix, users []string, sendNextD
 	}
 }
 
-const dailyScheduleFormat = `{%q:%q,"every":"day","to":"rui@example.com","format":"csv","node":7}`
+var dailyScheduleFormat = `{%q:%q,"every":"day","to":"rui@example.com","format":"csv","node":` + fmt.Sprint(testNodeID) + "}"
 
 // A report whose author was deactivated is not sent, and does not block other reports.
 func TestSchedule_AuthorDeactivated(t *testing.T) {
