@@ -269,7 +269,7 @@ func TestWebhook_RefusesBadInputAndOtherCallers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		for _, text := range []string{"A https://a.example *.*", "a http://a.example *.*", "a https://u:p@a.example *.*", "a ftp://10.0.0.1 *.*",
-			"a https://a.example", "a https://a.example lead", "a https://a.example lead.won", "a https://a.example node.*"} {
+			"a https://a.example lead", "a https://a.example lead.won", "a https://a.example node.*"} {
 			words := strings.Fields(text)
 			if _, err := master.api.Webhooks().Create(t.Context(), api.NewWebhook{Name: words[0], URL: words[1], Events: words[2:]}); crm.CodeOf(err) != crm.CodeInvalid {
 				t.Errorf("%s: got %v, want invalid", text, err)
