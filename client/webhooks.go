@@ -96,7 +96,7 @@ func (q JobQuery) values() url.Values {
 	return url.Values{"state": {string(q.State)}, "kind": {q.Kind}, "cursor": {q.Cursor}}
 }
 
-// A JobQueue manages the masters' job queue. The client must be an administrator's, at a master.
+// A JobQueue manages the masters' job queue, or a branch's own imports and mass updates. The client must be an administrator's.
 type JobQueue struct{ c *Client }
 
 // JobQueue returns the operations on the job queue.

@@ -2,7 +2,7 @@ package crm
 
 // The entities of the masters' job queue. They are secret, so only their own use cases read and write them.
 const (
-	EntityJobQueue  EntityID = 80 // the state of the queue; it has at most one record
+	EntityJobQueue  EntityID = 80 // the state of the queue; a second record has only QueueLastJob
 	EntityQueuedJob EntityID = 81
 	EntityWebhook   EntityID = 82
 
@@ -22,6 +22,7 @@ func (id EntityID) BelongsToQueue() bool { return id >= EntityJobQueue && id <= 
 const (
 	QueueNode     FieldID = 16 // the master that runs the jobs; empty: the leader
 	QueueTimeline FieldID = 17 // the timeline in which jobs may run; 0: an admin has paused them
+	QueueLastJob  FieldID = 19 // the last number that a master gave to an import or mass update
 )
 
 // Fields of a queued job.
@@ -69,7 +70,8 @@ func queueEntity(id EntityID, name, label string, indexes []Index, fields ...*Fi
 }
 
 func jobQueueEntity() *Entity {
-	return queueEntity(EntityJobQueue, "job_queue", "Job queue", nil, field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer))
+	return queueEntity(EntityJobQueue, "job_queue", "Job queue", nil, field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer),
+		field(QueueLastJob, "last_job", "Last job number", Integer))
 }
 
 func queuedJobEntity() *Entity {

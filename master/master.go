@@ -64,6 +64,8 @@ type Config struct {
 	SendKeys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
 	// KeyFingerprint is as in syncserver.Config.
 	KeyFingerprint func() uint64
+	// ServeJobs handles a connection that another master opened with [Master.DialJobs]. It may be nil.
+	ServeJobs func(context.Context, net.Conn)
 	// ServeFleet handles a node's health report or WAN probe. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
@@ -211,7 +213,7 @@ func (m *Master) raftNodeConfig() raftNodeConfig {
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
 		Preset:    timingPreset(m.cfg.Preset), LogKind: raftlog.Kind(m.cfg.LogStore), Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
-		Fatal: m.fatal, RunOperation: m.runOperation, Observe: m.cfg.Metrics.observer(),
+		Fatal: m.fatal, RunOperation: m.runOperation, ServeJobs: m.cfg.ServeJobs, Observe: m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.tune != nil {

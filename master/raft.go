@@ -69,6 +69,7 @@ type raftNodeConfig struct {
 	Observe     observer
 
 	RunOperation func(context.Context, operation) (operationResult, error) // handles operations from other masters; optional
+	ServeJobs    func(context.Context, net.Conn)                           // see Config.ServeJobs
 
 	CommitEvery        time.Duration // maximum delay before an evaluated entry is committed to the database, except during a backlog; default 20 ms
 	DiskStallTimeout   time.Duration // a disk operation that takes longer is fatal; default 10 s
@@ -285,7 +286,7 @@ func (l *raftNode) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("listen for masters at %s: %w", l.cfg.Address, err)
 	}
-	l.stream = newStream(l.cfg, lis, &streamHooks{recordVote: l.recordVote, serveSeed: l.serveSeed, logForwarded: l.logForwarded, timeline: l.timeline, isAbandoned: l.isAbandoned, authorizePeer: l.authorizePeer, verifyPeer: l.verifyPeer, runOperation: l.cfg.RunOperation})
+	l.stream = newStream(l.cfg, lis, &streamHooks{recordVote: l.recordVote, serveSeed: l.serveSeed, logForwarded: l.logForwarded, timeline: l.timeline, isAbandoned: l.isAbandoned, authorizePeer: l.authorizePeer, verifyPeer: l.verifyPeer, runOperation: l.cfg.RunOperation, serveJobs: l.cfg.ServeJobs})
 	config := l.cfg.raftConfig()
 	config.Logger = newRaftLoggerQuietOnClose(l.cfg.Logger, l.closing)
 	l.transport = newTransport(&raft.NetworkTransportConfig{

@@ -27,6 +27,7 @@ const (
 	connEntry      = 'E' // an entry for the leader to append to the Raft log follows: see sendEntry
 	connAskRemoved = 'M' // a master asks whether it was removed: see askRemoved
 	connOperation  = 'O' // an operation follows: see sendOperation
+	connJobs       = 'J' // requests about imports and mass updates follow: see Config.ServeJobs
 	connTimeline   = 'T' // a timeline follows (8 bytes, big-endian), then one of the bytes above
 )
 
@@ -66,6 +67,7 @@ type streamHooks struct {
 	verifyPeer    func(addr string, n crm.NodeID) error    // verifies the peer that responds at an address
 
 	runOperation func(context.Context, operation) (operationResult, error)
+	serveJobs    func(context.Context, net.Conn)
 }
 
 // newStream starts accepting connections. The caller must call closeAll. If c is nil, the stream serves
@@ -215,6 +217,9 @@ func (s *stream) serve(ctx context.Context, c *trackedConn, purpose byte) (hande
 		return false, s.handleEntry(ctx, c)
 	case purpose == connOperation && s.streamHooks.runOperation != nil:
 		return false, s.handleOperation(ctx, c)
+	case purpose == connJobs && s.streamHooks.serveJobs != nil:
+		s.streamHooks.serveJobs(s.ctx, c)
+		return false, nil
 	case purpose != connRaft:
 		return false, nil
 	}

@@ -61,8 +61,12 @@ func (n *Node) cookieSuffix() string {
 }
 
 func (n *Node) jobsConfig() jobs.Config {
-	return jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, CheckEncryption: n.keys.CheckCanEncrypt, Now: n.env.Now, Logger: n.log(),
+	c := jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, CheckEncryption: n.keys.CheckCanEncrypt, Now: n.env.Now, Logger: n.log(),
 		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
+	if n.master != nil {
+		c.Masters = n.master
+	}
+	return c
 }
 
 func (n *Node) purger() *privacy.Purger {

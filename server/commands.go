@@ -168,7 +168,7 @@ func (cr *commandRunner) drain(ctx context.Context) error {
 
 func (cr *commandRunner) checkJobsFinished() error {
 	for _, j := range cr.node.jobs.List() {
-		if j.State.Unfinished() {
+		if j.State.Unfinished() && cr.node.jobs.Holds(j.ID) {
 			return fmt.Errorf("job %d has not finished; run `tradepost job cancel %d` on the node to stop it", j.ID, j.ID)
 		}
 	}

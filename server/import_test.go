@@ -159,7 +159,7 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	must(t, err)
 	changes := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"},
 		fmt.Sprintf("id,external_id,name\n%s,C0,Imported\n%s,C1,Imported too\n%s,C2,Cedar\n", page.Items[0].ID, page.Items[1].ID, page.Items[2].ID))
-	if err := branch.jobs.Remove(accounts.ID); err == nil {
+	if err := branch.jobs.Remove(t.Context(), accounts.ID); err == nil {
 		t.Error("a pending job was removed")
 	}
 	branch.stop()
@@ -189,7 +189,7 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 		id   int
 		want api.ImportUndoResult
 	}{{contacts.ID, api.ImportUndoResult{Deleted: 2}}, {accounts.ID, api.ImportUndoResult{Deleted: 149, Restored: 1}}} {
-		_, err = j.Undo(c.id, app.Caller{Actor: "test"})
+		_, err = j.Undo(t.Context(), c.id, app.Caller{Actor: "test"})
 		must(t, err)
 		if job := awaitJob(t, j, c.id); job.State != api.JobUndone || *job.Undo != c.want {
 			t.Errorf("undo of job %d: %s %+v %+v, want %+v", c.id, job.State, *job.Undo, job.Skipped, c.want)
@@ -397,7 +397,7 @@ func TestImport_Online(t *testing.T) {
 		rows, want := numberedAccounts("I", 10)
 		job := importCSV(t, j, accountImport, rows)
 		wantJob(t, j, job, api.JobStopped, api.JobCounts{Created: 10, Pending: 10})
-		_, err := j.Resume(job.ID, app.Caller{Actor: "test"})
+		_, err := j.Resume(t.Context(), job.ID, app.Caller{Actor: "test"})
 		must(t, err)
 		wantJob(t, j, awaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Created: 9, Failed: 1}, "4 already_exists")
 		want["I2"] = "Held I2"
@@ -409,7 +409,7 @@ func TestImport_Online(t *testing.T) {
 		must(t, err)
 		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID))
 		createAtHQ(t, master, "J0")
-		_, err = branch.jobs.Undo(job.ID, app.Caller{Actor: "test"})
+		_, err = branch.jobs.Undo(t.Context(), job.ID, app.Caller{Actor: "test"})
 		must(t, err)
 		if job = awaitJob(t, branch.jobs, job.ID); job.State != api.JobUndone || *job.Undo != (api.ImportUndoResult{Restored: 1, Skipped: 1}) || len(job.Skipped) != 1 {
 			t.Errorf("undo: got state %s, result %+v, skipped %+v, want 1 restored and 1 skipped", job.State, *job.Undo, job.Skipped)

@@ -288,7 +288,7 @@ func testMassInterrupted(t *testing.T, branch *testNode) {
 			if _, err := j.StartMass(t.Context(), app.Caller{Actor: "test"}, undoOf(j.List()[0])); crm.CodeOf(err) != crm.CodeConflict {
 				t.Errorf("undo of a running mass update: got %v, want conflict", err)
 			}
-			_, err := j.Cancel(1)
+			_, err := j.Cancel(t.Context(), 1)
 			return errors.Join(err, context.Canceled)
 		}
 		return nil
@@ -315,7 +315,7 @@ func testMassResumed(t *testing.T, branch *testNode) {
 	var once sync.Once
 	j, stop := startJobService(t, branch, t.TempDir(), func(crm.Request) (err error) {
 		once.Do(func() {
-			_, err = j.Cancel(1)
+			_, err = j.Cancel(t.Context(), 1)
 			err = errors.Join(err, context.Canceled)
 		})
 		return err
@@ -325,7 +325,7 @@ func testMassResumed(t *testing.T, branch *testNode) {
 	job, err := j.StartMass(t.Context(), caller, descriptionUpdate("R"))
 	must(t, err)
 	wantMassUpdate(t, awaitJob(t, j, job.ID), api.JobStopped, api.JobCounts{})
-	_, err = j.Resume(job.ID, caller)
+	_, err = j.Resume(t.Context(), job.ID, caller)
 	must(t, err)
 	wantMassUpdate(t, awaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Updated: 3})
 	wantCount(t, branch, "account", descriptionUpdate("R").Filter, 0)

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -69,6 +70,7 @@ type Node struct {
 	lease              *lease // replicas only
 	prober             *probe.Prober
 	jobs               *jobs.Jobs
+	jobsLoaded         atomic.Bool
 	workflows          workflow.Engine
 	queue              *queue.Runner // masters only
 	reports            *reports.Service
@@ -171,6 +173,7 @@ func (n *Node) open() error {
 	}
 	if err == nil && !n.env.NoHTTP {
 		n.jobs, err = jobs.Open(n.jobsConfig())
+		n.jobsLoaded.Store(err == nil)
 	}
 	if err != nil {
 		return err

@@ -48,12 +48,19 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		SyncAddress: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync), RaftAddress: config.Advertised(n.settings.Advertise.Raft, n.settings.Listen.Raft),
 		HTTPAddress: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
 		Preset:      n.settings.RaftTiming, LogStore: n.settings.RaftLog, Protocol: n.env.Protocol, Gossip: g, AuditHead: n.auditHeadFunc(),
-		MissingBuiltins: catalog.UpgradeRequests, SendKeys: n.keySync.serve, KeyFingerprint: n.keySync.fingerprint, ServeFleet: n.servePeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
+		MissingBuiltins: catalog.UpgradeRequests, SendKeys: n.keySync.serve, KeyFingerprint: n.keySync.fingerprint, ServeFleet: n.servePeer, ServeJobs: n.serveJobs, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
 	})
 	if err == nil {
 		n.registerAutopilotMetrics()
 	}
 	return err
+}
+
+// serveJobs serves another master. The Raft port accepts connections before the jobs are loaded.
+func (n *Node) serveJobs(ctx context.Context, c net.Conn) {
+	if n.jobsLoaded.Load() {
+		n.jobs.ServeMaster(ctx, c)
+	}
 }
 
 // bootstrap initializes the cluster when its first master first runs, and then clears the bootstrap flag

@@ -224,7 +224,7 @@ func (r *runner) result(it *item) (n api.JobCounts, p *Problem) {
 func (r *runner) planStep(it *item) *step {
 	d, existing := it.draft, it.existing
 	changes, err := d.changes(existing)
-	createdEarlier, modeErr, conflictAuthor := r.priorEdits[d.id], r.checkModeAndRequired(it), r.Retry.conflictingAuthor(existing, changes)
+	createdEarlier, modeErr, conflictAuthor := r.priorEdits[d.id], r.checkModeAndRequired(it), r.conflictingAuthor(existing, changes)
 	if it.seqs = existing.pendingSeqs(); existing != nil {
 		it.record = existing.ID
 	}
@@ -244,7 +244,7 @@ func (r *runner) planStep(it *item) *step {
 	case modeErr != nil:
 		it.err = modeErr
 	case conflictAuthor != "":
-		it.err = &rowError{line: d.row.line, code: crm.CodeConflict, text: conflictAuthor + " changed the record while this row awaited the masters; import the row again to overwrite that change"}
+		it.err = &rowError{line: d.row.line, code: crm.CodeConflict, text: conflictAuthor + " changed the record before this row was confirmed; import the row again to overwrite that change"}
 	case existing != nil:
 		return &step{item: it, edit: Edit{r.mapping.entity.ID, existing.ID, toEditChanges(changes)}, version: existing.version, targets: r.neededTargets(d, existing)}
 	default:

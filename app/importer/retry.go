@@ -20,7 +20,6 @@ type Retry struct {
 	linkTargets     []Tentative
 	logged          map[editKey]bool      // whether an edit is already in the edit log; tracked only for unconfirmed records
 	retriedIDs      map[crm.RecordID]bool // ids of the retried rows read so far
-	mayOverwrite    func(crm.Stamp) bool
 }
 
 type editKey struct {
@@ -28,11 +27,9 @@ type editKey struct {
 	creates bool
 }
 
-// NewRetry returns a Retry for the rows that [Unconfirmed] returned. Given the stamp of a field value,
-// mayOverwrite must report whether the value predates the import or was set by it. A row that would
-// overwrite any other value fails.
-func NewRetry(unconfirmed []Tentative, mayOverwrite func(crm.Stamp) bool) *Retry {
-	r := &Retry{firstPassCounts: map[int]api.JobCounts{}, merged: map[int]bool{}, logged: map[editKey]bool{}, retriedIDs: map[crm.RecordID]bool{}, mayOverwrite: mayOverwrite}
+// NewRetry returns a Retry for the rows that [Unconfirmed] returned.
+func NewRetry(unconfirmed []Tentative) *Retry {
+	r := &Retry{firstPassCounts: map[int]api.JobCounts{}, merged: map[int]bool{}, logged: map[editKey]bool{}, retriedIDs: map[crm.RecordID]bool{}}
 	for _, t := range unconfirmed {
 		if t.Line == 0 {
 			r.linkTargets = append(r.linkTargets, t)
@@ -81,14 +78,17 @@ func (r *Retry) hasLogged(e Edit) bool {
 }
 
 // conflictingAuthor returns the author of a concurrent edit that the changes would overwrite, or "" if
-// there is none. r and existing may be nil.
-func (r *Retry) conflictingAuthor(existing *existingRecord, changes []change) string {
-	if r == nil || existing == nil {
+// there is none. It checks only rows that may have been sent before. existing may be nil.
+func (r *runner) conflictingAuthor(existing *existingRecord, changes []change) string {
+	if existing == nil {
+		return ""
+	}
+	if _, interrupted := r.priorEdits[existing.ID]; !interrupted && r.Retry == nil {
 		return ""
 	}
 	for _, c := range changes {
 		if cell := existing.Cell(c.field); cell != nil {
-			if author := changedBy(*cell, r.mayOverwrite); author != "" {
+			if author := changedBy(*cell, r.MayOverwrite); author != "" {
 				return author
 			}
 		}

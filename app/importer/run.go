@@ -49,6 +49,9 @@ type Run struct {
 	// PriorEdits holds the edits after From that an interrupted run logged. Those that were applied count
 	// toward this run.
 	PriorEdits []Edit
+	// MayOverwrite reports whether the value with a stamp predates the import or was set by it. A row of a Retry or of
+	// PriorEdits fails instead of overwriting any other value.
+	MayOverwrite func(crm.Stamp) bool
 	// Log durably records edits before they are applied. An edit can be logged and then not applied.
 	Log func([]Edit) error
 	// OnBatchDone is called with the results of each batch. By then, every row up to offset has an outcome.

@@ -14,9 +14,19 @@ type actorNode struct {
 	app   *app.App
 	actor string
 	zone  *time.Location // nil: the user's time zone
+
+	cluster *cluster // if not nil, edits are conditional on lease
+	lease   lease
 }
 
 func (j *Jobs) nodeFor(actor string) actorNode { return actorNode{app: j.cfg.App, actor: actor} }
+
+// nodeOf returns the node through which a running job makes its edits.
+func (j *Jobs) nodeOf(entry *jobEntry) actorNode {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return actorNode{app: j.cfg.App, actor: entry.Actor, cluster: j.cluster, lease: j.leaseFor(entry)}
+}
 
 // inZone returns n with the time zone in which the job was started. It ignores an empty or unknown name.
 func (n actorNode) inZone(name string) actorNode {
@@ -40,6 +50,9 @@ func (n actorNode) Read(ctx context.Context, consistency crm.Consistency, fn fun
 }
 
 func (n actorNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	if n.cluster != nil {
+		return n.cluster.commitUnder(ctx, n.lease, n.caller(), req)
+	}
 	return n.app.Commit(ctx, n.caller(), req)
 }
 

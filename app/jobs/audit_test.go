@@ -40,7 +40,7 @@ func TestJobs_AreAudited(t *testing.T) {
 	if got := node.accounts()["Acme"].Value(crm.FieldCreatedAt).Time(); got.Year() != 2015 {
 		t.Errorf("created_at = %v, want the time in the file", got)
 	}
-	_, err = j.Undo(id, app.Caller{Actor: "ana"})
+	_, err = j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	waitForJob(t, j, id)
 	must(t, log.Close())
@@ -58,8 +58,8 @@ func TestJobs_AreAudited(t *testing.T) {
 	if len(actions) != 2 || actions[0] != "ana account.import" || actions[1] != "ana import.undo" {
 		t.Errorf("audit log = %q", actions)
 	}
-	if got := waitForJob(t, j, startImport(t, j, "external_id,name\nC,Cog\n", accountSpec)); got.State != api.JobStopped || got.Error.Code != audit.CodeUnavailable {
-		t.Errorf("with the audit log closed: got state %s and error %+v, want stopped with audit_unavailable", got.State, got.Error)
+	if got := waitForAttempts(t, j, startImport(t, j, "external_id,name\nC,Cog\n", accountSpec), 1); got.State != api.JobWaiting || got.Error.Code != audit.CodeUnavailable {
+		t.Errorf("with the audit log closed: got state %s and error %+v, want waiting with audit_unavailable", got.State, got.Error)
 	}
 	if node.accounts()["Cog"] != nil {
 		t.Error("an account was created without an audit entry")

@@ -18,9 +18,14 @@ import (
 
 // appendTentativeResults durably appends a block of row results that the masters have not confirmed yet to
 // tentativeResultsFile, and returns the new size of the file.
-func (j *Jobs) appendTentativeResults(entry *jobEntry, list []importer.Tentative) (size int64, err error) {
+func (j *Jobs) appendTentativeResults(ctx context.Context, node importer.Node, entry *jobEntry, list []importer.Tentative) (size int64, err error) {
 	if len(list) == 0 {
 		return entry.TentativeResultsBytes, nil
+	}
+	if j.cluster != nil { // a master has the outcomes already, and the job's next holder could not look them up
+		if list, err = importer.Unconfirmed(ctx, node, list); err != nil {
+			return 0, err
+		}
 	}
 	block := bytes.NewBuffer(make([]byte, 8))
 	if err := gob.NewEncoder(block).Encode(list); err != nil {
@@ -52,7 +57,7 @@ func (j *Jobs) confirmImport(ctx context.Context, entry *jobEntry, run importer.
 	if entry.RetryOffset == 0 {
 		entry.Counts.Pending = run.Retry.Rows()
 	}
-	olderPending := slices.ContainsFunc(j.entries, func(o *jobEntry) bool { return o.ID < entry.ID && o.State == api.JobPending })
+	olderPending := slices.ContainsFunc(j.entries, func(o *jobEntry) bool { return o.ID < entry.ID && o.State == api.JobPending && !o.IsCopy })
 	j.mu.Unlock()
 	if run.Retry.Rows() > 0 {
 		if olderPending { // this job's rows may link to records of the older job
@@ -98,7 +103,7 @@ func (j *Jobs) planRetry(ctx context.Context, entry *jobEntry, node importer.Nod
 		var list []importer.Tentative
 		body, err := readBlock(r)
 		if errors.Is(err, io.EOF) {
-			return importer.NewRetry(all, entry.Windows.predatesOrBelongsToJob), nil
+			return importer.NewRetry(all), nil
 		}
 		if err == nil {
 			err = gob.NewDecoder(bytes.NewReader(body)).Decode(&list)
@@ -106,8 +111,10 @@ func (j *Jobs) planRetry(ctx context.Context, entry *jobEntry, node importer.Nod
 		if err != nil {
 			return nil, diskError("import", err)
 		}
-		if list, err = importer.Unconfirmed(ctx, node, list); err != nil {
-			return nil, err
+		if j.cluster == nil { // see appendTentativeResults
+			if list, err = importer.Unconfirmed(ctx, node, list); err != nil {
+				return nil, err
+			}
 		}
 		all = append(all, list...)
 	}
@@ -119,7 +126,7 @@ func (ws seqWindows) predatesOrBelongsToJob(s crm.Stamp) bool {
 	if s.Node == ws[0].Node {
 		return s.Seq < ws[0].First || ws.contains(s)
 	}
-	return s.Rev <= ws[0].Rev
+	return s.Rev <= ws[0].Rev || ws.contains(s)
 }
 
 // keysCheckInterval is how often a pending job checks whether the node has received its keys.
@@ -147,7 +154,7 @@ func (j *Jobs) isWaitingForKeys(entry *jobEntry) bool {
 // rows may link to that job's records.
 func (j *Jobs) requeueOldestPending(ctx context.Context) {
 	j.mu.Lock()
-	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.State == api.JobPending })
+	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.State == api.JobPending && !entry.IsCopy })
 	if i < 0 {
 		j.mu.Unlock()
 		return

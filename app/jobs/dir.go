@@ -42,15 +42,28 @@ const stateVersion = 1
 type storedJob struct {
 	Version int `json:"version"`
 	api.Job
-	Progress checkpoint `json:"progress"`
-	Keys     []usedKey  `json:"idempotency_keys,omitempty"`
+	Progress    checkpoint  `json:"progress"`
+	Keys        []usedKey   `json:"idempotency_keys,omitempty"`
+	Replication replication `json:"replication,omitzero"`
 }
 
 func asError(err error) (*crm.Error, bool) { return errors.AsType[*crm.Error](err) }
 
 // save writes job.json.
 func (j *Jobs) save(entry *jobEntry) error {
-	job := entry.Job
+	if j.cluster != nil && entry.isQueued() && !entry.IsCopy {
+		entry.Version = version{Lease: max(entry.Version.Lease, 1), Saves: entry.Version.Saves + 1}
+	}
+	b, err := entry.encode()
+	if err != nil {
+		return err
+	}
+	return diskError("save job", j.cfg.WriteFileAtomic(j.path(entry.ID, stateFile), b))
+}
+
+// encode returns the content of job.json.
+func (e *jobEntry) encode() ([]byte, error) {
+	job := e.Job
 	if job.Profile != nil { // sample cells are returned to the user but never stored
 		profile := *job.Profile
 		profile.Columns = slices.Clone(profile.Columns)
@@ -59,11 +72,8 @@ func (j *Jobs) save(entry *jobEntry) error {
 		}
 		job.Profile = &profile
 	}
-	b, err := json.MarshalIndent(storedJob{stateVersion, job, entry.checkpoint, entry.idempotencyKeys}, "", "  ")
-	if err != nil {
-		return err
-	}
-	return diskError("save job", j.cfg.WriteFileAtomic(j.path(entry.ID, stateFile), append(b, '\n')))
+	b, err := json.MarshalIndent(storedJob{stateVersion, job, e.checkpoint, e.idempotencyKeys, e.replication}, "", "  ")
+	return append(b, '\n'), err
 }
 
 // loadAll reads all jobs in Config.Dir. A job without job.json is an interrupted upload and is removed. An
@@ -75,6 +85,14 @@ func (j *Jobs) loadAll() error {
 	}
 	if err != nil {
 		return err
+	}
+	for _, d := range dirs {
+		if strings.HasSuffix(d.Name(), stagedSuffix) {
+			if err := installStaged(filepath.Join(j.cfg.Dir, d.Name())); err != nil {
+				return err
+			}
+			return j.loadAll()
+		}
 	}
 	for _, d := range dirs {
 		id, err := strconv.Atoi(d.Name())
@@ -126,6 +144,10 @@ func (j *Jobs) loadJob(id int) (*jobEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	return decodeJob(b)
+}
+
+func decodeJob(b []byte) (*jobEntry, error) {
 	var s storedJob
 	if err := json.Unmarshal(b, &s); err != nil {
 		return nil, err
@@ -133,7 +155,7 @@ func (j *Jobs) loadJob(id int) (*jobEntry, error) {
 	if s.Version != stateVersion {
 		return nil, fmt.Errorf("unsupported job version %d, want %d", s.Version, stateVersion)
 	}
-	return &jobEntry{Job: s.Job, checkpoint: s.Progress, idempotencyKeys: s.Keys}, nil
+	return &jobEntry{Job: s.Job, checkpoint: s.Progress, idempotencyKeys: s.Keys, replication: s.Replication}, nil
 }
 
 // Upload stores a file as a new job. It rejects a file that has an unsupported type, is too large,
@@ -148,16 +170,16 @@ func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reade
 	if err := importer.CheckFileType(name, head); err != nil {
 		return api.Job{}, err
 	}
-	return j.create("upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(job *api.Job, reserved *reservation) error {
+	return j.create(ctx, "upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(job *api.Job, reserved *reservation) error {
 		return j.storeUpload(ctx, job, quotaReader{body, j, reserved})
 	})
 }
 
 // create allocates a job's id and directory, calls writeFiles to write its files, and adds it to the list.
 // op names the operation in errors. The error has CodeQuota if the caller has too many open jobs.
-func (j *Jobs) create(op string, c app.Caller, job api.Job, writeFiles func(*api.Job, *reservation) error) (api.Job, error) {
+func (j *Jobs) create(ctx context.Context, op string, c app.Caller, job api.Job, writeFiles func(*api.Job, *reservation) error) (api.Job, error) {
 	j.mu.Lock()
-	if _, replayed, _ := j.replayLocked(c); !replayed { // a retry adds no job
+	if _, replayed, _ := j.replayLocked(c.RequestKey()); !replayed { // a retry adds no job
 		if err := j.checkOpenJobs(c.Actor); err != nil {
 			j.mu.Unlock()
 			return api.Job{}, err
@@ -172,15 +194,16 @@ func (j *Jobs) create(op string, c app.Caller, job api.Job, writeFiles func(*api
 		defer j.mu.Unlock()
 		delete(j.reservations, reserved)
 	}()
+	if j.cluster != nil {
+		var err error
+		if id, err = j.cluster.newNumber(ctx, id); err != nil {
+			return api.Job{}, err
+		}
+	}
 	now := j.cfg.Now().UTC()
 	job.ID, job.CreatedAt, job.UpdatedAt = id, now, now
 	entry := &jobEntry{Job: job}
-	err := os.MkdirAll(j.path(id, ""), 0o700)
-	for _, dir := range []string{filepath.Dir(j.cfg.Dir), j.cfg.Dir} { // MkdirAll may have added an entry to either
-		if err == nil {
-			err = atomicfile.SyncDir(dir)
-		}
-	}
+	err := j.makeDir(j.path(id, ""))
 	if err == nil {
 		err = writeFiles(&entry.Job, reserved)
 	}
@@ -192,6 +215,25 @@ func (j *Jobs) create(op string, c app.Caller, job api.Job, writeFiles func(*api
 		return added, errors.Join(diskError(op, err), os.RemoveAll(j.path(id, "")))
 	}
 	return added, nil
+}
+
+// makeDir durably creates a subdirectory of Config.Dir.
+func (j *Jobs) makeDir(path string) error {
+	err := os.MkdirAll(path, 0o700)
+	for _, dir := range []string{filepath.Dir(j.cfg.Dir), j.cfg.Dir} { // MkdirAll may have added an entry to either
+		if err == nil {
+			err = atomicfile.SyncDir(dir)
+		}
+	}
+	return err
+}
+
+// checkFreeSpace returns a crm.CodeDiskFull error unless n more bytes leave Config.MinFreeBytes free.
+func (j *Jobs) checkFreeSpace(n int64) error {
+	if free, err := FreeBytes(j.cfg.Dir); err != nil || free < j.cfg.MinFreeBytes+n {
+		return errors.Join(err, &crm.Error{Code: crm.CodeDiskFull, Message: fmt.Sprintf("the node's disk has %d MiB free, and an upload must leave %d MiB free", free>>20, j.cfg.MinFreeBytes>>20)})
+	}
+	return nil
 }
 
 // spaceCheckBytes is the number of uploaded bytes between checks of the free disk space.
@@ -206,8 +248,8 @@ func (j *Jobs) storeUpload(ctx context.Context, job *api.Job, r io.Reader) (err 
 	defer func() { err = errors.Join(err, f.Close()) }()
 	h := sha256.New()
 	for dst := io.MultiWriter(f, h); ; {
-		if free, err := FreeBytes(j.cfg.Dir); err != nil || free < j.cfg.MinFreeBytes+spaceCheckBytes {
-			return errors.Join(err, &crm.Error{Code: crm.CodeDiskFull, Message: fmt.Sprintf("the node's disk has %d MiB free, and an upload must leave %d MiB free", free>>20, j.cfg.MinFreeBytes>>20)})
+		if err := j.checkFreeSpace(spaceCheckBytes); err != nil {
+			return err
 		}
 		n, err := io.CopyN(dst, r, spaceCheckBytes)
 		if job.File.Bytes += n; job.File.Bytes > j.cfg.MaxFileBytes {
@@ -257,20 +299,6 @@ func (j *Jobs) FailedRows(id int, disclose func(entity string, id crm.RecordID) 
 	return j.openFile(j.path(id, failedRowsFile), os.O_RDONLY)
 }
 
-// Remove deletes a job that is not running, and its files.
-func (j *Jobs) Remove(id int) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	entry, err := j.find(id)
-	if err != nil {
-		return err
-	}
-	if entry.State.Unfinished() {
-		return stateError(entry, "the job has not finished; cancel it first")
-	}
-	return j.remove(entry)
-}
-
 func (j *Jobs) remove(entry *jobEntry) error {
 	if err := os.Remove(j.path(entry.ID, stateFile)); err != nil { // if the rest fails, loadAll removes the directory
 		return diskError("remove job", err)
@@ -283,14 +311,17 @@ func (j *Jobs) remove(entry *jobEntry) error {
 func (j *Jobs) removeExpired() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	cutoff := j.cfg.Now().Add(-j.cfg.Retention)
 	for _, entry := range append([]*jobEntry(nil), j.entries...) {
-		if !entry.State.Unfinished() && entry.UpdatedAt.Before(cutoff) {
+		if j.isExpired(entry) && !entry.replicated() { // see cluster.maintain for the others
 			if err := j.remove(entry); err != nil {
 				j.cfg.Logger.Warn("an old job could not be removed", "job", entry.ID, "error", err)
 			}
 		}
 	}
+}
+
+func (j *Jobs) isExpired(entry *jobEntry) bool {
+	return !entry.State.Unfinished() && j.cfg.Now().Sub(entry.UpdatedAt) > j.cfg.Retention
 }
 
 const cleanupInterval = time.Hour

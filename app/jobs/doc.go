@@ -7,4 +7,8 @@
 //
 // job.json is replaced atomically and refers only to data that is durable in the other files, so a job can
 // resume after a crash at any point without repeating an edit. One job runs at a time.
+//
+// At a master, a started job also has a record in the masters' queue, which names the master that holds it. The holder
+// copies the directory to the other masters, so that one of them can resume the job as if after a crash. See
+// docs/internals/design/0042-imports-in-the-job-queue.md.
 package jobs

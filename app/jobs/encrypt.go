@@ -36,12 +36,16 @@ const (
 
 // openFile opens a job file like os.OpenFile. New files are encrypted if Config.Keys is set.
 func (j *Jobs) openFile(path string, flag int) (*encryptedFile, error) {
+	return openWithKeys(path, flag, j.cfg.Keys)
+}
+
+func openWithKeys(path string, flag int, keys Keys) (*encryptedFile, error) {
 	f, err := os.OpenFile(path, flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	ef := &encryptedFile{File: f}
-	if err := ef.initCipher(j.cfg.Keys); err != nil {
+	if err := ef.initCipher(keys); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return ef, nil

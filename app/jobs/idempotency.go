@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -18,14 +19,18 @@ type usedKey struct {
 
 // replay returns the current state of the job that an earlier attempt of the caller's request created or
 // started. If replayed is true, the caller must return job and err without executing the request again.
-func (j *Jobs) replay(c app.Caller) (job api.Job, replayed bool, err error) {
+func (j *Jobs) replay(ctx context.Context, c app.Caller) (job api.Job, replayed bool, err error) {
 	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.replayLocked(c)
+	job, replayed, err = j.replayLocked(c.RequestKey())
+	j.mu.Unlock()
+	if replayed && err == nil && j.Holds(job.ID) { // the earlier attempt may have failed at this step
+		err = j.acknowledge(ctx, job.ID)
+	}
+	return job, replayed, err
 }
 
-func (j *Jobs) replayLocked(c app.Caller) (job api.Job, replayed bool, err error) {
-	key, now := c.RequestKey(), j.cfg.Now()
+func (j *Jobs) replayLocked(key *crm.RequestKey) (job api.Job, replayed bool, err error) {
+	now := j.cfg.Now()
 	if key == nil {
 		return job, false, nil
 	}
@@ -44,10 +49,10 @@ func (j *Jobs) replayLocked(c app.Caller) (job api.Job, replayed bool, err error
 }
 
 // recordIdempotencyKey adds the caller's key to a job that is about to be saved, and drops its expired keys.
-func (j *Jobs) recordIdempotencyKey(entry *jobEntry, c app.Caller) {
+func (j *Jobs) recordIdempotencyKey(entry *jobEntry, key *crm.RequestKey) {
 	now := j.cfg.Now()
 	entry.idempotencyKeys = slices.DeleteFunc(slices.Clone(entry.idempotencyKeys), func(used usedKey) bool { return !now.Before(used.Expires) })
-	if key := c.RequestKey(); key != nil {
+	if key != nil {
 		entry.idempotencyKeys = append(entry.idempotencyKeys, usedKey{*key, now.Add(crm.IdempotencyKeyTTL).UTC()})
 	}
 }
@@ -58,13 +63,13 @@ func (j *Jobs) recordIdempotencyKey(entry *jobEntry, c app.Caller) {
 func (j *Jobs) add(entry *jobEntry, c app.Caller) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if existing, replayed, err := j.replayLocked(c); replayed {
+	if existing, replayed, err := j.replayLocked(c.RequestKey()); replayed {
 		if err == nil && existing.File.SHA256 != entry.File.SHA256 { // the request fingerprint does not cover the uploaded file
 			return api.Job{}, app.KeyReusedError()
 		}
 		return existing, err
 	}
-	j.recordIdempotencyKey(entry, c)
+	j.recordIdempotencyKey(entry, c.RequestKey())
 	if err := j.save(entry); err != nil {
 		return api.Job{}, err
 	}

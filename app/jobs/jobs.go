@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -29,6 +28,8 @@ type Config struct {
 	App  *app.App
 	Site string // name of this node's site
 	Keys Keys   // encrypts the job files; nil stores them as plaintext
+	// Masters is nil at a branch.
+	Masters Masters
 	// CheckEncryption returns an error if the node cannot encrypt field values right now. It may be nil.
 	CheckEncryption func() error
 	// WriteFileAtomic creates or replaces a file atomically and durably.
@@ -46,6 +47,7 @@ type Jobs struct {
 	cfg         Config
 	trustedNode app.Node      // not scoped to a user; for bookkeeping
 	wake        chan struct{} // signaled when a job may be ready to run
+	cluster     *cluster      // nil at a branch
 	durations   *prometheus.HistogramVec
 
 	filesMu sync.Mutex // held while the running job or Purge writes job files; lock before mu
@@ -55,6 +57,7 @@ type Jobs struct {
 	nextID       int         // ID of the next job to be created
 	stateChanged chan struct{}
 	reservations map[*reservation]bool // jobs that are being created
+	locked       map[int]bool          // see lockJob
 	activePurges int                   // purges in progress; no job runs while there are any
 }
 
@@ -62,9 +65,12 @@ type Jobs struct {
 type jobEntry struct {
 	api.Job
 	checkpoint
+	replication
+	followers       map[crm.NodeID]*follower
+	running         bool
 	idempotencyKeys []usedKey
 	plan            *importer.Plan          // nil if the file must be analyzed again
-	cancel          context.CancelCauseFunc // nil unless the job is running
+	cancel          context.CancelCauseFunc // nil unless the job is running and can be interrupted
 }
 
 // A checkpoint is a job's progress. It refers only to durable data.
@@ -78,6 +84,9 @@ type checkpoint struct {
 	TentativeResultsBytes int64   `json:"pending_bytes"` // length of the file "pending"
 	RetryOffset           int64   `json:"retried"`       // like Offset, but for the second pass
 	AwaitedSeq            crm.Seq `json:"awaits"`        // the node's newest mutation when the job last ran; a pending job waits for its outcome
+
+	Attempts       []api.JobAttempt `json:"attempts,omitempty"`
+	FailedAttempts int              `json:"failed_attempts,omitempty"` // since the job was queued or last made progress
 }
 
 // A seqWindow is the range of sequence numbers that a node assigned while a job ran. Edits in the range by
@@ -89,10 +98,14 @@ type seqWindow struct {
 	Last  crm.Seq    `json:"last"` // 0 while the window is open
 	Rev   crm.Rev    `json:"rev"`  // the node's revision when the window was opened
 	Undo  bool       `json:"undo,omitempty"`
+	// LastRev closes the window instead of Last if another master took over the job.
+	LastRev crm.Rev `json:"last_rev,omitempty"`
 }
 
+func (win seqWindow) isOpen() bool { return win.Last == 0 && win.LastRev == 0 }
+
 func (win seqWindow) contains(s crm.Stamp) bool {
-	return s.Node == win.Node && s.Actor == win.Actor && s.Seq >= win.First && (win.Last == 0 || s.Seq <= win.Last)
+	return s.Node == win.Node && s.Actor == win.Actor && s.Seq >= win.First && (win.Last == 0 || s.Seq <= win.Last) && (win.LastRev == 0 || s.Rev <= win.LastRev)
 }
 
 type seqWindows []seqWindow
@@ -109,7 +122,10 @@ func Open(c Config) (*Jobs, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), wake: make(chan struct{}, 1), nextID: 1, reservations: map[*reservation]bool{}, stateChanged: make(chan struct{})}
+	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), wake: make(chan struct{}, 1), nextID: 1, locked: map[int]bool{}, reservations: map[*reservation]bool{}, stateChanged: make(chan struct{})}
+	if c.Masters != nil {
+		j.cluster = newCluster(j)
+	}
 	return j, j.loadAll()
 }
 
@@ -123,9 +139,59 @@ func (j *Jobs) notifyChanged() {
 	j.stateChanged = make(chan struct{})
 }
 
+// await waits until done returns true or ctx ends. The caller must hold mu, which is released while waiting.
+func (j *Jobs) await(ctx context.Context, done func() bool) error {
+	for !done() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		changed := j.stateChanged
+		j.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		j.mu.Lock()
+	}
+	return nil
+}
+
+// lockJob serializes the purge of a job with receiving, adopting and discarding it. Those cannot use filesMu, because
+// another job may be running.
+func (j *Jobs) lockJob(ctx context.Context, id int) (unlock func(), err error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if err := j.await(ctx, func() bool { return !j.locked[id] }); err != nil {
+		return nil, err
+	}
+	j.locked[id] = true
+	return func() {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		delete(j.locked, id)
+		j.notifyChanged()
+	}, nil
+}
+
+// lookup returns a job and its replication state, or zero values if there is no such job.
+func (j *Jobs) lookup(id int) (*jobEntry, replication) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if entry, err := j.find(id); err == nil {
+		return entry, entry.replication
+	}
+	return nil, replication{}
+}
+
+// Holds reports whether a job belongs to this node, as opposed to being a copy from another master.
+func (j *Jobs) Holds(id int) bool {
+	entry, r := j.lookup(id)
+	return entry != nil && !r.IsCopy
+}
+
 func (j *Jobs) find(id int) (*jobEntry, error) {
-	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.ID == id })
-	if i < 0 {
+	i, found := slices.BinarySearchFunc(j.entries, id, func(entry *jobEntry, id int) int { return cmp.Compare(entry.ID, id) })
+	if !found {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(id), Message: "this node has no such job; run `tradepost job list` to see its jobs"}
 	}
 	return j.entries[i], nil
@@ -213,7 +279,7 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 
 // Start queues the import of a job's file, or a dry run of it.
 func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportSpec, dryRun bool) (api.Job, error) {
-	if job, done, err := j.replay(c); done { // check before analyzing, because a finished job has no file
+	if job, done, err := j.replay(ctx, c); done { // check before analyzing, because a finished job has no file
 		return job, err
 	}
 	plan, err := j.Analyze(ctx, id, spec)
@@ -226,7 +292,7 @@ func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportS
 	if err != nil {
 		return api.Job{}, err
 	}
-	return j.update(id, c, func(entry *jobEntry) error {
+	job, err := j.update(id, c.RequestKey(), func(entry *jobEntry) error {
 		if entry.State != api.JobUploaded && !(entry.DryRun && entry.State == api.JobDone) {
 			return stateError(entry, "the import was already started; use `tradepost job resume` to continue a stopped job")
 		}
@@ -238,6 +304,10 @@ func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportS
 		entry.State = api.JobWaiting
 		return nil
 	})
+	if err != nil {
+		return job, err
+	}
+	return job, j.acknowledge(ctx, id)
 }
 
 // checkEncryptionKeys rejects an import that sets an encrypted field while the node has no keys, because
@@ -254,64 +324,11 @@ func (j *Jobs) checkEncryptionKeys(plan *importer.Plan) error {
 	return &crm.Error{Code: crm.CodeOf(err), Op: "import", Item: field, Message: "the field is encrypted, and this node has no keys until it is online; import the file then, or ignore the column", Err: err}
 }
 
-// Resume continues a stopped job. Its remaining edits are made as the caller.
-func (j *Jobs) Resume(id int, c app.Caller) (api.Job, error) {
-	return j.update(id, c, func(entry *jobEntry) error {
-		if entry.State != api.JobStopped {
-			return stateError(entry, "only a stopped job can be resumed; this one is %s", entry.State)
-		}
-		entry.State, entry.Error, entry.Actor = api.JobWaiting, nil, c.Actor
-		if entry.Undo != nil {
-			entry.State = api.JobUndoing
-		}
-		return nil
-	})
-}
-
-// Undo queues the undo of an import. To undo a mass update, start a separate job with [Jobs.StartMass].
-func (j *Jobs) Undo(id int, c app.Caller) (api.Job, error) {
-	return j.update(id, c, func(entry *jobEntry) error {
-		if entry.Mass != nil {
-			return stateError(entry, "this job is not an import; undo a mass update with `tradepost record mass undo %s`", cmp.Or(entry.Mass.MassUpdate, "ID"))
-		}
-		if entry.State != api.JobStopped && entry.State != api.JobPending && entry.State != api.JobDone || entry.DryRun {
-			return stateError(entry, "only a finished or stopped import that was not a dry run can be undone; this job is %s", entry.State)
-		}
-		if entry.Undo == nil {
-			entry.Undo = &api.ImportUndoResult{}
-		}
-		entry.State, entry.Error, entry.Actor, entry.Counts.Pending = api.JobUndoing, nil, c.Actor, 0
-		return nil
-	})
-}
-
-var errCanceled = errors.New("canceled")
-
-// Cancel stops a job. Its changes remain until it is undone.
-func (j *Jobs) Cancel(id int) (api.Job, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	entry, err := j.find(id)
-	switch {
-	case err != nil:
-		return api.Job{}, err
-	case !entry.State.Unfinished():
-		return api.Job{}, stateError(entry, "the job is not running; it is %s", entry.State)
-	case entry.cancel != nil:
-		entry.cancel(errCanceled)
-		return cloneJob(&entry.Job), nil
-	}
-	entry.State, entry.UpdatedAt = api.JobStopped, j.cfg.Now().UTC()
-	j.notifyChanged()
-	j.wakeScheduler() // another pending job may be the oldest now
-	return cloneJob(&entry.Job), j.save(entry)
-}
-
 // update applies edit to a job, saves it, and wakes the scheduler.
-func (j *Jobs) update(id int, c app.Caller, edit func(*jobEntry) error) (api.Job, error) {
+func (j *Jobs) update(id int, key *crm.RequestKey, edit func(*jobEntry) error) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if job, done, err := j.replayLocked(c); done {
+	if job, done, err := j.replayLocked(key); done {
 		return job, err
 	}
 	entry, err := j.find(id)
@@ -323,9 +340,11 @@ func (j *Jobs) update(id int, c app.Caller, edit func(*jobEntry) error) (api.Job
 		return api.Job{}, err
 	}
 	entry.UpdatedAt = j.cfg.Now().UTC()
-	j.recordIdempotencyKey(entry, c)
+	j.recordIdempotencyKey(entry, key)
 	if err := j.save(entry); err != nil {
-		*entry = original
+		if !entry.running && entry.State != api.JobStopped { // a job can be canceled even if the disk is full
+			*entry = original
+		}
 		return api.Job{}, err
 	}
 	j.notifyChanged()
@@ -334,9 +353,11 @@ func (j *Jobs) update(id int, c app.Caller, edit func(*jobEntry) error) (api.Job
 }
 
 // wakeScheduler wakes Run to look for a job.
-func (j *Jobs) wakeScheduler() {
+func (j *Jobs) wakeScheduler() { signal(j.wake) }
+
+func signal(c chan<- struct{}) {
 	select {
-	case j.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

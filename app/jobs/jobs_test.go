@@ -111,7 +111,7 @@ func TestJobs_Undo(t *testing.T) {
 	}})
 	contactJob := startImport(t, j, "external_id,last_name,account\n1,Berg,E\n", api.ImportSpec{Entity: "contact"})
 	waitForJob(t, j, contactJob)
-	_, err := j.Undo(id, app.Caller{Actor: "ana"})
+	_, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	got := waitForJob(t, j, id)
 	if want := (api.ImportUndoResult{Deleted: 1, Restored: 2, Skipped: 3}); got.State != api.JobUndone || *got.Undo != want {
@@ -128,7 +128,7 @@ func TestJobs_Undo(t *testing.T) {
 	if after["Cog"] != nil || after["Dock"] == nil || after["Ember"] == nil || !after["Acme"].Value(phone).Equal(before["Acme"].Value(phone)) || after["Bolt"].Value(phone).Str() != "+47 99 99 99 99" {
 		t.Errorf("unexpected accounts after the undo: %v", after)
 	}
-	if _, err := j.Undo(id, app.Caller{Actor: "ana"}); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("second undo: got %v, want code invalid", err)
 	}
 }
@@ -156,7 +156,7 @@ func TestJobs_UndoOfCounterTakesEffectOnce(t *testing.T) {
 	id := startImport(t, j, "external_id,last_name,points\n1,Berg,130\n", spec)
 	waitForJob(t, j, id)
 	imported := points()
-	_, err := j.Undo(id, app.Caller{Actor: "ana"})
+	_, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Restored: 1}) {
 		t.Fatalf("undo result = %+v, want 1 restored", *got.Undo)
@@ -196,7 +196,7 @@ func TestJobs_UndoKeepsActorsManualEdits(t *testing.T) {
 	}})
 	id := startImport(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,\nC,Cog,\n", accountSpec)
 	waitForJob(t, j, id)
-	_, err := j.Undo(id, app.Caller{Actor: "ana"})
+	_, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Deleted: 1, Skipped: 2}) {
 		t.Errorf("undo result = %+v with skipped %+v, want 1 deleted and 2 skipped", *got.Undo, got.Skipped)
@@ -237,14 +237,14 @@ func TestJobs_CancelAndResume(t *testing.T) {
 	}
 	id := startImport(t, j, b.String(), accountSpec)
 	<-reached
-	_, err := j.Cancel(id)
+	_, err := j.Cancel(t.Context(), id)
 	must(t, err)
 	close(proceed)
 	got := waitForJob(t, j, id)
 	if got.State != api.JobStopped || got.Error != nil || got.Counts.Created == 0 || got.Counts.Created == 5000 {
 		t.Fatalf("after Cancel: got state %s, error %v, counts %+v; want stopped partway without an error", got.State, got.Error, got.Counts)
 	}
-	_, err = j.Resume(id, app.Caller{Actor: "ana"})
+	_, err = j.Resume(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	if got := waitForJob(t, j, id); got.State != api.JobDone || got.Counts != (api.JobCounts{Created: 5000}) {
 		t.Errorf("after Resume: got state %s, error %v, counts %+v; want done with 5000 created", got.State, got.Error, got.Counts)
@@ -277,7 +277,7 @@ func TestJobs_UndoResumes(t *testing.T) {
 			}
 			return errors.New("killed")
 		}
-		_, err := j.Undo(id, app.Caller{Actor: "ana"})
+		_, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 		must(t, err)
 		if got := waitForJob(t, j, id); got.State != api.JobStopped {
 			t.Fatalf("job = %+v, want the undo stopped", got)
@@ -287,7 +287,7 @@ func TestJobs_UndoResumes(t *testing.T) {
 			stop()
 			j, _ = node.startJobs(crashDir)
 		} else {
-			_, err = j.Resume(id, app.Caller{Actor: "ana"})
+			_, err = j.Resume(t.Context(), id, app.Caller{Actor: "ana"})
 			must(t, err)
 		}
 		if got := waitForJob(t, j, id); got.State != api.JobUndone || *got.Undo != (api.ImportUndoResult{Deleted: 498, Restored: 1, Skipped: 1}) || len(got.Skipped) != 1 {
@@ -326,7 +326,7 @@ func TestJobs_Purge(t *testing.T) {
 		if bytes.Contains(b, []byte("11 11 11 11")) || !bytes.Contains(b, []byte("22 22 22 22")) {
 			t.Errorf("edit log = %q", b)
 		}
-		_, err := j.Undo(id, app.Caller{Actor: "ana"})
+		_, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 		must(t, err)
 		if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Deleted: 1, Restored: 1}) {
 			t.Errorf("undo result = %+v, want 1 deleted and 1 restored", *got.Undo)
@@ -345,7 +345,7 @@ func TestJobs_PurgePausesRunningJob(t *testing.T) {
 	purged := make(chan error, 1)
 	b := &hookNode{testNode: node, afterFirstCommit: func() {
 		go func() { purged <- j.Purge(context.Background()) }()
-		for j.nextRunnable() != nil {
+		for next, _ := j.nextRunnable(); next != nil; next, _ = j.nextRunnable() {
 			runtime.Gosched()
 		}
 	}}
@@ -385,13 +385,13 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	plan, err := j.Analyze(t.Context(), job.ID, accountSpec)
 	must(t, err)
 	unready.ready.Store(false)
-	_, err = j.update(job.ID, app.Caller{}, func(entry *jobEntry) error {
+	_, err = j.update(job.ID, nil, func(entry *jobEntry) error {
 		entry.State, entry.Spec, entry.plan = api.JobWaiting, accountSpec, plan
 		return nil
 	})
 	must(t, err)
 	<-unready.readAttempted
-	_, err = j.Cancel(job.ID)
+	_, err = j.Cancel(t.Context(), job.ID)
 	must(t, err)
 	unready.ready.Store(true)
 	waitForJob(t, j, startImport(t, j, "external_id,name\nB,Bolt\n", accountSpec))

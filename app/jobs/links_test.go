@@ -120,7 +120,7 @@ func TestImport_LinksToLaterRowsResume(t *testing.T) {
 			if job := waitForJob(t, j, id); job.State != api.JobStopped {
 				t.Fatalf("job = %+v, want it stopped", job)
 			}
-			_, err := j.Resume(id, app.Caller{Actor: "ana"})
+			_, err := j.Resume(t.Context(), id, app.Caller{Actor: "ana"})
 			must(t, err)
 			if got, want := waitForJob(t, j, id).Counts, (api.JobCounts{Created: 5, Updated: 1, Failed: 1}); got != want {
 				t.Errorf("got %+v, want %+v", got, want)
@@ -129,7 +129,7 @@ func TestImport_LinksToLaterRowsResume(t *testing.T) {
 			if diff := cmp.Diff(map[string]string{"A": "", "B": "C", "C": "D", "D": "", "E": "B"}, node.parents()); diff != "" {
 				t.Error(diff)
 			}
-			_, err = j.Undo(id, app.Caller{Actor: "ana"})
+			_, err = j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 			must(t, err)
 			if job := waitForJob(t, j, id); len(node.accounts()) > 0 {
 				t.Errorf("the undo left %v; skipped %+v", node.parents(), job.Skipped)
@@ -160,7 +160,7 @@ func TestImport_RefusedRowCreatesNoLink(t *testing.T) {
 	if got := waitForJob(t, j, id).Counts; got != (api.JobCounts{Created: 2, Linked: 2}) {
 		t.Errorf("corrected rows: got %+v, want 2 rows and 2 linked records", got)
 	}
-	_, err := j.Undo(id, app.Caller{Actor: "ana"})
+	_, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Deleted: 4}) {
 		t.Errorf("undo: got %+v, skipped %+v, want 4 deleted", *got.Undo, got.Skipped)

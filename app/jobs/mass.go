@@ -23,9 +23,9 @@ import (
 // StartMass selects the records of a mass update, and queues the job that changes them as the caller.
 // Errors are those of [mass.Select], and app.CodeStepUp if the update changes privileges and the caller
 // has not signed in recently. An undo is refused with crm.CodeConflict while this node is still running
-// that mass update. No job is created if there is an error.
+// that mass update. No job is created if there is an error, unless it has crm.CodeTimeout.
 func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) (api.Job, error) {
-	if existing, done, err := j.replay(c); done {
+	if existing, done, err := j.replay(ctx, c); done {
 		return existing, err
 	}
 	for _, job := range j.List() {
@@ -61,9 +61,10 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 	if massJob.Matched > 0 || req.Verb == api.MassUndo {
 		massJob.MassUpdate = plan.ID.String()
 	}
-	job, err := j.create("start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: massJob}, func(job *api.Job, _ *reservation) error { return j.saveMassPlan(job.ID, plan) })
+	job, err := j.create(ctx, "start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: massJob}, func(job *api.Job, _ *reservation) error { return j.saveMassPlan(job.ID, plan) })
 	if err == nil {
 		j.cfg.App.ReportSecrets(c, secrets)
+		err = j.acknowledge(ctx, job.ID)
 	}
 	return job, err
 }
@@ -94,7 +95,7 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 		return err
 	}
 	var progress api.JobCounts
-	err = plan.Run(ctx, mass.Run{Node: j.nodeFor(entry.Actor).inZone(plan.Zone), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Progress: func(n api.JobCounts) {
+	err = plan.Run(ctx, mass.Run{Node: j.nodeOf(entry).inZone(plan.Zone), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Progress: func(n api.JobCounts) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		progress.Add(n)
@@ -109,7 +110,7 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 	entry.Counts, entry.Mass.SkippedValues = mass.Count(plan.Targets)
 	entry.Skipped, entry.HasFailedRows = skipped, entry.Counts.Failed+entry.Mass.SkippedValues > 0
 	j.mu.Unlock()
-	if saveErr := j.saveMassPlan(entry.ID, plan); saveErr != nil {
+	if saveErr := cmp.Or(j.saveMassPlan(entry.ID, plan), j.replaceCopies(entry)); saveErr != nil {
 		return saveErr
 	}
 	if err != nil {
@@ -149,12 +150,11 @@ func (j *Jobs) massUpdateFailedRows(id int, disclose func(entity string, id crm.
 // purgeMassPlan replaces the problem messages about records that the node no longer holds, since they may
 // quote field values. If the mass_update record was erased, it also clears the stored request except for
 // its verb and entity.
-func (j *Jobs) purgeMassPlan(ctx context.Context, id int) error {
+func (j *Jobs) purgeMassPlan(ctx context.Context, id int) (changed bool, err error) {
 	plan, err := j.loadMassPlan(id)
 	if err != nil {
-		return err
+		return false, err
 	}
-	changed := false
 	err = j.readLocal(ctx, func(rd *store.Reader) error {
 		updateRecord, err := rd.Record(catalog.MassUpdate, plan.ID)
 		if err != nil {
@@ -181,7 +181,7 @@ func (j *Jobs) purgeMassPlan(ctx context.Context, id int) error {
 		return nil
 	})
 	if err != nil || !changed {
-		return err
+		return false, err
 	}
-	return j.saveMassPlan(id, plan)
+	return true, j.saveMassPlan(id, plan)
 }

@@ -33,7 +33,7 @@ func (j *Jobs) Purge(ctx context.Context) error {
 	j.filesMu.Lock()
 	var errs []error
 	for _, entry := range list {
-		if err := j.purgeJob(ctx, entry); !errors.Is(err, fs.ErrNotExist) { // a missing file means that the job was removed
+		if err := j.purgeJob(ctx, entry.ID); !errors.Is(err, fs.ErrNotExist) { // a missing file means that the job was removed
 			errs = append(errs, err)
 		}
 	}
@@ -45,20 +45,42 @@ func (j *Jobs) Purge(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (j *Jobs) purgeJob(ctx context.Context, entry *jobEntry) error {
-	if err := j.purgeSkippedList(ctx, entry); err != nil {
+func (j *Jobs) purgeJob(ctx context.Context, id int) error {
+	unlock, err := j.lockJob(ctx, id)
+	if err != nil {
 		return err
+	}
+	defer unlock()
+	entry, r := j.lookup(id)
+	if entry == nil {
+		return nil
+	}
+	if r.IsCopy { // it may name records that this master has yet to apply
+		if _, err := j.cluster.catchUp(ctx); err != nil {
+			return err
+		}
+	}
+	if rewritten, err := j.purgeFiles(ctx, entry); err != nil || !rewritten {
+		return err
+	}
+	return j.replaceCopies(entry) // one may have received the values after its own purge
+}
+
+// purgeFiles purges a job, and reports whether it rewrote the edit log or the plan.
+func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) (rewritten bool, err error) {
+	if err := j.purgeSkippedList(ctx, entry); err != nil {
+		return false, err
 	}
 	if entry.Mass != nil {
 		return j.purgeMassPlan(ctx, entry.ID)
 	}
 	path := j.path(entry.ID, editLogFile)
-	if _, err := os.Stat(path); err != nil {
-		return err
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return false, nil
 	}
 	l, _, err := j.openEditLog(path, entry.EditLogBytes)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer l.f.Close()
 	purged := map[store.RecordKey]bool{}
@@ -79,9 +101,9 @@ func (j *Jobs) purgeJob(ctx context.Context, entry *jobEntry) error {
 		})
 	})
 	if err != nil || len(purged) == 0 {
-		return err
+		return false, err
 	}
-	return j.rewriteWithout(l, path, purged)
+	return true, j.rewriteWithout(l, path, purged)
 }
 
 func (j *Jobs) readLocal(ctx context.Context, fn func(*store.Reader) error) error {

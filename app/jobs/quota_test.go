@@ -35,7 +35,7 @@ func TestQuota_CountsUploadsInProgress(t *testing.T) {
 		t.Errorf("after another upload: got %v, want code %s", err, CodeQuota)
 	}
 	must(t, upload("rui", strings.NewReader(file)))
-	must(t, j.Remove(1))
+	must(t, j.Remove(t.Context(), 1))
 	must(t, upload("ana", strings.NewReader(file)))
 }
 

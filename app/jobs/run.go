@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/csv"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -26,13 +28,19 @@ func deleteEntry(list []*jobEntry, entry *jobEntry) []*jobEntry {
 	return slices.DeleteFunc(list, func(o *jobEntry) bool { return o == entry })
 }
 
-// Run runs the jobs one at a time until ctx is done. An interrupted job resumes on the next Run.
+// Run runs the jobs one at a time until ctx is done. An interrupted job resumes after the next Open.
 func (j *Jobs) Run(ctx context.Context) error {
+	if j.cluster != nil {
+		var reconciler sync.WaitGroup
+		defer reconciler.Wait()
+		reconciler.Go(func() { j.cluster.run(ctx) })
+	}
 	cleanupTicker := time.NewTicker(cleanupInterval)
 	defer cleanupTicker.Stop()
 	j.removeExpired()
 	for ctx.Err() == nil {
-		if entry := j.nextRunnable(); entry != nil && j.waitReady(ctx) {
+		entry, recheck := j.nextRunnable()
+		if entry != nil && j.waitReady(ctx) {
 			j.runJob(ctx, entry)
 			continue
 		}
@@ -41,6 +49,7 @@ func (j *Jobs) Run(ctx context.Context) error {
 		watcher.Go(func() { j.requeueOldestPending(watchCtx) })
 		select {
 		case <-j.wake:
+		case <-recheck:
 		case <-cleanupTicker.C:
 			j.removeExpired()
 		case <-ctx.Done():
@@ -51,15 +60,25 @@ func (j *Jobs) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// nextRunnable returns the oldest job that is ready to run.
-func (j *Jobs) nextRunnable() *jobEntry {
+// nextRunnable returns the oldest job that is ready to run. If there is none but a job is waiting for a retry, recheck
+// says when to ask again.
+func (j *Jobs) nextRunnable() (next *jobEntry, recheck <-chan time.Time) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.State.Active() })
-	if i < 0 || j.activePurges > 0 {
-		return nil
+	for _, entry := range j.entries {
+		switch {
+		case !j.mayRun(entry):
+		case entry.RetryAt.After(j.cfg.Now()):
+			recheck = time.After(time.Second) // the wall clock may jump
+		default:
+			return entry, nil
+		}
 	}
-	return j.entries[i]
+	return nil, recheck
+}
+
+func (j *Jobs) mayRun(entry *jobEntry) bool {
+	return entry.State.Active() && !entry.IsCopy && j.activePurges == 0
 }
 
 // waitReady waits until a job can see everything that its earlier runs did. After startup, a replica may still
@@ -96,7 +115,7 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	j.filesMu.Lock()
 	defer j.filesMu.Unlock()
 	j.mu.Lock()
-	if !entry.State.Active() || j.activePurges > 0 { // the job was canceled or removed, or a purge began, during waitReady
+	if !j.mayRun(entry) { // the job was canceled or taken over, or a purge began, during waitReady
 		j.mu.Unlock()
 		return
 	}
@@ -110,11 +129,16 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	case api.JobWaiting:
 		entry.State = api.JobRunning
 	}
-	entry.cancel = cancel
+	entry.cancel, entry.running, entry.Error, entry.RetryAt = cancel, true, nil, time.Time{}
+	doneBefore := entry.Counts.Rows() + entry.UndoneBlocks
 	j.notifyChanged()
 	j.mu.Unlock()
 	start := time.Now()
+	attempt := api.JobAttempt{At: j.cfg.Now().UTC().Truncate(time.Millisecond), Node: j.cfg.App.Env().Self}
 	err := j.openWindow(jobCtx, entry)
+	if err == nil {
+		err = j.cluster.replicate(jobCtx, entry.ID)
+	}
 	if err == nil {
 		err = runFn(jobCtx, entry)
 	}
@@ -123,23 +147,35 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	entry.cancel, entry.DurationMillis = nil, entry.DurationMillis+time.Since(start).Milliseconds()
-	switch {
+	defer j.notifyChanged()
+	if j.cluster != nil {
+		defer signal(j.cluster.changed)
+	}
+	attempt.DurationMillis = time.Since(start).Milliseconds()
+	entry.cancel, entry.running, entry.DurationMillis = nil, false, entry.DurationMillis+attempt.DurationMillis
+	if entry.Counts.Rows()+entry.UndoneBlocks > doneBefore {
+		entry.FailedAttempts = 0
+	}
+	switch cause := context.Cause(jobCtx); {
+	case entry.IsCopy || errors.Is(err, errLeaseLost):
+		entry.IsCopy, entry.plan = true, nil
+		return
 	case err == nil:
 		entry.State, entry.plan = finalState, nil
-	case context.Cause(jobCtx) == errPausedForPurge, ctx.Err() != nil && context.Cause(jobCtx) != errCanceled: // it resumes after the purge, or on the next start
+	case cause == errCanceled:
+		entry.State, entry.plan, attempt.Error = api.JobStopped, nil, cause.Error()
+	case cause != nil: // it resumes after the purge, or on the next start
 		if err := j.save(entry); err != nil {
 			j.cfg.Logger.Warn("cannot save job; it will resume from its last checkpoint", "job", entry.ID, "error", err)
 		}
 		return
-	case errors.Is(err, importer.ErrOffline) && context.Cause(jobCtx) != errCanceled:
+	case errors.Is(err, importer.ErrOffline):
 		entry.State = api.JobPending
 	default:
-		entry.State, entry.plan = api.JobStopped, nil
-		if context.Cause(jobCtx) != errCanceled {
-			entry.Error = toJobError(err)
-		}
+		entry.fail(err, j.cfg.Now().UTC())
+		attempt.Error = fmt.Sprintf("%s; run `tradepost job show %d`", app.ErrorOf(err).Code, entry.ID) // the message may quote field values
 	}
+	entry.Attempts = appendAttempt(entry.Attempts, attempt)
 	j.durations.WithLabelValues(string(entry.State)).Observe(entry.Duration().Seconds())
 	entry.UpdatedAt = j.cfg.Now().UTC()
 	j.cfg.Logger.Info("job ended", "job", entry.ID, "state", entry.State, "file", entry.File.Name, "rows", entry.Counts.Rows(), "failed", entry.Counts.Failed, "pending", entry.Counts.Pending, "took", entry.Duration(), "error", err)
@@ -149,7 +185,18 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	if err != nil {
 		j.cfg.Logger.Error("cannot update job files", "job", entry.ID, "error", err)
 	}
-	j.notifyChanged()
+}
+
+// fail schedules a retry if err is temporary and retries are left, and otherwise stops the job. An internal error is not
+// known to be temporary, so the user sees it at once, as they do any error of a dry run.
+func (e *jobEntry) fail(err error, now time.Time) {
+	failures := e.FailedAttempts
+	e.State, e.plan = api.JobStopped, nil
+	if delay := queue.Backoff(err, failures); delay > 0 && e.isQueued() && app.ErrorOf(err).Code != crm.CodeInternal {
+		e.enqueue(e.Actor)
+		e.RetryAt = now.Add(delay)
+	}
+	e.Error, e.FailedAttempts = toJobError(err), failures+1
 }
 
 // openWindow starts a new seqWindow, so that the actor's following edits are attributed to the job.
@@ -168,7 +215,7 @@ func (j *Jobs) openWindow(ctx context.Context, entry *jobEntry) error {
 }
 
 func (j *Jobs) closeWindow(ctx context.Context, entry *jobEntry) error {
-	if len(entry.Windows) == 0 || entry.Windows[len(entry.Windows)-1].Last != 0 {
+	if len(entry.Windows) == 0 || !entry.Windows[len(entry.Windows)-1].isOpen() {
 		return nil
 	}
 	pos, err := j.position(ctx)
@@ -197,14 +244,17 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 		if err != nil {
 			return err
 		}
+		j.mu.Lock()
 		entry.plan = plan
+		j.mu.Unlock()
 	}
 	if !entry.DryRun {
 		if err := j.checkEncryptionKeys(entry.plan); err != nil {
 			return err
 		}
 	}
-	run := importer.Run{Node: j.nodeFor(entry.Actor).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset, Log: func([]importer.Edit) error { return nil }}
+	run := importer.Run{Node: j.nodeOf(entry).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset,
+		MayOverwrite: entry.Windows.predatesOrBelongsToJob, Log: func([]importer.Edit) error { return nil }}
 	var edits *editLog
 	if !entry.DryRun {
 		var err error
@@ -212,7 +262,15 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 			return diskError("import", err)
 		}
 		defer edits.f.Close()
-		run.Log = func(list []importer.Edit) error { return diskError("import", edits.add(list)) }
+		if err := j.replaceCopies(entry); err != nil {
+			return err
+		}
+		run.Log = func(list []importer.Edit) error {
+			if err := edits.add(list); err != nil {
+				return diskError("import", err)
+			}
+			return j.cluster.awaitCopies(ctx, entry)
+		}
 	}
 	out, err := j.openFailedRows(j.path(entry.ID, failedRowsFile), entry.plan, entry.FailedRowsBytes)
 	if err != nil {
@@ -222,7 +280,7 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 	lastSave, initialLogSize := time.Now(), entry.EditLogBytes
 	progress := &entry.Offset
 	run.OnBatchDone = func(offset int64, results importer.Results) error {
-		pendingBytes, err := j.appendTentativeResults(entry, results.Tentative)
+		pendingBytes, err := j.appendTentativeResults(context.WithoutCancel(ctx), run.Node, entry, results.Tentative)
 		if err != nil {
 			return diskError("import", err)
 		}
@@ -335,7 +393,7 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 	}
 	undoWindows := slices.DeleteFunc(slices.Clone(entry.Windows), func(win seqWindow) bool { return !win.Undo })
 	var skipped []api.SkippedRecord
-	u := importer.Undo{Node: j.nodeFor(entry.Actor), Actor: entry.Actor, IsOwn: entry.Windows.contains, IsByUndo: undoWindows.contains,
+	u := importer.Undo{Node: j.nodeOf(entry), Actor: entry.Actor, IsOwn: entry.Windows.contains, IsByUndo: undoWindows.contains,
 		OnSkip: func(entity string, id crm.RecordID, title, reason string) {
 			skipped = append(skipped, api.SkippedRecord{Entity: entity, ID: id.String(), Title: title, Reason: reason})
 		}}

@@ -121,7 +121,7 @@ func (s Service) Remove(ctx context.Context, c *app.Call, in ID) (app.None, erro
 	if err := s.authorize(ctx, c, in); err != nil {
 		return app.None{}, err
 	}
-	return app.None{}, s.Jobs.Remove(in.Job)
+	return app.None{}, s.Jobs.Remove(ctx, in.Job)
 }
 
 // Analyze reads the file of an import and maps its columns to fields.
@@ -256,7 +256,7 @@ func (s Service) Cancel(ctx context.Context, c *app.Call, in ID) (api.Job, error
 	if err := s.authorize(ctx, c, in); err != nil {
 		return api.Job{}, err
 	}
-	return s.Jobs.Cancel(in.Job)
+	return s.Jobs.Cancel(ctx, in.Job)
 }
 
 // Resume continues a stopped job.
@@ -271,7 +271,7 @@ func (s Service) Resume(ctx context.Context, c *app.Call, in ID) (api.Job, error
 	if err != nil {
 		return api.Job{}, err
 	}
-	return s.Jobs.Resume(in.Job, c.Caller)
+	return s.Jobs.Resume(ctx, in.Job, c.Caller)
 }
 
 // Undo reverts what a job did.
@@ -279,7 +279,7 @@ func (s Service) Undo(ctx context.Context, c *app.Call, in ID) (api.Job, error) 
 	if err := s.authorizeEdits(ctx, c, in); err != nil {
 		return api.Job{}, err
 	}
-	return s.Jobs.Undo(in.Job, c.Caller)
+	return s.Jobs.Undo(ctx, in.Job, c.Caller)
 }
 
 // FailedRows writes the rows that failed as CSV, with the reasons.

@@ -55,6 +55,14 @@ type ListInput struct {
 	records.Paging
 }
 
+// CheckState returns an error unless State is empty or a state.
+func (in ListInput) CheckState() error {
+	if !slices.Contains([]api.QueuedJobState{"", api.QueuedWaiting, api.QueuedDone, api.QueuedFailed, api.QueuedCanceled}, api.QueuedJobState(in.State)) {
+		return app.Invalid("state", "%q is not waiting, done, failed or canceled", app.Truncate(in.State))
+	}
+	return nil
+}
+
 // List returns a page of jobs, latest first.
 func List(ctx context.Context, c *app.Call, in ListInput) (out api.QueuedJobList, err error) {
 	err = Read(ctx, c, func(rd *store.Reader) error {
@@ -67,8 +75,8 @@ func List(ctx context.Context, c *app.Call, in ListInput) (out api.QueuedJobList
 // ListGroup is like List for the jobs of one group, or of all if group is zero.
 func ListGroup(rd *store.Reader, group crm.RecordID, in ListInput) (api.QueuedJobList, error) {
 	state := api.QueuedJobState(in.State)
-	if !slices.Contains([]api.QueuedJobState{"", api.QueuedWaiting, api.QueuedDone, api.QueuedFailed, api.QueuedCanceled}, state) {
-		return api.QueuedJobList{}, app.Invalid("state", "%q is not waiting, done, failed or canceled", app.Truncate(in.State))
+	if err := in.CheckState(); err != nil {
+		return api.QueuedJobList{}, err
 	}
 	page, err := Find(rd, Filter{Group: group, Kind: in.Kind, State: state, Limit: in.Limit, Cursor: in.Cursor, LatestFirst: true})
 	out := api.QueuedJobList{Items: []api.QueuedJob{}, Next: page.Next}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	maxAttemptsKept = 20
+	MaxAttemptsKept = 20 // in a job's list of attempts
 	maxErrorBytes   = 300
 	maxConflicts    = 100 // failed guards after which an edit counts as refused
 )
@@ -137,16 +137,19 @@ func (a *Attempt) valuesAfter(r Result, now time.Time) Values {
 		v[crm.JobFailures] = crm.IntegerValue(int64(a.Failures() + 1))
 	}
 	attempts := append(a.ToAPI().Attempts, attempt)
-	v[crm.JobAttempts] = crm.TextValue(string(JSON(attempts[max(0, len(attempts)-maxAttemptsKept):])))
+	v[crm.JobAttempts] = crm.TextValue(string(JSON(attempts[max(0, len(attempts)-MaxAttemptsKept):])))
 	return v.WithPayload(r.Payload)
 }
 
 // Backoff returns the default delay before a retry after err, or 0 if err is permanent or no retries are left.
-func (a *Attempt) Backoff(err error) time.Duration {
-	if !isTemporary(err) || a.Failures() >= len(retryDelays) {
+func (a *Attempt) Backoff(err error) time.Duration { return Backoff(err, a.Failures()) }
+
+// Backoff is like [Attempt.Backoff] for a job with the given number of earlier failures.
+func Backoff(err error, failures int) time.Duration {
+	if !isTemporary(err) || failures >= len(retryDelays) {
 		return 0
 	}
-	return retryDelays[a.Failures()]
+	return retryDelays[failures]
 }
 
 // isTemporary reports whether err is caused by the state of a node or a server rather than by the request.

@@ -12,7 +12,7 @@ type JobState string
 // The states of a job.
 const (
 	JobUploaded JobState = "uploaded" // the file is uploaded, but the job has not been started
-	JobWaiting  JobState = "waiting"  // queued behind earlier jobs
+	JobWaiting  JobState = "waiting"  // queued behind earlier jobs, or until RetryAt
 	JobRunning  JobState = "running"  // processing rows
 	JobPending  JobState = "pending"  // all rows are read, but the masters have not committed some of them; the job continues when the node is online
 	JobStopped  JobState = "stopped"  // canceled by a user, or failed; Error has the reason
@@ -44,7 +44,8 @@ type Job struct {
 	Reasons        []JobReason       `json:"reasons,omitempty"`  // why rows failed or were skipped, most frequent first
 	Failures       []RowProblem      `json:"failures,omitempty"` // the first failed rows
 	HasFailedRows  bool              `json:"failed_rows"`        // whether a file of failed rows exists
-	Error          *JobError         `json:"error,omitempty"`    // why the job stopped
+	Error          *JobError         `json:"error,omitempty"`    // why the job stopped, or is waiting for a retry
+	RetryAt        time.Time         `json:"retry_at,omitzero"`  // when the job runs again after a temporary error
 	Undo           *ImportUndoResult `json:"undo,omitempty"`
 	Skipped        []SkippedRecord   `json:"skipped,omitempty"` // the first 100 records or values that an undo or a mass update left unchanged
 }

@@ -31,5 +31,11 @@ func (s *Server) jobRoutes() []route {
 	for i, r := range routes {
 		routes[i].handler = r.onlyIf(j.Jobs != nil, "import", "a node that runs jobs")
 	}
-	return routes
+	q := jobs.Queue{Jobs: s.cfg.Jobs}
+	return append(routes, withTag("jobs",
+		newRoute("GET /api/v1/job-queue", "job_queue_status", admins, app.AuditRead, handleCall(q.Status), "Get the status of the job queue"),
+		newRoute("GET /api/v1/job-queue/jobs", "list_queued_jobs", admins, app.AuditRead, handleCall(q.List), "List queued jobs, latest first"),
+		newRoute("POST /api/v1/job-queue/jobs/{job}/retry", "retry_queued_job", admins, app.AuditAction, handleCall(q.Retry), "Run a queued job now"),
+		newRoute("POST /api/v1/job-queue/jobs/{job}/cancel", "cancel_queued_job", admins, app.AuditAction, handleCall(q.Cancel), "Cancel a waiting, running or failed job"),
+	)...)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/webhook"
 )
 
-// webhookRoutes returns the routes for webhooks and the job queue, which only masters have.
+// webhookRoutes returns the routes for webhooks and for pausing the job queue, which only masters have.
 func (s *Server) webhookRoutes() []route {
 	routes := slices.Concat(withTag("webhooks",
 		newRoute("GET /api/v1/webhooks", "list_webhooks", admins, app.AuditRead, handleCall(webhook.List), "List webhooks"),
@@ -19,12 +19,8 @@ func (s *Server) webhookRoutes() []route {
 		newRoute("GET /api/v1/webhooks/{name}/deliveries", "list_webhook_deliveries", admins, app.AuditRead, handleCall(webhook.Deliveries), "List the deliveries of a webhook, latest first"),
 		newRoute("POST /api/v1/webhooks/{name}/replay", "replay_webhook", admins, app.AuditAction, handleCall(webhook.Replay), "Send deliveries again"),
 	), withTag("jobs",
-		newRoute("GET /api/v1/job-queue", "job_queue_status", admins, app.AuditRead, handleCall(queue.Status), "Get the status of the masters' job queue"),
 		newRoute("POST /api/v1/job-queue/pause", "pause_job_queue", admins, app.AuditAction, handleCall(queue.Pause), "Stop starting outbound jobs"),
 		newRoute("POST /api/v1/job-queue/resume", "resume_job_queue", admins, app.AuditAction, handleCall(queue.Resume), "Run queued jobs again after a pause or a restore"),
-		newRoute("GET /api/v1/job-queue/jobs", "list_queued_jobs", admins, app.AuditRead, handleCall(queue.List), "List queued jobs, latest first"),
-		newRoute("POST /api/v1/job-queue/jobs/{job}/retry", "retry_queued_job", admins, app.AuditAction, handleCall(queue.Retry), "Run a queued job now"),
-		newRoute("POST /api/v1/job-queue/jobs/{job}/cancel", "cancel_queued_job", admins, app.AuditAction, handleCall(queue.Cancel), "Cancel a waiting, running or failed job"),
 	))
 	for i := range routes {
 		routes[i].handler = routes[i].onlyIf(s.cfg.App.Env().Master, "manage webhooks and the job queue", "a master")

@@ -290,6 +290,9 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 		if err != nil {
 			return job, err
 		}
+		if next.Error != nil && !next.RetryAt.IsZero() && !next.RetryAt.Equal(job.RetryAt) {
+			c.Note("%v; job %d will retry at %s", next.Error.Err(), job.ID, next.RetryAt.Local().Format(time.TimeOnly))
+		}
 		job = next
 		bar.Set(job.Counts.Rows())
 	}

@@ -139,7 +139,11 @@ func printJob(c *cli.Env, job api.Job) error {
 func (output jobOutput) write(w io.Writer) {
 	jobListOutput{Jobs: []api.Job{output.Job}}.write(w)
 	if output.Error != nil {
-		fmt.Fprintf(w, "\nstopped: %s [%s]\n", output.Error.Message, output.Error.Code)
+		state := "stopped"
+		if !output.RetryAt.IsZero() {
+			state = "retrying at " + output.RetryAt.Local().Format(time.DateTime)
+		}
+		fmt.Fprintf(w, "\n%s: %s [%s]\n", state, output.Error.Message, output.Error.Code)
 	}
 	if output.Mass != nil {
 		fmt.Fprintln(w)

@@ -37,7 +37,7 @@ func jobQueueCommand(c *cli.Env) *cobra.Command {
 	}
 	list := &cobra.Command{Use: "list", Short: "List queued jobs, latest first", Args: cli.WantArgs(), Example: "  tradepost job queue list --state failed"}
 	kind := list.Flags().String("kind", "", "list only this kind, such as webhook, report, retention, deadlines or reencrypt")
-	return cli.CommandGroup(&cobra.Command{Use: "queue", Short: "Manage the masters' queue of background jobs"},
+	return cli.CommandGroup(&cobra.Command{Use: "queue", Short: "Manage the queue of background jobs"},
 		status("status", "Show whether jobs run, and how many are waiting or failed", client.JobQueue.Status),
 		status("pause", "Stop starting outbound jobs, such as webhooks and emails", client.JobQueue.Pause),
 		status("resume", "Run jobs again after a pause or a restore", client.JobQueue.Resume),

@@ -17,7 +17,9 @@ export function JobProgress({ job }: { job: Job }) {
   return (
     <Stack gap="xs" maw={640}>
       <Text fw={600} role="status">
-        {job.state === "waiting" ? i18n.t("Waiting for another import to finish.") : `${label}: ${percent} %`}
+        {job.state === "waiting" && !job.error
+          ? i18n.t("Waiting for another import to finish.")
+          : `${label}: ${percent} %`}
       </Text>
       <Progress value={percent} size="lg" aria-label={label} />
       <Group justify="space-between">
@@ -34,6 +36,7 @@ export function JobProgress({ job }: { job: Job }) {
       {!job.dry_run && (
         <Text size="sm">{i18n.t("You can leave this page. The import continues in the background.")}</Text>
       )}
+      {job.error && <Alert color="yellow">{job.error.message}</Alert>}
       {cancel.error && <Alert color="red">{cancel.error.message}</Alert>}
     </Stack>
   );
