@@ -164,17 +164,18 @@ func (s *step) ownerID(e *crm.Entity) crm.RecordID {
 
 // logSteps adds the edits of the steps to the edit log.
 func (r *runner) logSteps(steps []*step) error {
+	r.logMu.Lock()
+	defer r.logMu.Unlock()
 	var edits []Edit
 	for _, s := range steps {
-		if !r.Retry.hasLogged(s.edit) {
+		if !r.Retry.hasLogged(s.edit) && !s.edit.equal(r.lastLogged[s.edit.Record]) { // an undo would count it twice
 			edits = append(edits, s.edit)
 		}
+		delete(r.lastLogged, s.edit.Record)
 	}
 	if len(edits) == 0 || r.DryRun {
 		return nil
 	}
-	r.logMu.Lock()
-	defer r.logMu.Unlock()
 	return r.Log(edits)
 }
 

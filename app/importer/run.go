@@ -65,6 +65,12 @@ type Edit struct {
 	Changes []Change // sorted by field; nil if the record is created
 }
 
+func (e Edit) equal(o Edit) bool {
+	return e.Entity == o.Entity && e.Record == o.Record && slices.EqualFunc(e.Changes, o.Changes, func(a, b Change) bool {
+		return a.Field == b.Field && a.Old.Equal(b.Old) && a.New.Equal(b.New)
+	})
+}
+
 // A Change is a field that an Edit sets.
 type Change struct {
 	Field    crm.FieldID
@@ -104,7 +110,8 @@ type runner struct {
 
 	onResult func(*item, *Problem) // if not nil, called with each row's outcome
 
-	logMu sync.Mutex // held while Log is called
+	logMu      sync.Mutex            // held while Log is called; protects lastLogged
+	lastLogged map[crm.RecordID]Edit // the last of the PriorEdits of each record that this run has not edited yet
 	batch
 }
 
@@ -153,7 +160,9 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 
 func (p *Plan) newRunner(run Run) *runner {
 	r := &runner{Run: run, Plan: p, linkTargets: map[linkKey][]candidate{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, joinedKeys: map[crm.RecordID]string{}, seed: maphash.MakeSeed(), dryRunTargets: map[linkKey][]candidate{}}
+	r.lastLogged = map[crm.RecordID]Edit{}
 	for _, e := range run.PriorEdits {
+		r.lastLogged[e.Record] = e
 		r.priorEdits[e.Record] = r.priorEdits[e.Record] || e.Changes == nil
 	}
 	r.resetBatch()
