@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"path/filepath"
@@ -214,7 +215,7 @@ func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importF
 		return api.Job{}, err
 	}
 	i := slices.IndexFunc(list, func(j api.Job) bool {
-		return j.State == api.JobStopped && !j.DryRun && j.Undo == nil && j.File.Name == filepath.Base(name)
+		return (j.State == api.JobStopped || !j.RetryAt.IsZero()) && !j.DryRun && j.Undo == nil && j.File.Name == filepath.Base(name)
 	})
 	if i < 0 {
 		return api.Job{}, cli.UsageError("--resume", "this node has no interrupted import of %s; run `tradepost job list`", filepath.Base(name))
@@ -267,7 +268,8 @@ func printFileProfile(c *cli.Env, job api.Job, name string) {
 	}
 }
 
-// waitForJob shows a job's progress until it ends. If ctx is canceled, it cancels the job.
+// waitForJob shows a job's progress until it ends. If ctx is canceled, it cancels the job. It returns a temporary
+// error of the job instead of waiting for the retries, which can take hours.
 func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (api.Job, error) {
 	rows := 0
 	if job.Profile != nil {
@@ -290,10 +292,14 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 		if err != nil {
 			return job, err
 		}
-		if next.Error != nil && !next.RetryAt.IsZero() && !next.RetryAt.Equal(job.RetryAt) {
-			c.Note("%v; job %d will retry at %s", next.Error.Err(), job.ID, next.RetryAt.Local().Format(time.TimeOnly))
+		if job = next; !job.RetryAt.IsZero() {
+			how := fmt.Sprintf("run `tradepost job resume %d`", job.ID)
+			if job.Mass == nil && job.Undo == nil {
+				how += " or repeat the import with --resume"
+			}
+			c.Note("processed %d of %d rows; job %d continues by itself at %s; to retry now, %s", job.Counts.Rows(), rows, job.ID, job.RetryAt.Local().Format(time.TimeOnly), how)
+			return job, job.Error.Err()
 		}
-		job = next
 		bar.Set(job.Counts.Rows())
 	}
 	return job, nil
