@@ -78,6 +78,10 @@ interface PhoneFormat {
   internationalFormat(): string;
 }
 
+// isCommonLibrary leaves out the libraries that many pages share but that the record page does not need to render.
+const isCommonLibrary = (id: string) =>
+  id.includes("node_modules/") && !/@atlaskit|@tanstack|notification|react-transition-group|use-drag/i.test(id);
+
 // A node serves the app under /app/. `npm run dev` serves it with hot reload and proxies API requests to
 // the node at TRADEPOST_ADDR. The "portal" mode builds the customer portal separately, so customers
 // receive none of the staff app's code.
@@ -100,7 +104,7 @@ export default defineConfig(({ mode }) => ({
         codeSplitting: {
           groups: [
             ...(mode === "portal" ? [] : [{ name: "shell", tags: ["$initial" as const] }]), // the portal is already a single file
-            { name: "common", test: /node_modules\/(?!@atlaskit|@tanstack)/, minShareCount: 8 },
+            { name: "common", test: isCommonLibrary, minShareCount: 8 },
             { name: "staff", test: /node_modules\/@tanstack/, minShareCount: 8 },
           ],
         },
