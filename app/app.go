@@ -30,6 +30,7 @@ type Config struct {
 	// It is nil if the node needs no lease.
 	CheckLease   func() error
 	MaxFileBytes int64             // size limit of an attachment, in bytes; 0 means DefaultMaxFile
+	Hook         Hook              // runs the plug-ins before an edit; may be nil
 	Validators   []Validator       // run in order on every edit
 	Keys         *keyring.Keeper   // encrypts the values of encrypted fields; nil: values pass unchanged
 	Audit        *audit.Log        // nil: nothing is logged

@@ -26,10 +26,14 @@ type Builder func(rd *store.Reader, req *crm.Request) error
 // modify the cells of an op in place: they belong to the caller.
 type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 
+// A Hook may change or refuse an edit before it is validated. It follows the rules of a [Validator], and may also append
+// ops. It must check its changes with [Authorize].
+type Hook func(ctx context.Context, c Caller, rd *store.Reader, req *crm.Request) error
+
 // Write builds an edit from data at the given consistency level and commits it. The steps are, in order:
 //
 //  1. lease: an offline branch accepts edits only for a limited time;
-//  2. permissions, before any value is examined, so that an error reveals no hidden data;
+//  2. permissions, before any value is examined, so that an error reveals no hidden data; then the [Hook];
 //  3. step-up authentication, if the edit changes privileges;
 //  4. the default territory, inherited values, validators and normalizers, the check of entered document
 //     numbers, and the limits on attachments;
@@ -149,11 +153,16 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			return err
 		}
 		req.UTCOffset = crm.UTCOffsetOf(now.In(zone))
-		if err := authorize(rd, req); err != nil {
+		if err := Authorize(rd, req); err != nil {
 			return err
 		}
 		if err := cmp.Or(requireErasurePlan(c, req.Ops), requireMembershipOperation(c, req.Ops)); err != nil {
 			return err
+		}
+		if a.cfg.Hook != nil {
+			if err := a.cfg.Hook(ctx, c, rd, &req); err != nil {
+				return err
+			}
 		}
 		limit = rd.TerritoryLimit()
 		if err := a.useHomeTerritory(rd, &req); err != nil {
@@ -189,9 +198,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 	return req, schema, err
 }
 
-// authorize returns an error if the actor lacks permission for the edit, or cannot see a record that it links
+// Authorize returns an error if the actor lacks permission for the edit, or cannot see a record that it links
 // to or bookmarks.
-func authorize(rd *store.Reader, req crm.Request) error {
+func Authorize(rd *store.Reader, req crm.Request) error {
 	if err := rd.PrecheckOps(req.Ops); err != nil {
 		return err
 	}

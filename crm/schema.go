@@ -243,6 +243,7 @@ type Schema struct {
 	Entities    []*Entity
 	Rules       []*Rule   // in creation order
 	Permissions []*Record // of all roles, unordered
+	Plugins     []*Record // unordered; the store sets them, and they do not affect Version or any decision
 
 	byName map[string]*Entity
 	byID   map[wideID]*Entity

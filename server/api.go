@@ -25,7 +25,7 @@ import (
 
 func (n *Node) appConfig() app.Config {
 	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators()),
-		MaxFileBytes: int64(n.settings.FileMB) << 20, Keys: n.keys, Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
+		MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys, Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
 		c.CheckLease = func() error { return n.lease.checkAccess(auth.LeaseReadOnly) }
@@ -39,7 +39,7 @@ func (n *Node) apiConfig() httpapi.Config {
 		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Workflows: &n.workflows, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
 		Status: n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
 		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,
-		Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters,
+		Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters, Plugins: n.plugins,
 	}
 	if n.replica != nil {
 		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }

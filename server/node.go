@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/reports"
@@ -88,6 +89,7 @@ type Node struct {
 	offers             offerStore // masters only
 	commands           commandRunner
 	app                *app.App
+	plugins            *plugin.Host
 	http               *httpapi.Server
 	listener           net.Listener
 }
@@ -168,6 +170,9 @@ func (n *Node) open() error {
 		}
 	}
 	if err == nil {
+		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
+		n.workflows.Plugins = n.plugins
+		n.registry.MustRegister(n.plugins.Metrics())
 		n.app = app.New(n.appConfig())
 		err = n.openProber()
 	}
@@ -248,7 +253,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run, offerSender{n}.Run, n.reports.RunAtBranch)
 	}
-	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run)
+	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run)
 	loops = append(loops, n.scrubbers()...)
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)
@@ -295,6 +300,9 @@ func (n *Node) Close() error {
 		if err := n.listener.Close(); !errors.Is(err, net.ErrClosed) {
 			errs = append(errs, err)
 		}
+	}
+	if n.plugins != nil {
+		n.plugins.Close()
 	}
 	if n.audit != nil {
 		errs = append(errs, n.audit.Close())

@@ -41,7 +41,7 @@ func (tx *Tx) SchemaErr() error {
 
 // DefinesSchema reports whether the records of e are part of the schema. A site is, because its language orders lists.
 func DefinesSchema(e crm.EntityID) bool {
-	return e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityPermission || e == crm.EntitySite
+	return e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityPermission || e == crm.EntitySite || e == crm.EntityPlugin
 }
 
 func (tx *Tx) noteSchemaChange(e crm.EntityID) {
@@ -90,6 +90,9 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 	s, err := crm.SchemaOf(entities, fields, append(rules, permissions...)...)
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.path, Message: "the metadata records do not form a valid schema", Err: err}
+	}
+	if s.Plugins, err = collect(tx.Scan(crm.EntityPlugin)); err != nil {
+		return nil, err
 	}
 	language, err := tx.Meta(metaSortLanguage)
 	if err != nil {

@@ -111,6 +111,9 @@ func storedError(path string, err error) error {
 	if code != mail.CodeRefused && code != mail.CodeUnavailable { // these quote the server's answer
 		text = quotedValue.ReplaceAllString(text, "…")
 	}
+	if code == api.CodePluginRejected { // its text can contain any value
+		text = "a plug-in refused the change; start a dry run on the record to see its reason"
+	}
 	return &crm.Error{Code: code, Op: "step " + path, Message: text}
 }
 

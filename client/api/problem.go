@@ -40,6 +40,7 @@ func IsRecordError(code crm.Code) bool {
 		crm.CodeDeleted,
 		crm.CodeErased,
 		crm.CodeTransition,
+		CodePluginRejected,
 		crm.CodeApproval,
 		crm.CodeRule,
 		crm.CodeInvariant,

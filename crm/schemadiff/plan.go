@@ -10,6 +10,7 @@ import (
 
 // A Plan is the migration that applies a spec.
 type Plan struct {
+	Schema        *crm.Schema // the entities and fields after the last step
 	Changes       []Change
 	Preconditions []Precondition
 	Steps         [][]crm.Op // each step is one mutation, unless a single entity is too large for one; the schema is valid after each step; the ops have no BaseVersion
@@ -75,6 +76,7 @@ func New(s *crm.Schema, spec Spec) (*Plan, error) {
 		return nil, err
 	}
 	p.compare(newSchema)
+	p.plan.Schema = newSchema
 	return &p.plan, nil
 }
 

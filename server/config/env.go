@@ -32,6 +32,8 @@ type Env struct {
 	// Restartable returns an error if the binary would fail to start now. If Restartable is nil, nothing
 	// restarts the process, and Run never returns ErrRestart.
 	Restartable func(context.Context) error
+
+	InterpretPlugins bool // run plug-ins in the interpreter even if the compiler is available
 }
 
 // WithDefaults replaces zero fields with the real clock, randomness, network and logger.

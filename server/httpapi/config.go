@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/workflow"
@@ -31,7 +32,8 @@ import (
 // operation is nil, its routes return not_found.
 type Config struct {
 	App       *app.App
-	Workflows *workflow.Engine  // nil: workflows cannot be managed
+	Workflows *workflow.Engine // nil: workflows cannot be managed
+	Plugins   *plugin.Host
 	Reports   *reports.Service  // nil: a service with the default cache
 	Accounts  *accounts.Service // nil: sign-in is disabled
 	Jobs      *jobs.Jobs

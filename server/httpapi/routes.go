@@ -22,7 +22,7 @@ import (
 // routes returns all routes of the API.
 func (s *Server) routes() []route {
 	return slices.Concat(s.recordRoutes(), s.salesRoutes(), s.reportRoutes(), s.jobRoutes(), s.webhookRoutes(), s.workflowRoutes(), s.accountRoutes(), s.privacyRoutes(),
-		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes())
+		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes())
 }
 
 // recordRoutes returns the routes that apply to every entity. In a summary, {entity} stands for the

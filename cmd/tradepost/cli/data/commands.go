@@ -20,7 +20,7 @@ func Commands(c *cli.Env) []*cobra.Command {
 		entityCommand(c), fieldCommand(c), ruleCommand(c))
 	return []*cobra.Command{
 		record, searchCommand(c), importCommand(c), exportCommand(c), jobCommand(c), fileCommand(c), undoCommand(c),
-		duplicateCommand(c), reviewCommand(c), reportCommand(c), leadCommand(c), sales, schema, webhookCommand(c), workflowCommand(c),
+		duplicateCommand(c), reviewCommand(c), reportCommand(c), leadCommand(c), sales, schema, webhookCommand(c), workflowCommand(c), pluginCommand(c),
 	}
 }
 

@@ -1,0 +1,204 @@
+package plugin
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const (
+	maxPlugins     = 20
+	installTimeout = 10 * time.Minute
+	// abandonedAfter is the age at which a part that no plug-in uses cannot belong to a running installation.
+	abandonedAfter = 6 * installTimeout
+)
+
+// List returns the plug-ins, sorted by name. A caller who is not an administrator gets only the enabled ones, with the
+// actions and panels of the entities that they can see.
+func (h *Host) List(rd *app.Reader, _ app.None) (api.Items[api.Plugin], error) {
+	items := []api.Plugin{}
+	isHidden := func(f api.PluginFeature) bool { return rd.Schema().Entity(f.Entity) == nil }
+	for _, p := range installedIn(rd.Reader) {
+		item := h.toAPI(p.PluginManifest, p.hash, p.enabled)
+		if rd.Restricted() {
+			if !p.enabled {
+				continue
+			}
+			item.Permissions, item.Hooks, item.LastError = nil, nil, ""
+			item.Actions, item.Panels = slices.DeleteFunc(item.Actions, isHidden), slices.DeleteFunc(item.Panels, isHidden)
+		}
+		items = append(items, item)
+	}
+	return api.Items[api.Plugin]{Items: items}, nil
+}
+
+func (h *Host) toAPI(m api.PluginManifest, hash string, enabled bool) api.Plugin {
+	m.Actions, m.Panels = append([]api.PluginFeature{}, m.Actions...), append([]api.PluginFeature{}, m.Panels...)
+	out := api.Plugin{PluginManifest: m, Enabled: enabled, SHA256: hash, Engine: string(h.modules.engine)}
+	if text, ok := h.lastErrors.Load(hash); ok {
+		out.LastError = text.(string)
+	}
+	return out
+}
+
+// InstallInput is the input of Install.
+type InstallInput struct {
+	DryRun bool      `query:"dry_run" doc:"Only validate the manifest and return it"`
+	Body   io.Reader // the package
+}
+
+// Install installs a package, or upgrades the plug-in with its name; a disabled one stays disabled. An invalid package
+// changes nothing. If Install is interrupted, the previous version stays active, but new entities and fields may exist.
+func (h *Host) Install(ctx context.Context, c *app.Call, in InstallInput) (out api.Plugin, err error) {
+	ctx, cancel := context.WithTimeout(ctx, installTimeout)
+	defer cancel()
+	pkg, m, err := readPackage(in.Body)
+	if err != nil {
+		return out, err
+	}
+	var old *installed
+	err = c.Read(ctx, func(rd *app.Reader) error {
+		if old, _ = find(rd.Reader, m.Name); old == nil && len(installedIn(rd.Reader)) >= maxPlugins {
+			return app.Invalid("package", "there are already %d plug-ins, which is the limit; remove one first", maxPlugins)
+		}
+		return inManifest(m.validate(rd.Schema()))
+	})
+	out = h.toAPI(m.PluginManifest, hashOf(pkg), old == nil || old.enabled)
+	if err != nil || in.DryRun {
+		return out, err
+	}
+	cached, err := h.modules.acquire(out.SHA256, func() ([]byte, error) { return pkg, nil })
+	if err != nil {
+		return out, err
+	}
+	defer h.modules.release(cached)
+	module, err := cached.compile()
+	if err == nil {
+		err = module.CheckStart(ctx)
+	}
+	if err != nil {
+		return out, app.Invalid(moduleFile, "cannot load the module: %v", err)
+	}
+	c.EditLabel = out.SHA256[:16] + " " + m.Name + " " + m.Version
+	if len(m.Entities) > 0 {
+		if _, err := records.ApplySchema(ctx, c, records.ApplySchemaInput{Body: m.Spec}); err != nil {
+			return out, err
+		}
+	}
+	return out, save(ctx, c, out, pkg)
+}
+
+func readPackage(r io.Reader) (pkg []byte, m manifest, err error) {
+	if pkg, err = readAtMost(r, "package", MaxPackage); err != nil {
+		return nil, m, err
+	}
+	text, err := unpack(pkg, manifestFile, maxManifest)
+	if err == nil {
+		m, err = parseManifest(text)
+	}
+	return pkg, m, err
+}
+
+// save commits the parts of a package, and then switches to it in one edit.
+func save(ctx context.Context, c *app.Call, p api.Plugin, pkg []byte) error {
+	manifestJSON, err := json.Marshal(p.PluginManifest)
+	if err != nil {
+		return err
+	}
+	upload, parts := c.App.NewID(), 0
+	for content := range slices.Chunk(pkg, crm.PluginPartSize) {
+		op := queue.Values{crm.PluginPartContent: crm.FileValue(content)}.Op(crm.OpCreate, crm.EntityPluginPart, partID(upload, parts))
+		if _, err := c.Commit(ctx, crm.Request{Intent: "plugin.upload", Ops: []crm.Op{op}}); err != nil {
+			return err
+		}
+		parts++
+	}
+	v := queue.Values{crm.PluginManifest: crm.TextValue(string(manifestJSON)), crm.PluginHash: crm.TextValue(p.SHA256),
+		crm.PluginUpload: crm.TextValue(upload.String()), crm.PluginParts: crm.IntegerValue(int64(parts))}
+	return queue.Edit(ctx, c, "plugin.install", func(rd *store.Reader, req *crm.Request) error {
+		old, _ := find(rd, p.Name)
+		if old != nil {
+			queue.Update(rd, req, old.record, v)
+		} else {
+			v[crm.PluginName], v[crm.PluginEnabled] = crm.TextValue(p.Name), crm.BoolValue(true)
+			req.Ops = append(req.Ops, v.Op(crm.OpCreate, crm.EntityPlugin, c.App.NewID()))
+		}
+		return deleteParts(rd, req, old, c.App.Now())
+	})
+}
+
+// deleteParts adds to req the deletion of the parts of old, which may be nil, and of those that interrupted
+// installations left. Parts that do not fit in the edit are left for the next one.
+func deleteParts(rd *store.Reader, req *crm.Request, old *installed, now time.Time) error {
+	owners := map[crm.RecordID]*installed{}
+	for _, p := range installedIn(rd) {
+		for _, id := range p.parts {
+			owners[id] = p
+		}
+	}
+	for part, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityPluginPart)) {
+		if err != nil || len(req.Ops) > crm.MaxOps/2 {
+			return err
+		}
+		if owner, used := owners[part.ID]; used && owner == old || !used && now.Sub(part.Stamp.HLC.Time()) > abandonedAfter {
+			req.Ops = append(req.Ops, // a tombstone would keep the content
+				crm.Op{Kind: crm.OpPatch, Entity: part.Entity, Record: part.ID, BaseVersion: rd.Version(part), Cells: []crm.Input{{Field: crm.PluginPartContent}}},
+				crm.Op{Kind: crm.OpDelete, Entity: part.Entity, Record: part.ID, BaseVersion: rd.Version(part)})
+		}
+	}
+	return nil
+}
+
+// ByName is the input of a use case about one plug-in.
+type ByName struct {
+	Name string `path:"name" doc:"Name of the plug-in"`
+}
+
+// UpdateInput is the input of Update.
+type UpdateInput struct {
+	ByName
+	Body api.PluginChange
+}
+
+// Update enables or disables a plug-in, without running it.
+func (h *Host) Update(ctx context.Context, c *app.Call, in UpdateInput) (out api.Plugin, err error) {
+	if in.Body.Enabled == nil {
+		return out, app.Invalid("enabled", "must be true or false")
+	}
+	enabled, intent := *in.Body.Enabled, "plugin.disable"
+	if c.EditLabel = in.Name; enabled {
+		intent = "plugin.enable"
+	}
+	err = queue.Edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
+		p, err := find(rd, in.Name)
+		if err == nil {
+			queue.Update(rd, req, p.record, queue.Values{crm.PluginEnabled: crm.BoolValue(enabled)})
+			out = h.toAPI(p.PluginManifest, p.hash, enabled)
+		}
+		return err
+	})
+	return out, err
+}
+
+// Remove removes a plug-in, without running it. Its entities, fields and records are kept.
+func (h *Host) Remove(ctx context.Context, c *app.Call, in ByName) (app.None, error) {
+	c.EditLabel = in.Name
+	return app.None{}, queue.Edit(ctx, c, "plugin.remove", func(rd *store.Reader, req *crm.Request) error {
+		p, err := find(rd, in.Name)
+		if err != nil {
+			return err
+		}
+		req.Ops = []crm.Op{{Kind: crm.OpDelete, Entity: crm.EntityPlugin, Record: p.record.ID, BaseVersion: rd.Version(p.record)}}
+		req.Guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityPlugin, Record: p.record.ID, Field: crm.PluginUpload, Value: p.record.Value(crm.PluginUpload)}}
+		return deleteParts(rd, req, p, c.App.Now())
+	})
+}

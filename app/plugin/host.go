@@ -1,0 +1,184 @@
+// Package plugin installs WebAssembly plug-ins, and runs their hooks, record actions and panels at the node that serves
+// the request. See docs/api/plugins.md and docs/internals/design/0041-plug-ins.md.
+package plugin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/plugin/sandbox"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// preloadInterval is how often a node looks for modules to compile. A subscription would add work to every edit.
+const preloadInterval = time.Second
+
+// Config holds the dependencies of a Host. All are required.
+type Config struct {
+	Node      app.Node // only read
+	Interpret bool     // use the interpreter even if the compiler is available
+	Logger    *slog.Logger
+	Now       func() time.Time
+	Rand      io.Reader
+}
+
+// A Host runs the plug-ins of one node. It is safe for concurrent use.
+type Host struct {
+	cfg        Config
+	modules    moduleCache
+	lastErrors sync.Map // string by package hash
+	calls      *prometheus.CounterVec
+}
+
+// NewHost returns a Host. The caller must close it.
+func NewHost(cfg Config) *Host {
+	engine := sandbox.FastestEngine()
+	if cfg.Interpret {
+		engine = sandbox.Interpreter
+	}
+	return &Host{cfg: cfg, modules: moduleCache{engine: engine, byHash: map[string]*cachedModule{}},
+		calls: meter.InitSeries(meter.Counters("plugin_calls_total", "Calls of plug-in hooks, actions and panels, by result.", "result"), "ok", "rejected", "failed")}
+}
+
+// Metrics returns the counter of calls.
+func (h *Host) Metrics() prometheus.Collector { return h.calls }
+
+// Close frees the compiled modules. Call it after the last edit.
+func (h *Host) Close() { h.modules.closeUnused() }
+
+// Run compiles enabled plug-ins before an edit needs them, and frees the others. It returns nil when ctx ends.
+func (h *Host) Run(ctx context.Context) error {
+	tick := time.NewTicker(preloadInterval)
+	defer tick.Stop()
+	for {
+		h.preload(ctx)
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// preload ignores errors, because the call that needs the module reports them.
+func (h *Host) preload(ctx context.Context) {
+	var enabled []*cachedModule
+	_, err := h.cfg.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
+		for _, p := range installedIn(rd) {
+			if !p.enabled {
+				continue
+			}
+			if m, err := h.modules.acquire(p.hash, p.loader(rd)); err == nil {
+				enabled = append(enabled, m)
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		h.modules.closeUnused()
+	}
+	for _, m := range enabled {
+		if ctx.Err() == nil {
+			_, _ = m.compile()
+		}
+		h.modules.release(m)
+	}
+}
+
+// report counts a call that ended with err, and returns the error for its caller.
+func (h *Host) report(p *installed, err error) error {
+	failure, failed := errors.AsType[*sandbox.Failure](err)
+	switch {
+	case err == nil:
+		h.calls.WithLabelValues("ok").Inc()
+	case crm.CodeOf(err) == api.CodePluginRejected:
+		h.calls.WithLabelValues("rejected").Inc()
+	default:
+		h.calls.WithLabelValues("failed").Inc()
+	}
+	if !failed {
+		return err
+	}
+	h.lastErrors.Store(p.hash, h.cfg.Now().UTC().Format(time.RFC3339)+": "+failure.Cause)
+	h.cfg.Logger.Warn("plug-in failed", "plugin", p.Name, "version", p.Version, "error", failure.Cause)
+	return &crm.Error{Code: api.CodePluginFailed, Message: fmt.Sprintf("the plug-in %s was stopped because %v; nothing was changed. Ask an administrator to upgrade or disable it", p.Name, failure)}
+}
+
+// installed is the parsed record of a plug-in. It is immutable.
+type installed struct {
+	api.PluginManifest
+	record  *crm.Record
+	hash    string
+	enabled bool
+	parts   []crm.RecordID
+}
+
+type installedKey struct{}
+
+// installedIn returns the plug-ins, sorted by name.
+func installedIn(rd *store.Reader) []*installed {
+	s := rd.FullSchema()
+	if len(s.Plugins) == 0 {
+		return nil
+	}
+	return s.Compiled(installedKey{}, func(s *crm.Schema) any {
+		var out []*installed
+		for _, r := range s.Plugins {
+			p := &installed{record: r, hash: r.Value(crm.PluginHash).Str(), enabled: r.Value(crm.PluginEnabled).Bool()}
+			// Neither can fail: only save writes these fields, and the store verifies their checksum.
+			upload, _ := crm.ParseRecordID(r.Value(crm.PluginUpload).Str())
+			_ = json.Unmarshal([]byte(r.Value(crm.PluginManifest).Str()), &p.PluginManifest)
+			p.Name = r.Value(crm.PluginName).Str()
+			for i := range int(r.Value(crm.PluginParts).Int()) {
+				p.parts = append(p.parts, partID(upload, i))
+			}
+			out = append(out, p)
+		}
+		slices.SortFunc(out, func(a, b *installed) int { return strings.Compare(a.Name, b.Name) })
+		return out
+	}).([]*installed)
+}
+
+func partID(upload crm.RecordID, number int) crm.RecordID {
+	return upload.Derive(fmt.Sprint("part ", number))
+}
+
+func find(rd *store.Reader, name string) (*installed, error) {
+	for _, p := range installedIn(rd) {
+		if p.Name == name {
+			return p, nil
+		}
+	}
+	return nil, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: "no such plug-in; run `tradepost plugin list`"}
+}
+
+// loader returns a function that reads the plug-in's package.
+func (p *installed) loader(rd *store.Reader) func() ([]byte, error) {
+	return func() (pkg []byte, err error) {
+		for _, id := range p.parts {
+			content, err := rd.PluginPart(id)
+			if err != nil {
+				return nil, err
+			}
+			pkg = append(pkg, content...)
+		}
+		if hashOf(pkg) != p.hash {
+			return nil, &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: "this node has not received the whole plug-in yet; retry when it has caught up with the masters"}
+		}
+		return pkg, nil
+	}
+}

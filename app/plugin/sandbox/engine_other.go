@@ -1,0 +1,5 @@
+//go:build !linux
+
+package sandbox
+
+func allowsExecutableMemory() bool { return true }

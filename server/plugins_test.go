@@ -1,0 +1,286 @@
+package server
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/plugin"
+	"github.com/tradepost-crm/tradepost/app/plugin/gobuild"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/wasmtest"
+)
+
+const (
+	accountPlugin = `
+permissions:
+  account: {read: [name, payment_terms], write: [description, service_level]}
+  lead: {write: [last_name], create: true}
+hooks: [{entity: account, events: [create, update, delete]}]
+actions: [{name: go, label: Go, entity: account}]
+panels: [{name: info, label: Info, entity: account}]`
+	hookedAccount = "01890f3e-7c5a-7d2b-8e4f-0123456789ab"
+	createLead    = `{"op":"create","entity":"lead","fields":{"last_name":"Hooked"}}`
+)
+
+func writingModule(writes ...string) []byte {
+	return wasmtest.Reply(`{"writes":[` + strings.Join(writes, ",") + `]}`)
+}
+
+func setOnAccount(field, value string) string {
+	return fmt.Sprintf(`{"op":"update","entity":"account","id":%q,"fields":{%q:%q}}`, hookedAccount, field, value)
+}
+
+func installPlugin(t *testing.T, cl *client.Client, manifest string, module []byte) error {
+	pkg, err := plugin.Pack([]byte("name: p\nversion: 1.0.0\n"+manifest), module)
+	must(t, err)
+	_, err = cl.Plugins().Install(t.Context(), bytes.NewReader(pkg), false)
+	return err
+}
+
+func wantPluginError(t *testing.T, err error, code crm.Code, text string) {
+	t.Helper()
+	if err == nil || crm.CodeOf(err) != code || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want %s with %q", err, code, text)
+	}
+}
+
+func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
+		master, branch := newPair(t)
+		eventually(t, branch.keys.CheckCanEncrypt)
+		must(t, installPlugin(t, master.api, accountPlugin, writingModule(setOnAccount("description", "hook"), createLead)))
+		catchUp(t, branch)
+		master.stop()
+		branch.stop()
+		branch = startNode(t, branch.settings)
+		wantRuns := func(n int) { t.Helper(); wantCount(t, branch, "lead", `last_name == "Hooked"`, n) }
+
+		callTwice(t, branch, "key", func(cl *client.Client) (any, error) {
+			out, err := cl.Create(ctx, "account", api.Fields{"id": hookedAccount, "name": "Hooked", "description": "user"}, 0)
+			return out.Seq, err
+		})
+		wantRuns(1)
+		master = startNode(t, master.settings)
+		eventually(t, func() error {
+			_, _, err := master.api.Get(ctx, "account", hookedAccount, client.ReadOptions{})
+			return err
+		})
+		catchUp(t, branch)
+		wantCount(t, master, "account", `description == "hook"`, 1)
+		wantRuns(1)
+
+		var preview api.MutationPreview
+		patch := crm.OpJSON{Op: "patch", Entity: "account", Record: hookedAccount, Fields: setField("name", "B")}
+		must(t, branch.api.Do(ctx, "POST", "/api/v1/mutations/preview", map[string]any{"ops": []crm.OpJSON{patch}}, &preview))
+		if len(preview.Records) != 2 {
+			t.Errorf("the preview has %s, want the account and a lead", preview.Records)
+		}
+		branch.mustPatch(t, "account", hookedAccount, api.Fields{"name": "B", "tags": map[string][]string{"add": {"x"}}}) // two ops
+		wantRuns(2)
+		_, err := branch.api.Undo(ctx, api.UndoRequest{}, 0)
+		must(t, err)
+		wantRuns(1)
+
+		eventually(t, branch.keys.CheckCanEncrypt)
+		importOldAccounts(t, branch, "P", 2)
+		wantRuns(3)
+		job := runMassUpdate(t, branch.api, descriptionUpdate("P"))
+		wantRuns(5)
+		runMassUpdate(t, branch.api, undoOf(job))
+		wantRuns(5)
+		_, err = branch.api.Plugins().RunAction(ctx, "p", "go", "account", hookedAccount, 0)
+		must(t, err)
+		wantRuns(6)
+		master.applyWorkflow(t, `{name: w, entity: account, trigger: {type: created, condition: name == "W"},
+			steps: [{type: update, set: {rating: hot}}, {type: plugin, plugin: p, action: go}]}`)
+		awaitRuns(t, branch.api, "account", branch.mustCreate(t, "account", api.Fields{"name": "W"}), "w done update plugin")
+		wantCount(t, master, "lead", `last_name == "Hooked"`, 9) // for the new account and each step
+
+		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Reply(`{"reject":"no"}`)))
+		catchUp(t, branch)
+		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nR,R\n"), api.JobDone, api.JobCounts{Failed: 1}, "2 plugin_rejected")
+	})
+}
+
+func TestPlugin_FailureChangesNothing(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
+		master, _ := newPair(t)
+		master.mustCreate(t, "account", api.Fields{"id": hookedAccount, "name": "Before"})
+		contact := master.mustCreate(t, "contact", api.Fields{"last_name": "Costa"})
+		for cause, module := range map[string][]byte{
+			"crashed":                                    wasmtest.Module(wasmtest.Trap, ""),
+			"output is invalid":                          wasmtest.Reply("{"),
+			"no permission to write account.name":        writingModule(createLead, setOnAccount("name", "Hook")),
+			"no permission to create records of account": writingModule(`{"op":"create","entity":"account"}`),
+			"no permission to read user.email":           wasmtest.Echo(`{"entity":"user","field":"email","value":"a@example.com"}`),
+			"no permission to read account.phone":        wasmtest.Echo(`{"entity":"account","field":"phone","value":"1"}`),
+		} {
+			must(t, installPlugin(t, master.api, accountPlugin, module))
+			_, err := master.api.Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "After"}, 0)
+			wantPluginError(t, err, api.CodePluginFailed, cause)
+			if list, err := master.api.Plugins().List(ctx); err != nil || !strings.Contains(list[0].LastError, cause) {
+				t.Errorf("got %+v, %v, want the last error %q", list, err, cause)
+			}
+		}
+		must(t, installPlugin(t, master.api, strings.Replace(accountPlugin, "{entity: account", "{entity: lead", 1), writingModule(createLead)))
+		_, err := master.api.Create(ctx, "lead", api.Fields{"last_name": "First"}, 0)
+		wantPluginError(t, err, api.CodePluginFailed, "chain")
+		_, err = master.api.Plugins().Panel(ctx, "p", "info", "account", hookedAccount)
+		wantPluginError(t, err, api.CodePluginFailed, "from a panel")
+		wantCount(t, master, "account", `name == "Before"`, 1)
+		wantCount(t, master, "lead", "", 0)
+
+		must(t, installPlugin(t, master.api, `permissions: {account: {read: [name]}, contact: {}}
+hooks: [{entity: account, events: [create, update], fields: [name]}, {entity: contact, events: [update, delete]}]`, wasmtest.Module(wasmtest.Trap, "")))
+		_, err = master.api.Delete(ctx, "contact", contact, "", 0)
+		wantCode(t, err, api.CodePluginFailed)
+		_, err = master.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
+		must(t, err)
+		_, err = createAccount(t, master, app.Caller{Actor: app.ClusterActor}, false, map[string]string{"name": "C"})
+		must(t, err)
+		master.mustPatch(t, "account", hookedAccount, api.Fields{"description": "not a field of the hook"})
+		_, err = master.api.Plugins().SetEnabled(ctx, "p", false)
+		must(t, err)
+		master.mustPatch(t, "account", hookedAccount, api.Fields{"name": "After"})
+	})
+}
+
+func TestPlugin_IsLimitedToTheUsersPermissions(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
+		master, _ := newPair(t)
+		eventually(t, master.keys.CheckCanEncrypt)
+		_, service := master.userWithRole(t, "service")
+		owner, sales := master.userWithRole(t, "sales")
+		master.mustCreate(t, "account", api.Fields{"id": hookedAccount, "name": "N", "territory": "iberia", "owner": owner, "payment_terms": "T", "legal_name": "L", "tax_id": "X"})
+		for _, query := range []string{"", `{"entity":"account","field":"name","value":"N"}`} {
+			must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Echo(query)))
+			for cl, want := range map[*client.Client]string{sales: `'name':'N','payment_terms':'T'}`, service: `'name':'N'}`} {
+				_, err := cl.Plugins().Panel(ctx, "p", "info", "account", hookedAccount)
+				wantPluginError(t, err, api.CodePluginRejected, `{'id':'`+hookedAccount+`',`+want)
+			}
+		}
+		must(t, installPlugin(t, master.api, accountPlugin, writingModule(setOnAccount("service_level", "gold"))))
+		_, err := sales.Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "M"}, 0)
+		wantPluginError(t, err, crm.CodeForbidden, "plug-in p")
+		_, err = service.Plugins().RunAction(ctx, "p", "go", "account", hookedAccount, 0)
+		wantPluginError(t, err, crm.CodeForbidden, "plug-in p")
+		wantCode(t, installPlugin(t, sales, accountPlugin, writingModule()), crm.CodeForbidden)
+		if list, err := service.Plugins().List(ctx); err != nil || list[0].Permissions != nil || len(list[0].Actions) != 1 {
+			t.Errorf("got %+v, %v, want the action without the permissions", list, err)
+		}
+	})
+}
+
+func TestPlugin_InstallUpgradeAndRemove(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
+		master, branch := newPair(t)
+		const manifest = `entities: [{name: machine, fields: [{name: serial, kind: text}]}]
+permissions: {machine: {}}
+hooks: [{entity: machine, events: [create]}]`
+		wantParts := func(want int) {
+			t.Helper()
+			catchUp(t, branch)
+			_, err := branch.backend().Read(ctx, app.Local, func(rd *store.Reader) error {
+				got := 0
+				for r, err := range rd.Recent(false, nil) {
+					if must(t, err); r.Entity == crm.EntityPluginPart && !r.Value(crm.PluginPartContent).IsNull() {
+						got++
+					}
+				}
+				if got != want {
+					t.Errorf("%d parts or their tombstones have content, want %d", got, want)
+				}
+				return nil
+			})
+			must(t, err)
+		}
+		create := func() error {
+			catchUp(t, branch)
+			_, err := branch.api.Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
+			return err
+		}
+		wantCode(t, installPlugin(t, master.api, manifest, []byte("not a module")), crm.CodeInvalid)
+		wantCode(t, create(), crm.CodeUnknownEntity)
+
+		padding := make([]byte, 2*crm.PluginPartSize)
+		rand.Read(padding)
+		must(t, installPlugin(t, master.api, manifest, wasmtest.Module(wasmtest.Const(0)+wasmtest.Const(2)+wasmtest.CallOutput, "{}"+string(padding))))
+		wantParts(3)
+		must(t, create())
+		must(t, installPlugin(t, master.api, manifest, wasmtest.Reply(`{"reject":"second version"}`)))
+		wantParts(1)
+		wantPluginError(t, create(), api.CodePluginRejected, "second version")
+		newBranch := startRelay(t, master)
+		catchUp(t, newBranch)
+		_, err := newBranch.api.Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
+		wantPluginError(t, err, api.CodePluginRejected, "second version")
+
+		wantCode(t, installPlugin(t, branch.api, manifest, writingModule()), crm.CodeNotFound)
+		for _, e := range []crm.EntityID{crm.EntityPlugin, crm.EntityPluginPart} {
+			_, err := branch.backend().Commit(ctx, crm.Request{Actor: "admin", Intent: "plugin.install", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: e, Record: branch.app.NewID()}}})
+			wantCode(t, err, crm.CodeForbidden)
+		}
+
+		must(t, master.api.Plugins().Remove(ctx, "p"))
+		wantParts(0)
+		must(t, create())
+		wantCount(t, branch, "machine", "", 2)
+		must(t, installPlugin(t, master.api, manifest, writingModule()))
+	})
+}
+
+func TestPlugin_StopsGoCode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	dir := filepath.Join(t.TempDir(), "bad")
+	must(t, plugin.NewProject(dir, "vat"))
+	must(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(`package main
+import ("os"; "example.com/bad/kit")
+var kept [][]byte
+func main() {}
+func init() {
+	kit.Hook("account", func(c *kit.Call) (err error) {
+		switch c.Record.Text("eu_vat_number") {
+		case "loop": for {}
+		case "allocate": for { kept = append(kept, make([]byte, 40<<20)) }
+		case "panic": panic("no luck")
+		case "exit": os.Exit(0)
+		case "file": _, err = os.ReadDir("/")
+		}
+		return err
+	})
+}`), 0o600))
+	_, pkg, err := gobuild.Build(t.Context(), dir, t.Output())
+	must(t, err)
+	for _, interpret := range []bool{false, true} {
+		s, env := newTestSettings(t, filepath.Join(t.TempDir(), "hq")), testEnv
+		env.InterpretPlugins = interpret
+		_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
+		must(t, err)
+		n := startNodeWithEnv(t, s, env)
+		eventually(t, n.app.Ready)
+		_, err = n.api.Plugins().Install(t.Context(), bytes.NewReader(pkg), false)
+		must(t, err)
+		for input, want := range map[string]string{"loop": "time limit", "allocate": "memory limit", "panic": "panic: no luck", "exit": "exit_code", "file": "open /"} {
+			if _, err := n.api.Create(t.Context(), "account", api.Fields{"name": "Bad", "eu_vat_number": input}, 0); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s, interpreter %t: got %v, want %q", input, interpret, err, want)
+			}
+			n.mustCreate(t, "account", api.Fields{"name": "Good", "eu_vat_number": "good"})
+		}
+		wantCount(t, n, "account", `name == "Bad"`, 0)
+	}
+}
