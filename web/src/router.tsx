@@ -46,6 +46,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/plugins",
+    component: lazyPage(() => import("./pages/plugins/PluginsPage"), "PluginsPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/tokens",
     component: lazyPage(() => import("./pages/api-keys/ApiKeysPage"), "ApiKeysPage"),
   }),

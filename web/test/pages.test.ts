@@ -27,6 +27,7 @@ const pages = {
   roles: "/app/admin/roles",
   role: "/app/admin/roles/sales",
   territories: "/app/admin/territories",
+  plugins: "/app/admin/plugins",
   "api-keys": "/app/admin/tokens",
   audit: "/app/admin/audit",
   "break-glass": "/app/admin/break-glass",

@@ -15,6 +15,7 @@ export function errorSummary(code: string): string {
     case "duplicate_key":
       return i18n.t("This item already exists.");
     case "rule":
+    case "plugin_rejected":
     case "transition":
     case "guard_failed":
       return i18n.t("A business rule does not allow this.");

@@ -19,6 +19,7 @@ interface EntityRoutes {
   GET: {
     "{entity}": Page;
     "{entity}/{id}": Item;
+    "plugins/{name}/panels/{panel}/{entity}/{id}": { items: Api["PanelRow"][] };
     "{entity}/{id}/sidebar": Api["RecordSidebar"];
     "{entity}/{id}/history": Api["RecordHistory"];
   };

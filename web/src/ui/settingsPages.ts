@@ -113,6 +113,15 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/plugins",
+    group: "records",
+    icon: "box",
+    label: i18n.t("Plug-ins"),
+    description: i18n.t("Add your own logic, actions, and panels"),
+    keywords: i18n.t("plugins, extensions"),
+    privilege: "administer",
+  },
+  {
     to: "/admin/pipelines",
     group: "records",
     icon: "funnel",

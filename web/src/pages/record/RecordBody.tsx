@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Paper, Skeleton } from "@mantine/core";
 import { type ReactNode, Suspense, useState } from "react";
+import { useInstalledPlugins } from "../../api/plugins";
 import type { Entity, Item } from "../../api/types";
 import { lazy } from "../../ui/lazy";
 import { RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
@@ -12,6 +13,7 @@ import css from "./record.module.css";
 
 // Loaded lazily, because many record pages never show them.
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
+const PluginPanels = lazy(() => import("./PluginPanels").then((m) => ({ default: m.PluginPanels })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 const PortalMessages = lazy(() => import("./Portal").then((m) => ({ default: m.PortalMessages })));
 
@@ -57,6 +59,8 @@ export function RecordBody({
     ...(hasTimeline ? ["activity"] : []),
     ...(customer ? customerRelations : []),
   ]);
+  const { data: installed = [] } = useInstalledPlugins();
+  const plugins = installed.filter((p) => p.enabled && [...p.actions, ...p.panels].some((f) => f.entity === name));
   const lines = lineEntity && (
     <Suspense fallback={<Skeleton height={160} />}>
       <Lines document={entity} item={item} lineEntity={lineEntity} canEdit={canEdit} onEditing={onEditingLines} />
@@ -93,6 +97,11 @@ export function RecordBody({
       </div>
       {focus !== "details" && <div className={css.details}>{details}</div>}
       <div className={css.related}>
+        <Suspense>
+          {plugins.length > 0 && (
+            <PluginPanels plugins={plugins} entity={name} id={item.id} lineEntity={lineEntity?.name} />
+          )}
+        </Suspense>
         {customer && <CustomerRelations {...customer} />}
         <Related entity={entity} id={item.id} title={title} exclude={shownElsewhere} />
         <Files entity={name} id={item.id} />
