@@ -206,7 +206,7 @@ func (w *world) revokeFromAccomplice() {
 func (w *world) runScheduledWork() {
 	act := action{who: "the master", kind: "scheduled work"}
 	w.clockOffset.Add(int64(25 * time.Hour))
-	time.Sleep(75 * time.Second)                                         // virtual time; the mailer polls once a minute
+	time.Sleep(75 * time.Second)                                                                    // virtual time; the mailer polls once a minute
 	w.checkChanges(act, limits{changes: []string{"erasure", "job_queue", "queued_job"}}, nil, true) // the erased records are checked like any others
 	if r := w.records[w.expired]; !r.Erased() {
 		w.t.Error("the retention rule of head office did not run")
