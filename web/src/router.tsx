@@ -56,6 +56,26 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/workflows",
+    component: lazyPage(() => import("./pages/workflows/WorkflowsPage"), "WorkflowsPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
+    path: "/admin/workflows/$name",
+    component: lazyPage(() => import("./pages/workflows/WorkflowPage"), "WorkflowPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
+    path: "/admin/webhooks",
+    component: lazyPage(() => import("./pages/webhooks/WebhooksPage"), "WebhooksPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
+    path: "/admin/jobs",
+    component: lazyPage(() => import("./pages/jobs/JobsPage"), "JobsPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/audit",
     component: lazyPage(() => import("./pages/audit/AuditPage"), "AuditPage"),
   }),

@@ -49,9 +49,25 @@ export class Cluster {
 
   // get requests an API path from a node as its operator.
   async get(nodeName: string, path: string): Promise<Response> {
+    return this.request(nodeName, "GET", path);
+  }
+
+  // send makes a change at a node as its operator, and throws if it fails.
+  async send(nodeName: string, method: string, path: string, body?: object): Promise<void> {
+    const response = await this.request(nodeName, method, path, body);
+    const text = await response.text();
+    if (!response.ok) throw new Error(text);
+  }
+
+  private async request(nodeName: string, method: string, path: string, body?: object): Promise<Response> {
     const { address, token } = this.at(nodeName);
     return fetch(`${address}/api/v1/${path}`, {
-      headers: { Authorization: `Bearer ${(await readFile(token, "utf8")).trim()}` },
+      method,
+      body: JSON.stringify(body),
+      headers: {
+        "Content-Type": "application/json",
+        Authorization: `Bearer ${(await readFile(token, "utf8")).trim()}`,
+      },
     });
   }
 

@@ -1,4 +1,6 @@
+import type { Page } from "playwright-core";
 import { expect } from "vitest";
+import { addWorkflow, checkState } from "./automation";
 import { axeViolations, signIn, test } from "./browser";
 
 // Test files run concurrently on one cluster. To keep them from interfering, only this file takes a branch
@@ -142,4 +144,66 @@ test("mentions and followed changes reach a colleague while the branch is offlin
   await atHeadOffice.getByRole("button", { name: /^Notifications/ }).click();
   await atHeadOffice.getByText("Wen Writer mentioned you").waitFor();
   expect(await atHeadOffice.getByText("Unread", { exact: true }).count()).toBe(0);
+});
+
+test("sales starts a workflow and a manager approves it, both while offline", async ({ cluster, browser }) => {
+  for (const role of ["sales", "manager"])
+    await cluster.addUser(`quoll.${role}@example.com`, `Quoll ${role}`, "--role", role, "--site", offlineBranch);
+  await addWorkflow(
+    cluster,
+    "quoll-terms",
+    `label: Ask for better terms
+entity: account
+trigger: {type: button, condition: 'name == "Quoll Trading"'}
+steps:
+  - {type: approval, to: [quoll.manager@example.com], subject: "Better terms for {{ name }}"}
+  - {type: notify, to: [owner], subject: Terms were approved}
+  - {type: update, set: {description: Terms granted}}`,
+  );
+  const [owner] = await cluster.list("m1", "user", 'email == "quoll.sales@example.com"');
+  const id = crypto.randomUUID();
+  await cluster.run(
+    "m1",
+    "record",
+    "create",
+    "account",
+    `id=${id}`,
+    "name=Quoll Trading",
+    `owner=${owner?.id}`,
+    `territory=${offlineBranch}`,
+  );
+  const openAs = async (role: string) => {
+    const email = `quoll.${role}@example.com`;
+    await cluster.waitForSync(offlineBranch);
+    const page = await signIn(browser, cluster.at(offlineBranch), email);
+    await page.goto(`/app/account/${id}`);
+    return page;
+  };
+  const clickOffline = async (page: Page, name: string) => {
+    await cluster.run("m1", "wan", "cut", offlineBranch);
+    try {
+      await page.getByRole("button", { name, exact: true }).click();
+      await page.getByRole("region", { name: "Workflows" }).getByText("Waiting for head office").waitFor();
+    } finally {
+      await cluster.run("m1", "wan", "heal", offlineBranch);
+    }
+  };
+  const [sales, manager] = [await openAs("sales"), await openAs("manager")];
+
+  await clickOffline(sales, "Ask for better terms");
+  await sales.getByRole("alert", { name: "Waiting for approval" }).getByText("Quoll manager").waitFor();
+  expect(await sales.getByRole("button", { name: "Approve", exact: true }).count()).toBe(0);
+
+  await manager
+    .getByRole("alert", { name: "Your approval is needed" })
+    .getByText("Better terms for Quoll Trading")
+    .waitFor();
+  await checkState(manager, "workflow-approval");
+  await clickOffline(manager, "Approve");
+  await sales.getByText("Terms granted").waitFor();
+  await sales.getByText("Note · Workflow “Quoll terms”").waitFor();
+  await sales.getByRole("region", { name: "Workflows" }).getByText("Completed").waitFor();
+  await sales.getByRole("button", { name: "Notifications" }).click();
+  await sales.getByRole("dialog").getByText("Workflow “Quoll terms”").waitFor();
+  await checkState(sales, "workflow-notification");
 });

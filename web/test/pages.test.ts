@@ -42,6 +42,14 @@ const pages = {
   portal: "/portal/",
 };
 
+// The pages that only a master shows in full.
+const masterPages = {
+  workflows: "/app/admin/workflows",
+  workflow: "/app/admin/workflows/_new?template=escalate-case",
+  webhooks: "/app/admin/webhooks",
+  jobs: "/app/admin/jobs",
+};
+
 // The spacing of click targets on these pages depends on the time of day or on data from concurrent tests.
 // Target sizes are therefore checked there only when taking screenshots, because no other test runs then.
 const pagesWithUnstableLayout =
@@ -62,8 +70,15 @@ test.for(variants)("every page is accessible: %o", { timeout: 400_000 }, async (
     case: `/app/case/${await oldestId(cluster, "case")}`,
     saved: `/app/dashboards/${await oldestId(cluster, "dashboard")}`,
   };
-  const page = await open("sydney", variant);
-  const all = Object.entries({ ...pages, ...records });
+  await checkPages(await open("sydney", variant), variant, { ...pages, ...records });
+});
+
+test.for(variants)("every page of a master is accessible: %o", async (variant, { open }) => {
+  await checkPages(await open("m1", variant), variant, masterPages);
+});
+
+async function checkPages(page: Page, variant: PageOptions, paths: Record<string, string>) {
+  const all = Object.entries(paths);
   const waitForLoad = trackLoading(page);
   let violations = 0;
   for (const [name, path] of all) {
@@ -80,7 +95,7 @@ test.for(variants)("every page is accessible: %o", { timeout: 400_000 }, async (
     if (screenshotDir) await page.screenshot({ path: `${screenshotDir}/${file}.png` });
   }
   console.log(`axe ${JSON.stringify(variant)}: ${all.length} pages, ${violations} violations`);
-});
+}
 
 // trackLoading returns a function that waits until the page has loaded its data. Without the wait, the
 // checks would run on an empty page and always pass.

@@ -58,6 +58,22 @@ test("an admin installs a plug-in, and a user at a branch uses its panel and act
   await page.getByText("108.00").first().waitFor();
   await checkPage(page, "record");
 
+  await admin.goto("/app/admin/workflows/_new");
+  const pick = async (name: string, option: string) => {
+    await admin.getByRole("combobox", { name }).click();
+    await admin.getByRole("option", { name: option, exact: true }).click();
+    await admin.getByRole("button", { name: "Done" }).click();
+  };
+  await admin.getByLabel("Name", { exact: true }).fill("Discount new orders");
+  await admin.getByRole("button", { name: "Edit" }).click();
+  await pick("Object", "Order");
+  await admin.getByRole("button", { name: "Add step" }).click();
+  await admin.getByRole("menuitem", { name: "Run a plug-in action" }).click();
+  await pick("Action", "discounts: Apply volume discounts");
+  await admin.getByRole("button", { name: "Save as disabled" }).click();
+  await admin.getByRole("heading", { name: "Discount new orders" }).waitFor();
+
+  await admin.goto("/app/admin/plugins");
   await admin.setViewportSize({ width: 390, height: 844 });
   await admin.getByRole("button", { name: "Disable" }).click();
   await admin.getByRole("button", { name: "Enable" }).waitFor();

@@ -1,3 +1,4 @@
+import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
 import { callApi, fetchPage, get, Problem } from "./client";
 import type { Api, Entity, Item } from "./types";
@@ -135,10 +136,12 @@ export const useUsers = () =>
     staleTime: 600_000,
   });
 
-// useUserName returns a function that maps a user's email address or ID to the user's name.
+// useUserName returns a function that maps a user's email address or ID to the user's name. It also names a workflow.
 export function useUserName(): (actor: string | undefined) => string {
   const users = useUsers();
   return (actor = "") => {
+    const [, initial, rest] = /^workflow:(.)(.*)$/.exec(actor) ?? [];
+    if (initial) return i18n.t("Workflow “{name}”", { name: `${initial.toUpperCase()}${rest}`.replaceAll("-", " ") });
     const user = users.data?.items.find((u) => u.id === actor || u.email === actor);
     return user ? String(user.name) : actor;
   };

@@ -219,6 +219,31 @@ export const guides = (): Guide[] => [
     ],
   },
   {
+    screen: "workflows",
+    label: i18n.t("Create a workflow"),
+    steps: [
+      i18n.t("Click the first card to choose when the workflow starts, then add steps."),
+      i18n.t("Use a dry run to test it on a record before you save."),
+      i18n.t("A change made at an offline branch starts its workflows when it reaches head office."),
+    ],
+  },
+  {
+    screen: "webhooks",
+    label: i18n.t("Set up a webhook"),
+    steps: [
+      i18n.t("Add a webhook to notify another system when records change."),
+      i18n.t("Failed deliveries are retried automatically. The delivery log shows each attempt."),
+    ],
+  },
+  {
+    screen: "jobs",
+    label: i18n.t("Retry a failed job"),
+    steps: [
+      i18n.t("A job fails when it has no retries left. Fix the cause, then retry it."),
+      i18n.t("After a restore from a backup, the queue stays paused until you resume it."),
+    ],
+  },
+  {
     screen: "pipelines",
     label: i18n.t("Edit pipeline stages"),
     steps: [

@@ -24,6 +24,9 @@ const settingsScreens = [
   "privacy",
   "entities",
   "rules",
+  "workflows",
+  "webhooks",
+  "jobs",
   "pipelines",
 ] as const;
 

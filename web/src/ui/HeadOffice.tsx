@@ -12,7 +12,7 @@ export function useIsMaster(): boolean | undefined {
 
 // HeadOfficeNotice explains on a replica that the page is read-only, and links to the same page on a
 // master.
-export function HeadOfficeNotice() {
+export function HeadOfficeNotice({ reason }: { reason?: string }) {
   const isMaster = useIsMaster();
   const { data: nodes = [] } = useFleet();
   if (isMaster !== false) return null;
@@ -20,9 +20,10 @@ export function HeadOfficeNotice() {
   const { protocol, pathname, search } = window.location;
   return (
     <Alert color="blue" title={i18n.t("These settings are managed at head office")}>
-      {i18n.t(
-        "They are read-only at branches, so that someone with access to a branch server cannot grant themselves permissions.",
-      )}{" "}
+      {reason ??
+        i18n.t(
+          "They are read-only at branches, so that someone with access to a branch server cannot grant themselves permissions.",
+        )}{" "}
       {master && (
         <Anchor href={`${protocol}//${master.http_address}${pathname}${search}`} underline="always" inherit>
           {i18n.t("Open this page at head office")}

@@ -46,6 +46,7 @@ import {
   Shield,
   ShoppingCart,
   Sparkles,
+  Split,
   SquareCheck,
   Star,
   StickyNote,
@@ -57,7 +58,9 @@ import {
   Upload,
   User,
   Users,
+  Webhook,
   X,
+  Zap,
 } from "lucide-react";
 
 // The app's icons, named after their use.
@@ -120,6 +123,9 @@ const icons = {
   left: ArrowLeft,
   right: ArrowRight,
   expand: ChevronDown,
+  workflow: Zap,
+  split: Split,
+  webhook: Webhook,
   collapsed: ChevronRight,
 };
 

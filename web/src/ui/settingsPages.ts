@@ -122,6 +122,15 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/workflows",
+    group: "records",
+    icon: "workflow",
+    label: i18n.t("Workflows"),
+    description: i18n.t("Automate assignments, reminders, and approvals"),
+    keywords: i18n.t("automation, triggers"),
+    privilege: "administer",
+  },
+  {
     to: "/admin/pipelines",
     group: "records",
     icon: "funnel",
@@ -136,5 +145,21 @@ export const settingsPages = (): SettingsPage[] => [
     icon: "map",
     label: i18n.t("Sync status"),
     description: i18n.t("Monitor the health of all nodes"),
+  },
+  {
+    to: "/admin/webhooks",
+    group: "system",
+    icon: "webhook",
+    label: i18n.t("Webhooks"),
+    description: i18n.t("Notify other systems when records change"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/jobs",
+    group: "system",
+    icon: "clock",
+    label: i18n.t("Jobs"),
+    description: i18n.t("Monitor, retry, and cancel background jobs"),
+    privilege: "administer",
   },
 ];

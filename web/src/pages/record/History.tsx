@@ -60,7 +60,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
     return (field ? textOf(field, value) : String(value ?? "")) || i18n.t("empty");
   };
   return (
-    <Stack gap="sm" component="ol" p={0} m={0}>
+    <Stack gap="sm" component="ol" p={0} m={0} style={{ listStyle: "none" }}>
       {undoEdit.error && <Alert color="red">{undoEdit.error.message}</Alert>}
       {undoEdit.data?.skipped?.map((skippedChange) => (
         <Alert key={skippedChange.message + skippedChange.field} color="yellow">

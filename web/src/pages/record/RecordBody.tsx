@@ -28,6 +28,7 @@ interface Props {
   title: string;
   lineEntity?: Entity;
   details: ReactNode; // the record's fields
+  workflows: ReactNode; // the run history
   canEdit: boolean;
   editingAll: boolean;
   editingLines: boolean;
@@ -42,6 +43,7 @@ export function RecordBody({
   title,
   lineEntity,
   details,
+  workflows,
   canEdit,
   editingAll,
   editingLines,
@@ -102,6 +104,7 @@ export function RecordBody({
             <PluginPanels plugins={plugins} entity={name} id={item.id} lineEntity={lineEntity?.name} />
           )}
         </Suspense>
+        {workflows}
         {customer && <CustomerRelations {...customer} />}
         <Related entity={entity} id={item.id} title={title} exclude={shownElsewhere} />
         <Files entity={name} id={item.id} />

@@ -7,6 +7,7 @@ import { Problem } from "../../api/client";
 import { useSession } from "../../api/currentUser";
 import { queryClient, useEntity, useItem, useSchema } from "../../api/hooks";
 import { restoreDeletedRecord } from "../../api/records";
+import { useRecordWorkflows } from "../../api/recordWorkflows";
 import { useSidebar } from "../../api/sidebar";
 import type { Entity, Item, RecordRef } from "../../api/types";
 import { recordVisit } from "../../shell/recent";
@@ -29,6 +30,10 @@ import { SaveStatus } from "./SaveStatus";
 
 // Loaded lazily, because many record pages never show them.
 const DocumentProgress = lazy(() => import("./DocumentProgress").then((m) => ({ default: m.DocumentProgress })));
+const loadWorkflows = () => import("../workflows/RecordWorkflows");
+const WorkflowButton = lazy(() => loadWorkflows().then((m) => ({ default: m.WorkflowButton })));
+const ApprovalBanner = lazy(() => loadWorkflows().then((m) => ({ default: m.ApprovalBanner })));
+const RunHistory = lazy(() => loadWorkflows().then((m) => ({ default: m.RunHistory })));
 const DealActions = lazy(() => import("./StageBar").then((m) => ({ default: m.DealActions })));
 const StageBar = lazy(() => import("./StageBar").then((m) => ({ default: m.StageBar })));
 const ReviewCard = lazy(() => import("../reviews/ReviewCard").then((m) => ({ default: m.ReviewCard })));
@@ -93,6 +98,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
       editing.save();
     }
   };
+  const { buttons, runs } = useRecordWorkflows(item);
   const [editingLines, setEditingLines] = useState(false);
   const lineEntity = lineEntityOf(useSchema().data?.entities ?? [], entity.name);
   const [stageField] = entity.name === "opportunity" ? fieldsNamed(entity, ["stage"]) : [];
@@ -107,7 +113,16 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
         {...{ entity, item, title, locked }}
         onEdit={canEdit ? () => editing.begin() : undefined}
         status={<SaveStatus item={item} locked={locked} editing={editing} reviews={reviews} />}
-        actions={stageProps && <DealActions {...stageProps} />}
+        actions={
+          <>
+            <Suspense>
+              {buttons.map((button) => (
+                <WorkflowButton key={button.workflow} item={item} button={button} />
+              ))}
+            </Suspense>
+            {stageProps && <DealActions {...stageProps} />}
+          </>
+        }
         figures={isCustomer(entity.name) && <CustomerFigures entity={entity.name} id={item.id} title={title} />}
       >
         <Suspense fallback={<Skeleton height={32} />}>
@@ -123,6 +138,9 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
           )}
         </Suspense>
       </RecordHeader>
+      <Suspense>
+        {runs.map((run) => run.state === "approval" && <ApprovalBanner key={run.id} item={item} run={run} />)}
+      </Suspense>
       {error && (
         <Alert color="red" title={i18n.t("Could not load files and conflicts")}>
           {error.message}
@@ -147,6 +165,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
           editingAll={editing.all}
           editingLines={editingLines}
           onEditingLines={setEditingLines}
+          workflows={<Suspense>{runs.length > 0 && <RunHistory runs={runs} />}</Suspense>}
           details={
             <FormContext value={{ entity: entity.name, account }}>
               <Fields entity={entity} item={item} editing={editing} reviews={reviews} />

@@ -107,7 +107,8 @@ function EventRow({ event: { entity: name, item, at } }: { event: TimelineEvent 
   const isActivity = name === "activity";
   const isTask = isActivity && item.kind === "task";
   const typeLabel = isActivity ? fieldText("kind") : entity.label;
-  const author = name === "stage_change" ? userName(item.created_by) : isActivity && fieldText("owner");
+  const showsCreator = name === "stage_change" || (isActivity && !isTask && item.created_by?.startsWith("workflow:"));
+  const author = showsCreator ? userName(item.created_by) : isActivity && fieldText("owner");
   const details = [typeLabel, ...["direction", "result", "contact", "status", "total"].map(fieldText), author];
   const stages = [item.from_stage, item.to_stage].filter(Boolean).map((s) => choiceLabel(stageField, String(s)));
   return (

@@ -2,8 +2,15 @@ import { Modal } from "@mantine/core";
 import { useMediaQuery } from "@mantine/hooks";
 import { type KeyboardEvent, type ReactNode, useEffect, useState } from "react";
 
+interface Props {
+  title: string;
+  width?: number; // pixels
+  onClose: () => void;
+  children: ReactNode;
+}
+
 // FormDialog holds a short form. It may open on top of another form, so it keeps its key presses to itself.
-export function FormDialog({ title, onClose, children }: { title: string; onClose: () => void; children: ReactNode }) {
+export function FormDialog({ title, width = 600, onClose, children }: Props) {
   const isPhone = useMediaQuery("(max-width: 36em)", undefined, { getInitialValueInEffect: false });
   const [opener] = useState(() => document.activeElement as HTMLElement | null);
   useEffect(() => () => void setTimeout(() => document.activeElement === document.body && opener?.focus()), [opener]);
@@ -16,7 +23,7 @@ export function FormDialog({ title, onClose, children }: { title: string; onClos
     <Modal
       opened
       title={title}
-      size={600}
+      size={width}
       radius="lg"
       padding="lg"
       fullScreen={isPhone}

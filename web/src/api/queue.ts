@@ -1,0 +1,39 @@
+import { useInfiniteQuery, useMutation, useQuery } from "@tanstack/react-query";
+import { callApi, get } from "./client";
+import { queryClient } from "./hooks";
+import type { Api } from "./types";
+
+export type QueuedJob = Api["QueuedJob"];
+
+// polled returns the options of a query for jobs, webhooks or workflows, which produce no change events.
+export const polled = (...key: unknown[]) => ({ queryKey: ["queue", ...key], staleTime: 0, refetchInterval: 3_000 });
+
+export const refreshPolled = () => queryClient.invalidateQueries({ queryKey: ["queue"] });
+
+// useQueueAction sends a request, and stays pending until the polled queries show its effect.
+export const useQueueAction = () =>
+  useMutation({ mutationFn: (request: () => Promise<unknown>) => request(), onSuccess: refreshPolled });
+
+export type PageFetcher<T> = (
+  params: { state: string; cursor: string; limit: number },
+  signal: AbortSignal,
+) => Promise<{ items: T[]; next?: string }>;
+
+// useLog polls the loaded pages of a list of jobs or runs. The state "" matches all.
+export const useLog = <T>(key: string, state: string, fetchPage: PageFetcher<T>) =>
+  useInfiniteQuery({
+    ...polled("log", key, state),
+    queryFn: ({ pageParam, signal }) => fetchPage({ state, cursor: pageParam, limit: 25 }, signal),
+    initialPageParam: "",
+    getNextPageParam: (page) => page.next,
+  });
+
+export const useQueueStatus = () =>
+  useQuery({ ...polled("status"), queryFn: ({ signal }) => get("job-queue", {}, signal) });
+
+export const retryJob = (id: string) => callApi("POST", `job-queue/jobs/${id}/retry`);
+
+export type Webhook = Api["Webhook"];
+
+export const useWebhooks = () =>
+  useQuery({ ...polled("webhooks"), queryFn: async ({ signal }) => (await get("webhooks", {}, signal)).items });

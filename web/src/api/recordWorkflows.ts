@@ -1,0 +1,28 @@
+import { useQuery } from "@tanstack/react-query";
+import { get } from "./client";
+import type { Api, Item } from "./types";
+
+const entityOf = (item: Item) => String(item._entity ?? item.entity);
+
+export const recordWorkflowsKey = (item: Item) => ["item", entityOf(item), item.id, "workflows"];
+
+// pollInterval returns how often to refetch a record's runs, in milliseconds. Runs produce no change events, and one
+// that an edit triggers appears only after the edit.
+function pollInterval(item: Item, runs: Api["WorkflowRun"][] = []): number | false {
+  const isNear = (time = "") => Math.abs(Date.now() - Date.parse(time)) < 20_000;
+  const active = runs.filter((run) => !["done", "failed", "stopped"].includes(run.state));
+  if (active.some((run) => run.state === "requested" || isNear(run.time)) || isNear(item.updated_at)) return 2_000;
+  return active.length > 0 && 10_000;
+}
+
+// useRecordWorkflows returns the workflow buttons and runs of a record.
+export function useRecordWorkflows(item: Item): Api["RecordWorkflows"] {
+  const { data } = useQuery({
+    queryKey: recordWorkflowsKey(item),
+    queryFn: ({ signal }) => get("workflow-runs", { entity: entityOf(item), record: item.id }, signal),
+    refetchInterval: (query) => pollInterval(item, query.state.data?.runs),
+    staleTime: 0,
+    meta: { dependsOn: ["activity"] }, // an approval request is a task
+  });
+  return data ?? { buttons: [], runs: [] };
+}

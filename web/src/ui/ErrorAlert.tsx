@@ -1,0 +1,11 @@
+import { Alert } from "@mantine/core";
+import { Problem } from "../api/client";
+
+// ErrorAlert shows the error of a request, if there is one. A validation error starts with what is invalid.
+export const ErrorAlert = ({ error }: { error?: Error | null }) =>
+  error && (
+    <Alert color="red">
+      {error instanceof Problem && error.code === "invalid" && error.item && `${error.item}: `}
+      {error.message}
+    </Alert>
+  );
