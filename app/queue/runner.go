@@ -23,7 +23,9 @@ const (
 	maxRunningPerGroup = 16
 	// retention is how long a job is kept after it ended.
 	retention = 14 * 24 * time.Hour
-	// batchSize is the number of jobs that one edit deletes, retries or cancels.
+	// pruneInterval is how long the leader waits after it has found no job to delete.
+	pruneInterval = time.Minute
+	// batchSize is the number of jobs that one query returns, or that one edit deletes, retries or cancels.
 	batchSize = 200
 )
 
@@ -56,6 +58,8 @@ type Runner struct {
 
 	// Owned by the goroutine that calls Run:
 	running     map[crm.RecordID]map[crm.RecordID]context.CancelFunc // by group and job
+	upcoming    map[crm.RecordID][]*crm.Record                       // due jobs that the last query of a group found and that have not started
+	pruned      time.Time                                            // when there was last no job to delete
 	assignment  context.Context                                      // ends when this master loses the queue; nil while it does not have it
 	unassign    context.CancelFunc
 	changes     <-chan crm.Change // nil without a subscription
@@ -68,6 +72,7 @@ type Runner struct {
 // NewRunner returns a Runner for a master.
 func NewRunner(a *app.App, masters Masters, handlers ...Handler) *Runner {
 	return &Runner{app: a, masters: masters, handlers: handlers, running: map[crm.RecordID]map[crm.RecordID]context.CancelFunc{}, ended: make(chan Job, batchSize),
+		upcoming: map[crm.RecordID][]*crm.Record{},
 		attempts: meter.Counters("job_queue_attempts_total", "Attempts of queued jobs that this node has recorded, by the job's kind and resulting state.", "kind", "result")}
 }
 
@@ -174,13 +179,29 @@ func (r *Runner) step(ctx context.Context, polling bool) error {
 	if leading && polling {
 		err = errors.Join(r.assign(ctx), r.prune(ctx))
 	}
-	if polling {
+	due, dueErr := r.mayHaveDueJobs(ctx)
+	if err = errors.Join(err, dueErr); due && polling {
 		err = errors.Join(err, r.startTasks(ctx, s))
 	}
 	if r.assignment != nil {
-		err = errors.Join(err, r.stepHandlers(r.assignment, s))
+		err = errors.Join(err, r.stepHandlers(r.assignment, due && s.paused == ""))
 	}
 	return err
+}
+
+// mayHaveDueJobs lets an idle queue get by with one query instead of one per group.
+func (r *Runner) mayHaveDueJobs(ctx context.Context) (due bool, err error) {
+	if len(r.running) > 0 {
+		return true, nil
+	}
+	err = Read(ctx, r.call(), func(rd *store.Reader) error {
+		page, err := Find(rd, Filter{State: api.QueuedWaiting, Until: r.app.Now(), Limit: 1})
+		if due = len(page.Records) > 0; !due {
+			clear(r.upcoming)
+		}
+		return err
+	})
+	return due, err
 }
 
 // stopCanceled stops the attempts whose jobs were canceled or deleted.
@@ -211,7 +232,8 @@ func (r *Runner) startTasks(ctx context.Context, s state) (err error) {
 	return err
 }
 
-func (r *Runner) stepHandlers(ctx context.Context, s state) (err error) {
+// stepHandlers queues new jobs, which causes another step, and optionally starts the due ones.
+func (r *Runner) stepHandlers(ctx context.Context, start bool) (err error) {
 	inUse := false
 	for _, h := range r.handlers {
 		var groups []crm.RecordID
@@ -223,7 +245,7 @@ func (r *Runner) stepHandlers(ctx context.Context, s state) (err error) {
 			inUse = true
 			r.setSubscribed(ctx, true) // before Enqueue reads, so that no change is missed
 			enqueue := func(rd *store.Reader, req *crm.Request) error { return h.Enqueue(rd, req, group, r.app.Now()) }
-			if err = errors.Join(err, Edit(ctx, r.call(), "job.enqueue", enqueue)); s.paused == "" {
+			if err = errors.Join(err, Edit(ctx, r.call(), "job.enqueue", enqueue)); start {
 				err = errors.Join(err, r.startDue(ctx, h.Run, group))
 			}
 		}
@@ -259,9 +281,13 @@ func (r *Runner) assign(ctx context.Context) error {
 
 // prune deletes a batch of the jobs that ended before the retention period.
 func (r *Runner) prune(ctx context.Context) error {
+	now := r.app.Now()
+	if now.Sub(r.pruned).Abs() < pruneInterval {
+		return nil
+	}
 	return Edit(ctx, r.call(), "job.prune", func(rd *store.Reader, req *crm.Request) error {
 		for _, state := range []api.QueuedJobState{api.QueuedDone, api.QueuedFailed, api.QueuedCanceled} {
-			page, err := Find(rd, Filter{State: state, Until: r.app.Now().Add(-retention), Limit: batchSize})
+			page, err := Find(rd, Filter{State: state, Until: now.Add(-retention), Limit: batchSize})
 			if err != nil {
 				return err
 			}
@@ -270,30 +296,53 @@ func (r *Runner) prune(ctx context.Context) error {
 				req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: rec.Entity, Record: rec.ID, Field: crm.JobTime, Value: rec.Value(crm.JobTime)})
 			}
 		}
+		if len(req.Ops) == 0 {
+			r.pruned = now
+		}
 		return nil
 	})
 }
 
+// startDue fills the free slots of a group. It queries jobs in batches, because a query has to skip the index entries of
+// all jobs that have ended since the store last wrote its buffer.
 func (r *Runner) startDue(ctx context.Context, run func(context.Context, *Attempt) error, group crm.RecordID) error {
 	if len(r.running[group]) == maxRunningPerGroup {
 		return nil
 	}
 	return Read(ctx, r.call(), func(rd *store.Reader) error {
-		page, err := Find(rd, Filter{Group: group, State: api.QueuedWaiting, Until: r.app.Now(), Limit: maxRunningPerGroup})
-		for _, rec := range page.Records {
-			if running := r.running[group]; len(running) == maxRunningPerGroup || running[rec.ID] != nil {
+		for queried := false; len(r.running[group]) < maxRunningPerGroup; {
+			list := r.upcoming[group]
+			if len(list) == 0 {
+				if delete(r.upcoming, group); queried {
+					return nil
+				}
+				page, err := Find(rd, Filter{Group: group, State: api.QueuedWaiting, Until: r.app.Now(), Limit: batchSize})
+				if err != nil {
+					return err
+				}
+				r.upcoming[group], queried = page.Records, true
 				continue
-			} else if running == nil {
-				r.running[group] = map[crm.RecordID]context.CancelFunc{}
 			}
-			ctx, stop := context.WithCancel(ctx)
-			r.running[group][rec.ID] = stop
-			r.workers.Go(func() {
-				defer stop()
-				r.attempt(ctx, run, Job{rec})
-			})
+			r.upcoming[group] = list[1:]
+			if rec, err := rd.Record(crm.EntityQueuedJob, list[0].ID); err != nil {
+				return err
+			} else if rec != nil && rec.Stamp == list[0].Stamp && r.running[group][rec.ID] == nil {
+				r.start(ctx, run, Job{rec})
+			}
 		}
-		return err
+		return nil
+	})
+}
+
+func (r *Runner) start(ctx context.Context, run func(context.Context, *Attempt) error, j Job) {
+	if r.running[j.Group()] == nil {
+		r.running[j.Group()] = map[crm.RecordID]context.CancelFunc{}
+	}
+	ctx, stop := context.WithCancel(ctx)
+	r.running[j.Group()][j.ID] = stop
+	r.workers.Go(func() {
+		defer stop()
+		r.attempt(ctx, run, j)
 	})
 }
 
