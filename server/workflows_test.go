@@ -130,6 +130,7 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 			t.Errorf("got %+v for the manager and %+v for sales", runA.Approval, runB.Approval)
 		}
 		wantCode(sales.WorkflowRuns().Decide(ctx, runA.ID, "approved"), crm.CodeForbidden)
+		wantCode(sales.WorkflowRuns().Start(ctx, "ask", a), crm.CodeConflict)
 
 		// Runs keep their version.
 		w.Definition.Steps[1].Set["rating"] = "cold"

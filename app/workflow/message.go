@@ -106,7 +106,7 @@ func awaitApproval(x *execution) (result string, err error) {
 	for _, r := range x.to {
 		id := r.record.ID.String()
 		a.Users = append(a.Users, id)
-		addMessage(x, "task", id, len(x.to), map[string]crm.Value{"owner": crm.LinkValue(r.record.ID), "due_date": crm.DateValue(a.Until.In(x.now.Location())),
+		addMessage(x, "task", id, len(x.to), map[string]crm.Value{"owner": crm.LinkValue(r.record.ID), "due_date": crm.DateValue(x.now),
 			"external_id": crm.TextValue(taskKeyPrefix + x.run.String() + "/" + x.step.path + "/" + strconv.Itoa(len(a.Users)))})
 	}
 	x.state.Approval = a

@@ -75,6 +75,12 @@ func (v viewer) checkButton(w workflow, id crm.RecordID) error {
 	if ok, err := p.scope(v.rd, r, v.now).holds(p.condition); !ok {
 		return cmp.Or(err, app.Invalid(w.name(), "the record does not meet the workflow's condition"))
 	}
+	e := v.rd.Schema().EntityByID(crm.EntityQueuedJob)
+	for rec, err := range v.rd.Having(e, e.FieldByID(crm.JobRecord), crm.TextValue(r.ID.String())) {
+		if j := (queue.Job{Record: rec}); err != nil || j.Group() == w.ID && j.State() == api.QueuedWaiting {
+			return cmp.Or(err, error(&crm.Error{Code: crm.CodeConflict, Item: w.name(), Message: "the workflow is already running on this record; wait until that run ends"}))
+		}
+	}
 	return nil
 }
 
