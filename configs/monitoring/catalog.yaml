@@ -329,6 +329,11 @@
   labels: [percentile, role]
   roles: [master]
   help: Client-to-node round-trip time predicted by the applied plan, weighted by demand.
+- name: tradepost_plugin_calls_total
+  type: counter
+  labels: [result]
+  roles: [master, replica]
+  help: Calls of plug-in hooks, actions and panels, by result.
 - name: tradepost_portal_sign_ins_total
   type: counter
   labels: [method, outcome]
