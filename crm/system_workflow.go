@@ -3,7 +3,7 @@ package crm
 // The entities of workflows. A run is a queued job whose group is the workflow.
 const (
 	EntityWorkflow        EntityID = 83 // shared, so that branches can show buttons and runs
-	EntityWorkflowVersion EntityID = 84
+	EntityWorkflowVersion EntityID = 84 // shared, so that branches can check approvers
 	EntityWorkflowState   EntityID = 85 // one per workflow, kept apart because it changes often
 	EntityWorkflowRequest EntityID = 86 // a button press or an approval decision that the masters have yet to process
 )
@@ -46,7 +46,9 @@ func workflowEntities() []*Entity {
 		short(RequestWorkflow, "workflow", "Workflow").with(indexed), short(RequestRecord, "record", "Record").with(indexed),
 		short(RequestRun, "run", "Run"), short(RequestStep, "step", "Step"), field(RequestApproved, "approved", "Approved", Bool))
 	request.Home, request.Scope = HomeRoot, ScopeTerritory
-	return []*Entity{workflow, queueEntity(EntityWorkflowVersion, "workflow_version", "Workflow version", nil, version()...),
+	versions := queueEntity(EntityWorkflowVersion, "workflow_version", "Workflow version", nil, version()...)
+	versions.Home = HomeShared
+	return []*Entity{workflow, versions,
 		queueEntity(EntityWorkflowState, "workflow_state", "Workflow state", nil, field(WorkflowCursorRev, "cursor_rev", "Cursor revision", Integer),
 			field(WorkflowCursorIndex, "cursor_index", "Cursor index", Integer), field(WorkflowTurns, "turns", "Turns", Text)), request}
 }

@@ -246,6 +246,7 @@ func TestWorkflow_EmailIsSentAtMostOnce(t *testing.T) {
 	w.applyWorkflow(t, `{name: hello, entity: contact, trigger: {type: created}, steps: [{type: email, to: [email, silent@example.com, ok@example.com], subject: "{{ description }}", body: Hi}]}`)
 	id := w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "email": "later@example.com", "description": "a\nBcc: x@example.com"})
 	wantRunError(t, awaitRuns(t, w.api, "contact", id, "hello waiting")[0], "try again")
+	w.wantColumn(t, "activity", "", "recipients", "ok@example.com")
 	w.mustPatch(t, "contact", id, api.Fields{"email": "costa@example.com"})
 	w.advance(time.Minute)
 	awaitRuns(t, w.api, "contact", id, "hello done email:unknown")
@@ -287,6 +288,14 @@ func TestWorkflow_ScheduleRunsOncePerRecord(t *testing.T) {
 	w.advance(24 * time.Hour)
 	w.awaitJobs("workflow", api.QueuedDone, 260)
 	w.wantColumn(t, "contact", "department != null", "department", slices.Repeat([]string{"xx"}, 130)...)
+
+	next, err := w.api.JobQueue().List(t.Context(), client.JobQuery{State: api.QueuedWaiting, Kind: "workflow_scan"})
+	must(t, err)
+	must(t, w.api.JobQueue().Cancel(t.Context(), next.Items[0].ID))
+	w.awaitJobs("workflow", api.QueuedFailed, 1) // reports that the workflow is disabled
+	_, err = w.api.Workflows().Enable(t.Context(), "daily")
+	must(t, err)
+	w.awaitJobs("workflow_scan", api.QueuedWaiting, 1)
 }
 
 func TestWorkflow_Templates(t *testing.T) {
@@ -365,6 +374,50 @@ func TestWorkflow_FiresOnDerivedChangesAndExpiresApprovals(t *testing.T) {
 	w.wantColumn(t, "activity", "done == true", "subject", "Borealis")
 }
 
+func TestWorkflow_ApprovalFollowsTheRecordAndTheRoles(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		user, manager := master.userWithRole(t, "manager")
+		master.mustCreate(t, "user", api.Fields{"name": "Hanna", "email": "hanna@example.com", "roles": []string{"manager"}})
+		master.applyWorkflow(t, `{name: ask, entity: contact, trigger: {type: created, condition: last_name == "Old"}, steps: [{type: approval, to: ["role:manager"], subject: "{{ last_name }}"}]}`)
+		account := master.mustCreate(t, "account", api.Fields{"name": "Borealis"})
+		old := master.mustCreate(t, "contact", api.Fields{"last_name": "Old", "account": account})
+		survivor := master.mustCreate(t, "contact", api.Fields{"last_name": "New", "account": account})
+		awaitRuns(t, master.api, "contact", old, "ask approval")
+		master.mustPatch(t, "account", account, api.Fields{"territory": "iberia"})
+		awaitRuns(t, branch.api, "contact", old, "ask approval")
+		eventually(t, func() error {
+			if page, _, err := branch.api.Page(t.Context(), "activity", client.Query{Filter: fmt.Sprintf("owner == %q && done != true", user)}); len(page.Items) != 1 {
+				return fmt.Errorf("the new approver has %d tasks, %v", len(page.Items), err)
+			}
+			return nil
+		})
+		_, err := master.api.Merge(t.Context(), "contact", old, survivor, nil, 0)
+		must(t, err)
+		run := awaitRuns(t, manager, "contact", survivor, "ask approval")[0]
+		if !run.Approval.CanDecide || run.Approval.Subject != "New" {
+			t.Errorf("got %+v, want the current values for the new approver", run.Approval)
+		}
+		master.mustPatch(t, "user", user, api.Fields{"roles": []string{"auditor"}})
+		if err := manager.WorkflowRuns().Decide(t.Context(), run.ID, "approved"); crm.CodeOf(err) != crm.CodeForbidden {
+			t.Errorf("approval by a former manager: got %v, want forbidden", err)
+		}
+		must(t, master.api.Do(t.Context(), "DELETE", "/api/v1/contact/"+survivor, nil, nil))
+		awaitRuns(t, master.api, "contact", survivor, "ask failed")
+	})
+}
+
+func TestWorkflow_PastDateFiresWhenTheConditionIsMet(t *testing.T) {
+	w := newWebhookTest(t)
+	w.applyWorkflow(t, `{name: copy, entity: account, trigger: {type: date, field: created_at, offset: -1d, condition: annual_revenue > 0},
+		steps: [{type: update, set: {shipping_address: "{{ billing_address }}", description: "{{ annual_revenue / 3 }}"}}]}`)
+	id := w.mustCreate(t, "account", api.Fields{"name": "Borealis", "billing_address": map[string]string{"city": "Oslo", "country": "Norway"}})
+	w.awaitJobs("workflow_timer", api.QueuedDone, 1)
+	w.mustPatch(t, "account", id, api.Fields{"annual_revenue": "200 EUR"})
+	awaitRuns(t, w.api, "account", id, "copy done update")
+	w.wantColumn(t, "account", `shipping_address.city == "Oslo"`, "description", "66.67 EUR")
+}
+
 func TestWorkflow_InvalidDefinitions(t *testing.T) {
 	w := newWebhookTest(t)
 	const created, wait = "type: created", "type: wait, duration: 1h"
@@ -388,6 +441,7 @@ func TestWorkflow_InvalidDefinitions(t *testing.T) {
 		{"lead", created, `type: assign, to: ["role:none"]`, "steps.1.to"},
 		{"lead", created, `type: assign, to: [email]`, "steps.1.to"},
 		{"lead", created, `type: webhook, webhook: none`, "steps.1.webhook"},
+		{"lead", created, "type: create, entity: share, set: {entity: lead}", "steps.1.set.entity"},
 		{"user", created, "type: update, set: {roles: admin}", "steps.1.set.roles"},
 		{"contact", created, "type: update, set: {national_id: x}", "steps.1.set.national_id"},
 		{"contact", created, `type: notify, to: [owner], subject: "{{ national_id }}"`, "steps.1.subject"},

@@ -66,10 +66,16 @@ func trimEvents(tx *Tx) error {
 
 // An EventLog reads a master's events with the permissions of a Reader. It is empty at a replica. See
 // docs/internals/design/0037-event-log.md.
-type EventLog struct{ r *Reader }
+type EventLog struct {
+	r     *Reader
+	moves bool
+}
 
 // Events returns the event log. It is valid as long as r is.
-func (r *Reader) Events() EventLog { return EventLog{r} }
+func (r *Reader) Events() EventLog { return EventLog{r: r} }
+
+// WithMoves returns a log that also has an EventUpdated without fields when a record moves with its parent.
+func (l EventLog) WithMoves() EventLog { return EventLog{l.r, true} }
 
 // Start returns the position before the oldest event.
 func (l EventLog) Start() (EventPosition, error) {
@@ -183,7 +189,7 @@ func (l EventLog) restrict(ev *Event) (bool, error) {
 		return true, nil
 	}
 	ev.Fields = slices.DeleteFunc(ev.Fields, func(id crm.FieldID) bool { f := e.FieldByID(id); return f == nil || f.Retired })
-	return ev.Kind != EventUpdated || len(ev.Fields) > 0, nil
+	return ev.Kind != EventUpdated || len(ev.Fields) > 0 || l.moves, nil
 }
 
 // canRead reports whether the actor could read rec if it had ownership o. A zero o stands for the current one.

@@ -125,7 +125,7 @@ func Cancel(ctx context.Context, c *app.Call, in JobID) (app.None, error) {
 }
 
 func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, state api.QueuedJobState) error {
-	return Edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
+	return EditCurrent(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
 		rec, err := rd.Record(crm.EntityQueuedJob, id)
 		switch {
 		case err != nil:
@@ -162,7 +162,7 @@ func DeleteGroup(ctx context.Context, c *app.Call, group crm.RecordID) error {
 func editAll(ctx context.Context, c *app.Call, intent string, f Filter, edit func(*store.Reader, *crm.Request, *crm.Record)) (total int, err error) {
 	f.Limit = batchSize
 	for n := batchSize; n == batchSize && err == nil; total += n {
-		err = Edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
+		err = EditCurrent(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
 			page, err := Find(rd, f)
 			for _, rec := range page.Records {
 				edit(rd, req, rec)

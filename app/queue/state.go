@@ -94,3 +94,15 @@ func Edit(ctx context.Context, c *app.Call, intent string, build app.Builder) er
 	}
 	return err
 }
+
+// EditCurrent is like Edit, but builds the edit again if a running job has changed one of its records first. The edit must
+// depend only on the current state, because it ignores the caller's idempotency key.
+func EditCurrent(ctx context.Context, c *app.Call, intent string, build app.Builder) (err error) {
+	c.IdempotencyKey = nil
+	for range maxConflicts {
+		if err = Edit(ctx, c, intent, build); crm.CodeOf(err) != crm.CodeGuard {
+			break
+		}
+	}
+	return err
+}

@@ -43,25 +43,13 @@ func (in ByName) read(ctx context.Context, c *app.Call, fn func(*store.Reader, w
 
 func (in ByName) edit(ctx context.Context, c *app.Call, intent string, build func(*store.Reader, *crm.Request, workflow) error) error {
 	c.EditLabel = in.Name
-	return edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
+	return queue.EditCurrent(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
 		w, err := findWorkflow(rd, in.Name)
 		if err != nil {
 			return err
 		}
 		return build(rd, req, w)
 	})
-}
-
-// edit is like queue.Edit, but builds the edit again if a running job has changed one of its records first. The edits
-// depend only on the current state, so repeating a request is safe without its idempotency key.
-func edit(ctx context.Context, c *app.Call, intent string, build app.Builder) (err error) {
-	c.IdempotencyKey = nil
-	for range 20 {
-		if err = queue.Edit(ctx, c, intent, build); crm.CodeOf(err) != crm.CodeGuard {
-			break
-		}
-	}
-	return err
 }
 
 // List returns the workflows, sorted by name. Like the other use cases in this file, it is for administrators.
@@ -123,7 +111,7 @@ func (e *Engine) Save(ctx context.Context, c *app.Call, in api.WorkflowSave) (ap
 		return api.Workflow{}, err
 	}
 	c.EditLabel = d.Name
-	err = edit(ctx, c, "workflow.save", func(rd *store.Reader, req *crm.Request) error {
+	err = queue.EditCurrent(ctx, c, "workflow.save", func(rd *store.Reader, req *crm.Request) error {
 		w, p, err := e.validate(c, rd, d)
 		if err != nil {
 			return err
@@ -294,7 +282,7 @@ func Stop(ctx context.Context, c *app.Call, in ByName) (out api.WorkflowStopResu
 
 // StopRun stops an active run, or takes a failed one off the list of failed jobs.
 func StopRun(ctx context.Context, c *app.Call, in RunID) (app.None, error) {
-	return app.None{}, edit(ctx, c, "workflow.stop", func(rd *store.Reader, req *crm.Request) error {
+	return app.None{}, queue.EditCurrent(ctx, c, "workflow.stop", func(rd *store.Reader, req *crm.Request) error {
 		j, err := readRun(rd, in.Run)
 		switch {
 		case err != nil || j.State() == api.QueuedCanceled:

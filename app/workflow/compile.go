@@ -264,7 +264,7 @@ func (c *compiler) writableField(item string, e *crm.Entity, name string) *crm.F
 	f, err := app.WritableField(e, name)
 	if c.check(item, err) {
 		op := queue.Values{f.ID: {}}.Op(crm.OpPatch, e.ID, crm.RecordID{})
-		c.require(!access.ChangesPrivileges(c.schema, []crm.Op{op}), item, "a workflow cannot change permissions or how users sign in")
+		c.require(!access.ChangesPrivileges(c.schema, []crm.Op{op}) && e.Name != "share", item, "a workflow cannot change permissions or how users sign in")
 		c.require(f.Kind != crm.Encrypted && f.Kind != crm.File, item, "a workflow cannot set an encrypted field or a file")
 		c.require(!f.Retired, item, "the field %s is retired", name)
 	}

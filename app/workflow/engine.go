@@ -111,7 +111,7 @@ func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 		}
 	}
 	return a.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
-		x, err := loadExecution(rd, req, a)
+		x, err := loadExecution(rd, req, a.Job, a.Call.App.Now())
 		if err != nil {
 			return queue.Result{}, err
 		}
@@ -133,17 +133,17 @@ func programOfRun(rd *store.Reader, workflow crm.RecordID, state runState) (*pro
 }
 
 // loadExecution prepares the current step of a run. If the record was merged, the run continues on the survivor.
-func loadExecution(rd *store.Reader, req *crm.Request, a *queue.Attempt) (*execution, error) {
-	state := payloadOf[runState](a.Job)
-	p, err := programOfRun(rd, a.Group(), state)
+func loadExecution(rd *store.Reader, req *crm.Request, j queue.Job, now time.Time) (*execution, error) {
+	state := payloadOf[runState](j)
+	p, err := programOfRun(rd, j.Group(), state)
 	if err != nil {
 		return nil, err
 	}
-	subject, _ := crm.SubjectOfJob(a.Record)
+	subject, _ := crm.SubjectOfJob(j.Record)
 	r, err := app.Survivor(rd, p.entity, subject.ID)
 	if r == nil || r.Deleted {
 		return nil, cmp.Or(err, stepError("the record was deleted; to continue, restore it and retry the run"))
 	}
 	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardExists, Entity: r.Entity, Record: r.ID})
-	return &execution{scope: p.scope(rd, r, a.Call.App.Now()), req: req, name: p.Name, workflow: a.Group(), run: a.ID, state: &state, step: p.steps[state.Step]}, nil
+	return &execution{scope: p.scope(rd, r, now), req: req, name: p.Name, workflow: j.Group(), run: j.ID, state: &state, step: p.steps[state.Step]}, nil
 }

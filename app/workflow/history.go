@@ -171,15 +171,22 @@ func describeApproval(v viewer, j queue.Job, state runState, out *api.WorkflowRu
 		out.State = "requested"
 		return err
 	}
-	user, denied := v.checkDecision(j, state.Step)
-	out.State, out.Approval = "approval", &api.WorkflowApproval{CanDecide: denied == nil}
-	for _, id := range state.Approval.Users {
-		name, err := v.scoped.Title(catalog.User, parseID(id))
+	x, err := v.approvalOf(j)
+	if err != nil { // the record is deleted or the version is no longer valid, which the run reports when it continues
+		return nil
+	}
+	out.State, out.Approval = "approval", &api.WorkflowApproval{Approvers: []string{}, CanDecide: slices.ContainsFunc(x.to, v.is)}
+	for _, r := range x.to {
+		name, err := v.scoped.Title(catalog.User, r.record.ID)
 		if err != nil {
 			return err
 		}
 		out.Approval.Approvers = append(out.Approval.Approvers, name)
 	}
-	out.Approval.Subject, err = v.scoped.Title(catalog.Activity, effectID(j.ID, state.Step, cmp.Or(user, state.Approval.Users[0])))
+	// The subject has the current values that the viewer may see. The task's could be outdated or edited.
+	x.rd = v.scoped
+	if x.record, err = v.scoped.FilterRecord(x.record); x.record != nil {
+		out.Approval.Subject, err = x.render(x.step.subject, x.display)
+	}
 	return err
 }

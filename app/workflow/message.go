@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -86,31 +85,45 @@ func notify(x *execution) (result string, err error) {
 
 // An approval is the state of an approval step.
 type approval struct {
-	Users    []string  `json:"users"` // IDs of the approvers, each of whom has a task
+	Users    []string  `json:"users"` // IDs of the users who have a task
 	Until    time.Time `json:"until"`
 	Decision string    `json:"decision,omitempty"`
 	By       string    `json:"by,omitempty"`
 }
 
-// awaitApproval gives each approver a task, and later completes the tasks. The result is "" until then.
+// awaitApproval makes sure that each current approver has an open task, and later completes the tasks. The result is ""
+// until then.
 func awaitApproval(x *execution) (result string, err error) {
-	switch a := x.state.Approval; {
-	case a != nil && a.Decision == "" && x.now.Before(a.Until):
-		return "", nil
-	case a != nil:
+	a := cmp.Or(x.state.Approval, &approval{Until: x.step.duration.after(x.now).UTC().Truncate(time.Millisecond)})
+	switch {
+	case a.Decision != "" || !x.now.Before(a.Until):
 		return cmp.Or(a.Decision, resultExpired), completeTasks(x.rd, x.req, x.run, *x.state)
 	case len(x.to) == 0:
 		return "", stepError("no approver is an active user who can read the record; add one")
 	}
-	a := &approval{Until: x.step.duration.after(x.now).UTC().Truncate(time.Millisecond)}
+	former := a.Users
+	a.Users, x.state.Approval = nil, a
 	for _, r := range x.to {
-		id := r.record.ID.String()
-		a.Users = append(a.Users, id)
-		addMessage(x, "task", id, len(x.to), map[string]crm.Value{"owner": crm.LinkValue(r.record.ID), "due_date": crm.DateValue(x.now),
-			"external_id": crm.TextValue(taskKeyPrefix + x.run.String() + "/" + x.step.path + "/" + strconv.Itoa(len(a.Users)))})
+		user := r.record.ID.String()
+		id := effectID(x.run, x.step.path, user)
+		a.Users, former = append(a.Users, user), slices.DeleteFunc(former, func(u string) bool { return u == user })
+		if exists, err := setTaskDone(x.rd, x.req, id, false); err != nil {
+			return "", err
+		} else if !exists {
+			addMessage(x, "task", user, len(x.to), map[string]crm.Value{"owner": crm.LinkValue(r.record.ID), "due_date": crm.DateValue(x.now),
+				"external_id": crm.TextValue(taskKeyPrefix + x.run.String() + "/" + id.String()[:8])})
+		}
 	}
-	x.state.Approval = a
-	return "", nil
+	return "", completeTasks(x.rd, x.req, x.run, runState{Step: x.step.path, Approval: &approval{Users: former}})
+}
+
+// setTaskDone completes or reopens a task, unless it is deleted.
+func setTaskDone(rd *store.Reader, req *crm.Request, id crm.RecordID, done bool) (exists bool, err error) {
+	task, err := rd.Record(catalog.Activity, id)
+	if task != nil && !task.Deleted && fieldValue(rd, task, "done").Bool() != done {
+		queue.Update(rd, req, task, activityValues(rd, map[string]crm.Value{"done": crm.BoolValue(done)}))
+	}
+	return task != nil, err
 }
 
 // taskKeyPrefix starts the external ID of an approval task, and is followed by the ID of its run.
@@ -122,16 +135,21 @@ func completeTasks(rd *store.Reader, req *crm.Request, run crm.RecordID, state r
 		return nil
 	}
 	for _, user := range state.Approval.Users {
-		task, err := rd.Record(catalog.Activity, effectID(run, state.Step, user))
-		if err != nil {
+		if _, err := setTaskDone(rd, req, effectID(run, state.Step, user), true); err != nil {
 			return err
-		}
-		if task != nil && !task.Deleted && !fieldValue(rd, task, "done").Bool() {
-			queue.Update(rd, req, task, activityValues(rd, map[string]crm.Value{"done": crm.BoolValue(true)}))
 		}
 	}
 	return nil
 }
+
+// A mailState is what is known about the email to one recipient.
+type mailState string
+
+const (
+	mailUnknown mailState = "unknown" // it may have been sent
+	mailSent    mailState = "sent"
+	mailLogged  mailState = "logged" // sent, and on the timeline
+)
 
 // mailKey identifies a recipient within a run without storing the address.
 func mailKey(run crm.RecordID, r recipient) string {
@@ -144,7 +162,7 @@ func mailKey(run crm.RecordID, r recipient) string {
 func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 	var x *execution
 	err := queue.Read(ctx, a.Call, func(rd *store.Reader) (err error) {
-		if x, err = loadExecution(rd, new(crm.Request), a); err != nil {
+		if x, err = loadExecution(rd, new(crm.Request), a.Job, a.Call.App.Now()); err != nil {
 			return err
 		}
 		return x.resolve()
@@ -157,7 +175,7 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		return err
 	}
 	if x.state.Mail == nil {
-		x.state.Mail = map[string]bool{}
+		x.state.Mail = map[string]mailState{}
 	}
 	save := func() error { return a.Checkpoint(ctx, queue.Result{Payload: queue.JSON(x.state)}) }
 	for _, r := range x.to {
@@ -165,12 +183,14 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		if _, tried := x.state.Mail[key]; tried {
 			continue
 		}
-		x.state.Mail[key] = false
+		x.state.Mail[key] = mailUnknown
 		if err := save(); err != nil {
 			return err
 		}
 		err := mailer.Sender.Send(ctx, mail.Message{To: r.address, Subject: x.subject, Text: x.body})
-		if x.state.Mail[key] = err == nil; err != nil && !mail.MayBeDelivered(err) {
+		if err == nil {
+			x.state.Mail[key] = mailSent
+		} else if !mail.MayBeDelivered(err) {
 			delete(x.state.Mail, key)
 			failure = err
 		}
@@ -178,7 +198,18 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 			return err
 		}
 	}
-	return failure
+	if failure == nil {
+		return nil
+	}
+	return cmp.Or(a.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
+		current, err := loadExecution(rd, req, a.Job, a.Call.App.Now())
+		if err != nil {
+			return queue.Result{}, err
+		}
+		current.to, current.subject, current.body = x.to, x.subject, x.body
+		logEmail(current)
+		return queue.Result{Payload: queue.JSON(current.state), Running: true}, nil
+	}), failure)
 }
 
 func checkMailer(m app.Mailer) error {
@@ -192,15 +223,15 @@ func checkMailer(m app.Mailer) error {
 func logEmail(x *execution) (result string) {
 	var sent []string
 	for _, r := range x.to {
-		if x.state.Mail[mailKey(x.run, r)] {
-			sent = append(sent, r.address)
+		if key := mailKey(x.run, r); x.state.Mail[key] == mailSent {
+			sent, x.state.Mail[key] = append(sent, r.address), mailLogged
 		}
 	}
 	if len(sent) > 0 {
-		addMessage(x, "email", "", 1, map[string]crm.Value{"recipients": crm.TextValue(clip(strings.Join(sent, ", "), maxRecipientsBytes)), "done": crm.BoolValue(true)})
+		addMessage(x, "email", sent[0], 1, map[string]crm.Value{"recipients": crm.TextValue(clip(strings.Join(sent, ", "), maxRecipientsBytes)), "done": crm.BoolValue(true)})
 	}
 	switch {
-	case slices.Contains(slices.Collect(maps.Values(x.state.Mail)), false):
+	case slices.Contains(slices.Collect(maps.Values(x.state.Mail)), mailUnknown):
 		return resultUnknown
 	case len(x.state.Mail) == 0 && len(x.to) == 0:
 		return resultNoRecipient

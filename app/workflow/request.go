@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -100,17 +101,27 @@ func (v viewer) readRun(id crm.RecordID) (j queue.Job, err error) {
 	return j, nil
 }
 
-// checkDecision returns the user's ID, or an error unless the run waits for the user's decision at the step.
-func (v viewer) checkDecision(j queue.Job, path string) (string, error) {
+// approvalOf returns the step at which a run waits for approval, with the record and the approvers as they are now.
+func (v viewer) approvalOf(j queue.Job) (x *execution, err error) {
+	if x, err = loadExecution(v.rd, new(crm.Request), j, v.now); err == nil {
+		x.to, err = recipientsOf(x.scope, x.step)
+	}
+	return x, err
+}
+
+func (v viewer) is(r recipient) bool { return strings.EqualFold(r.address, v.actor) }
+
+// checkDecision returns an error unless the run waits for the user's decision at the step.
+func (v viewer) checkDecision(j queue.Job, path string) error {
 	state := payloadOf[runState](j)
 	if j.State() != api.QueuedWaiting || state.Step != path || state.Approval == nil || state.Approval.Decision != "" {
-		return "", &crm.Error{Code: crm.CodeConflict, Item: j.ID.String(), Message: "the run is not waiting for this approval; it was decided, expired or stopped"}
+		return &crm.Error{Code: crm.CodeConflict, Item: j.ID.String(), Message: "the run is not waiting for this approval; it was decided, expired or stopped"}
 	}
-	user, err := userByEmail(v.rd, v.actor)
-	if user == nil || !slices.Contains(state.Approval.Users, user.ID.String()) {
-		return "", cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: j.ID.String(), Message: "only an approver of this request can decide it"}))
+	x, err := v.approvalOf(j)
+	if err == nil && !slices.ContainsFunc(x.to, v.is) {
+		return &crm.Error{Code: crm.CodeForbidden, Item: j.ID.String(), Message: "only an approver of this request can decide it"}
 	}
-	return user.ID.String(), nil
+	return err
 }
 
 // Start presses a workflow's button on a record that the caller may edit. It works at any node, also offline: the run
@@ -149,7 +160,7 @@ func Decide(ctx context.Context, c *app.Call, in DecideInput) (app.None, error) 
 		}
 		path := payloadOf[runState](j).Step
 		c.EditLabel = j.Value(crm.JobRecord).Str()
-		_, err = v.checkDecision(j, path)
+		err = v.checkDecision(j, path)
 		return queue.Values{crm.RequestWorkflow: j.Value(crm.JobGroup), crm.RequestRecord: j.Value(crm.JobRecord), crm.RequestRun: crm.TextValue(j.ID.String()),
 			crm.RequestStep: crm.TextValue(path), crm.RequestApproved: crm.BoolValue(in.Body.Decision == resultApproved)}, err
 	})
@@ -231,7 +242,7 @@ func (r request) decide(v viewer, req *crm.Request) error {
 	if err != nil || j.ID == r.ID { // an edit of two records with one ID is rejected, which would block all requests
 		return cmp.Or(err, noSuchRun(r.ID))
 	}
-	if _, err := v.checkDecision(j, r.Value(crm.RequestStep).Str()); err != nil {
+	if err := v.checkDecision(j, r.Value(crm.RequestStep).Str()); err != nil {
 		return err
 	}
 	state := payloadOf[runState](j)

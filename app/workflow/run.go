@@ -39,9 +39,7 @@ type runState struct {
 	Step     string                   `json:"step,omitempty"` // path of the current step; "": none is left
 	Log      []api.WorkflowStepResult `json:"log,omitempty"`
 	Approval *approval                `json:"approval,omitempty"` // set once the current step has requested it
-	// Mail has a key for each recipient to whom the current step may have sent an email. The value is true if the mail
-	// server has confirmed it.
-	Mail map[string]bool `json:"mail,omitempty"`
+	Mail     map[string]mailState     `json:"mail,omitempty"`     // for the current step, by mailKey
 }
 
 // payloadOf decodes what this package has stored in a job.

@@ -109,12 +109,14 @@ func (p *program) nextScheduled(now time.Time) time.Time {
 	return next
 }
 
+func scanID(workflow crm.RecordID) crm.RecordID { return workflow.Derive("scan") }
+
 // queueScan replaces the workflow's scan, if its trigger needs one.
 func queueScan(rd *store.Reader, req *crm.Request, workflow crm.RecordID, p *program, now time.Time) error {
 	if p.Trigger.Type != "date" && p.schedule == nil {
 		return nil
 	}
-	return queue.Spec{ID: workflow.Derive("scan"), Group: workflow, Kind: kindScan, Payload: queue.JSON(scanState{}), Due: cmp.Or(p.nextScheduled(now), now)}.Put(rd, req)
+	return queue.Spec{ID: scanID(workflow), Group: workflow, Kind: kindScan, Payload: queue.JSON(scanState{}), Due: cmp.Or(p.nextScheduled(now), now)}.Put(rd, req)
 }
 
 // scan visits the next records. After the last one, a schedule's job waits for its next time, so missed times run once.

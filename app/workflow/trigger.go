@@ -1,11 +1,13 @@
 package workflow
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -29,7 +31,7 @@ type trigger struct {
 	rd      *store.Reader
 	req     *crm.Request
 	now     time.Time
-	changed map[crm.RecordID]bool // records whose timer the edit already sets
+	changed map[crm.RecordID]bool // the runs that the edit already changes, and the records whose timer it sets
 }
 
 func newTrigger(rd *store.Reader, req *crm.Request, w workflow, now time.Time) *trigger {
@@ -61,20 +63,31 @@ func (e *Engine) processEvents(t *trigger) error {
 	if err != nil {
 		return t.disable("it no longer fits the schema: " + err.Error())
 	}
+	if p.schedule != nil {
+		if scan, err := t.rd.Record(crm.EntityQueuedJob, scanID(t.ID)); err != nil {
+			return err
+		} else if scan == nil || (queue.Job{Record: scan}).State() != api.QueuedWaiting {
+			return t.disable("the job that runs its schedule was canceled or has failed")
+		}
+	}
 	saved := store.EventPosition{Rev: crm.Rev(state.Value(crm.WorkflowCursorRev).Int()), Index: uint32(state.Value(crm.WorkflowCursorIndex).Int())}
 	cursor := unsavedCursor{saved, t.now}
 	if c, ok := e.cursors.Load(t.ID); ok && saved.Before(c.(unsavedCursor).EventPosition) {
 		cursor = c.(unsavedCursor)
 	}
-	page, err := t.rd.Events().Read(cursor.EventPosition, []*crm.Entity{p.entity}, opsPerEdit)
+	page, err := t.rd.Events().WithMoves().Read(cursor.EventPosition, []*crm.Entity{p.entity}, opsPerEdit)
 	if errors.Is(err, store.ErrEventsTrimmed) {
 		return t.disable("changes left the event log before the workflow processed them")
 	} else if err != nil {
 		return err
 	}
 	for _, ev := range page.Events {
-		if err := t.onEvent(p, ev); err != nil {
+		if err := cmp.Or(t.followRecord(p, ev), t.moveTimer(p, ev), t.startRun(ev)); err != nil {
 			return err
+		}
+		if len(t.req.Ops) >= opsPerEdit {
+			page.Next = ev.EventPosition
+			break
 		}
 	}
 	if len(t.req.Ops) > 0 || page.More || t.now.Sub(cursor.since) >= cursorSaveDelay {
@@ -103,17 +116,54 @@ func (t *trigger) versionAt(rev crm.Rev) (r *crm.Record, n int, err error) {
 	return r, n, err
 }
 
-func (t *trigger) onEvent(current *program, ev store.Event) error {
-	c := cause{Depth: int(ev.Depth), Self: ev.Depth > 0 && ev.Actor == actorOf(t.name())}
-	if current.Trigger.Type == "date" && current.movesDate(ev) {
-		r, err := t.rd.Record(ev.Record.Entity, ev.Record.ID)
-		if err == nil {
-			err = t.setTimer(current, r, c, !ev.Imported || current.Trigger.Imports)
+func (t *trigger) causeOf(ev store.Event) cause {
+	return cause{Depth: int(ev.Depth), Self: ev.Depth > 0 && ev.Actor == actorOf(t.name())}
+}
+
+// followRecord saves the latest runs of a record again when it is moved, merged, deleted or erased, which stores them
+// with the record. A run that waits for approval also continues, to find its new approvers or to fail.
+func (t *trigger) followRecord(p *program, ev store.Event) error {
+	moved := ev.From.Territory != ev.To.Territory || ev.Kind != store.EventCreated && ev.Kind != store.EventUpdated
+	if !moved && ev.From == ev.To {
+		return nil
+	}
+	r, err := app.Survivor(t.rd, p.entity, ev.Record.ID)
+	if r == nil {
+		return err
+	}
+	page, err := queue.Find(t.rd, queue.Filter{Group: t.ID, Subject: ev.Record.ID, LatestFirst: true})
+	for _, rec := range page.Records {
+		j, v := queue.Job{Record: rec}, queue.Values{crm.JobRecord: crm.TextValue(r.ID.String())}
+		wake := j.State() == api.QueuedWaiting && (payloadOf[runState](j).Approval != nil || r.Deleted && r.Erased())
+		if wake {
+			v[crm.JobTime] = crm.InstantValue(t.now)
 		}
-		if err != nil {
-			return err
+		if (moved || wake) && !t.changed[j.ID] {
+			t.changed[j.ID] = true
+			j.Update(t.rd, t.req, v)
 		}
 	}
+	return err
+}
+
+// moveTimer sets the timer of a record whose date has changed, or that has started to meet the condition.
+func (t *trigger) moveTimer(p *program, ev store.Event) error {
+	if p.Trigger.Type != "date" {
+		return nil
+	}
+	if ev.Kind == store.EventUpdated && !p.watches(ev) {
+		if starts, err := p.meetsCondition(t.rd, ev, true, t.now); !starts && err == nil { // after an error, the timer checks the condition
+			return nil
+		}
+	}
+	r, err := t.rd.Record(ev.Record.Entity, ev.Record.ID)
+	if err != nil || ev.Kind == store.EventErased {
+		return err
+	}
+	return t.setTimer(p, r, t.causeOf(ev), !ev.Imported || p.Trigger.Imports)
+}
+
+func (t *trigger) startRun(ev store.Event) error {
 	version, n, err := t.versionAt(ev.Rev)
 	if err != nil {
 		return err
@@ -124,32 +174,39 @@ func (t *trigger) onEvent(current *program, ev store.Event) error {
 		fires, err = p.firesOn(t.rd, ev, t.now)
 	}
 	if fires || err != nil {
-		t.req.Ops = append(t.req.Ops, c.start(newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err))
+		t.req.Ops = append(t.req.Ops, t.causeOf(ev).start(newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err))
 	}
 	return nil
 }
 
 func (p *program) watches(ev store.Event) bool {
+	if ev.Kind != store.EventUpdated || len(ev.Fields) == 0 {
+		return false
+	}
 	return p.fields == nil || slices.ContainsFunc(p.fields, func(f crm.FieldID) bool { return f == crm.FieldUpdatedAt || slices.Contains(ev.Fields, f) })
 }
 
-func (p *program) movesDate(ev store.Event) bool {
-	return ev.Kind == store.EventCreated || ev.Kind == store.EventRestored || ev.Kind == store.EventUpdated && p.watches(ev)
+// firesOn reports whether an event starts a run.
+func (p *program) firesOn(rd *store.Reader, ev store.Event, now time.Time) (bool, error) {
+	typ, created, changed := p.Trigger.Type, ev.Kind == store.EventCreated, p.watches(ev)
+	relevant := typ == "created" && created || typ == "changed" && changed || typ == "matches" && (created || changed)
+	if !relevant || ev.Imported && !p.Trigger.Imports {
+		return false, nil
+	}
+	return p.meetsCondition(rd, ev, typ == "matches" && changed, now)
 }
 
-// firesOn reports whether an event starts a run. The condition sees the record as the event left it, because a branch that
-// reconnects delivers several changes at once.
-func (p *program) firesOn(rd *store.Reader, ev store.Event, now time.Time) (bool, error) {
-	typ, created, updated := p.Trigger.Type, ev.Kind == store.EventCreated, ev.Kind == store.EventUpdated
-	relevant := typ == "created" && created || typ == "changed" && updated && p.watches(ev) || typ == "matches" && (created || updated)
-	if relevant = relevant && (!ev.Imported || p.Trigger.Imports); !relevant || p.condition == nil {
-		return relevant, nil
+// meetsCondition evaluates the trigger's condition on the record as an event left it, because a branch that reconnects
+// delivers several changes at once. If newly is set, the record must not have met it before the event.
+func (p *program) meetsCondition(rd *store.Reader, ev store.Event, newly bool, now time.Time) (bool, error) {
+	if p.condition == nil {
+		return !newly, nil
 	}
 	before, after, err := rd.Events().Change(ev)
 	if err != nil {
 		return false, err
 	}
-	if typ == "matches" && updated {
+	if newly {
 		if matched, err := p.scope(rd, before, now).holds(p.condition); matched || err != nil {
 			return false, err
 		}

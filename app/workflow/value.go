@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
@@ -148,6 +149,8 @@ func (s scope) display(f *crm.Field, v crm.Value) string {
 	switch {
 	case v.Kind() == crm.Instant:
 		return v.Time().In(s.now.Location()).Format("2006-01-02 15:04 MST")
+	case v.Kind() == crm.Decimal && v.Currency() != "" && f == nil:
+		return v.Rat().FloatString(int(derive.MinorDigits(v.Currency()))) + " " + v.Currency()
 	case v.Kind() == crm.Choices:
 		return strings.Join(v.Set(), ", ")
 	case v.Kind() == crm.Link && f != nil && s.rd.Schema().Entity(f.Target) != nil:
@@ -166,6 +169,10 @@ func (s scope) valueOf(a assignment) (crm.Value, error) {
 		return crm.InstantValue(a.fromNow.after(s.now)), nil
 	case f.Kind == crm.Text:
 		format = s.display
+	case len(a.value) == 1 && a.value[0].expr != nil && (f.Kind == crm.Address || f.Kind == crm.Choices): // text would lose the parts
+		if v, err := s.evaluate(a.value[0].expr); err != nil || v.Kind() == f.Kind {
+			return v, err
+		}
 	}
 	text, err := s.render(a.value, format)
 	if err != nil {

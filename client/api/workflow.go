@@ -129,7 +129,7 @@ type WorkflowRun struct {
 
 // A WorkflowApproval is the decision that a run waits for.
 type WorkflowApproval struct {
-	Subject   string   `json:"subject,omitempty"` // of the caller's approval task
+	Subject   string   `json:"subject,omitempty"` // with the record's current values
 	Approvers []string `json:"approvers"`         // names; the first decision counts
 	CanDecide bool     `json:"can_decide"`        // the caller is an approver
 }
