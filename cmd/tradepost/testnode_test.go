@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -119,8 +120,10 @@ func (d *testNode) serve() {
 	sessions, err := auth.LoadSessions(d.tb.TempDir(), time.Hour, time.Hour)
 	must(d.tb, err)
 	authenticator := identity.New(identity.Config{Node: core.TrustedNode(app.SignIn), Sessions: sessions, Keys: keys, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
+	plugins := plugin.NewHost(plugin.Config{Node: core.TrustedNode(app.System), Logger: core.Env().Logger, Now: core.Now, Rand: core.Env().Rand})
+	d.tb.Cleanup(plugins.Close)
 	s, err := httpapi.New(httpapi.Config{
-		App: core, Jobs: jobRunner, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Authenticator: authenticator}), Sign: d.sign, Registry: prometheus.NewRegistry(),
+		App: core, Jobs: jobRunner, Plugins: plugins, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Authenticator: authenticator}), Sign: d.sign, Registry: prometheus.NewRegistry(),
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status: func(context.Context) (api.Status, error) {
 			s := api.Status{Role: "replica", Site: d.site, Node: testNodeID, Ready: true, Revision: 12, ReplicaStatus: &api.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}

@@ -158,7 +158,7 @@ func TestEveryListHasJSON(t *testing.T) {
 		if cmd.HasSubCommands() || !slices.Contains(readCommands, cmd.Name()) || path == "file get" { // file get prints the file's contents
 			return
 		}
-		if slices.Contains(masterOnlyCommands, path) {
+		if slices.Contains(masterOnlyCommands, path) || path == "plugin show" { // only a master can install a plug-in to show
 			return
 		}
 		count++

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -58,16 +57,26 @@ func pluginBuild(c *cli.Env) *cobra.Command {
 			return err
 		}
 		file := filepath.Join(args[0], name+".zip")
-		if err := os.WriteFile(file, pkg, 0o644); err != nil {
+		if err := c.WriteFile(file, pkg, 0o644); err != nil {
 			return cli.LocalError("write package", file, err)
 		}
 		return cli.PrintDone(c, "built", file)
 	})
 }
 
+func isDirectory(c *cli.Env, path string) bool {
+	f, err := c.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	return err == nil && info.IsDir()
+}
+
 // loadPackage builds a project directory, or reads a package file.
 func loadPackage(ctx context.Context, c *cli.Env, path string) ([]byte, error) {
-	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+	if !isDirectory(c, path) {
 		return cli.ReadInput(c, path, plugin.MaxPackage)
 	}
 	_, pkg, err := gobuild.Build(ctx, path, c.Stderr)
