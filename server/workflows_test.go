@@ -153,6 +153,7 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 		wantRunError(t, awaitRuns(t, manager, "lead", b, "ask done approval:rejected notify", "ask stopped")[1], "had no effect")
 		branch.wantColumn(t, "lead", `rating == "hot"`, "last_name", "Alves")
 		branch.wantColumn(t, "activity", `done == true`, "subject", "Promote Alves?", "Promote Braga?")
+		branch.wantColumn(t, "activity", `kind == "note"`, "subject", "Approved: Promote Alves?", "Rejected: Promote Braga?", "Refused")
 		wantCode(sales.WorkflowRuns().Start(ctx, "ask", a), crm.CodeInvalid)
 		var notes api.Items[api.Notification]
 		if must(t, sales.Do(ctx, "GET", "/api/v1/notifications", nil, &notes)); len(notes.Items) != 1 || notes.Items[0].Record.Title != "Refused" {

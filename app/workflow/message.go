@@ -91,13 +91,23 @@ type approval struct {
 	By       string    `json:"by,omitempty"`
 }
 
-// awaitApproval makes sure that each current approver has an open task, and later completes the tasks. The result is ""
-// until then.
+var outcomeLabels = map[string]string{resultApproved: "Approved", resultRejected: "Rejected", resultExpired: "Expired"}
+
+// awaitApproval makes sure that each current approver has an open task. Later it completes the tasks and notifies the
+// record's owner of the outcome. The result is "" until then.
 func awaitApproval(x *execution) (result string, err error) {
 	a := cmp.Or(x.state.Approval, &approval{Until: x.step.duration.after(x.now).UTC().Truncate(time.Millisecond)})
 	switch {
 	case a.Decision != "" || !x.now.Before(a.Until):
-		return cmp.Or(a.Decision, resultExpired), completeTasks(x.rd, x.req, x.run, *x.state)
+		result = cmp.Or(a.Decision, resultExpired)
+		// A completed task alone would look like an approval.
+		x.subject, x.body = clip(outcomeLabels[result]+": "+x.subject, maxSubjectBytes), a.By
+		note := map[string]crm.Value{}
+		if owner := fieldValue(x.rd, x.record, "owner"); !owner.IsNull() {
+			note["mentions"] = crm.ChoicesValue(owner.String())
+		}
+		addMessage(x, "note", "outcome", 1, note)
+		return result, completeTasks(x.rd, x.req, x.run, *x.state)
 	case len(x.to) == 0:
 		return "", stepError("no approver is an active user who can read the record; add one")
 	}
