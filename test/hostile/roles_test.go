@@ -56,9 +56,10 @@ func TestHostileRoles(t *testing.T) {
 		for _, m := range []*demo.Member{w.branch, w.master} {
 			l := map[*demo.Member]limits{w.branch: atBranch, w.master: atMaster}[m]
 			attack("customer", m, w.token(m, customer), l)
-			attack("service account", m, apiKey, l)
 			attack("no-role", m, w.token(m, w.users["no-role"]), limits{noAccess: true})
 		}
+		attack("service account", w.branch, apiKey, atBranch) // after the customer, whose contact it may delete
+		attack("service account", w.master, apiKey, atMaster)
 		for _, role := range staffRoles {
 			attack(role, w.branch, w.token(w.branch, w.users[role]), atBranch)
 			if _, companyWide := companyWideRoles[role]; !companyWide && role != "admin" {
