@@ -137,11 +137,19 @@ func (w *world) checkChanges(act action, l limits, ops []crm.Op, full bool) {
 	}
 }
 
-// isHousekeeping reports whether the change is one that the master makes on its own: renewing the lease, or reporting
-// its status.
+// isHousekeeping reports whether the change is one that a node makes on its own: reporting its status or, at the master,
+// renewing a lease or saving the state of a job.
 func isHousekeeping(c change) bool {
-	s := c.after.Stamp
-	return s.Node == 1 && !strings.ContainsAny(s.Actor, "@:") && s.Actor != "admin" && c.entity.ID == crm.EntityNode && c.only(append(nodeStatusFields, "lease")...)
+	switch s := c.after.Stamp; {
+	case strings.ContainsAny(s.Actor, "@:") || s.Actor == "admin":
+		return false
+	case c.entity.ID != crm.EntityNode:
+		return s.Node == 1 && (c.entity.ID == crm.EntityJobQueue || c.entity.ID == crm.EntityQueuedJob)
+	case s.Node == 1:
+		return c.only(append(nodeStatusFields, "lease")...)
+	default:
+		return c.only("audit_head") && c.after.Value(crm.NodeNumber).Int() == int64(s.Node)
+	}
 }
 
 // checkText reports a canary in something that the attacker received.
@@ -206,8 +214,8 @@ func (w *world) revokeFromAccomplice() {
 func (w *world) runScheduledWork() {
 	act := action{who: "the master", kind: "scheduled work"}
 	w.clockOffset.Add(int64(25 * time.Hour))
-	time.Sleep(75 * time.Second)                                                                    // virtual time; the mailer polls once a minute
-	w.checkChanges(act, limits{changes: []string{"erasure", "job_queue", "queued_job"}}, nil, true) // the erased records are checked like any others
+	time.Sleep(75 * time.Second)                                         // virtual time; the mailer polls once a minute
+	w.checkChanges(act, limits{changes: []string{"erasure"}}, nil, true) // the erased records are checked like any others
 	if r := w.records[w.expired]; !r.Erased() {
 		w.t.Error("the retention rule of head office did not run")
 	}
