@@ -109,6 +109,14 @@ func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
 		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Reply(`{"reject":"no"}`)))
 		catchUp(t, branch)
 		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nR,R\n"), api.JobDone, api.JobCounts{Failed: 1}, "2 plugin_rejected")
+
+		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Module(wasmtest.Trap, "")))
+		catchUp(t, branch)
+		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nS,S\nT,T\n"), api.JobStopped, api.JobCounts{})
+
+		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Echo("")))
+		_, err = createAccount(t, master, app.Caller{Actor: "workflow:w", Channel: app.Workflow}, false, map[string]string{"name": "X"})
+		wantPluginError(t, err, api.CodePluginRejected, "'actor':'workflow:w'")
 	})
 }
 
@@ -239,6 +247,41 @@ hooks: [{entity: machine, events: [create]}]`
 		must(t, create())
 		wantCount(t, branch, "machine", "", 2)
 		must(t, installPlugin(t, master.api, manifest, writingModule()))
+	})
+}
+
+func TestPlugin_ChangesOnlyItsOwnDefinitions(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, _ := newPair(t)
+		for _, step := range []struct{ plugin, entity, want string }{
+			{"a", "account, fields: [{name: extra, kind: text, required: true}]", "own entities"},
+			{"a", "account, fields: [{name: extra, kind: text}]", ""},
+			{"b", "account, fields: [{name: extra, kind: text}]", ""},
+			{"b", "account, fields: [{name: extra, max: 2}]", "does not own"},
+			{"a", "account, fields: [{name: extra, max: 2}]", ""},
+			{"a", "account, fields: [{name: extra, required: true}]", "own entities"},
+			{"a", "machine, fields: [{name: serial, kind: text, required: true}]", ""},
+			{"b", "machine, label: Device", "does not own"},
+			{"a", "machine, label: Device", ""},
+		} {
+			pkg, err := plugin.Pack(fmt.Appendf(nil, "{name: %s, version: 1.0.0, entities: [{name: %s}]}", step.plugin, step.entity), writingModule())
+			must(t, err)
+			if _, err = master.api.Plugins().Install(t.Context(), bytes.NewReader(pkg), false); step.want == "" {
+				must(t, err)
+			} else {
+				wantPluginError(t, err, crm.CodeInvalid, step.want)
+			}
+		}
+	})
+}
+
+func TestPlugin_DryRunLoadsTheModule(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, _ := newPair(t)
+		pkg, err := plugin.Pack([]byte("{name: p, version: 1.0.0}"), nil)
+		must(t, err)
+		_, err = master.api.Plugins().Install(t.Context(), bytes.NewReader(pkg), true)
+		wantPluginError(t, err, crm.CodeInvalid, "cannot load the module")
 	})
 }
 

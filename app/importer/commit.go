@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/store"
@@ -277,11 +278,12 @@ func (r *runner) handleRefusal(ctx context.Context, s *step, refusalErr error) e
 	return nil
 }
 
-// isRowError reports whether an error is about a row, rather than about the node or the connection.
+// isRowError reports whether an error is about a row, rather than about the node, the connection or a plug-in.
 func isRowError(code crm.Code) bool {
 	switch code {
 	case "", crm.CodeUnavailable, crm.CodeTimeout, crm.CodeUnauthorized, crm.CodeNoLeader, crm.CodeStale, crm.CodeDiskFull, crm.CodeUnsynced,
-		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseExpired, crm.CodeLeaseLocked, audit.CodeUnavailable:
+		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseExpired, crm.CodeLeaseLocked, audit.CodeUnavailable,
+		api.CodePluginFailed:
 		return false
 	}
 	return true

@@ -38,12 +38,12 @@ func (*Host) CheckAction(rd *store.Reader, plugin, action string, e *crm.Entity)
 // ActionOps runs a record action and returns its ops, which may be none, without committing them. They are checked
 // against the manifest and the permissions of rd. Besides the errors of [Host.CheckAction] and of permissions, it returns
 // api.CodePluginRejected and api.CodePluginFailed.
-func (h *Host) ActionOps(ctx context.Context, rd *store.Reader, plugin, action string, e *crm.Entity, r *crm.Record) ([]crm.Op, error) {
+func (h *Host) ActionOps(ctx context.Context, rd *store.Reader, actor, plugin, action string, e *crm.Entity, r *crm.Record) ([]crm.Op, error) {
 	p, err := findFeature(rd, plugin, "action", action, e)
 	if err != nil {
 		return nil, err
 	}
-	c := call{draft: newDraft(rd), host: h, plugin: p}
+	c := call{draft: newDraft(rd, actor), host: h, plugin: p}
 	if _, err := c.run(ctx, "action:"+action, "action", r, nil); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (h *Host) RunAction(ctx context.Context, c *app.Call, in ActionInput) (app.
 		}
 		ed.Intent = "plugin.action"
 		ed.AddToResult(e, r.ID)
-		if ed.Ops, err = h.ActionOps(ctx, rd.Reader, in.Name, in.Action, e, r); err == nil && len(ed.Ops) == 0 {
+		if ed.Ops, err = h.ActionOps(ctx, rd.Reader, c.Actor, in.Name, in.Action, e, r); err == nil && len(ed.Ops) == 0 {
 			err = &crm.Error{Code: api.CodePluginRejected, Message: "the action found nothing to change"}
 		}
 		return err
@@ -94,7 +94,7 @@ func (h *Host) Panel(ctx context.Context, c *app.Call, in PanelInput) (api.Items
 			return out, err
 		}
 		disclose := func(entity string, id crm.RecordID) { rd.Disclose(entity, id) }
-		out.Items, err = call{draft: newDraft(rd.Reader), host: h, plugin: p, onRead: disclose}.run(ctx, "panel:"+in.Panel, "panel", r, nil)
+		out.Items, err = call{draft: newDraft(rd.Reader, c.Actor), host: h, plugin: p, onRead: disclose}.run(ctx, "panel:"+in.Panel, "panel", r, nil)
 		return out, err
 	})
 }

@@ -52,7 +52,7 @@ func (h *Host) toAPI(m api.PluginManifest, hash string, enabled bool) api.Plugin
 
 // InstallInput is the input of Install.
 type InstallInput struct {
-	DryRun bool      `query:"dry_run" doc:"Only validate the manifest and return it"`
+	DryRun bool      `query:"dry_run" doc:"Only validate the package and return its manifest"`
 	Body   io.Reader // the package
 }
 
@@ -66,14 +66,19 @@ func (h *Host) Install(ctx context.Context, c *app.Call, in InstallInput) (out a
 		return out, err
 	}
 	var old *installed
+	var owns []string
 	err = c.Read(ctx, func(rd *app.Reader) error {
 		if old, _ = find(rd.Reader, m.Name); old == nil && len(installedIn(rd.Reader)) >= maxPlugins {
 			return app.Invalid("package", "there are already %d plug-ins, which is the limit; remove one first", maxPlugins)
 		}
-		return inManifest(m.validate(rd.Schema()))
+		err := m.validate(rd.Schema())
+		if err == nil {
+			owns, err = m.claim(rd.Schema(), installedIn(rd.Reader))
+		}
+		return inManifest(err)
 	})
 	out = h.toAPI(m.PluginManifest, hashOf(pkg), old == nil || old.enabled)
-	if err != nil || in.DryRun {
+	if err != nil {
 		return out, err
 	}
 	cached, err := h.modules.acquire(out.SHA256, func() ([]byte, error) { return pkg, nil })
@@ -88,13 +93,16 @@ func (h *Host) Install(ctx context.Context, c *app.Call, in InstallInput) (out a
 	if err != nil {
 		return out, app.Invalid(moduleFile, "cannot load the module: %v", err)
 	}
+	if in.DryRun {
+		return out, nil
+	}
 	c.EditLabel = out.SHA256[:16] + " " + m.Name + " " + m.Version
 	if len(m.Entities) > 0 {
 		if _, err := records.ApplySchema(ctx, c, records.ApplySchemaInput{Body: m.Spec}); err != nil {
 			return out, err
 		}
 	}
-	return out, save(ctx, c, out, pkg)
+	return out, save(ctx, c, out, owns, pkg)
 }
 
 func readPackage(r io.Reader) (pkg []byte, m manifest, err error) {
@@ -109,8 +117,8 @@ func readPackage(r io.Reader) (pkg []byte, m manifest, err error) {
 }
 
 // save commits the parts of a package, and then switches to it in one edit.
-func save(ctx context.Context, c *app.Call, p api.Plugin, pkg []byte) error {
-	manifestJSON, err := json.Marshal(p.PluginManifest)
+func save(ctx context.Context, c *app.Call, p api.Plugin, owns []string, pkg []byte) error {
+	manifestJSON, err := json.Marshal(storedManifest{p.PluginManifest, owns})
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func invalidOutput(err error) error {
 // run runs a handler on a record, adds its writes to the draft, and returns its rows. old may be nil.
 func (c call) run(ctx context.Context, handler, event string, r, old *crm.Record) (_ []api.PanelRow, err error) {
 	defer func() { err = c.host.report(c.plugin, err) }()
-	out, err := c.send(ctx, request{Handler: handler, Event: event, Entity: c.rd.FullSchema().EntityByID(r.Entity).Name, Actor: c.rd.ActorName(),
+	out, err := c.send(ctx, request{Handler: handler, Event: event, Entity: c.rd.FullSchema().EntityByID(r.Entity).Name, Actor: c.actor,
 		Time: c.host.cfg.Now().UTC().Format(time.RFC3339), Record: c.visible(r), Old: c.visible(old)})
 	switch {
 	case err != nil:

@@ -11,6 +11,7 @@ import (
 // A draft is an edit that plug-ins read and extend, as its actor sees it.
 type draft struct {
 	rd      *store.Reader
+	actor   string // the reader of a workflow has none
 	ops     []crm.Op
 	changes []*change // in the order of their first ops
 	byRef   map[crm.RecordRef]*change
@@ -23,7 +24,9 @@ type change struct {
 	lastOp        int
 }
 
-func newDraft(rd *store.Reader) *draft { return &draft{rd: rd, byRef: map[crm.RecordRef]*change{}} }
+func newDraft(rd *store.Reader, actor string) *draft {
+	return &draft{rd: rd, actor: actor, byRef: map[crm.RecordRef]*change{}}
+}
 
 func (c *change) event() string {
 	switch {

@@ -36,7 +36,7 @@ func (h *Host) BeforeWrite(ctx context.Context, c app.Caller, rd *store.Reader, 
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, editTimeout, failuref("the hooks of this edit exceeded the time limit of %v", editTimeout))
 	defer cancel()
-	d := newDraft(rd)
+	d := newDraft(rd, c.Actor)
 	for _, op := range req.Ops {
 		if err := d.add(op); err != nil {
 			return err

@@ -120,7 +120,7 @@ func (h *Host) report(p *installed, err error) error {
 
 // installed is the parsed record of a plug-in. It is immutable.
 type installed struct {
-	api.PluginManifest
+	storedManifest
 	record  *crm.Record
 	hash    string
 	enabled bool
@@ -141,7 +141,7 @@ func installedIn(rd *store.Reader) []*installed {
 			p := &installed{record: r, hash: r.Value(crm.PluginHash).Str(), enabled: r.Value(crm.PluginEnabled).Bool()}
 			// Neither can fail: only save writes these fields, and the store verifies their checksum.
 			upload, _ := crm.ParseRecordID(r.Value(crm.PluginUpload).Str())
-			_ = json.Unmarshal([]byte(r.Value(crm.PluginManifest).Str()), &p.PluginManifest)
+			_ = json.Unmarshal([]byte(r.Value(crm.PluginManifest).Str()), &p.storedManifest)
 			p.Name = r.Value(crm.PluginName).Str()
 			for i := range int(r.Value(crm.PluginParts).Int()) {
 				p.parts = append(p.parts, partID(upload, i))

@@ -18,7 +18,7 @@ type Plugins interface {
 	// CheckAction returns an error unless an installed plug-in has the action for records of e.
 	CheckAction(rd *store.Reader, plugin, action string, e *crm.Entity) error
 	// ActionOps returns the changes that the action makes for r, without committing them.
-	ActionOps(ctx context.Context, rd *store.Reader, plugin, action string, e *crm.Entity, r *crm.Record) ([]crm.Op, error)
+	ActionOps(ctx context.Context, rd *store.Reader, actor, plugin, action string, e *crm.Entity, r *crm.Record) ([]crm.Op, error)
 }
 
 // An Engine is the [queue.Handler] for workflows. Each workflow is a group. It is safe for concurrent use.

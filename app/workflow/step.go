@@ -76,7 +76,7 @@ func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Ti
 		err = webhook.Call(x.rd, x.req, s.Webhook, effectID(x.run, s.path, ""), x.name, x.record, x.now)
 	case "plugin":
 		var ops []crm.Op
-		ops, err = plugins.ActionOps(ctx, x.rd, s.Plugin, s.Action, x.entity, x.record)
+		ops, err = plugins.ActionOps(ctx, x.rd, actorOf(x.name), s.Plugin, s.Action, x.entity, x.record)
 		x.req.Ops = append(x.req.Ops, ops...)
 	case "wait":
 		until = s.duration.after(x.now)

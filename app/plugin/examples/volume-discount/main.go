@@ -29,9 +29,10 @@ func discountFor(line kit.Record) (percent float64) {
 }
 
 // updateDiscount adjusts the discount to the quantity, unless a user has entered another discount.
+// A discount of 0, or that of the previous quantity, does not count as entered.
 func updateDiscount(c *kit.Call) error {
 	current, want := c.Record.Number("discount"), discountFor(c.Record)
-	if current == discountFor(c.Old) && current != want {
+	if current != want && (current == 0 || current == discountFor(c.Old)) {
 		c.Set("discount", want)
 	}
 	return nil

@@ -9,7 +9,7 @@ permissions:
 hooks:
   - entity: order_line
     events: [create, update]
-    fields: [quantity]
+    fields: [quantity, discount]
 actions:
   - {name: apply, label: Apply volume discounts, entity: order}
 panels:

@@ -9,6 +9,10 @@
   create: order_line
   fields: {order: $order, description: Bolts, quantity: 50, unit_price: 2 EUR}
   want: {discount: 10}
+- name: a discount of 0 counts as not entered
+  update: order_line
+  fields: {discount: 0}
+  want: {discount: 10}
 - name: the discount follows the quantity
   update: order_line
   fields: {quantity: 10}

@@ -101,9 +101,13 @@ func pluginInstall(c *cli.Env) *cobra.Command {
 		if dryRun {
 			c.Note("dry run: nothing was installed")
 		}
-		return printPlugin(c, p)
+		fields, err := plugin.FieldsOf(pkg)
+		if err != nil {
+			return err
+		}
+		return printPlugin(c, p, fields...)
 	})
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only validate the manifest and show its permissions")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only validate the package and show its fields and permissions")
 	return cmd
 }
 
@@ -120,10 +124,14 @@ func writePlugins(w io.Writer, plugins ...api.Plugin) {
 	g.Render(w)
 }
 
-func printPlugin(c *cli.Env, p api.Plugin) error {
+func printPlugin(c *cli.Env, p api.Plugin, fields ...string) error {
 	list := func(names ...string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 	g := cli.NewGrid("kind", "entity", "details")
 	g.NoTruncate = true
+	for _, field := range fields {
+		entity, name, _ := strings.Cut(field, ".")
+		g.Add("field", entity, name)
+	}
 	for _, entity := range slices.Sorted(maps.Keys(p.Permissions)) {
 		may := p.Permissions[entity]
 		g.Add("permission", entity, fmt.Sprintf("read: %s; write: %s; create: %t", list(slices.Concat(may.Read, may.Write)...), list(may.Write...), may.Create))
