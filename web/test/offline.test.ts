@@ -201,9 +201,10 @@ steps:
   await checkState(manager, "workflow-approval");
   await clickOffline(manager, "Approve");
   await sales.getByText("Terms granted").waitFor();
-  await sales.getByText("Note · Workflow “Quoll terms”").waitFor();
+  await sales.getByText("Approved: Better terms for Quoll Trading").waitFor();
+  await sales.getByText("Note · Workflow “Quoll terms”").nth(1).waitFor();
   await sales.getByRole("region", { name: "Workflows" }).getByText("Completed").waitFor();
   await sales.getByRole("button", { name: "Notifications" }).click();
-  await sales.getByRole("dialog").getByText("Workflow “Quoll terms”").waitFor();
+  await sales.getByRole("dialog").getByText("Workflow “Quoll terms”").nth(1).waitFor();
   await checkState(sales, "workflow-notification");
 });
