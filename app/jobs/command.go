@@ -112,6 +112,9 @@ func (cmd command) apply(entry *jobEntry) error {
 	if entry.IsCopy {
 		return errLeaseLost
 	}
+	if entry.Abandoned && cmd.Verb != verbCancel {
+		return entry.restoredError()
+	}
 	switch cmd.Verb {
 	case verbResume, verbRetry:
 		if entry.State == api.JobStopped || !entry.RetryAt.IsZero() {

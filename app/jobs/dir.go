@@ -194,15 +194,20 @@ func (j *Jobs) create(ctx context.Context, op string, c app.Caller, job api.Job,
 		defer j.mu.Unlock()
 		delete(j.reservations, reserved)
 	}()
+	var r replication
 	if j.cluster != nil {
-		var err error
+		pos, err := j.position(ctx)
+		if err != nil {
+			return api.Job{}, err
+		}
+		r.Timeline = pos.Timeline
 		if id, err = j.cluster.newNumber(ctx, id); err != nil {
 			return api.Job{}, err
 		}
 	}
 	now := j.cfg.Now().UTC()
 	job.ID, job.CreatedAt, job.UpdatedAt = id, now, now
-	entry := &jobEntry{Job: job}
+	entry := &jobEntry{Job: job, replication: r}
 	err := j.makeDir(j.path(id, ""))
 	if err == nil {
 		err = writeFiles(&entry.Job, reserved)

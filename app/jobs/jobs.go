@@ -85,6 +85,10 @@ type checkpoint struct {
 	RetryOffset           int64   `json:"retried"`       // like Offset, but for the second pass
 	AwaitedSeq            crm.Seq `json:"awaits"`        // the node's newest mutation when the job last ran; a pending job waits for its outcome
 
+	// The node's position at the end of the last run.
+	EndTimeline uint64  `json:"end_timeline"`
+	EndRev      crm.Rev `json:"end_rev"`
+
 	Attempts       []api.JobAttempt `json:"attempts,omitempty"`
 	FailedAttempts int              `json:"failed_attempts,omitempty"` // since the job was queued or last made progress
 }
@@ -126,7 +130,10 @@ func Open(c Config) (*Jobs, error) {
 	if c.Masters != nil {
 		j.cluster = newCluster(j)
 	}
-	return j, j.loadAll()
+	if err := j.loadAll(); err != nil || j.cluster == nil { // a branch sends its edits again after a restore
+		return j, err
+	}
+	return j, j.cluster.failRestoredJobs(context.Background())
 }
 
 func (j *Jobs) path(id int, name string) string {

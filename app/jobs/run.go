@@ -210,6 +210,9 @@ func (j *Jobs) openWindow(ctx context.Context, entry *jobEntry) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if entry.replicated() && entry.Timeline != pos.Timeline { // failRestoredJobs had no store to compare with
+		return entry.restoredError()
+	}
 	entry.Windows = append(entry.Windows, seqWindow{Node: pos.Node, Actor: entry.Actor, First: pos.Seq + 1, Rev: pos.Rev, Undo: entry.State == api.JobUndoing})
 	return j.save(entry)
 }
@@ -226,6 +229,7 @@ func (j *Jobs) closeWindow(ctx context.Context, entry *jobEntry) error {
 	defer j.mu.Unlock()
 	last := &entry.Windows[len(entry.Windows)-1]
 	last.Last, entry.AwaitedSeq = max(pos.Seq, last.First), pos.Seq
+	entry.EndTimeline, entry.EndRev = pos.Timeline, pos.Rev
 	return nil
 }
 

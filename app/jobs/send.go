@@ -34,6 +34,9 @@ type replication struct {
 	// Generation changes when a file is rewritten or truncated. Within one generation, files only grow.
 	Generation version `json:"generation"`
 	IsCopy     bool    `json:"copy"` // another master holds the job
+
+	Timeline  uint64 `json:"timeline"`            // in which the files were written
+	Abandoned bool   `json:"abandoned,omitempty"` // a restore has invalidated the checkpoint
 }
 
 func (r *replication) replicated() bool { return r.Version.Lease > 0 }

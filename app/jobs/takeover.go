@@ -41,11 +41,13 @@ func (c *cluster) run(ctx context.Context) {
 }
 
 func (c *cluster) reconcileAll(ctx context.Context) error {
-	records := map[int]*crm.Record{}
+	records, lastNumber := map[int]*crm.Record{}, 0
 	f, err := c.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
-		if counter, err := rd.Record(crm.EntityJobQueue, counterID); counter == nil {
+		counter, err := rd.Record(crm.EntityJobQueue, counterID)
+		if counter == nil {
 			return err
 		}
+		lastNumber = int(counter.Value(crm.QueueLastJob).Int())
 		for filter := (queue.Filter{Group: queueGroup, Limit: api.MaxJobsCounted}); ; {
 			page, err := queue.Find(rd, filter)
 			for _, rec := range page.Records {
@@ -63,13 +65,18 @@ func (c *cluster) reconcileAll(ctx context.Context) error {
 		err = c.reassign(ctx, records)
 	}
 	ids := slices.Collect(maps.Keys(records))
+	highest := 0
 	c.mu.Lock()
 	for _, entry := range c.entries {
+		highest = entry.ID
 		if entry.replicated() && records[entry.ID] == nil {
 			ids = append(ids, entry.ID)
 		}
 	}
 	c.mu.Unlock()
+	if highest > lastNumber {
+		err = errors.Join(err, c.reserveNumbers(ctx, highest))
+	}
 	slices.Sort(ids) // jobs that are taken over keep their order
 	for _, id := range ids {
 		err = errors.Join(err, c.reconcile(ctx, id))
