@@ -146,37 +146,38 @@ test("mentions and followed changes reach a colleague while the branch is offlin
   expect(await atHeadOffice.getByText("Unread", { exact: true }).count()).toBe(0);
 });
 
+// It uses a lead, because admin.test.ts takes away the sales role's permission to edit accounts.
 test("sales starts a workflow and a manager approves it, both while offline", async ({ cluster, browser }) => {
   for (const role of ["sales", "manager"])
-    await cluster.addUser(`quoll.${role}@example.com`, `Quoll ${role}`, "--role", role, "--site", offlineBranch);
+    await cluster.addUser(`bettong.${role}@example.com`, `Bettong ${role}`, "--role", role, "--site", offlineBranch);
   await addWorkflow(
     cluster,
-    "quoll-terms",
+    "bettong-terms",
     `label: Ask for better terms
-entity: account
-trigger: {type: button, condition: 'name == "Quoll Trading"'}
+entity: lead
+trigger: {type: button, condition: 'last_name == "Bettong Trading"'}
 steps:
-  - {type: approval, to: [quoll.manager@example.com], subject: "Better terms for {{ name }}"}
+  - {type: approval, to: [bettong.manager@example.com], subject: "Better terms for {{ last_name }}"}
   - {type: notify, to: [owner], subject: Terms were approved}
   - {type: update, set: {description: Terms granted}}`,
   );
-  const [owner] = await cluster.list("m1", "user", 'email == "quoll.sales@example.com"');
+  const [owner] = await cluster.list("m1", "user", 'email == "bettong.sales@example.com"');
   const id = crypto.randomUUID();
   await cluster.run(
     "m1",
     "record",
     "create",
-    "account",
+    "lead",
     `id=${id}`,
-    "name=Quoll Trading",
+    "last_name=Bettong Trading",
     `owner=${owner?.id}`,
     `territory=${offlineBranch}`,
   );
   const openAs = async (role: string) => {
-    const email = `quoll.${role}@example.com`;
+    const email = `bettong.${role}@example.com`;
     await cluster.waitForSync(offlineBranch);
     const page = await signIn(browser, cluster.at(offlineBranch), email);
-    await page.goto(`/app/account/${id}`);
+    await page.goto(`/app/lead/${id}`);
     return page;
   };
   const clickOffline = async (page: Page, name: string) => {
@@ -191,20 +192,20 @@ steps:
   const [sales, manager] = [await openAs("sales"), await openAs("manager")];
 
   await clickOffline(sales, "Ask for better terms");
-  await sales.getByRole("alert", { name: "Waiting for approval" }).getByText("Quoll manager").waitFor();
+  await sales.getByRole("alert", { name: "Waiting for approval" }).getByText("Bettong manager").waitFor();
   expect(await sales.getByRole("button", { name: "Approve", exact: true }).count()).toBe(0);
 
   await manager
     .getByRole("alert", { name: "Your approval is needed" })
-    .getByText("Better terms for Quoll Trading")
+    .getByText("Better terms for Bettong Trading")
     .waitFor();
   await checkState(manager, "workflow-approval");
   await clickOffline(manager, "Approve");
   await sales.getByText("Terms granted").waitFor();
-  await sales.getByText("Approved: Better terms for Quoll Trading").waitFor();
-  await sales.getByText("Note · Workflow “Quoll terms”").nth(1).waitFor();
+  await sales.getByText("Approved: Better terms for Bettong Trading").waitFor();
+  await sales.getByText("Note · Workflow “Bettong terms”").nth(1).waitFor();
   await sales.getByRole("region", { name: "Workflows" }).getByText("Completed").waitFor();
   await sales.getByRole("button", { name: "Notifications" }).click();
-  await sales.getByRole("dialog").getByText("Workflow “Quoll terms”").nth(1).waitFor();
+  await sales.getByRole("dialog").getByText("Workflow “Bettong terms”").nth(1).waitFor();
   await checkState(sales, "workflow-notification");
 });
