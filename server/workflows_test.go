@@ -155,9 +155,10 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 		branch.wantColumn(t, "activity", `done == true`, "subject", "Promote Alves?", "Promote Braga?")
 		branch.wantColumn(t, "activity", `kind == "note"`, "subject", "Approved: Promote Alves?", "Rejected: Promote Braga?", "Refused")
 		wantCode(sales.WorkflowRuns().Start(ctx, "ask", a), crm.CodeInvalid)
+		isRefusal := func(n api.Notification) bool { return n.Record.Title == "Refused" }
 		var notes api.Items[api.Notification]
-		if must(t, sales.Do(ctx, "GET", "/api/v1/notifications", nil, &notes)); len(notes.Items) != 1 || notes.Items[0].Record.Title != "Refused" {
-			t.Errorf("got the notifications %+v, want the refusal", notes.Items)
+		if must(t, sales.Do(ctx, "GET", "/api/v1/notifications", nil, &notes)); len(notes.Items) != 3 || !slices.ContainsFunc(notes.Items, isRefusal) {
+			t.Errorf("got the notifications %+v, want both outcomes and the refusal", notes.Items)
 		}
 
 		// A branch that skips its own checks cannot start a run on a record of another territory.

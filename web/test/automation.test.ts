@@ -313,13 +313,13 @@ test("a branch links to head office for workflows, webhooks and jobs, and lists 
   cluster,
   open,
 }) => {
-  await create(cluster, "lead", { last_name: "Potoroo" });
+  await create(cluster, "lead", { last_name: "Antechinus" });
   await cluster.waitForSync();
   await cluster.send("sydney", "POST", "mass-updates", {
     verb: "patch",
-    name: "Potoroo",
+    name: "Antechinus",
     entity: "lead",
-    filter: 'last_name == "Potoroo"',
+    filter: 'last_name == "Antechinus"',
     set: { first_name: "Pat" },
   });
   const page = await open("sydney");
