@@ -42,7 +42,7 @@ async function create(cluster: Cluster, entity: string, fields: object): Promise
 }
 
 test("a workflow built in the editor runs on a new record", async ({ cluster, open }) => {
-  await create(cluster, "account", { name: "Dunnart Sample" });
+  await create(cluster, "account", { name: "Numbat Sample" });
   const page = await open("m2");
   const dialog = page.getByRole("dialog");
   const addStep = async (scope: Page | Locator, name: string) => {
@@ -53,16 +53,16 @@ test("a workflow built in the editor runs on a new record", async ({ cluster, op
   };
   await page.goto("/app/admin/workflows");
   await page.getByRole("link", { name: "New workflow" }).click();
-  await textbox(page, "Name").fill("Welcome dunnarts");
+  await textbox(page, "Name").fill("Welcome numbats");
 
   await card(page, "When a record is created").getByRole("button").first().press("Enter");
   await pick(page, "Object", "Account");
   await click(dialog, "Add condition");
   await pick(page, "Field", "Name");
-  await dialog.getByLabel("Value for Name").fill("Dunnart");
+  await dialog.getByLabel("Value for Name").fill("Numbat");
   await checkState(page, "workflow-trigger");
   await page.keyboard.press("Escape");
-  await page.locator(":focus", { hasText: "Name contains Dunnart" }).waitFor();
+  await page.locator(":focus", { hasText: "Name contains Numbat" }).waitFor();
 
   await addStep(page, "Update the record");
   await pick(page, "Add a field to set", "Description");
@@ -85,7 +85,7 @@ test("a workflow built in the editor runs on a new record", async ({ cluster, op
 
   await addStep(page, "Create another record");
   await pick(page, "Object", "Activity");
-  await textbox(dialog, "Subject").fill("Call the dunnart");
+  await textbox(dialog, "Subject").fill("Call the numbat");
   await dialog.getByRole("textbox", { name: "Due" }).fill("3");
   await click(dialog, "Pick a value");
   await pick(page, "Owner", "Ana Reis");
@@ -105,26 +105,26 @@ test("a workflow built in the editor runs on a new record", async ({ cluster, op
   await refusal;
 
   await click(page, "Dry run");
-  await pick(page, "Account", "Dunnart Sample");
-  await dialog.getByText("Welcome, Dunnart Sample!").waitFor();
+  await pick(page, "Account", "Numbat Sample");
+  await dialog.getByText("Welcome, Numbat Sample!").waitFor();
   await checkState(page, "workflow-dry-run");
   await click(dialog, "Close");
 
   await click(page, "Save and enable");
-  await page.getByRole("heading", { name: "Welcome dunnarts" }).waitFor();
-  removeAfterTest(cluster, "workflows/welcome-dunnarts");
+  await page.getByRole("heading", { name: "Welcome numbats" }).waitFor();
+  removeAfterTest(cluster, "workflows/welcome-numbats");
   await checkState(page, "workflow-editor");
 
-  await create(cluster, "account", { name: "Dunnart Mining" });
+  await create(cluster, "account", { name: "Numbat Mining" });
   await click(page, "Runs");
-  await page.getByRole("listitem").filter({ hasText: "Dunnart Mining" }).getByText("Completed").click();
+  await page.getByRole("listitem").filter({ hasText: "Numbat Mining" }).getByText("Completed").click();
   await checkState(page, "workflow-runs");
   await page.getByRole("link", { name: "Open record" }).click();
-  await page.getByText("Welcome, Dunnart Mining!").waitFor();
-  await page.getByText("Call the dunnart").first().waitFor();
+  await page.getByText("Welcome, Numbat Mining!").waitFor();
+  await page.getByText("Call the numbat").first().waitFor();
   await page.getByRole("region", { name: "Workflows" }).getByText("Completed").click();
   await click(page, "History");
-  await page.getByText("Workflow “Welcome dunnarts”", { exact: true }).first().waitFor();
+  await page.getByText("Workflow “Welcome numbats”", { exact: true }).first().waitFor();
   await checkState(page, "workflow-record");
 });
 
@@ -252,20 +252,20 @@ test("a webhook's deliveries can be inspected, canceled, retried and replayed", 
   };
   await page.goto("/app/admin/webhooks");
   await click(page, "New webhook");
-  await textbox(dialog, "Name").fill("potoroo");
+  await textbox(dialog, "Name").fill("kowari");
   await textbox(dialog, "URL").fill(`http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`);
   await checkState(page, "webhook-new");
   await click(dialog, "Save");
   const secret = await readSecret();
-  const panel = page.getByRole("region", { name: "potoroo" });
+  const panel = page.getByRole("region", { name: "kowari" });
   await panel.getByText("Called only by workflows").waitFor();
-  await chooseAction(page, "potoroo", "Edit");
+  await chooseAction(page, "kowari", "Edit");
   await pick(page, "Events", "lead.restored"); // no other test restores a lead
   await page.keyboard.press("Tab");
   await click(dialog, "Save");
   await panel.getByText("lead.restored").waitFor();
 
-  const lead = await create(cluster, "lead", { last_name: "Potoroo" });
+  const lead = await create(cluster, "lead", { last_name: "Kowari" });
   for (const verb of ["delete", "restore"]) await cluster.run("m1", "record", verb, "lead", lead);
   await click(panel, "Delivery log");
   await panel.locator("summary").getByText("503").click();
@@ -276,7 +276,7 @@ test("a webhook's deliveries can be inspected, canceled, retried and replayed", 
   status = 200;
   await page.goto("/app/admin/jobs");
   await click(page, "Canceled");
-  await click(page.getByRole("listitem").filter({ hasText: "potoroo" }), "Retry");
+  await click(page.getByRole("listitem").filter({ hasText: "kowari" }), "Retry");
   await expect.poll(() => signedWith(secret)).toBe(true);
   await click(page, "All");
   onTestFinished(() => cluster.send("m1", "POST", "job-queue/resume"));
@@ -288,23 +288,23 @@ test("a webhook's deliveries can be inspected, canceled, retried and replayed", 
   await page.getByRole("button", { name: "Pause queue" }).waitFor();
 
   await page.goto("/app/admin/webhooks");
-  await chooseAction(page, "potoroo", "Rotate secret");
+  await chooseAction(page, "kowari", "Rotate secret");
   await click(dialog, "Rotate secret");
   const rotated = await readSecret();
   expect(signedWith(rotated)).toBe(false);
-  await chooseAction(page, "potoroo", "Replay deliveries");
+  await chooseAction(page, "kowari", "Replay deliveries");
   await dialog.getByLabel("Include successful deliveries").check();
   await click(dialog, "Send again");
   await expect.poll(() => signedWith(rotated)).toBe(true);
 
-  await chooseAction(page, "potoroo", "Edit");
+  await chooseAction(page, "kowari", "Edit");
   await dialog.getByRole("combobox", { name: "Events" }).press("Backspace");
   await page.keyboard.press("Tab");
   await click(dialog, "Save");
   await panel.getByText("Called only by workflows").waitFor();
   await panel.getByRole("switch").press("Space");
   await panel.getByText("Disabled:").waitFor();
-  await chooseAction(page, "potoroo", "Delete");
+  await chooseAction(page, "kowari", "Delete");
   await click(dialog, "Delete");
   await panel.waitFor({ state: "detached" });
 });
@@ -313,13 +313,13 @@ test("a branch links to head office for workflows, webhooks and jobs, and lists 
   cluster,
   open,
 }) => {
-  await create(cluster, "lead", { last_name: "Antechinus" });
+  await create(cluster, "lead", { last_name: "Potoroo" });
   await cluster.waitForSync();
   await cluster.send("sydney", "POST", "mass-updates", {
     verb: "patch",
-    name: "Antechinus",
+    name: "Potoroo",
     entity: "lead",
-    filter: 'last_name == "Antechinus"',
+    filter: 'last_name == "Potoroo"',
     set: { first_name: "Pat" },
   });
   const page = await open("sydney");
