@@ -316,26 +316,30 @@ func (sim *simulation) backup(words []string) error {
 		if m == nil || !m.up {
 			return
 		}
-		syncWillFail := m.disk.failSyncFile != ""
-		err := m.fsm.ViewCopy(func(tx *store.Tx) error {
-			f, err := os.Create(filepath.Join(sim.dir, "backup.db"))
-			if err != nil {
-				return err
-			}
-			if _, err := tx.WriteTo(f); err != nil {
-				return err
-			}
-			return f.Close()
-		})
-		if syncWillFail && crm.CodeOf(err) == crm.CodeUnavailable {
-			m.tracef("backup failed: the checkpoint before it was not synced")
-			return
-		}
-		if err != nil {
-			sim.fail("back up %s: %w", m.name, err)
-		}
-		sim.backupIndex, sim.backupAt = m.fsm.Applied(), sim.scheduler.now
+		m.run(func() { sim.copyStore(m) }) // its checkpoint can reach a crash point
 	})(sim, words)
+}
+
+func (sim *simulation) copyStore(m *masterNode) {
+	syncWillFail := m.disk.failSyncFile != ""
+	err := m.fsm.ViewCopy(func(tx *store.Tx) error {
+		f, err := os.Create(filepath.Join(sim.dir, "backup.db"))
+		if err != nil {
+			return err
+		}
+		if _, err := tx.WriteTo(f); err != nil {
+			return err
+		}
+		return f.Close()
+	})
+	if syncWillFail && crm.CodeOf(err) == crm.CodeUnavailable {
+		m.tracef("backup failed: the checkpoint before it was not synced")
+		return
+	}
+	if err != nil {
+		sim.fail("back up %s: %w", m.name, err)
+	}
+	sim.backupIndex, sim.backupAt = m.fsm.Applied(), sim.scheduler.now
 }
 
 // restoreMasters restores all masters from the backup. They lose everything committed after it and start a
