@@ -340,8 +340,7 @@ func TestTOTP_KeyRotation(t *testing.T) {
 		key, _ := newSiteBrowser(t, hq, "root@example.com").enrollTOTP()
 		old := hq.keys.Ring().ActiveRoot(time.Now()).ID
 		must(t, hq.keys.AddRoot())
-		time.Sleep(150 * time.Second) // virtual time, until the new key is active and in use
-		awaitBranch(t, hq, lisbon)
+		time.Sleep(150 * time.Second) // virtual time, until the new key is active and in use on both nodes
 		for _, n := range []*testNode{hq, lisbon} {
 			must(t, n.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Drop(old), nil }))
 			newSiteBrowser(t, n, "root@example.com").signIn(http.StatusCreated, nextCode(key))
