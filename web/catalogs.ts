@@ -7,7 +7,8 @@ import type { Plugin } from "vite";
 // bundlesOwnMessages reports whether a file's translations are bundled with its code instead of the main
 // catalog. List and record pages use the main catalog, because every user opens them. So does the print
 // view, which may use a language other than the app's.
-const bundlesOwnMessages = (file: string) => /^src\/(pages\/(?!list\/|record\/|print\/)|shell\/guides)/.test(file);
+const bundlesOwnMessages = (file: string) =>
+  /^src\/(pages\/(?!list\/|record\/|print\/)|shell\/guides|ui\/RichTextEditor)/.test(file);
 
 // The schema's labels are looked up by their English text at run time, so they keep their IDs.
 const isSchemaLabel = (id: string) => /^(label|choice)\//.test(id);
