@@ -197,7 +197,7 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		if err := save(); err != nil {
 			return err
 		}
-		err := mailer.Sender.Send(ctx, mail.Message{To: r.address, Subject: x.subject, Text: x.body})
+		err := mailer.Sender.Send(ctx, mail.Message{To: []string{r.address}, Subject: x.subject, Text: x.body})
 		if err == nil {
 			x.state.Mail[key] = mailSent
 		} else if !mail.MayBeDelivered(err) {

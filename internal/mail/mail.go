@@ -2,27 +2,26 @@
 //
 // The templates are in the templates directory, one file per kind and language. A [Sender] connects over TLS
 // through package egress. It has no queue: a failure is returned to the caller immediately.
-//
-// A Sender is safe for concurrent use and starts no goroutines.
 package mail
 
 import (
-	"bytes"
 	"cmp"
 	"context"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
-	"net/mail"
 	"net/netip"
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	gomail "github.com/wneessen/go-mail"
+	"golang.org/x/oauth2"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/egress"
@@ -34,86 +33,99 @@ const (
 	CodeRefused     crm.Code = "mail_refused"     // the mail server rejected the email
 )
 
-// timeout limits the whole SMTP session.
-const timeout = 20 * time.Second
+const (
+	connectTimeout = 20 * time.Second // includes TLS and authentication
+	// messageTimeout is long, because giving up while a server scans an email leaves its outcome unknown.
+	messageTimeout = 3 * time.Minute
+	quitTimeout    = 2 * time.Second
+)
 
 // implicitTLSPort is the port on which TLS starts with the first byte. Other ports use STARTTLS.
 const implicitTLSPort = 465
 
-// Settings configure a node's SMTP server.
-type Settings struct {
-	Server       string `yaml:"server"`        // SMTP server, such as mail.example.com:587; empty disables email
-	From         string `yaml:"from"`          // sender address, such as "Acme <service@example.com>"
-	User         string `yaml:"user"`          // SMTP user name; empty disables authentication
-	PasswordFile string `yaml:"password_file"` // file with the SMTP password; read for each email
-	Plain        bool   `yaml:"plain"`         // disables TLS; allowed only for a server on the same machine
-}
-
-// Validate checks the settings. An error starts with the name of the invalid key.
-func (s *Settings) Validate() error {
-	if s.Server == "" {
-		return nil
-	}
-	host, port, err := net.SplitHostPort(s.Server)
-	if n, perr := strconv.Atoi(port); err != nil || perr != nil || n < 1 || n > 65535 || host == "" {
-		return fmt.Errorf("server: %q is not host:port, such as mail.example.com:587", s.Server)
-	}
-	if _, err := mail.ParseAddress(s.From); err != nil {
-		return fmt.Errorf("from: %q is not a valid email address", s.From)
-	}
-	if (s.User == "") != (s.PasswordFile == "") {
-		return errors.New("user: set both user and password_file, or neither")
-	}
-	ip, err := netip.ParseAddr(host)
-	if s.Plain && host != "localhost" && (err != nil || !ip.IsLoopback()) {
-		return fmt.Errorf("plain: emails contain sign-in links and %s is a remote host: remove plain to use TLS", host)
-	}
-	return nil
-}
-
-// A Sender sends emails through one SMTP server.
+// A Sender sends emails through one SMTP server. It is safe for concurrent use.
 type Sender struct {
 	Settings
+	Login           Login          // applies if Settings has no user; optional
 	AllowedNetworks []netip.Prefix // private networks that may be contacted, such as the server's
 	RootCAs         *x509.CertPool // trusted CAs for the server; nil means the system roots
 
-	implicitTLSPort int // overrides the default of 465, for tests
+	token           atomic.Pointer[oauth2.Token] // cached
+	implicitTLSPort int                          // overrides the default of 465, for tests
 }
 
-// A Message is an email to one recipient.
-type Message struct {
-	To          string // email address
-	Subject     string // one line
-	Text        string // plain text with \n line endings
-	Attachments []Attachment
-}
-
-// An Attachment is a file that is attached to an email.
-type Attachment struct {
-	Name, Type string // such as "invoice.pdf" and "application/pdf"
-	Data       []byte
-}
-
-// Send delivers the email to the server. The error has code [CodeUnavailable] if a retry may succeed,
-// [CodeRefused] if the server rejects the email, and [egress.CodeRefused] if the server's address is not
-// allowed.
+// Send delivers one email on a connection of its own. It returns the errors of [Sender.Dial] and [Conn.Send].
 func (s *Sender) Send(ctx context.Context, msg Message) error {
-	m, err := s.buildMessage(msg)
+	c, err := s.Dial(ctx)
 	if err != nil {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "send mail", Item: msg.To, Message: "invalid email address", Err: err}
+		return err
 	}
-	c, err := s.client()
-	if err == nil {
-		err = c.DialAndSendWithContext(ctx, m)
+	defer c.Close()
+	return c.Send(msg)
+}
+
+// A Conn is an authenticated SMTP session. It is not safe for concurrent use.
+type Conn struct {
+	sender  *Sender
+	client  *gomail.Client
+	dkimKey crypto.Signer // nil without DKIM
+	abort   func()        // closes the socket
+}
+
+// Dial opens a session, which lasts until it is closed or ctx ends. The error has code [CodeUnavailable], or
+// [egress.CodeRefused] if the server's address is not allowed.
+func (s *Sender) Dial(ctx context.Context) (*Conn, error) {
+	ctx, abort := context.WithCancel(ctx)
+	defer time.AfterFunc(connectTimeout, abort).Stop()
+	c := &Conn{sender: s, abort: abort}
+	var err error
+	if c.dkimKey, err = s.dkimKey(); err == nil {
+		c.client, err = s.connect(ctx)
 	}
-	if err == nil || m.IsDelivered() { // an error after the server has accepted the email does not matter
+	if err != nil {
+		if ctx.Err() != nil {
+			err = errors.New("the mail server did not answer in time")
+		}
+		abort()
+		s.token.Store(nil) // it may have been revoked
+		return nil, s.unavailable(err)
+	}
+	return c, nil
+}
+
+// Send delivers an email to all of its recipients, or to none. The error has code crm.CodeInvalid for a malformed
+// message, and [CodeRefused] if the server rejects it. Otherwise it has [CodeUnavailable]: close the session, and
+// check [MayBeDelivered] before a retry.
+func (c *Conn) Send(msg Message) error {
+	msg.From = cmp.Or(msg.From, c.sender.From)
+	m, err := msg.build()
+	if err != nil {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: "invalid email address or header", Err: err}
+	}
+	if domain := Domain(c.sender.From); c.dkimKey != nil && strings.HasSuffix("."+Domain(msg.From), "."+domain) {
+		signer := gomail.NewDKIMSigner(domain, c.sender.DKIM.Selector, c.dkimKey)
+		signer.SignHeaders(msg.signedHeaders()...)
+		m.SetDKIM(signer)
+	}
+	if err = c.client.Send(m); err == nil || m.IsDelivered() { // an error after the server has accepted the email does not matter
 		return nil
 	}
+	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok && !sendErr.IsTemp() && sendErr.ErrorCode() >= 500 {
+		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: "the mail server rejected the email: " + oneLine(err), Err: err}
+	}
+	return c.sender.unavailable(err)
+}
+
+// Close ends the session.
+func (c *Conn) Close() {
+	defer c.abort()
+	defer time.AfterFunc(quitTimeout, c.abort).Stop()
+	_ = c.client.Close() // every email already has its answer
+}
+
+func (s *Sender) unavailable(err error) error {
 	if crmErr, ok := errors.AsType[*crm.Error](err); ok {
 		return crmErr
-	}
-	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok && !sendErr.IsTemp() && sendErr.ErrorCode() >= 500 {
-		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: msg.To, Message: "the mail server rejected the email: " + oneLine(err), Err: err}
 	}
 	return &crm.Error{Code: CodeUnavailable, Op: "send mail", Item: s.Server, Message: "the email was not sent: " + oneLine(err), Err: err}
 }
@@ -126,22 +138,27 @@ func MayBeDelivered(err error) bool {
 }
 
 // oneLine returns the error message on a single line.
-func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
-
-func (s *Sender) buildMessage(msg Message) (*gomail.Msg, error) {
-	m := gomail.NewMsg()
-	m.Subject(msg.Subject)
-	m.SetBodyString(gomail.TypeTextPlain, msg.Text)
-	m.SetGenHeader("Auto-Submitted", "auto-generated") // suppresses automatic replies
-	for _, f := range msg.Attachments {
-		if err := m.AttachReader(f.Name, bytes.NewReader(f.Data), gomail.WithFileContentType(gomail.ContentType(cmp.Or(f.Type, "application/octet-stream")))); err != nil {
-			return m, err
-		}
-	}
-	return m, errors.Join(m.From(s.From), m.To(msg.To))
+func oneLine(err error) string {
+	text, _, _ := strings.Cut(err.Error(), ", affected message ID")
+	return strings.Join(strings.Fields(text), " ")
 }
 
-func (s *Sender) client() (*gomail.Client, error) {
+func (s *Sender) dkimKey() (key crypto.Signer, err error) {
+	if s.DKIM.KeyFile == "" {
+		return nil, nil
+	}
+	pem, err := os.ReadFile(s.DKIM.KeyFile)
+	if err == nil {
+		key, err = gomail.PrivKeyFromPEM(pem)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the DKIM key: %w", err)
+	}
+	return key, nil
+}
+
+// connect returns a client whose socket is closed when ctx ends.
+func (s *Sender) connect(ctx context.Context) (*gomail.Client, error) {
 	host, portText, err := net.SplitHostPort(s.Server)
 	if err != nil {
 		return nil, err
@@ -151,28 +168,36 @@ func (s *Sender) client() (*gomail.Client, error) {
 		return nil, err
 	}
 	tlsConfig := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, RootCAs: s.RootCAs}
-	dial := egress.Dialer(s.AllowedNetworks).DialContext
-	options := []gomail.Option{gomail.WithPort(port), gomail.WithTimeout(timeout), gomail.WithTLSConfig(tlsConfig), gomail.WithTLSPolicy(gomail.TLSMandatory), gomail.WithoutNoop()}
+	implicitTLS := !s.Plain && port == cmp.Or(s.implicitTLSPort, implicitTLSPort)
+	dial := func(context.Context, string, string) (net.Conn, error) {
+		conn, err := egress.Dialer(s.AllowedNetworks).DialContext(ctx, "tcp", s.Server)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		if implicitTLS {
+			return tls.Client(conn, tlsConfig), nil
+		}
+		return conn, nil
+	}
+	options := []gomail.Option{gomail.WithDialContextFunc(dial), gomail.WithTimeout(messageTimeout), gomail.WithTLSConfig(tlsConfig), gomail.WithTLSPolicy(gomail.TLSMandatory), gomail.WithoutNoop()}
 	switch {
 	case s.Plain:
 		options = append(options, gomail.WithTLSPolicy(gomail.NoTLS))
-	case port == cmp.Or(s.implicitTLSPort, implicitTLSPort):
-		dialTCP := dial
-		dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := dialTCP(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			return tls.Client(conn, tlsConfig), nil
-		}
+	case implicitTLS:
 		options = append(options, gomail.WithSSL())
 	}
-	if s.User != "" {
-		password, err := os.ReadFile(s.PasswordFile)
-		if err != nil {
-			return nil, fmt.Errorf("read the password: %w", err)
-		}
-		options = append(options, gomail.WithOpportunisticSMTPAuth(gomail.SMTPAuthPlain, gomail.SMTPAuthLogin), gomail.WithUsername(s.User), gomail.WithPassword(strings.TrimSpace(string(password))))
+	switch login, err := s.login(ctx); {
+	case err != nil:
+		return nil, err
+	case login.AccessToken != "":
+		options = append(options, gomail.WithSMTPAuth(gomail.SMTPAuthXOAUTH2), gomail.WithUsername(login.User), gomail.WithPassword(login.AccessToken))
+	case login.User != "":
+		options = append(options, gomail.WithOpportunisticSMTPAuth(gomail.SMTPAuthPlain, gomail.SMTPAuthLogin), gomail.WithUsername(login.User), gomail.WithPassword(login.Password))
 	}
-	return gomail.NewClient(host, append(options, gomail.WithDialContextFunc(dial))...)
+	client, err := gomail.NewClient(host, options...)
+	if err != nil {
+		return nil, err
+	}
+	return client, client.DialWithContext(ctx)
 }

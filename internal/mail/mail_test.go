@@ -40,7 +40,7 @@ func TestSend(t *testing.T) {
 	tlsConfig, roots := newTestTLSConfig(t)
 	sink := smtpsink.New(t, tlsConfig, false, func(user, password string) bool { return user == "post" && password == "s3cret" })
 	s := &Sender{Settings: Settings{Server: sink.Addr, From: "Acme <service@example.com>", User: "post", PasswordFile: password(t, "s3cret")}, AllowedNetworks: loopback, RootCAs: roots}
-	msg := Message{To: "ana@example.com", Subject: "Žltá faktúra\r\nBcc: eve@example.com", Text: "Dobrý deň,\n\n.\nBye", Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}}}
+	msg := Message{To: []string{"ana@example.com"}, Subject: "Žltá faktúra\r\nBcc: eve@example.com", Text: "Dobrý deň,\n\n.\nBye", Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}}}
 	if err := s.Send(t.Context(), msg); err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestSend(t *testing.T) {
 	}
 
 	for to, code := range map[string]crm.Code{"nobody@example.com": CodeRefused, "later@example.com": CodeUnavailable, "no address": crm.CodeInvalid, "a@example.com, b@example.com": crm.CodeInvalid, "a@example.com\r\nRCPT TO:<eve@example.com>": crm.CodeInvalid} {
-		if err := s.Send(t.Context(), Message{To: to, Subject: "x", Text: "x"}); crm.CodeOf(err) != code {
+		if err := s.Send(t.Context(), Message{To: []string{to}, Subject: "x", Text: "x"}); crm.CodeOf(err) != code {
 			t.Errorf("to %q: %v", to, err)
 		}
 	}
@@ -89,7 +89,7 @@ func TestSend_ImplicitTLS(t *testing.T) {
 	sink := smtpsink.New(t, tlsConfig, true, func(user, password string) bool { return user == "post" && password == "s3cret" })
 	port := netip.MustParseAddrPort(sink.Addr).Port()
 	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", User: "post", PasswordFile: password(t, "s3cret")}, AllowedNetworks: loopback, RootCAs: roots, implicitTLSPort: int(port)}
-	if err := s.Send(t.Context(), Message{To: "ana@example.com", Subject: "x", Text: "x"}); err != nil {
+	if err := s.Send(t.Context(), Message{To: []string{"ana@example.com"}, Subject: "x", Text: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if !sink.Next(t).TLS {
@@ -100,7 +100,7 @@ func TestSend_ImplicitTLS(t *testing.T) {
 func TestSend_Plain(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", Plain: true}, AllowedNetworks: loopback}
-	if err := s.Send(t.Context(), Message{To: "ana@example.com", Subject: "x", Text: "x"}); err != nil {
+	if err := s.Send(t.Context(), Message{To: []string{"ana@example.com"}, Subject: "x", Text: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if sink.Next(t).TLS {

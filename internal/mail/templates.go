@@ -50,5 +50,5 @@ func Compose(kind Kind, to string, data TemplateData, preferred ...string) (Mess
 		return Message{}, fmt.Errorf("render %s email: %w", kind, err)
 	}
 	subject, text, _ := strings.Cut(b.String(), "\n\n")
-	return Message{To: to, Subject: subject, Text: text}, nil
+	return Message{To: []string{to}, Subject: subject, Text: text}, nil
 }
