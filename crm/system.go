@@ -1,5 +1,7 @@
 package crm
 
+import "slices"
+
 // The system entities exist before any metadata record and describe the
 // cluster itself. Their ids and field ids are part of the format.
 const (
@@ -206,7 +208,7 @@ func systemEntities() []*Entity {
 		pluginEntity(), pluginPartEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(),
-	}, workflowEntities()...)
+	}, slices.Concat(workflowEntities(), mailboxEntities())...)
 }
 
 func ruleEntity() *Entity {

@@ -3,8 +3,8 @@ package crm
 // The entities that store plug-ins. Every node holds their records, and only a master can change them. They are secret,
 // so the record API cannot reach them.
 const (
-	EntityPlugin     EntityID = 90
-	EntityPluginPart EntityID = 91 // a chunk of a package
+	EntityPlugin     EntityID = 98
+	EntityPluginPart EntityID = 99 // a chunk of a package
 )
 
 // StoresPlugins reports whether the entity is EntityPlugin or EntityPluginPart.

@@ -6,7 +6,7 @@ const (
 	EntityQueuedJob EntityID = 81
 	EntityWebhook   EntityID = 82
 
-	lastQueueEntity    EntityID = 89
+	lastQueueEntity    EntityID = 97
 	lastPlatformEntity EntityID = 99
 )
 

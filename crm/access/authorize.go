@@ -80,7 +80,7 @@ func (s *Scope) authorize(d *decide.Draft, op *crm.Op) error {
 // caused the denial and the error to show; otherwise denied is nil. newRecord looks up the records that the
 // edit creates. If newRecord is nil, their owner and territory are not checked.
 func (s *Scope) checkOp(op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (r *crm.Record, denied *crm.Error, err error) {
-	if r, err = s.targetRecord(op); err != nil || s.changesOwnSignIn(op, r) {
+	if r, err = s.targetRecord(op); err != nil || s.changesOwnProfile(op, r) {
 		return nil, nil, err
 	}
 	if op.Entity == crm.EntityWorkflowRequest && op.Kind == crm.OpCreate && r == nil { // authorized when it is processed
@@ -157,9 +157,9 @@ func (s *Scope) checkMergedFields(d *decide.Draft, op *crm.Op) (*crm.Record, *cr
 	return nil, nil, nil
 }
 
-// changesOwnSignIn reports whether op changes only the actor's own credentials or sign-out time, which
+// changesOwnProfile reports whether op changes only the actor's own credentials, sign-out time or signature, which
 // needs no permission. r is nil for a new record.
-func (s *Scope) changesOwnSignIn(op *crm.Op, r *crm.Record) bool {
+func (s *Scope) changesOwnProfile(op *crm.Op, r *crm.Record) bool {
 	switch {
 	case s.user.IsZero():
 		return false
@@ -172,7 +172,10 @@ func (s *Scope) changesOwnSignIn(op *crm.Op, r *crm.Record) bool {
 		return false
 	}
 	e := s.view.Schema().EntityByID(op.Entity)
-	return !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { f := e.FieldByID(c.Field); return f == nil || f.Name != "signed_out" })
+	return !slices.ContainsFunc(op.Cells, func(c crm.Input) bool {
+		f := e.FieldByID(c.Field)
+		return f == nil || f.Name != "signed_out" && f.Name != "signature"
+	})
 }
 
 func actionOf(op *crm.Op) Action {

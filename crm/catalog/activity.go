@@ -54,5 +54,18 @@ func activity() *crm.Entity {
 			date(83, "original_due_date", "Original due date", derived),
 
 			choices(89, "mentions", "Mentioned users", indexed), // their IDs
+
+			// Fields of the emails and faxes that Tradepost sends and receives.
+			choice(ActivityDelivery, "delivery", "Delivery", deliveryStates),
+			text(91, "delivery_note", "Delivery details", maxBytes(1000)),
+			text(92, "html", "HTML body", maxBytes(24<<10)), // not safe to display: any writer can set it
+			text(93, "thread", "Thread", indexed, maxBytes(36)),
+			text(94, "references", "References", maxBytes(2000)), // message IDs, separated by spaces
+			text(95, "blind_copies", "Bcc", maxBytes(4000)),
+			email(96, "mailbox", "Mailbox", indexed),
+			choice(97, "automatic", "Automatic message", options("auto_reply", "bounce", "bulk")),
+			link(98, "quote", "Quote", "quote"),
+			link(99, "invoice", "Invoice", "invoice"),
+			email(110, "reply_to", "Reply to"),
 		}}
 }

@@ -72,7 +72,10 @@ const (
 	NotificationState crm.EntityID = 78
 	SavedReply        crm.EntityID = 79
 
-	// 80 to 82 are system entities; see crm.EntityJobQueue.
+	// 80 to 99 are system entities; see crm.EntityJobQueue.
+
+	MessageTemplate crm.EntityID = 100
+	Suppression     crm.EntityID = 101
 )
 
 // Entities returns new copies of the built-in entity definitions. Each entity comes after the entities
@@ -87,6 +90,7 @@ func Entities() []*crm.Entity {
 		exchangeRate(), consent(), retentionRule(), processingActivity(),
 		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), filePart(), letterhead(),
 		follow(), notificationState(), savedReply(),
+		messageTemplate(), suppression(),
 	}
 }
 

@@ -142,16 +142,16 @@ var optionLabels = map[string]string{
 	"partly": "Partial", "all": "Complete", "too_much": "Exceeds order",
 	"partly_paid": "Partially paid", "settled": "Paid", "cheque": "Check",
 	"announced": "Requested", "wrong_goods": "Wrong item", "too_late": "Arrived late", "not_wanted": "No longer needed",
-	"anonymise": "Anonymize", "ask": "Flag for review", "bars": "Bar chart", "line": "Line chart",
+	"auto_reply": "Automatic reply", "anonymise": "Anonymize", "ask": "Flag for review", "bars": "Bar chart", "line": "Line chart",
 }
 
 // optionColors holds the colors of the built-in choice values. Green means done, red failed or urgent, orange and yellow
 // waiting, and blue in progress. Open sales stages run from cool to warm.
 var optionColors = colorsByValue(map[string]string{
-	"green":  "closed,closed_accepted,converted,delivered,invoiced,settled,received,published,approved,all,won,promoter,satisfied,reached,Closed Won",
-	"red":    "urgent,hot,refused,closed_lost,too_much,lost,detractor,dissatisfied,failed,Closed Lost",
-	"orange": "high,warm,on_hold,waiting,Negotiation/Review",
-	"yellow": "pending,partly,partly_paid,negotiation,recycled,announced,passive,neutral,Proposal/Price Quote",
+	"green":  "closed,closed_accepted,converted,delivered,invoiced,settled,received,published,approved,all,won,promoter,satisfied,reached,sent,Closed Won",
+	"red":    "urgent,hot,refused,closed_lost,too_much,lost,detractor,dissatisfied,failed,bounced,Closed Lost",
+	"orange": "high,warm,on_hold,waiting,unknown,Negotiation/Review",
+	"yellow": "pending,queued,partly,partly_paid,negotiation,recycled,announced,passive,neutral,Proposal/Price Quote",
 	"blue":   "new,open,issued,ready,cold,Qualification",
 	"cyan":   "Prospecting",
 	"indigo": "assigned,confirmed,Needs Analysis",

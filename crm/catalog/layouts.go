@@ -28,7 +28,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 			Preferences: locale do_not_call has_opted_out_of_email portal`},
 	Lead: {
 		list: "last_name company status email phone lead_source owner", card: "email phone rating owner", header: "email phone lead_source owner", create: "first_name last_name company email phone lead_source",
-		page: `Contact details: first_name last_name title email phone mobile_phone fax address
+		page: `Contact details: first_name last_name title email phone mobile_phone fax address locale
 			Company: company website industry number_of_employees annual_revenue
 			Qualification: status rating lead_source owner territory tags description`},
 	Opportunity: {
@@ -39,9 +39,9 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	Activity: {
 		list: "subject kind at account contact due_date done owner", card: "kind account due_date at owner", header: "at account contact owner", create: "kind subject account contact due_date body",
 		page: `Activity: subject kind body at direction result duration_minutes location ends_at owner
-			Related to: account contact lead opportunity case order
+			Related to: account contact lead opportunity case quote order invoice
 			Task: done due_date remind_at queue repeat repeat_from repeat_until`,
-		hidden: "mentions"},
+		hidden: "mentions delivery delivery_note html thread references blind_copies mailbox automatic reply_to"},
 	Case: {
 		list: "number subject account status priority resolve_by owner", card: "account priority resolve_by owner", header: "account contact priority resolve_by owner",
 		create: "subject account contact priority description",
@@ -83,14 +83,16 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	StageChange:     {list: "from_stage to_stage opportunity amount"},
 	Message:         {list: "body case from"},
 
-	User:         {list: "name email title team site roles active", card: "title email", header: "title email team site", hidden: "clock_changes session_generation credential_generation"},
-	Pipeline:     {list: "name description"},
-	Stage:        {list: "name pipeline position probability forecast_category result"},
-	ExchangeRate: {list: "base currency valid_from rate", create: "base currency valid_from rate"},
-	ServiceLevel: {list: "code respond_minutes resolve_minutes calendar escalate_to", create: "code respond_minutes resolve_minutes calendar"},
-	Queue:        {list: "name email description", create: "name email"},
-	Calendar:     {list: "name hours holidays time_zone", hidden: "clock_changes"},
-	Letterhead:   {list: "name site address tax_number email"},
+	User:            {list: "name email title team site roles active", card: "title email", header: "title email team site", hidden: "clock_changes session_generation credential_generation signature"},
+	MessageTemplate: {list: "name language entity subject owner", create: "name language entity subject body"},
+	Suppression:     {list: "email reason", create: "email reason"},
+	Pipeline:        {list: "name description"},
+	Stage:           {list: "name pipeline position probability forecast_category result"},
+	ExchangeRate:    {list: "base currency valid_from rate", create: "base currency valid_from rate"},
+	ServiceLevel:    {list: "code respond_minutes resolve_minutes calendar escalate_to", create: "code respond_minutes resolve_minutes calendar"},
+	Queue:           {list: "name email description", create: "name email"},
+	Calendar:        {list: "name hours holidays time_zone", hidden: "clock_changes"},
+	Letterhead:      {list: "name site address tax_number email"},
 }
 
 func lineLayout(document string) builtinLayout {

@@ -36,6 +36,7 @@ func lead() *crm.Entity {
 			link(42, "converted_opportunity", "Converted opportunity", "opportunity", alias("ConvertedOpportunityId")),
 			instant(43, "converted_at", "Converted date", historical),
 			consentSummary(44),
+			text(90, "locale", "Language", maxBytes(35), alias("Preferred language", "Lang")),
 		}}
 }
 

@@ -20,7 +20,7 @@ func TestMissing(t *testing.T) {
 			e.Fields[2].Label = "Our number"
 			e.Fields = append(e.Fields, &crm.Field{ID: 900, Name: "subtotal", Label: "Own subtotal", Kind: crm.Text})
 		case Activity:
-			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.Target == "lead" })
+			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.Target == "lead" || f.Target == "quote" })
 			e.Indexes = e.Indexes[:1]
 		}
 		ops = append(ops, crm.MetadataOps(e)...)

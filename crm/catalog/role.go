@@ -26,7 +26,8 @@ var builtinRoles = []struct{ name, permissions string }{
 		consent territory territory territory none none none
 		opportunity,opportunity_line,quote,quote_line,order,order_line territory territory team own own none
 		return_order,return_order_line,case territory territory team none none none
-		message territory territory none none none none`},
+		message territory territory none none none none
+		message_template all all own own none none`},
 	{"service", `
 		* territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms
@@ -35,6 +36,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		consent territory territory territory none none none
 		case,return_order,return_order_line territory territory territory own own none
 		message territory territory none none none none
+		message_template all all own own none none
 		article,saved_reply all all all own none none
 		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,quote,quote_line none none none none none none`},
 	{"billing", `
@@ -43,6 +45,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		invoice,invoice_line,credit_note,credit_note_line territory territory territory territory territory none
 		payment territory territory territory own territory none
 		activity territory territory own own none none
+		message_template all all own own none none
 		lead,opportunity,opportunity_line,stage_change,contact_role,competitor none none none none none none`},
 	{"shipping", `
 		user,product territory none none none none none

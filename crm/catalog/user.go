@@ -26,5 +26,6 @@ func user() *crm.Entity {
 			choices(31, "signin_sites", "Other sign-in sites", indexed),
 			text(crm.UserSessionGeneration, "session_generation", "Session generation", setByDecision),
 			text(crm.UserCredentialGeneration, "credential_generation", "Credential generation", setByDecision),
+			text(90, "signature", "Email signature", maxBytes(4<<10)), // HTML
 		}}
 }

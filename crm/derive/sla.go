@@ -28,7 +28,7 @@ func updateSLAs(d *decide.Draft) error {
 			}
 		case e.name() == "service_level":
 			err = e.validateSLA(d, now)
-		case e.name() == "activity" && was == nil:
+		case e.name() == "activity" && (was == nil || textValue(e, was, "delivery") != textValue(e, now, "delivery")):
 			err = e.recordFirstResponse(d, now)
 		case e.name() == "case" && (e.fieldsChanged(was, now, []string{"status", "priority", "escalated"}, slaFields) || e.link(was, "account") != e.link(now, "account")):
 			err = e.updateCaseSLA(d, was, now)
@@ -52,10 +52,14 @@ func (e entity) validateSLA(d *decide.Draft, r *crm.Record) error {
 	return nil
 }
 
-// recordFirstResponse sets a case's first response time from its first outbound activity.
+// recordFirstResponse sets a case's first response time from its first outbound activity that is neither
+// unsent nor automatic.
 func (e entity) recordFirstResponse(d *decide.Draft, r *crm.Record) error {
 	caseEntity := e.entityNamed(d, "case")
 	if e.value(r, "direction").Str() != "out" || caseEntity.Entity == nil || e.link(r, "case").IsZero() {
+		return nil
+	}
+	if delivery := textValue(e, r, "delivery"); delivery == "draft" || delivery == "failed" || textValue(e, r, "automatic") != "" {
 		return nil
 	}
 	c, err := d.Record(caseEntity.ID, e.link(r, "case"))

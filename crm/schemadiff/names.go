@@ -9,6 +9,7 @@ var reservedNames = []string{
 	"export", "favorites", "fleet", "follows", "gallery", "help", "home", "import", "anomalies", "jobs", "keys", "lookup", "mutations", "new", "nodes", "notifications", "outbox", "privacy", "placement", "plugins", "portal",
 	"mass-updates", "raft", "recovery", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "updates", "views", "wan",
 	"job-queue", "webhooks", "workflows", "workflow-runs", "workflow-templates",
+	"emails", "mailboxes",
 }
 
 // Reserved reports whether the API or the app uses word as a first path segment, so that a new entity

@@ -1,0 +1,33 @@
+package crm
+
+// The entities of mailboxes. The two records of a mailbox have the same ID.
+const (
+	EntityMailbox      EntityID = 87 // shared, so that branches can offer it as a sender
+	EntityMailboxState EntityID = 88 // only masters have it
+)
+
+// Fields of a mailbox.
+const (
+	MailboxAddress  FieldID = 16 // in lowercase
+	MailboxSettings FieldID = 17 // JSON
+	MailboxOwner    FieldID = 18 // ID of the user, for a personal mailbox
+)
+
+// Fields of a mailbox's state.
+const (
+	MailboxConnection   FieldID = 16 // JSON, without secrets
+	MailboxSecret       FieldID = 17 // the password or the OAuth client secret
+	MailboxRefreshToken FieldID = 18
+	MailboxProgress     FieldID = 19 // JSON: the cursor of each folder, and the last error
+	MailboxEdits        FieldID = 20 // number of changes by users; each restarts the sync
+)
+
+func mailboxEntities() []*Entity {
+	mailbox := queueEntity(EntityMailbox, "mailbox", "Mailbox", nil, field(MailboxAddress, "address", "Address", Text).with(unique),
+		field(MailboxSettings, "settings", "Settings", Text), field(MailboxOwner, "user", "User", Text))
+	mailbox.Home, mailbox.Plural = HomeShared, "Mailboxes"
+	return []*Entity{mailbox, queueEntity(EntityMailboxState, "mailbox_state", "Mailbox state", nil,
+		field(MailboxConnection, "connection", "Connection", Text), field(MailboxSecret, "secret", "Secret", Encrypted).with(maxBytes(4096)),
+		field(MailboxRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)), field(MailboxProgress, "progress", "Progress", Text),
+		field(MailboxEdits, "edits", "Edits", Integer))}
+}
