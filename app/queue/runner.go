@@ -54,6 +54,7 @@ type Runner struct {
 	masters  Masters
 	handlers []Handler
 	tasks    []Task
+	services []Service
 	attempts *prometheus.CounterVec
 
 	// Owned by the goroutine that calls Run:
@@ -83,6 +84,13 @@ func (r *Runner) AddTasks(tasks ...Task) {
 		meter.InitSeries(r.attempts.MustCurryWith(prometheus.Labels{"kind": t.Kind}), string(api.QueuedDone), string(api.QueuedWaiting), string(api.QueuedFailed))
 	}
 }
+
+// A Service is continuous work that must run at one master, such as holding a connection. It runs while this master has
+// the queue, even if the queue is paused, and must return when ctx ends. During a failover, two masters can briefly run it.
+type Service func(context.Context, *app.App)
+
+// AddService adds a service. Call it before Run.
+func (r *Runner) AddService(s Service) { r.services = append(r.services, s) }
 
 func (r *Runner) call() *app.Call {
 	return &app.Call{App: r.app, Caller: app.Caller{Actor: app.ClusterActor, Channel: app.System}, Consistency: app.Local}
@@ -137,7 +145,7 @@ func (r *Runner) setSubscribed(ctx context.Context, subscribed bool) {
 	}
 }
 
-// setAssigned starts the scans when this master gets the queue, and stops them and the attempts when it loses it.
+// setAssigned starts the scans and services when this master gets the queue, and stops them and the attempts when it loses it.
 func (r *Runner) setAssigned(ctx context.Context, assigned bool) {
 	switch {
 	case assigned && r.assignment == nil:
@@ -145,6 +153,9 @@ func (r *Runner) setAssigned(ctx context.Context, assigned bool) {
 		r.assignment = ctx
 		for _, t := range r.tasks {
 			r.workers.Go(func() { t.keepScanning(ctx, r.call()) })
+		}
+		for _, serve := range r.services {
+			r.workers.Go(func() { serve(ctx, r.app) })
 		}
 	case !assigned && r.assignment != nil:
 		r.setSubscribed(ctx, false)

@@ -74,6 +74,9 @@ func (t Task) group(node crm.NodeID) crm.RecordID {
 	return stateID.Derive(fmt.Sprintf("%s/%d", t.Kind, node))
 }
 
+// JobID returns the ID of the job for the Work with a key.
+func (t Task) JobID(key string) crm.RecordID { return t.group(0).Derive(key) }
+
 // keepScanning queues the task's work until ctx ends.
 func (t Task) keepScanning(ctx context.Context, c *app.Call) {
 	scan := t.NewScanner()
@@ -113,7 +116,7 @@ func (t Task) enqueue(ctx context.Context, c *app.Call, scan Scanner) error {
 		return err
 	}
 	for _, w := range work {
-		spec := Spec{ID: t.group(0).Derive(w.Key), Group: t.group(w.Node), Kind: t.Kind, Payload: w.payload(), Due: c.App.Now()}
+		spec := Spec{ID: t.JobID(w.Key), Group: t.group(w.Node), Kind: t.Kind, Payload: w.payload(), Due: c.App.Now()}
 		if w.Key == "" {
 			spec.ID = c.App.NewID()
 		}
