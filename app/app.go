@@ -75,7 +75,8 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 // Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand}
+	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
+		MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
 
 // Env is the part of a [Config] that use cases may use. It lacks the Node, so that they cannot
@@ -90,7 +91,8 @@ type Env struct {
 	Logger    *slog.Logger
 	Rand      io.Reader
 
-	EgressAllow []netip.Prefix
+	EgressAllow  []netip.Prefix
+	MaxFileBytes int64
 }
 
 var noKeys = new(keyring.Keeper)

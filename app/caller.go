@@ -22,6 +22,7 @@ const (
 	SignIn   Channel = "sign-in"  // changes of passwords, passkeys and other credentials
 	Job      Channel = "job"      // an import, a mass update, or the undo of either
 	Workflow Channel = "workflow" // a step of a workflow
+	Mailbox  Channel = "mailbox"  // the sync of a mailbox
 	System   Channel = "system"   // scheduled work and alerts
 )
 

@@ -24,7 +24,7 @@ func PartCount(size int64) int { return int((size-1)/catalog.PartSize + 1) }
 // exceed the quota, or adds a part to someone else's upload. A file's declared size counts toward the quota as soon
 // as its upload starts, so the edit is also refused if it adds more parts than that size needs. rd must be unscoped,
 // because files count even if their creator can no longer see them.
-func checkFileLimits(rd *store.Reader, req crm.Request, maxSize int64) error {
+func checkFileLimits(rd *store.Reader, c Caller, req crm.Request, maxSize int64) error {
 	e := rd.Schema().EntityByID(catalog.File)
 	if e == nil {
 		return nil
@@ -57,6 +57,9 @@ func checkFileLimits(rd *store.Reader, req crm.Request, maxSize int64) error {
 			sizes[rec.ID] = fileSize(e, rec)
 			partsByActor[creator] += PartCount(sizes[rec.ID])
 		}
+	}
+	if c.Channel == Mailbox { // the quota must not drop received email
+		clear(partsByActor)
 	}
 	for actor, parts := range partsByActor {
 		if err := checkStoredFiles(rd, e, actor, parts); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
@@ -46,4 +47,20 @@ func (m Mailer) SendLink(ctx context.Context, kind mail.Kind, to Recipient, path
 		return err
 	}
 	return m.Sender.Send(ctx, msg)
+}
+
+// checkSendsEmail refuses an edit that would queue an email as a side effect, such as an import of exported activities.
+func checkSendsEmail(c Caller, ops []crm.Op) error {
+	for i := range ops {
+		op := &ops[i]
+		if op.Entity != catalog.Activity || c.Channel != Job && c.Channel != MCP && op.Undoes == (crm.EditID{}) {
+			continue
+		}
+		for _, in := range op.Cells {
+			if in.Field == catalog.ActivityDelivery && in.Value.Str() == catalog.DeliveryQueued {
+				return &crm.Error{Code: crm.CodeForbidden, Item: "delivery", Message: "an import, a mass update, an undo or an MCP tool cannot send email; leave out the field, or send the email from its timeline"}
+			}
+		}
+	}
+	return nil
 }

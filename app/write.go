@@ -181,10 +181,13 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 				return err
 			}
 		}
+		if err := checkSendsEmail(c, req.Ops); err != nil {
+			return err
+		}
 		if err := a.checkDocumentNumbers(unscoped, req); err != nil {
 			return err
 		}
-		if err := checkFileLimits(unscoped, req, cmp.Or(a.cfg.MaxFileBytes, DefaultMaxFile)); err != nil {
+		if err := checkFileLimits(unscoped, c, req, a.Env().MaxFileBytes); err != nil {
 			return err
 		}
 		return a.encrypt(unscoped, &req)

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -46,6 +47,12 @@ func (f file) isComplete() bool { return !f.value("sha256").IsNull() }
 // input returns an input that sets the named field to v.
 func (f file) input(name string, v crm.Value) crm.Input {
 	return crm.Input{Field: f.e.Field(name).ID, Value: v}
+}
+
+// createOp returns the op that starts an upload.
+func (f file) createOp(id crm.RecordID, to app.Ref, name string, size int64) crm.Op {
+	return crm.Op{Kind: crm.OpCreate, Entity: f.e.ID, Record: id, Cells: []crm.Input{
+		f.input("entity", crm.TextValue(to.Entity)), f.input("record", crm.TextValue(to.ID.String())), f.input("name", crm.TextValue(name)), f.input("size", crm.IntegerValue(size))}}
 }
 
 // filesOf returns the files of a record and of the records merged into it, including partial uploads.
@@ -164,8 +171,7 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 		return partialID, err
 	}
 	f, name, size := file{e: rd.Schema().Entity("file")}, in.Body.Name, in.Body.Size
-	op := crm.Op{Kind: crm.OpCreate, Entity: f.e.ID, Record: rd.App.NewID(), Cells: []crm.Input{
-		f.input("entity", crm.TextValue(entity.Name)), f.input("record", crm.TextValue(rec.ID.String())), f.input("name", crm.TextValue(name)), f.input("size", crm.IntegerValue(size))}}
+	op := f.createOp(rd.App.NewID(), app.Ref{Entity: entity.Name, ID: rec.ID}, name, size)
 	var modified crm.Value // resuming requires an equal modification time, which shows that the file has not changed
 	if in.Body.ModifiedAt != "" {
 		if modified, err = f.e.Field("modified_at").ParseText(in.Body.ModifiedAt); err != nil {
@@ -268,6 +274,36 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 		return out, err
 	}
 	return uploadStatus(ctx, c, id)
+}
+
+// Put attaches content, which must not be empty, to a record as the file with the given ID. Each part is an edit of its
+// own, so other edits are not held up. Repeating the call continues an interrupted one, and does nothing if the file is
+// complete or was deleted.
+func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, id crm.RecordID, name string, content []byte) error {
+	defer func(key *app.IdempotencyKey) { c.IdempotencyKey = key }(c.IdempotencyKey)
+	c.IdempotencyKey = nil // the ID makes it idempotent
+	var f file
+	err := c.Read(ctx, func(rd *app.Reader) (err error) {
+		if f.e, err = app.EntityOf(rd.Schema(), "file"); err == nil {
+			f.Record, err = rd.Record(f.e.ID, id)
+		}
+		return err
+	})
+	switch {
+	case err != nil || f.Record != nil && (f.Deleted || f.isComplete()):
+		return err
+	case f.Record == nil:
+		if _, err := c.Commit(ctx, crm.Request{Intent: "file.attach", Ops: []crm.Op{f.createOp(id, to, name, int64(len(content)))}}); err != nil {
+			return err
+		}
+	case f.size() != int64(len(content)):
+		return &crm.Error{Code: crm.CodeExists, Item: name, Message: "the file has changed since its upload started; start again"}
+	}
+	status, err := uploadStatus(ctx, c, id)
+	if err == nil {
+		_, err = fs.Store(ctx, c, StoreInput{ByID: app.ByID{ID: id}, Offset: status.Offset, Body: bytes.NewReader(content[status.Offset:])})
+	}
+	return err
 }
 
 // throttleUpload waits for the masters' decision on a part while the node is online, so that other users'

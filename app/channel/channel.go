@@ -1,0 +1,126 @@
+// Package channel holds what the channels to customers have in common. Each channel, such as email or phone, is a
+// package below this one, and puts its interactions on the timeline as activities.
+package channel
+
+import (
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Values are field values by field name.
+type Values map[string]crm.Value
+
+// Create returns an op that creates a record. It leaves out empty values and retired fields.
+func (v Values) Create(rd *store.Reader, entity crm.EntityID, id crm.RecordID) crm.Op {
+	return v.fill(rd, crm.Op{Kind: crm.OpCreate, Entity: entity, Record: id})
+}
+
+// Patch returns an op that changes r. An empty value clears its field.
+func (v Values) Patch(rd *store.Reader, r *crm.Record) crm.Op {
+	return v.fill(rd, crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: rd.Version(r)})
+}
+
+// fill uses the full schema, so that a value for a hidden field is refused instead of lost.
+func (v Values) fill(rd *store.Reader, op crm.Op) crm.Op {
+	e := rd.FullSchema().EntityByID(op.Entity)
+	for name, value := range v {
+		if f := e.Field(name); f != nil && !f.Retired && (op.Kind != crm.OpCreate || !value.IsNull()) {
+			op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: value})
+		}
+	}
+	app.SortInputs(op.Cells)
+	return op
+}
+
+// Get returns the value of a field. It is empty if r is nil, or if rd does not show the field.
+func Get(rd *store.Reader, r *crm.Record, name string) crm.Value {
+	if r == nil {
+		return crm.Value{}
+	}
+	if e := rd.Schema().EntityByID(r.Entity); e != nil && e.Field(name) != nil {
+		return r.Value(e.Field(name).ID)
+	}
+	return crm.Value{}
+}
+
+// Clip shortens valid UTF-8 to at most n bytes.
+func Clip(s string, n int) string { return strings.ToValidUTF8(s[:min(len(s), n)], "") }
+
+// Links returns the links that put an activity on the timelines of r and of the customer records that r refers to, such
+// as a quote's opportunity, contact and account. For an activity, these are its own links. It leaves out records that rd
+// does not show.
+func Links(rd *store.Reader, r *crm.Record) (Values, error) {
+	links := Values{}
+	for _, f := range rd.FullSchema().EntityByID(catalog.Activity).ActiveFields() {
+		target := rd.Schema().Entity(f.Target)
+		if f.Kind != crm.Link || target == nil || target.Home != crm.HomeRoot {
+			continue
+		}
+		var id crm.RecordID
+		switch v := Get(rd, r, f.Name); {
+		case target.ID == r.Entity:
+			id = r.ID
+		case v.Kind() == crm.Link:
+			id = v.Link()
+		case target.Parent == "":
+			id = r.Root
+		}
+		if id.IsZero() {
+			continue
+		}
+		linked, err := app.Survivor(rd, target, id)
+		if err != nil {
+			return nil, err
+		}
+		if linked != nil && !linked.Deleted {
+			links[f.Name] = crm.LinkValue(linked.ID)
+		}
+	}
+	return links, nil
+}
+
+// FindPerson returns the contact with an email address, or else the lead, or nil. Of several, it returns the one that
+// was changed last.
+func FindPerson(rd *store.Reader, address string) (*crm.Record, error) {
+	if contact, err := FindByEmail(rd, catalog.Contact, address); contact != nil || err != nil {
+		return contact, err
+	}
+	return FindByEmail(rd, catalog.Lead, address)
+}
+
+// FindByEmail is like FindPerson for one entity, whose field "email" must be indexed. It ignores case.
+func FindByEmail(rd *store.Reader, entity crm.EntityID, address string) (found *crm.Record, err error) {
+	e := rd.Schema().EntityByID(entity)
+	if e == nil || e.Field("email") == nil || address == "" {
+		return nil, nil
+	}
+	for r, err := range rd.Having(e, e.Field("email"), crm.EmailValue(address)) {
+		if err != nil {
+			return nil, err
+		}
+		if found == nil || r.Stamp.HLC > found.Stamp.HLC {
+			found = r
+		}
+	}
+	return found, nil
+}
+
+// Suppressed reports whether an address is on the suppression list. rd must be a master's unscoped Reader.
+func Suppressed(rd *store.Reader, address string) (bool, error) {
+	entry, err := FindByEmail(rd, catalog.Suppression, address)
+	return entry != nil, err
+}
+
+// Suppress adds an op to req that puts an address on the suppression list under a new ID, unless it is there. reason is
+// "unsubscribed" or "bounced".
+func Suppress(rd *store.Reader, req *crm.Request, id crm.RecordID, address, reason string) error {
+	listed, err := Suppressed(rd, address)
+	if !listed && err == nil {
+		req.Ops = append(req.Ops, Values{"email": crm.EmailValue(address), "reason": crm.ChoiceValue(reason)}.Create(rd, catalog.Suppression, id))
+	}
+	return err
+}
