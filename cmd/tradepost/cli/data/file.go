@@ -1,12 +1,10 @@
 package data
 
 import (
-	"context"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
@@ -35,7 +33,7 @@ func fileAdd(c *cli.Env) *cobra.Command {
 			var out []api.UploadStatus
 			g := cli.NewGrid("id", "name", "bytes")
 			for _, path := range args[2:] {
-				stored, err := attach(cmd.Context(), c, cl, args[0], args[1], path)
+				stored, err := cli.Attach(cmd.Context(), c, cl, args[0], args[1], path)
 				if err != nil {
 					return err
 				}
@@ -45,19 +43,6 @@ func fileAdd(c *cli.Env) *cobra.Command {
 			return c.Print(cli.NewListing(out), g.Render)
 		},
 	}
-}
-
-func attach(ctx context.Context, c *cli.Env, cl *client.Client, entity, id, path string) (api.UploadStatus, error) {
-	f, err := c.Open(path)
-	if err != nil {
-		return api.UploadStatus{}, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return api.UploadStatus{}, err
-	}
-	return cl.Attach(ctx, entity, id, client.FileInfo{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
 }
 
 func fileList(c *cli.Env) *cobra.Command {

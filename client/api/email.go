@@ -1,0 +1,140 @@
+package api
+
+import "time"
+
+// The routes of email:
+//
+//	GET    /api/v1/emails/compose?entity=&record=[&template=][&reply_all=]  EmailDraft; an activity as the record makes it a reply
+//	POST   /api/v1/emails                     NewEmail → Email
+//	GET    /api/v1/emails/{id}                Email, for any activity of kind email or fax
+//	POST   /api/v1/emails/{id}/send           Email; queues a draft, or a message that failed or whose outcome is unknown
+//	POST   /api/v1/emails/{id}/cancel         Email; makes a queued message a draft again
+//	GET    /api/v1/mailboxes                  Items[Mailbox]
+//	POST   /api/v1/mailboxes                  MailboxInput → Mailbox; this and the following work only at a master
+//	PUT    /api/v1/mailboxes/{address}        MailboxInput → Mailbox
+//	DELETE /api/v1/mailboxes/{address}
+//	POST   /api/v1/mailboxes/{address}/resync Mailbox
+
+// NewEmail is an email to send.
+type NewEmail struct {
+	Entity    string   `json:"entity" doc:"Entity of the record on whose timeline the email appears. To reply to an email, give activity."`
+	Record    string   `json:"record" doc:"ID of that record"`
+	From      string   `json:"from,omitempty" doc:"Address of a mailbox. Empty: the company's sender address, with the user's name."`
+	To        []string `json:"to" doc:"Addresses, optionally in the form Name <address>"`
+	Cc        []string `json:"cc,omitempty"`
+	Bcc       []string `json:"bcc,omitempty"`
+	Subject   string   `json:"subject" doc:"One line of up to 255 bytes"`
+	HTML      string   `json:"html,omitempty" doc:"Body with signature, up to 24 KiB. Unsafe markup is removed. Give either html or text."`
+	Text      string   `json:"text,omitempty" doc:"Body as plain text, up to 16 KiB"`
+	AttachPDF bool     `json:"attach_pdf,omitempty" doc:"Attach the record's PDF; for quotes, orders, invoices and credit notes"`
+	Draft     bool     `json:"draft,omitempty" doc:"Do not send it yet. Attach files to the activity, and then send it."`
+}
+
+// EmailDraft proposes an email about a record. Its HTML does not include the signature.
+type EmailDraft struct {
+	NewEmail
+	Signature string   `json:"signature,omitempty" doc:"The signature field of the caller's user record, as safe HTML"`
+	Language  string   `json:"language,omitempty" doc:"The recipient's language"`
+	Missing   []string `json:"missing,omitempty" doc:"Merge fields of the template that have no value"`
+	OptedOut  bool     `json:"opted_out,omitempty" doc:"The recipient has opted out of email"`
+}
+
+// Email is an activity of kind email or fax, prepared for display.
+type Email struct {
+	ID            string       `json:"id"`
+	Thread        string       `json:"thread,omitempty" doc:"Value of the thread field of all activities in the conversation"`
+	Direction     string       `json:"direction,omitempty" doc:"in or out"`
+	At            time.Time    `json:"at"`
+	From          string       `json:"from,omitempty"`
+	To            string       `json:"to,omitempty"`
+	Cc            string       `json:"cc,omitempty"`
+	Bcc           string       `json:"bcc,omitempty"`
+	Subject       string       `json:"subject"`
+	Text          string       `json:"text" doc:"Plain text, including quoted text"`
+	HTML          string       `json:"html" doc:"Safe HTML without the quoted text"`
+	QuotedHTML    string       `json:"quoted_html,omitempty"`
+	BlockedImages int          `json:"blocked_images,omitempty" doc:"Number of remote images that were removed"`
+	Automatic     string       `json:"automatic,omitempty" doc:"auto_reply, bounce or bulk"`
+	Delivery      string       `json:"delivery,omitempty" doc:"draft, queued, sent, failed, bounced or unknown"`
+	DeliveryNote  string       `json:"delivery_note,omitempty" doc:"Why sending failed or is delayed, or which part of a received email was not stored"`
+	Attachments   []Attachment `json:"attachments"`
+}
+
+// The kinds of mailbox.
+const (
+	MailboxPersonal = "personal"
+	MailboxShared   = "shared"
+	MailboxSupport  = "support"
+)
+
+// The visibility settings of a mailbox.
+const (
+	VisibilityFull         = "full"
+	VisibilitySubject      = "subject"
+	VisibilityParticipants = "participants"
+)
+
+// MailboxSettings are the settings of a mailbox that every node has.
+type MailboxSettings struct {
+	Address     string   `json:"address"`
+	Name        string   `json:"name,omitempty" doc:"Sender name. Default: the name of the user who sends."`
+	Kind        string   `json:"kind,omitempty" doc:"personal (default): stores only email with contacts and leads; shared: stores all email; support: also opens cases"`
+	Owner       string   `json:"owner,omitempty" doc:"Email address of the user whose personal mailbox it is. Default: the caller."`
+	Roles       []string `json:"roles,omitempty" doc:"Roles that may send from a shared or support mailbox. Empty: all."`
+	Visibility  string   `json:"visibility,omitempty" doc:"What is copied from the mail server: full (default), subject, or participants"`
+	Queue       string   `json:"queue,omitempty" doc:"Name of the queue for new cases"`
+	Account     string   `json:"account,omitempty" doc:"ID of the account that gets the email and cases of unknown senders, and so decides their territory. Default: they stay at head office."`
+	Acknowledge string   `json:"acknowledge,omitempty" doc:"Name of the template with which a support mailbox confirms a new case"`
+	Paused      bool     `json:"paused,omitempty" doc:"Do not fetch email"`
+}
+
+// MailConnection tells the masters how to reach a mailbox. Responses leave out its secrets.
+type MailConnection struct {
+	IMAP     string     `json:"imap" doc:"host:port. Port 993 uses TLS; other ports use STARTTLS."`
+	SMTP     string     `json:"smtp,omitempty" doc:"host:port. Default: the company's mail server."`
+	Plain    bool       `json:"plain,omitempty" doc:"Do not use TLS; only for a server on the same machine"`
+	Folders  []string   `json:"folders,omitempty" doc:"Default: the inbox and the folder of sent email"`
+	Since    string     `json:"since,omitempty" doc:"Skip email that arrived before this date, YYYY-MM-DD"`
+	User     string     `json:"user,omitempty" doc:"Default: the address"`
+	Password string     `json:"password,omitempty" doc:"In an update, omit the secrets to keep them. A change of server or user needs them again."`
+	OAuth    *MailOAuth `json:"oauth,omitempty"`
+}
+
+// MailOAuth configures XOAUTH2. Give an authorization code or a refresh token; without either, the client credentials
+// grant is used.
+type MailOAuth struct {
+	TokenURL     string   `json:"token_url"`
+	ClientID     string   `json:"client_id"`
+	ClientSecret string   `json:"client_secret,omitempty"`
+	Scopes       []string `json:"scopes,omitempty"`
+	RefreshToken string   `json:"refresh_token,omitempty"`
+	Code         string   `json:"code,omitempty" doc:"Authorization code, which the master exchanges for a refresh token"`
+	CodeVerifier string   `json:"code_verifier,omitempty" doc:"PKCE verifier of the code"`
+	RedirectURL  string   `json:"redirect_url,omitempty" doc:"URL that received the code"`
+}
+
+// MailboxInput creates or replaces a mailbox. The master tests a new or changed connection first.
+type MailboxInput struct {
+	MailboxSettings
+	Connection MailConnection `json:"connection"`
+}
+
+// Mailbox is a connected email account.
+type Mailbox struct {
+	MailboxSettings
+	CanSend    bool            `json:"can_send"`
+	CanManage  bool            `json:"can_manage"`
+	Connection *MailConnection `json:"connection,omitempty" doc:"Only at a master, for those who can manage the mailbox"`
+	Status     *MailboxStatus  `json:"status,omitempty" doc:"Present together with connection"`
+}
+
+// MailboxStatus is the progress of a mailbox's sync. The counts of a folder restart when it is read again from its start.
+type MailboxStatus struct {
+	State     string    `json:"state" doc:"syncing, synced, paused or failed"`
+	Error     string    `json:"error,omitempty"`
+	Stored    int       `json:"stored" doc:"Messages that are on a timeline"`
+	Skipped   int       `json:"skipped" doc:"Messages of a personal mailbox that involve no contact or lead"`
+	Refused   int       `json:"refused" doc:"Messages that could not be stored, and are only on the mail server"`
+	Remaining int       `json:"remaining"`
+	ChangedAt time.Time `json:"changed_at,omitzero"`
+}

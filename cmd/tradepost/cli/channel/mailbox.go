@@ -1,0 +1,168 @@
+package channel
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func mailboxCommand(c *cli.Env) *cobra.Command {
+	list := &cobra.Command{Use: "list", Short: "List mailboxes and the progress of their sync", Args: cli.WantArgs(), Example: "  tradepost channel mailbox list",
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+			boxes, err := cl.Mailboxes().List(ctx)
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.NewListing(boxes), mailboxGrid(boxes...).Render)
+		})}
+	remove := addressCommand("remove", "Remove a mailbox and its credentials, and keep its email")
+	remove.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		if err := c.Confirm("remove the mailbox " + args[0]); err != nil {
+			return err
+		}
+		if err := cl.Mailboxes().Remove(ctx, args[0]); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "removed", "mailbox "+args[0])
+	})
+	return cli.CommandGroup(&cobra.Command{Use: "mailbox", Short: "Connect IMAP mailboxes", Long: "Connect IMAP mailboxes. Run these commands against a master."},
+		mailboxAdd(c), list, mailboxUpdate(c), mailboxAction(c, "resync", "Read a mailbox again from its start", client.Mailboxes.Resync), remove)
+}
+
+func addressCommand(use, short string) *cobra.Command {
+	return &cobra.Command{Use: use + " ADDRESS", Short: short, Args: cli.WantArgs("ADDRESS"), Example: "  tradepost channel mailbox " + use + " support@example.com"}
+}
+
+func mailboxAction(c *cli.Env, use, short string, call func(client.Mailboxes, context.Context, string) (api.Mailbox, error)) *cobra.Command {
+	cmd := addressCommand(use, short)
+	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		box, err := call(cl.Mailboxes(), ctx, args[0])
+		if err != nil {
+			return err
+		}
+		return c.Print(cli.NewDetail(box), mailboxGrid(box).Render)
+	})
+	return cmd
+}
+
+func mailboxGrid(boxes ...api.Mailbox) *cli.Grid {
+	g := cli.NewGrid("address", "kind", "owner", "visibility", "stored", "skipped", "refused", "remaining", "status")
+	g.NoTruncate = true
+	for _, b := range boxes {
+		if s := b.Status; s != nil {
+			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, s.Stored, s.Skipped, s.Refused, s.Remaining, strings.TrimSuffix(s.State+": "+s.Error, ": "))
+		} else {
+			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, "", "", "", "", "")
+		}
+	}
+	return g
+}
+
+func mailboxAdd(c *cli.Env) *cobra.Command {
+	var in mailboxFlags
+	cmd := mailboxAction(c, "add", "Connect a mailbox", func(m client.Mailboxes, ctx context.Context, address string) (api.Mailbox, error) {
+		in.Address = address
+		if err := in.readSecrets(c); err != nil {
+			return api.Mailbox{}, err
+		}
+		return m.Create(ctx, in.MailboxInput)
+	})
+	cmd.Example += " --kind support --imap imap.example.com:993 --password-file password.txt"
+	in.bind(cmd.Flags())
+	return cmd
+}
+
+func mailboxUpdate(c *cli.Env) (cmd *cobra.Command) {
+	cmd = mailboxAction(c, "update", "Change, pause or resume a mailbox", func(m client.Mailboxes, ctx context.Context, address string) (api.Mailbox, error) {
+		boxes, err := m.List(ctx)
+		if err != nil {
+			return api.Mailbox{}, err
+		}
+		var in mailboxFlags
+		current := pflag.NewFlagSet("", pflag.ContinueOnError)
+		in.bind(current)
+		in.Address = address // if the caller cannot change it here, the node says why
+		for _, b := range boxes {
+			if strings.EqualFold(b.Address, address) && b.Connection != nil {
+				in.MailboxSettings, in.Connection, in.oauth = b.MailboxSettings, *b.Connection, *cmp.Or(b.Connection.OAuth, new(api.MailOAuth))
+			}
+		}
+		if err := cmp.Or(copyChangedFlags(current, cmd.Flags()), in.readSecrets(c)); err != nil {
+			return api.Mailbox{}, err
+		}
+		return m.Update(ctx, in.MailboxInput)
+	})
+	cmd.Example += " --paused=false"
+	new(mailboxFlags).bind(cmd.Flags())
+	return cmd
+}
+
+func copyChangedFlags(to, from *pflag.FlagSet) (err error) {
+	to.VisitAll(func(f *pflag.Flag) {
+		given := from.Lookup(f.Name)
+		switch list, isList := given.Value.(pflag.SliceValue); {
+		case !given.Changed:
+		case isList:
+			err = errors.Join(err, f.Value.(pflag.SliceValue).Replace(list.GetSlice()))
+		default:
+			err = errors.Join(err, f.Value.Set(given.Value.String()))
+		}
+	})
+	return err
+}
+
+// mailboxFlags takes secrets from files, because other users of the machine can read a command line.
+type mailboxFlags struct {
+	api.MailboxInput
+	oauth                                            api.MailOAuth
+	passwordFile, clientSecretFile, refreshTokenFile string
+}
+
+func (in *mailboxFlags) bind(f *pflag.FlagSet) {
+	f.StringVar(&in.Kind, "kind", "", "personal (default), shared or support")
+	f.StringVar(&in.Name, "name", "", "sender name (default: the name of the user who sends)")
+	f.StringVar(&in.Owner, "owner", "", "user whose personal mailbox it is (default: you)")
+	f.StringSliceVar(&in.Roles, "roles", nil, "roles that may send from a shared or support mailbox (default: all)")
+	f.StringVar(&in.Visibility, "visibility", "", "what to copy from the mail server: full (default), subject or participants")
+	f.StringVar(&in.Queue, "queue", "", "name of the queue for new cases")
+	f.StringVar(&in.Account, "account", "", "ID of the account for the email and cases of unknown senders")
+	f.StringVar(&in.Acknowledge, "acknowledge", "", "name of the template that confirms a new case")
+	f.BoolVar(&in.Paused, "paused", false, "do not fetch email")
+	f.StringVar(&in.Connection.IMAP, "imap", "", "IMAP server as host:port")
+	f.StringVar(&in.Connection.SMTP, "smtp", "", "SMTP server as host:port (default: the company's)")
+	f.BoolVar(&in.Connection.Plain, "plain", false, "do not use TLS; only for a server on the master's machine")
+	f.StringSliceVar(&in.Connection.Folders, "folders", nil, "folders to read (default: the inbox and sent email)")
+	f.StringVar(&in.Connection.Since, "since", "", "skip email that arrived before this date, YYYY-MM-DD")
+	f.StringVar(&in.Connection.User, "user", "", "user name (default: the address)")
+	f.StringVar(&in.passwordFile, "password-file", "", "file with the password, or - for standard input")
+	f.StringVar(&in.oauth.TokenURL, "oauth-token-url", "", "the OAuth provider's token endpoint")
+	f.StringVar(&in.oauth.ClientID, "oauth-client-id", "", "OAuth client ID")
+	f.StringSliceVar(&in.oauth.Scopes, "oauth-scopes", nil, "scopes for the client credentials grant")
+	f.StringVar(&in.clientSecretFile, "oauth-secret-file", "", "file with the OAuth client secret")
+	f.StringVar(&in.refreshTokenFile, "oauth-refresh-token-file", "", "file with a refresh token (default: use the client credentials grant)")
+}
+
+func (in *mailboxFlags) readSecrets(c *cli.Env) error {
+	for secret, file := range map[*string]string{&in.Connection.Password: in.passwordFile, &in.oauth.ClientSecret: in.clientSecretFile, &in.oauth.RefreshToken: in.refreshTokenFile} {
+		if file == "" {
+			continue
+		}
+		b, err := cli.ReadInput(c, file, maxInputBytes)
+		if err != nil {
+			return err
+		}
+		*secret = strings.TrimRight(string(b), "\r\n")
+	}
+	if in.Connection.OAuth = nil; in.oauth.TokenURL+in.oauth.ClientID != "" && in.passwordFile == "" {
+		in.Connection.OAuth = &in.oauth
+	}
+	return nil
+}
