@@ -1,0 +1,62 @@
+package mailserver
+
+import (
+	"io"
+
+	"github.com/emersion/go-imap/v2/imapserver"
+	"github.com/emersion/go-imap/v2/imapserver/imapmemserver"
+	"github.com/emersion/go-sasl"
+	"github.com/emersion/go-smtp"
+)
+
+type imapSession struct {
+	*imapmemserver.UserSession // nil before Login
+	server                     *Server
+}
+
+func (s *imapSession) Login(user, password string) error {
+	if !s.server.isPassword(password) {
+		return imapserver.ErrAuthFailed
+	}
+	s.UserSession = imapmemserver.NewUserSession(s.server.Account(user))
+	return nil
+}
+
+type smtpSession struct {
+	server  *Server
+	message Message
+}
+
+func (s *smtpSession) AuthMechanisms() []string { return []string{sasl.Plain} }
+
+func (s *smtpSession) Auth(string) (sasl.Server, error) {
+	return sasl.NewPlainServer(func(_, _, password string) error {
+		if !s.server.isPassword(password) {
+			return smtp.ErrAuthFailed
+		}
+		return nil
+	}), nil
+}
+
+func (s *smtpSession) Mail(from string, _ *smtp.MailOptions) error {
+	s.message = Message{From: from}
+	return nil
+}
+
+func (s *smtpSession) Rcpt(to string, _ *smtp.RcptOptions) error {
+	if name, _ := splitAddress(to); name == "reject" {
+		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "User unknown"}
+	}
+	s.message.To = append(s.message.To, to)
+	return nil
+}
+
+func (s *smtpSession) Data(r io.Reader) (err error) {
+	if s.message.Raw, err = io.ReadAll(r); err != nil {
+		return err
+	}
+	return s.server.accept(s.message)
+}
+
+func (s *smtpSession) Reset()        { s.message = Message{} }
+func (s *smtpSession) Logout() error { return nil }
