@@ -1,0 +1,89 @@
+// Package postal lays out postal addresses by the conventions of their country.
+package postal
+
+import (
+	"cmp"
+	"strings"
+	"sync"
+	"unicode"
+
+	"golang.org/x/text/language"
+	"golang.org/x/text/language/display"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/phone"
+)
+
+var layouts = sync.OnceValue(func() map[string]string {
+	out := map[string]string{}
+	for layout, countries := range countriesByLayout {
+		for country := range strings.FieldsSeq(countries) {
+			out[country] = layout
+		}
+	}
+	return out
+})
+
+// Lines returns the lines of an address for mail that is posted in the country from, which is a name, an ISO 3166
+// code or "". An address without a country is domestic. Only an address abroad ends with its country, and a country
+// code is replaced with the English name.
+func Lines(a crm.PostalAddress, from string) (lines []string) {
+	region := phone.Region(cmp.Or(a.Country, from))
+	parts := map[rune]string{'A': a.Street, 'C': a.City, 'S': a.State, 'Z': a.PostalCode}
+	if a.State == a.City && !strings.Contains(" AU BR CA US ", " "+region+" ") { // these four always need the state
+		parts['S'] = ""
+	}
+	for pattern := range strings.SplitSeq(layoutOf(a, region), "|") {
+		for line := range strings.Lines(fill(pattern, parts)) {
+			if line = strings.TrimSpace(line); line != "" {
+				lines = append(lines, line)
+			}
+		}
+	}
+	switch {
+	case a.Country == "" || region != "" && region == phone.Region(from):
+		return lines
+	case region != "" && len(a.Country) <= 3:
+		return append(lines, cmp.Or(display.English.Regions().Name(language.MustParseRegion(region)), a.Country))
+	}
+	return append(lines, a.Country)
+}
+
+func layoutOf(a crm.PostalAddress, region string) string {
+	isEastAsian := func(r rune) bool {
+		return unicode.In(r, unicode.Han, unicode.Hangul, unicode.Hiragana, unicode.Katakana)
+	}
+	if layout := eastAsianLayouts[region]; layout != "" && strings.ContainsFunc(a.Street+a.City, isEastAsian) {
+		return layout
+	}
+	layout := cmp.Or(layouts()[region], defaultLayout)
+	if a.PostalCode == "" && !strings.Contains(layout, "S") { // the state tells cities of the same name apart
+		layout += "|S"
+	}
+	return layout
+}
+
+// fill replaces the letters of a pattern with their parts. An empty part is left out with the separator before it.
+func fill(pattern string, parts map[rune]string) (line string) {
+	separator := ""
+	for _, r := range pattern {
+		part, isPart := parts[r]
+		switch {
+		case !isPart:
+			separator += string(r)
+			continue
+		case line == "":
+			line = part
+		case part != "":
+			line += separator + part
+		}
+		separator = ""
+	}
+	return line
+}
+
+// Deliverable reports whether an address has at least two of street, city and postal code. Some countries have no
+// postal codes, and a large organization may have its own postal code instead of a street.
+func Deliverable(a crm.PostalAddress) bool {
+	return a.Street != "" && a.City+a.PostalCode != "" || a.City != "" && a.PostalCode != ""
+}
