@@ -6,6 +6,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
+// Site returns [Options.Site].
+func (r *Reader) Site() string { return r.base.f.opts.Site }
+
 // SiteCountry returns the country of the site with that name, or of [Options.Site] if name is "". It
 // returns "" if the site is unknown or has no country. The result does not depend on the actor's
 // permissions.

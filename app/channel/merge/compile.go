@@ -1,0 +1,136 @@
+package merge
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/html"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/internal/locale"
+)
+
+const (
+	maxPathLength = 5   // names in a path
+	maxFields     = 200 // merge fields in a template, which bounds the size of the result
+)
+
+// Compiled is a parsed template. It does not depend on the schema, and is safe for concurrent use.
+type Compiled struct {
+	locale  locale.Locale
+	subject text
+	body    []segment
+	fields  []*field
+}
+
+// A field is one merge field.
+type field struct {
+	in          string // "subject" or "body"
+	name        string // the path as written
+	path        []string
+	fallback    string
+	hasFallback bool
+}
+
+// A text is unescaped text with merge fields.
+type text []part
+
+// A part is a literal followed by a merge field, which may be nil.
+type part struct {
+	literal string
+	field   *field
+}
+
+// A segment is markup followed by the text of an element or of an attribute.
+type segment struct {
+	markup    string
+	text      text
+	attribute string // "" for the text of an element
+}
+
+// Compile parses a template. The error has crm.CodeInvalid if a merge field is malformed, or is in a place where no
+// escaping makes a value safe, such as a script or a style.
+func Compile(t Template) (c *Compiled, err error) {
+	c = &Compiled{locale: locale.Parse(t.Language)}
+	if c.subject, err = c.parseText("subject", t.Subject); err != nil {
+		return nil, err
+	}
+	z, inCode := html.NewTokenizer(strings.NewReader(t.HTML)), false
+	for err == nil && z.Next() != html.ErrorToken {
+		raw := string(z.Raw())
+		token := z.Token()
+		isTag := token.Type == html.StartTagToken || token.Type == html.SelfClosingTagToken
+		switch {
+		case isTag:
+			err = c.addTag(token)
+		case token.Type != html.TextToken || !strings.Contains(token.Data, "{{"):
+			c.body = append(c.body, segment{markup: raw})
+		case inCode:
+			err = app.Invalid("body", "a merge field cannot be used in a script or a style sheet")
+		default:
+			err = c.add(segment{}, token.Data)
+		}
+		inCode = isTag && (token.Data == "script" || token.Data == "style")
+	}
+	return c, err
+}
+
+// encodedField matches a merge field that an editor has percent-encoded as part of a URL.
+var encodedField = regexp.MustCompile(`(?i)(%7B%7B|\{\{).*?(%7D%7D|\}\})`)
+
+func (c *Compiled) addTag(tag html.Token) error {
+	markup := "<" + tag.Data
+	for _, a := range tag.Attr {
+		value := encodedField.ReplaceAllStringFunc(a.Val, func(s string) string {
+			if decoded, err := url.PathUnescape(s); err == nil {
+				return decoded
+			}
+			return s
+		})
+		markup += " " + a.Key + `="`
+		if !strings.Contains(value, "{{") {
+			markup += html.EscapeString(value) + `"`
+			continue
+		}
+		if !slices.Contains([]string{"a href", "a title", "img alt"}, tag.Data+" "+a.Key) {
+			return app.Invalid("body", "a merge field cannot be used in the attribute %q; use it in text or in a link", app.Truncate(a.Key))
+		}
+		if err := c.add(segment{markup: markup, attribute: a.Key}, value); err != nil {
+			return err
+		}
+		markup = `"`
+	}
+	c.body = append(c.body, segment{markup: markup + ">"})
+	return nil
+}
+
+func (c *Compiled) add(s segment, source string) (err error) {
+	s.text, err = c.parseText("body", source)
+	c.body = append(c.body, s)
+	return err
+}
+
+func (c *Compiled) parseText(in, source string) (t text, err error) {
+	for source != "" {
+		literal, rest, found := strings.Cut(source, "{{")
+		if !found {
+			return append(t, part{literal: literal}), nil
+		}
+		inner, after, closed := strings.Cut(rest, "}}")
+		if !closed || strings.Contains(inner, "{{") {
+			return nil, app.Invalid(in, "the merge field %q has no closing }}; add it, or give the whole field the same formatting", app.Truncate("{{"+inner))
+		}
+		name, fallback, hasFallback := strings.Cut(inner, "|")
+		f := &field{in: in, name: strings.TrimSpace(name), fallback: strings.Trim(strings.TrimSpace(fallback), `"`), hasFallback: hasFallback}
+		if f.path = strings.Split(f.name, "."); len(f.path) > maxPathLength || slices.Contains(f.path, "") {
+			return nil, app.Invalid(in, "%q is not a merge field; write up to %d names with dots between them, such as {{ account.name }}", app.Truncate("{{"+inner+"}}"), maxPathLength)
+		}
+		if c.fields = append(c.fields, f); len(c.fields) > maxFields {
+			return nil, app.Invalid(in, "a template can have at most %d merge fields", maxFields)
+		}
+		t, source = append(t, part{literal, f}), after
+	}
+	return t, nil
+}

@@ -1,0 +1,110 @@
+package merge
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A root is what a path starts from.
+type root int
+
+const (
+	rootRecord root = iota
+	rootRecipient
+	rootSender
+	rootLetterhead
+	rootToday
+)
+
+var namedRoots = map[string]root{"recipient": rootRecipient, "sender": rootSender, "letterhead": rootLetterhead, "today": rootToday}
+
+// split returns the root of the field for a record of e, and the path from there. e must have all its fields, so
+// that the meaning of a path does not depend on permissions.
+func (f *field) split(e *crm.Entity) (root, []string) {
+	first, rest := f.path[0], f.path[1:]
+	switch r, named := namedRoots[first]; {
+	case named:
+		return r, rest
+	case e.Field(first) != nil:
+	case first == e.Name:
+		return rootRecord, rest
+	case first == "contact":
+		return rootRecipient, rest
+	}
+	return rootRecord, f.path
+}
+
+var addressParts = []string{"street", "city", "state", "postal_code", "country"}
+
+// Check returns a crm.CodeUnknownField error if a merge field does not exist for records of e, and a crm.CodeInvalid
+// error if it is encrypted. If e is nil, the fields must exist for a contact, a lead and an account. A field that is
+// hidden from the caller is not an error; it renders as missing.
+func (c *Compiled) Check(rd *store.Reader, e *crm.Entity) error {
+	entities, advice := recipientEntities, " (a template without an entity can use recipient, sender, letterhead and today)"
+	if e != nil {
+		entities, advice = []string{e.Name}, ""
+	}
+	for _, f := range c.fields {
+		for _, name := range entities {
+			if err := f.check(rd, rd.FullSchema().Entity(name)); err != nil {
+				problem := app.ErrorOf(err)
+				return &crm.Error{Code: problem.Code, Item: f.in, Message: fmt.Sprintf("merge field {{ %s }}: %s%s", app.Truncate(f.name), problem.Message, advice)}
+			}
+		}
+	}
+	return nil
+}
+
+func (f *field) check(rd *store.Reader, e *crm.Entity) error {
+	switch from, path := f.split(e); from {
+	case rootRecipient:
+		err := checkPath(rd, recipientEntities[0], path)
+		if err != nil && slices.ContainsFunc(recipientEntities[1:], func(name string) bool { return checkPath(rd, name, path) == nil }) {
+			return nil
+		}
+		return err
+	case rootSender:
+		return checkPath(rd, "user", path)
+	case rootLetterhead:
+		return checkPath(rd, "letterhead", path)
+	case rootToday:
+		return checkEnd("today", path)
+	default:
+		return checkPath(rd, e.Name, path)
+	}
+}
+
+func checkPath(rd *store.Reader, entity string, path []string) error {
+	e := rd.FullSchema().Entity(entity)
+	if len(path) == 0 || e == nil {
+		return nil
+	}
+	switch f, rest := e.Field(path[0]), path[1:]; {
+	case f == nil && path[0] == "name":
+		return checkEnd("name", rest)
+	case f == nil || f.Retired:
+		if e = rd.Schema().Entity(entity); e == nil { // suggest only visible fields
+			e = &crm.Entity{Name: entity}
+		}
+		return app.UnknownField(e, path[0])
+	case f.Kind.Opaque():
+		return app.Invalid("", "encrypted fields and files cannot be merged")
+	case f.Kind == crm.Link:
+		return checkPath(rd, f.Target, rest)
+	case f.Kind == crm.Address && len(rest) == 1 && slices.Contains(addressParts, rest[0]):
+		return nil
+	default:
+		return checkEnd(f.Name, rest)
+	}
+}
+
+func checkEnd(name string, rest []string) error {
+	if len(rest) == 0 {
+		return nil
+	}
+	return &crm.Error{Code: crm.CodeUnknownField, Message: fmt.Sprintf("%s has no part named %q", name, app.Truncate(rest[0]))}
+}

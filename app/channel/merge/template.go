@@ -1,0 +1,112 @@
+// Package merge fills in the merge fields of message templates.
+//
+// A merge field is {{ PATH }} or {{ PATH | FALLBACK }}. A path is a field of the record, such as total, or follows
+// links, such as account.owner.name. It can also start with one of these names:
+//
+//	recipient   the contact, lead or account that [Addressee] returns
+//	contact     the same as recipient, unless the record has a field of that name
+//	sender      the user who sends the message
+//	letterhead  the letterhead of the sender's site
+//	today       the current date
+//	ENTITY      the record itself, as in quote.number
+//
+// A path that ends at a record gives its title, and so does "name" for a record without such a field.
+package merge
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/locale"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const templateEntity = "message_template"
+
+// A Template is a subject and an HTML body with merge fields.
+type Template struct {
+	Subject, HTML string
+	Language      string // of the text, for formatting values; "" means the sender's
+}
+
+func templateOf(r Record) Template {
+	return Template{Subject: r.Text("subject"), HTML: r.Text("body"), Language: r.Text("language")}
+}
+
+// Find returns the best translation of a template for a language such as fr-CA. In order of preference, that is fr-CA,
+// fr, another variant of French, the one without a language, English, and the oldest. Names ignore case and accents.
+// The error has crm.CodeNotFound if rd sees no template with that name.
+func Find(rd *store.Reader, name, language string) (best Template, err error) {
+	templates, err := all(rd, templateEntity)
+	if err != nil {
+		return best, err
+	}
+	want, bestRank, names := locale.Parse(language), -1, []string(nil)
+	for _, r := range templates {
+		if names = append(names, r.Text("name")); crm.FoldText(r.Text("name")) != crm.FoldText(name) {
+			continue
+		}
+		l := locale.Parse(r.Text("language"))
+		rank := slices.Index([]bool{l == want, string(l) == want.Language(), l.Language() == want.Language(), l == "", l.Language() == "en", true}, true)
+		if bestRank < 0 || rank < bestRank {
+			best, bestRank = templateOf(r), rank
+		}
+	}
+	if bestRank < 0 {
+		return best, &crm.Error{Code: crm.CodeNotFound, Item: "template", Message: fmt.Sprintf("there is no template named %q%s", app.Truncate(name), query.Suggest(name, names))}
+	}
+	return best, nil
+}
+
+// ValidateTemplates is an app.Validator. It refuses a template with an unknown entity, language or merge field, and a
+// second template with the same name and language.
+func ValidateTemplates(rd *store.Reader, req *crm.Request, _ time.Time) error {
+	e := rd.Schema().Entity(templateEntity)
+	if e == nil || !slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == e.ID }) {
+		return nil
+	}
+	for rec, err := range app.EditedRecords(rd, e, req.Ops, "name", "language", "entity", "subject", "body") {
+		if err != nil {
+			return err
+		}
+		if r := (Record{e, rec}); !rec.Deleted {
+			if err := cmp.Or(validateLanguage(rd, r), validateText(rd, r)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func validateLanguage(rd *store.Reader, r Record) error {
+	l := locale.Parse(r.Text("language"))
+	if l == "" && r.Text("language") != "" {
+		return app.Invalid("language", "%q is not a language code such as fr or pt-BR", app.Truncate(r.Text("language")))
+	}
+	others, err := all(rd, templateEntity)
+	for _, o := range others {
+		if o.Data.ID != r.Data.ID && crm.FoldText(o.Text("name")) == crm.FoldText(r.Text("name")) && locale.Parse(o.Text("language")) == l {
+			return app.Invalid("name", "the template %q already exists in this language; edit it, or choose another name or language", o.Text("name"))
+		}
+	}
+	return err
+}
+
+func validateText(rd *store.Reader, r Record) error {
+	c, err := Compile(templateOf(r))
+	if err != nil {
+		return err
+	}
+	var e *crm.Entity
+	if name := r.Text("entity"); name != "" {
+		if e, err = app.EntityOf(rd.Schema(), name); err != nil {
+			return err
+		}
+	}
+	return c.Check(rd, e)
+}
