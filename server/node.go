@@ -24,7 +24,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/reports"
-	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/app/webhook"
 	"github.com/tradepost-crm/tradepost/app/workflow"
@@ -38,6 +37,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/master"
@@ -184,7 +184,7 @@ func (n *Node) open() error {
 		return err
 	}
 	n.reports = reports.New(n.app, 0)
-	if n.reports.Fonts, err = render.LoadFonts(n.settings.PDFFonts); err != nil {
+	if n.reports.Fonts, err = pdf.LoadFonts(n.settings.PDFFonts); err != nil {
 		return config.Invalid("pdf_fonts", "%v", err)
 	}
 	if n.master != nil {

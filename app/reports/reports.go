@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/reports/render"
+	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -15,7 +15,7 @@ func Validators() []app.Validator { return []app.Validator{validateSavedReports,
 // A Service runs reports and dashboards, and sends those that are scheduled. It is safe for
 // concurrent use.
 type Service struct {
-	Fonts render.Fonts // fallback fonts for PDF files; set before first use
+	Fonts pdf.Fonts // fallback fonts for PDF files; set before first use
 
 	app         *app.App
 	columnCache *store.Columns

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/web"
 )
 
@@ -13,7 +14,7 @@ type File struct {
 	Title  string
 	Footer string // time and revision of the data
 	Sheets []*Sheet
-	Fonts  Fonts // fallback fonts for PDF
+	Fonts  pdf.Fonts // fallback fonts for PDF
 }
 
 // Footer returns the footer text with the time and revision of the data. asOf is in the user's time zone,

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/pdf"
 )
 
 // Lengths are in millimeters.
@@ -18,11 +19,11 @@ const (
 )
 
 var (
-	titleStyle   = style{bold, 15}
-	headingStyle = style{bold, 11}
-	headerStyle  = style{bold, 8.5}
-	bodyStyle    = style{regular, 8.5}
-	footerStyle  = style{regular, 7.5}
+	titleStyle   = pdf.Style{Weight: pdf.Bold, Points: 15}
+	headingStyle = pdf.Style{Weight: pdf.Bold, Points: 11}
+	headerStyle  = pdf.Style{Weight: pdf.Bold, Points: 8.5}
+	bodyStyle    = pdf.Style{Points: 8.5}
+	footerStyle  = pdf.Style{Points: 7.5}
 )
 
 // PDF writes the sheets on A4 pages, in landscape if any sheet has more than five columns. The built-in font
@@ -33,17 +34,17 @@ func (f *File) PDF(w io.Writer) error {
 	if slices.ContainsFunc(f.Sheets, func(s *Sheet) bool { return len(s.Headers) > 5 }) {
 		orientation = "L"
 	}
-	doc, err := newDocument(orientation, f.Fonts)
+	base, err := pdf.New(f.Title, orientation, f.Fonts)
 	if err != nil {
 		return err
 	}
-	doc.SetTitle(withinBMP(f.Title), true)
+	doc := &document{base}
 	doc.SetMargins(margin, margin, margin)
 	doc.SetAutoPageBreak(true, margin+lineHeight)
 	doc.SetFooterFunc(func() {
 		doc.SetY(-margin)
 		doc.SetTextColor(90, 90, 90)
-		doc.drawCell(lineOf(fmt.Sprintf("%s · %d", f.Footer, doc.PageNo())), footerStyle, cell{width: doc.textWidth(), height: lineHeight})
+		doc.drawCell(pdf.LineOf(fmt.Sprintf("%s · %d", f.Footer, doc.PageNo())), footerStyle, cell{width: doc.textWidth(), height: lineHeight})
 		doc.SetTextColor(0, 0, 0)
 	})
 	doc.AddPage()
@@ -59,9 +60,9 @@ func (f *File) PDF(w io.Writer) error {
 			s.drawTable(doc)
 		}
 	}
-	if len(doc.missing) > 0 {
+	if len(doc.Missing) > 0 {
 		doc.Ln(lineHeight / 2)
-		doc.drawParagraph(missingNote(doc.missing), bodyStyle)
+		doc.drawParagraph(missingNote(doc.Missing), bodyStyle)
 	}
 	return doc.Output(w)
 }
@@ -81,6 +82,9 @@ func missingNote(missing map[rune]bool) string {
 	return "Some characters are shown as boxes because no font has them (" + strings.Join(codes, ", ") + "). An administrator can add a font with the pdf_fonts setting."
 }
 
+// A document is a PDF with the margins of a report.
+type document struct{ *pdf.Document }
+
 // textWidth returns the width between the margins.
 func (d *document) textWidth() float64 {
 	page, _ := d.GetPageSize()
@@ -95,29 +99,22 @@ type cell struct {
 }
 
 // drawCell draws a line at the current position, or on a new page if this one is full, and moves right.
-func (d *document) drawCell(line []rune, s style, c cell) {
-	d.SetFont(builtinFamily, string(s.weight), s.points)
+func (d *document) drawCell(line []rune, s pdf.Style, c cell) {
 	d.CellFormat(c.width, c.height, "", c.border, 0, "", false, 0, "")
 	x := d.GetX() - c.width + padding
 	if c.alignRight {
-		x = d.GetX() - padding - d.width(line, s)
+		x = d.GetX() - padding - d.Width(line, s)
 	}
-	d.drawLine(line, s, x, d.GetY()+c.height/2+0.3*s.em())
+	d.DrawLine(line, s, x, d.GetY()+c.height/2+0.3*s.Em())
 }
 
 // drawParagraph draws text on as many lines as it needs, breaking at spaces where it can.
-func (d *document) drawParagraph(text string, s style) {
+func (d *document) drawParagraph(text string, s pdf.Style) {
 	for paragraph := range strings.Lines(text) {
-		line := lineOf(paragraph)
-		for advances := d.advances(line, s); len(line) > 0; {
-			n := max(1, fitting(advances, d.textWidth()-2*padding))
-			for i := n; n < len(line) && i > 0; i-- {
-				if line[i-1] == ' ' {
-					n = i
-					break
-				}
-			}
-			d.drawCell(line[:n], s, cell{width: d.textWidth(), height: 0.6 * s.points})
+		line := pdf.LineOf(paragraph)
+		for advances := d.Advances(line, s); len(line) > 0; {
+			n := pdf.LineBreak(line, advances, d.textWidth()-2*padding)
+			d.drawCell(line[:n], s, cell{width: d.textWidth(), height: 0.6 * s.Points})
 			d.Ln(-1)
 			line, advances = line[n:], advances[n:]
 		}
@@ -125,21 +122,21 @@ func (d *document) drawParagraph(text string, s style) {
 }
 
 // truncate shortens a line to a width, with an ellipsis.
-func (d *document) truncate(line []rune, s style, width float64) []rune {
-	advances := d.advances(line, s)
-	if fitting(advances, width) == len(line) {
+func (d *document) truncate(line []rune, s pdf.Style, width float64) []rune {
+	advances := d.Advances(line, s)
+	if pdf.Fitting(advances, width) == len(line) {
 		return line
 	}
-	return append(line[:fitting(advances, width-d.width([]rune{'…'}, s))], '…')
+	return append(line[:pdf.Fitting(advances, width-d.Width([]rune{'…'}, s))], '…')
 }
 
 // drawTable draws the rows and repeats the header on each page.
 func (s *Sheet) drawTable(doc *document) {
 	widths := s.columnWidths(doc)
-	drawRow := func(texts []string, style style, border string) {
+	drawRow := func(texts []string, style pdf.Style, border string) {
 		for i, text := range texts {
 			c := cell{width: widths[i], height: lineHeight, border: border, alignRight: s.Kinds[i] == crm.Integer || s.Kinds[i] == crm.Decimal}
-			doc.drawCell(doc.truncate(lineOf(text), style, c.width-2*padding), style, c)
+			doc.drawCell(doc.truncate(pdf.LineOf(text), style, c.width-2*padding), style, c)
 		}
 		doc.Ln(-1)
 	}
@@ -168,10 +165,10 @@ func (s *Sheet) columnWidths(doc *document) []float64 {
 	available, total := doc.textWidth(), 0.0
 	out := make([]float64, len(s.Headers))
 	for i, header := range s.Headers {
-		out[i] = doc.width(lineOf(header), headerStyle)
+		out[i] = doc.Width(pdf.LineOf(header), headerStyle)
 		for _, row := range append(s.Rows[:min(len(s.Rows), 200):min(len(s.Rows), 200)], s.Totals) {
 			if row != nil {
-				out[i] = max(out[i], doc.width(lineOf(row[i].Text), headerStyle))
+				out[i] = max(out[i], doc.Width(pdf.LineOf(row[i].Text), headerStyle))
 			}
 		}
 		out[i] = min(out[i]+5, available/2)

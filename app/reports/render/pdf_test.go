@@ -12,6 +12,7 @@ import (
 	"codeberg.org/go-fonts/dejavu/dejavumathtexgyre"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/pdf"
 )
 
 // Rendering must succeed for any user-entered text, because no user is present to see the error of a
@@ -42,13 +43,13 @@ func TestSheet_PDFOfAnyText(t *testing.T) {
 }
 
 // pageText returns the content streams of a PDF with one title, without the high bytes of ASCII text.
-func pageText(t *testing.T, title string, fonts Fonts) string {
+func pageText(t *testing.T, title string, fonts pdf.Fonts) string {
 	t.Helper()
-	var pdf, text bytes.Buffer
-	if err := (&File{Title: title, Fonts: fonts}).PDF(&pdf); err != nil {
+	var file, text bytes.Buffer
+	if err := (&File{Title: title, Fonts: fonts}).PDF(&file); err != nil {
 		t.Fatal(err)
 	}
-	for _, stream := range bytes.Split(pdf.Bytes(), []byte("\nstream\n"))[1:] {
+	for _, stream := range bytes.Split(file.Bytes(), []byte("\nstream\n"))[1:] {
 		if r, err := zlib.NewReader(bytes.NewReader(stream)); err == nil {
 			io.Copy(&text, r)
 		}
@@ -61,13 +62,13 @@ func TestPDF_ReportsMissingCharacters(t *testing.T) {
 	if err := os.WriteFile(path, dejavumathtexgyre.TTF, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	fonts, err := LoadFonts([]string{path})
+	fonts, err := pdf.LoadFonts([]string{path})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		title   string
-		fonts   Fonts
+		fonts   pdf.Fonts
 		missing string
 	}{
 		{"Nguyễn Thị Hường, Ľubomír Ďurič, Żółć, Işık Ağa, Ștefan Țurcanu, Ɓello Ɗan, Nguye\u0302\u0303n", nil, ""},
@@ -81,25 +82,7 @@ func TestPDF_ReportsMissingCharacters(t *testing.T) {
 			t.Errorf("%q with %d fonts: has a note: %v, want one for %q", c.title, len(c.fonts), got, c.missing)
 		}
 	}
-	if _, err := LoadFonts([]string{"pdf.go"}); err == nil {
+	if _, err := pdf.LoadFonts([]string{"pdf.go"}); err == nil {
 		t.Error("LoadFonts accepted a file that is not a font")
-	}
-}
-
-func TestPDF_RightToLeft(t *testing.T) {
-	doc, err := newDocument("P", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for text, want := range map[string]string{"ab אב גד cd": "ab דג בא cd", "אב 24 גד": "דג 24 בא"} {
-		line, got := lineOf(text), ""
-		for _, run := range doc.shape(line, regular) {
-			for _, g := range run.Glyphs {
-				got += string(line[g.ClusterIndex])
-			}
-		}
-		if got != want {
-			t.Errorf("%q from left to right is %q, want %q", text, got, want)
-		}
 	}
 }

@@ -1,4 +1,5 @@
-package render
+// Package pdf draws text in any script on PDF pages. Lengths are in millimeters.
+package pdf
 
 import (
 	"fmt"
@@ -16,24 +17,24 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// A style is a font weight and a size in points.
-type style struct {
-	weight weight
-	points float64
+// A Style is a font weight and a size in points.
+type Style struct {
+	Weight Weight
+	Points float64
 }
 
-// em returns the font size in millimeters.
-func (s style) em() float64 { return s.points * 25.4 / 72 }
+// Em returns the font size in millimeters.
+func (s Style) Em() float64 { return s.Points * 25.4 / 72 }
 
-// A document is a PDF that can show text in any script.
+// A Document is a PDF that can show text in any script.
 //
 // fpdf maps each character to one glyph of a TrueType font, which suffices for Latin, Greek and Cyrillic.
 // Other text is shaped here and drawn as outlines, under an invisible copy that readers can search and select.
-type document struct {
+type Document struct {
 	*fpdf.Fpdf
-	builtin   map[weight]*font.Face
+	builtin   map[Weight]*font.Face
 	fallbacks []*font.Face
-	missing   map[rune]bool // characters that were drawn as a box
+	Missing   map[rune]bool // characters that were drawn as a box
 
 	segmenter shaping.Segmenter
 	shaper    shaping.HarfbuzzShaper
@@ -47,24 +48,27 @@ type glyph struct {
 
 const builtinFamily = "builtin"
 
-func newDocument(orientation string, fallbacks Fonts) (*document, error) {
+// New returns a document without pages. orientation is "P" or "L", and pages are A4 by default.
+func New(title, orientation string, fallbacks Fonts) (*Document, error) {
 	builtin, err := builtinFonts()
 	if err != nil {
 		return nil, err
 	}
-	d := &document{Fpdf: fpdf.New(orientation, "mm", "A4", ""), builtin: map[weight]*font.Face{}, missing: map[rune]bool{}, outlines: map[glyph]fpdf.Template{}}
+	d := &Document{Fpdf: fpdf.New(orientation, "mm", "A4", ""), builtin: map[Weight]*font.Face{}, Missing: map[rune]bool{}, outlines: map[glyph]fpdf.Template{}}
+	d.SetTitle(withinBMP(title), true)
 	for w, f := range builtin {
 		d.AddUTF8FontFromBytes(builtinFamily, string(w), builtinFiles[w])
 		d.builtin[w] = font.NewFace(f)
 	}
+	d.SetFont(builtinFamily, "", 10) // fpdf needs a font even for an empty cell
 	for _, f := range fallbacks {
 		d.fallbacks = append(d.fallbacks, font.NewFace(f))
 	}
 	return d, nil
 }
 
-// lineOf returns text as a single line in Unicode Normalization Form C.
-func lineOf(text string) []rune {
+// LineOf returns text as a single line in Unicode Normalization Form C.
+func LineOf(text string) []rune {
 	return []rune(norm.NFC.String(strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) {
 			return ' '
@@ -84,32 +88,32 @@ func withinBMP(text string) string {
 }
 
 // isPlain reports whether the built-in font has r and can show it without shaping.
-func (d *document) isPlain(r rune, w weight) bool {
+func (d *Document) isPlain(r rune, w Weight) bool {
 	_, ok := d.builtin[w].NominalGlyph(r)
 	return ok && r <= 0xffff && !unicode.In(r, unicode.M, unicode.Cf) && unicode.In(r, unicode.Latin, unicode.Common, unicode.Greek, unicode.Cyrillic)
 }
 
-func (d *document) allPlain(line []rune, w weight) bool {
+func (d *Document) allPlain(line []rune, w Weight) bool {
 	return !slices.ContainsFunc(line, func(r rune) bool { return !d.isPlain(r, w) })
 }
 
 // A fontChooser chooses the font of each character for one weight.
 type fontChooser struct {
-	*document
-	weight weight
+	*Document
+	Weight Weight
 }
 
 // ResolveFace prefers a configured font for any character that is not plain.
 func (c fontChooser) ResolveFace(r rune) *font.Face {
-	if c.isPlain(r, c.weight) {
-		return c.builtin[c.weight]
+	if c.isPlain(r, c.Weight) {
+		return c.builtin[c.Weight]
 	}
-	for _, face := range slices.Concat(c.fallbacks, []*font.Face{c.builtin[c.weight]}) {
+	for _, face := range slices.Concat(c.fallbacks, []*font.Face{c.builtin[c.Weight]}) {
 		if id, ok := face.NominalGlyph(r); ok && c.outline(glyph{face, id}) != nil {
 			return face
 		}
 	}
-	return c.builtin[regular]
+	return c.builtin[Regular]
 }
 
 // shapingSize is the font size at which text is shaped; see ems.
@@ -119,7 +123,7 @@ const shapingSize = 1000
 func ems(n fixed.Int26_6) float64 { return float64(n) / 64 / shapingSize }
 
 // shape returns the glyphs of a line in runs of one font and direction, from left to right.
-func (d *document) shape(line []rune, w weight) (runs []shaping.Output) {
+func (d *Document) shape(line []rune, w Weight) (runs []shaping.Output) {
 	in := shaping.Input{Text: line, RunEnd: len(line), Direction: directionOf(line), Size: fixed.I(shapingSize)}
 	for _, run := range d.segmenter.Split(in, fontChooser{d, w}) {
 		runs = append(runs, d.shaper.Shape(run))
@@ -149,35 +153,63 @@ func directionOf(line []rune) di.Direction {
 	return di.DirectionLTR
 }
 
-// advances returns the width of each character in millimeters. If several characters share a glyph, its width is
+// Advances returns the width of each character in millimeters. If several characters share a glyph, its width is
 // assigned to the first of them.
-func (d *document) advances(line []rune, s style) []float64 {
+func (d *Document) Advances(line []rune, s Style) []float64 {
 	out := make([]float64, len(line))
-	if face := d.builtin[s.weight]; d.allPlain(line, s.weight) {
+	if face := d.builtin[s.Weight]; d.allPlain(line, s.Weight) {
 		for i, r := range line {
 			id, _ := face.NominalGlyph(r)
-			out[i] = float64(face.HorizontalAdvance(id)) / float64(face.Upem()) * s.em()
+			out[i] = float64(face.HorizontalAdvance(id)) / float64(face.Upem()) * s.Em()
 		}
 		return out
 	}
-	for _, run := range d.shape(line, s.weight) {
+	for _, run := range d.shape(line, s.Weight) {
 		for _, g := range run.Glyphs {
-			out[g.ClusterIndex] += ems(g.XAdvance) * s.em()
+			out[g.ClusterIndex] += ems(g.XAdvance) * s.Em()
 		}
 	}
 	return out
 }
 
-// width returns the width of a line in millimeters.
-func (d *document) width(line []rune, s style) (sum float64) {
-	for _, advance := range d.advances(line, s) {
+// Width returns the width of a line in millimeters.
+func (d *Document) Width(line []rune, s Style) (sum float64) {
+	for _, advance := range d.Advances(line, s) {
 		sum += advance
 	}
 	return sum
 }
 
-// fitting returns how many characters with the given advances fit into width.
-func fitting(advances []float64, width float64) int {
+// FirstMissing returns the first character of a line that no font has.
+func (d *Document) FirstMissing(line []rune, w Weight) (r rune, found bool) {
+	if d.allPlain(line, w) {
+		return 0, false
+	}
+	for _, run := range d.shape(line, w) {
+		if i := slices.IndexFunc(run.Glyphs, func(g shaping.Glyph) bool { return g.GlyphID == 0 }); i >= 0 {
+			return line[run.Glyphs[i].ClusterIndex], true
+		}
+	}
+	return 0, false
+}
+
+// IsRightToLeft reports whether a paragraph is written from right to left.
+func IsRightToLeft(text []rune) bool { return directionOf(text) == di.DirectionRTL }
+
+// LineBreak returns how many characters of text, at least one, go on a line of the given width. It breaks after a
+// space where it can.
+func LineBreak(text []rune, advances []float64, width float64) int {
+	n := max(1, Fitting(advances, width))
+	for i := n; n < len(text) && i > 0; i-- {
+		if text[i] == ' ' {
+			return i + 1
+		}
+	}
+	return n
+}
+
+// Fitting returns how many characters with the given advances fit into width.
+func Fitting(advances []float64, width float64) int {
 	for i, advance := range advances {
 		if width -= advance; width < 0 {
 			return i
@@ -186,34 +218,34 @@ func fitting(advances []float64, width float64) int {
 	return len(advances)
 }
 
-// drawLine draws a line whose baseline starts at x, y.
-func (d *document) drawLine(line []rune, s style, x, y float64) {
-	d.SetFont(builtinFamily, string(s.weight), s.points)
-	if d.allPlain(line, s.weight) {
+// DrawLine draws a line whose baseline starts at x, y.
+func (d *Document) DrawLine(line []rune, s Style, x, y float64) {
+	d.SetFont(builtinFamily, string(s.Weight), s.Points)
+	if d.allPlain(line, s.Weight) {
 		d.Text(x, y, string(line))
 		return
 	}
-	for _, run := range d.shape(line, s.weight) {
+	for _, run := range d.shape(line, s.Weight) {
 		text := slices.Clone(line[run.Runes.Offset:][:run.Runes.Count])
 		if run.Direction == di.DirectionRTL { // PDF text is in visual order
 			slices.Reverse(text)
 		}
-		d.drawInvisible(withinBMP(string(text)), x, y, ems(run.Advance)*s.em())
+		d.drawInvisible(withinBMP(string(text)), x, y, ems(run.Advance)*s.Em())
 		for _, g := range run.Glyphs {
 			if g.GlyphID == 0 {
-				d.missing[line[g.ClusterIndex]] = true
+				d.Missing[line[g.ClusterIndex]] = true
 			}
 			if outline := d.outline(glyph{run.Face, g.GlyphID}); outline != nil {
-				corner := fpdf.PointType{X: x + (ems(g.XOffset)-outlineEms/2)*s.em(), Y: y - (ems(g.YOffset)+outlineEms/2)*s.em()}
-				d.UseTemplateScaled(outline, corner, fpdf.SizeType{Wd: outlineEms * s.em(), Ht: outlineEms * s.em()})
+				corner := fpdf.PointType{X: x + (ems(g.XOffset)-outlineEms/2)*s.Em(), Y: y - (ems(g.YOffset)+outlineEms/2)*s.Em()}
+				d.UseTemplateScaled(outline, corner, fpdf.SizeType{Wd: outlineEms * s.Em(), Ht: outlineEms * s.Em()})
 			}
-			x += ems(g.XAdvance) * s.em()
+			x += ems(g.XAdvance) * s.Em()
 		}
 	}
 }
 
 // drawInvisible adds text that is not painted, scaled to the given width.
-func (d *document) drawInvisible(text string, x, y, width float64) {
+func (d *Document) drawInvisible(text string, x, y, width float64) {
 	d.RawWriteStr(fmt.Sprintf("q 3 Tr %.1f Tz", 100*width/max(d.GetStringWidth(text), 0.01)))
 	d.Text(x, y, text)
 	d.RawWriteStr("Q")
@@ -228,7 +260,7 @@ const (
 
 // outline returns the template that draws a glyph, or nil if the glyph is blank or a bitmap. Templates are
 // cached, so the PDF contains each only once.
-func (d *document) outline(g glyph) fpdf.Template {
+func (d *Document) outline(g glyph) fpdf.Template {
 	template, ok := d.outlines[g]
 	if ok {
 		return template

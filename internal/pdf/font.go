@@ -1,4 +1,4 @@
-package render
+package pdf
 
 import (
 	"bytes"
@@ -32,18 +32,19 @@ func LoadFonts(paths []string) (Fonts, error) {
 	return fonts, nil
 }
 
-// A weight selects a variant of the built-in font, DejaVu Sans. Its values are fpdf's style names.
-type weight string
+// A Weight selects a variant of the built-in font, DejaVu Sans. Its values are fpdf's style names.
+type Weight string
 
+// The weights.
 const (
-	regular weight = ""
-	bold    weight = "B"
+	Regular Weight = ""
+	Bold    Weight = "B"
 )
 
-var builtinFiles = map[weight][]byte{regular: dejavusans.TTF, bold: dejavusansbold.TTF}
+var builtinFiles = map[Weight][]byte{Regular: dejavusans.TTF, Bold: dejavusansbold.TTF}
 
-var builtinFonts = sync.OnceValues(func() (map[weight]*font.Font, error) {
-	fonts := map[weight]*font.Font{}
+var builtinFonts = sync.OnceValues(func() (map[Weight]*font.Font, error) {
+	fonts := map[Weight]*font.Font{}
 	for w, file := range builtinFiles {
 		face, err := font.ParseTTF(bytes.NewReader(file))
 		if err != nil {
