@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/privacy"
@@ -39,7 +40,8 @@ func (n *Node) appConfig() app.Config {
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
 		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Workflows: &n.workflows, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
-		Status: n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
+		Documents: document.Renderer{Fonts: n.reports.Fonts},
+		Status:    n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
 		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,
 		Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters, Plugins: n.plugins,
 	}

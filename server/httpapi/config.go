@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/app/jobs"
@@ -37,6 +38,7 @@ type Config struct {
 	Reports   *reports.Service  // nil: a service with the default cache
 	Accounts  *accounts.Service // nil: sign-in is disabled
 	Jobs      *jobs.Jobs
+	Documents document.Renderer
 	Fleet     fleet.Service
 
 	// Authenticate returns the actor that an Authorization header value identifies.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"mime"
 	"net/http"
 	"strconv"
 	"sync"
@@ -122,6 +123,9 @@ func (x *exchange) sendResult(result any) error {
 		return nil
 	case app.File:
 		h.Set("Content-Type", v.Type)
+		if v.Name != "" {
+			h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": v.Name}))
+		}
 		_, err := x.Write(v.Content)
 		return err
 	case interface{ Encoded() []byte }:

@@ -22,6 +22,7 @@ import (
 var fixedTags = []*huma.Tag{
 	{Name: "records", Description: "Operations across entities"},
 	{Name: "sales", Description: "Customers, leads and sales documents"},
+	{Name: "documents", Description: "PDFs of sales documents, letters, faxes and templates"},
 	{Name: "reports", Description: "Reports and dashboards"},
 	{Name: "jobs", Description: "Imports and other long-running jobs"},
 	{Name: "workflows", Description: "Steps that run when a record changes, a time comes or a user presses a button. Only masters manage them."},

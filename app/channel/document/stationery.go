@@ -1,0 +1,173 @@
+package document
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"codeberg.org/go-pdf/fpdf"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/internal/locale"
+	"github.com/tradepost-crm/tradepost/internal/phone"
+	"github.com/tradepost-crm/tradepost/internal/postal"
+	"github.com/tradepost-crm/tradepost/web"
+)
+
+// Lengths are in millimeters.
+const (
+	leftMargin, rightMargin, topMargin, bottomMargin = 25.0, 20.0, 15.0, 12.0
+
+	windowWidth, windowHeight = 75.0, 27.0
+	bodyTop                   = 98.0 // below every window
+	gap                       = 4.0
+)
+
+var (
+	bodyStyle  = regular(10)
+	tableStyle = regular(9)
+	smallStyle = regular(7.5)
+)
+
+// Stationery is the sender's paper, envelopes and letterhead.
+type stationery struct {
+	letterhead  merge.Record
+	country     string // where the mail is posted; may be ""
+	size        fpdf.SizeType
+	windowTop   float64
+	windowRight bool
+}
+
+func readStationery(rd *app.Reader) (s stationery, err error) {
+	if s.letterhead, err = merge.Letterhead(rd.Reader); err != nil {
+		return s, err
+	}
+	site, err := rd.SiteCountry("")
+	s.country = cmp.Or(s.letterhead.Value("address").Address().Country, site)
+	in := func(countries string) bool {
+		return slices.Contains(strings.Fields(countries), phone.Region(s.country))
+	}
+	s.size, s.windowTop = fpdf.SizeType{Wd: 210, Ht: 297}, 52
+	switch {
+	case in("BZ CA CL CO CR GT MX NI PA PH PR SV US VE"): // US Letter (paperSize in Unicode CLDR), in a No. 10 envelope
+		s.size, s.windowTop = fpdf.SizeType{Wd: 215.9, Ht: 279.4}, 54
+	case in("BE CH CZ ES FR IT LI LU MC PL PT SK"):
+		s.windowRight = true
+	case in("AT DE"): // the address zone of DIN 5008, form B
+		s.windowTop = 62.7
+	}
+	disclose(rd, s.letterhead)
+	return s, err
+}
+
+func disclose(rd *app.Reader, records ...merge.Record) {
+	for _, r := range records {
+		if r.Exists() {
+			rd.DiscloseRefs(r.Data.Ref())
+		}
+	}
+}
+
+// A flow lays out one document from top to bottom, and adds pages as needed.
+type flow struct {
+	typesetter
+	*page         // the last one
+	pages         []*page
+	body          column
+	y, bottom     float64
+	footer        []line
+	addressFits   bool
+	repeatOnPages func() // lays out the top of each further page; may be nil
+}
+
+// begin lays out the letterhead, the recipient's address in the envelope's window, and details beside it. A detail is a
+// label and a value, and is left out if the value is empty.
+func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, details [][2]string) *flow {
+	f := &flow{typesetter: t, page: &page{size: s.size}, body: column{x: leftMargin, width: s.size.Wd - leftMargin - rightMargin}}
+	head := s.letterhead
+	f.pages = []*page{f.page}
+	f.footer = f.lines(smallStyle, f.body.width-20, strings.Join(strings.Fields(join(" · ", head.Text("name"), head.Text("registration"), head.Text("footer"))), " "))
+	f.bottom = s.size.Ht - bottomMargin - max(heightOf(f.footer), smallStyle.lineHeight()) - gap
+
+	left, right := column{x: leftMargin, width: windowWidth}, column{x: s.size.Wd - rightMargin - windowWidth, width: windowWidth}
+	y := f.put(left, topMargin, f.lines(bold(11), right.x-left.x-gap, head.Text("name"))...)
+	address, _ := f.fit(tableStyle, left.width, s.windowTop-gap-y, postal.Lines(head.Value("address").Address(), "")...)
+	contact := []string{head.Text("phone"), head.Text("email"), head.Text("website")}
+	if id := head.Text("tax_number"); id != "" {
+		contact = append(contact, web.AppTexts(l.Language()).Say("Tax ID")+" "+id)
+	}
+	top := max(s.windowTop, f.put(left, y, address...), f.put(column{right.x, right.width, alignRight}, topMargin, f.lines(tableStyle, right.width, contact...)...))
+
+	window, beside := left, right
+	if s.windowRight {
+		window, beside = right, left
+	}
+	address, f.addressFits = f.fit(bodyStyle, window.width, windowHeight, recipient...)
+	addressEnd := f.put(window, top, address...)
+	f.y = top
+	for _, d := range details {
+		if d[1] != "" {
+			f.row(tableStyle, []column{{x: beside.x, width: 38}, {x: beside.x + 40, width: beside.width - 35}}, d[:]...)
+		}
+	}
+	f.y = max(bodyTop, f.y+gap, addressEnd+gap)
+	return f
+}
+
+// join joins the texts that are not empty.
+func join(separator string, texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), separator)
+}
+
+// reserve starts a new page unless height fits on this one. Content that is longer than half a page is split instead.
+func (f *flow) reserve(height float64) {
+	if f.y+height <= f.bottom || height > f.bottom/2 {
+		return
+	}
+	f.page, f.y = &page{size: f.size}, topMargin+gap
+	if f.pages = append(f.pages, f.page); f.repeatOnPages != nil {
+		f.repeatOnPages()
+	}
+}
+
+// add lays out lines one below the other.
+func (f *flow) add(c column, lines []line) {
+	for _, l := range lines {
+		f.reserve(l.height)
+		f.y = f.put(c, f.y, l)
+	}
+}
+
+// paragraph lays out text across the page.
+func (f *flow) paragraph(s style, text string) { f.add(f.body, f.lines(s, f.body.width, text)) }
+
+// row lays out one text in each column.
+func (f *flow) row(s style, columns []column, texts ...string) {
+	cells, count := make([][]line, len(columns)), 0
+	for i, c := range columns {
+		cells[i] = f.lines(s, c.width, texts[i])
+		count = max(count, len(cells[i]))
+	}
+	f.reserve(float64(count) * s.lineHeight())
+	for n := range count {
+		f.reserve(s.lineHeight())
+		for i, c := range columns {
+			if n < len(cells[i]) {
+				f.put(c, f.y, cells[i][n])
+			}
+		}
+		f.y += s.lineHeight()
+	}
+}
+
+// end adds the footers. It returns an error if no font has one of the characters.
+func (f *flow) end() ([]*page, error) {
+	for i, p := range f.pages {
+		if p.put(f.body, f.bottom+gap, f.footer...); len(f.pages) > 1 {
+			p.put(column{f.body.x, f.body.width, alignRight}, f.bottom+gap, f.lines(smallStyle, f.body.width, fmt.Sprintf("%d / %d", i+1, len(f.pages)))...)
+		}
+	}
+	return f.pages, f.err
+}
