@@ -32,7 +32,7 @@ func isAutomated(m *Message, h textproto.MIMEHeader) bool {
 	submitted, suppress := keyword(h.Get("Auto-Submitted")), strings.ToLower(h.Get("X-Auto-Response-Suppress"))
 	return submitted != "" && submitted != "no" ||
 		slices.Contains([]string{"bulk", "list", "junk"}, keyword(h.Get("Precedence"))) ||
-		hasAny(h, "List-Id", "List-Unsubscribe", "List-Post", "List-Help") ||
+		hasAny(h, "List-Id", "List-Unsubscribe", "List-Post", "List-Help", "Mailing-List", "X-Loop", "X-Mlserver") ||
 		strings.Contains(suppress, "all") || strings.Contains(suppress, "autoreply") ||
 		keyword(h.Get("Content-Type")) == "multipart/report" ||
 		m.From.Address == "" || fromMailSystem(m, h) || unattendedSender.MatchString(m.From.Address)

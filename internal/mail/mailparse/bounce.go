@@ -34,7 +34,7 @@ func (b Bounce) Failed() bool {
 // Invalid reports whether the address is permanently undeliverable, and should be suppressed. It is false for
 // a full mailbox, a timeout, and a rejection of the sender or the content.
 func (r BouncedRecipient) Invalid() bool {
-	if r.Action != "failed" || r.Address == "" || senderRejected.MatchString(r.Diagnostic) {
+	if r.Action != "failed" || r.Address == "" || otherCause.MatchString(r.Diagnostic) {
 		return false
 	}
 	status := r.Status
@@ -56,11 +56,12 @@ const (
 )
 
 var (
-	senderRejected   = regexp.MustCompile(`(?i)sender (address|verif|rejected|unknown|domain)|mail from\b`)
+	// Some servers report a bad address when they mean something else.
+	otherCause       = regexp.MustCompile(`(?i)sender (address|verif|rejected|unknown|domain)|mail from\b|end of data|b(la|lo)cklist|spam|quota|too many|\b5\.7\.\d`)
 	unknownRecipient = regexp.MustCompile(`(?i)(user|recipient|mailbox|address|account|domain name|host) (is |was )?(unknown|not found|disabled)|` +
 		`(unknown|no such|invalid) (user|recipient|mailbox)|does(n't| not) exist|no mailbox here`)
 	failureNotice = regexp.MustCompile(`(?i)undeliver|returned mail|failure notice|non remis|unzustellbar|no se puede entregar|nedoruč|` +
-		`deliver\w* (\w+ )?(fail|error|problem|status)|mail (system )?(error|failure)|(n't|not|unable to|failed to) (\w+ ){0,3}deliver|` +
+		`deliver\w* (\w+ )?(fail|error|problem|status)|mail (system )?(error|fail)|did not reach|(n't|not|unable to|failed to) (\w+ ){0,3}deliver|` +
 		`permanent (error|failure)|user unknown|unknown user|\b55[0-4][ -]+\D`)
 	delayNotice  = regexp.MustCompile(`(?i)warning (message )?only|only a (temporary failure|warning)|will (be )?retr|attempts will continue|not yet been delivered|has been delayed`)
 	statusCode   = regexp.MustCompile(`(?:^|[^\d.])([245]\.[0-7]\.\d{1,3})(?:$|[^\d.]|\.\s|\.$)`)
@@ -87,6 +88,9 @@ func readBounce(m *Message, h textproto.MIMEHeader) *Bounce {
 	isReport := status != "" && isAutomated(m, h)
 	if !isReport && failed == "" && !fromMailSystem(m, h) {
 		return nil
+	}
+	if at := statusBlock.FindStringIndex(original); status == "" && at != nil { // a gateway has wrapped the report
+		status, original = original[at[0]:], original[at[0]:]
 	}
 	text := truncate(m.Text, maxReportBytes)
 	notice := text
@@ -123,7 +127,7 @@ func statusRecipients(status string) []BouncedRecipient {
 		for i := range max(len(h["Final-Recipient"]), len(h["Original-Recipient"])) {
 			field := func(name string) string { return first(h[name][min(i, len(h[name])):]) }
 			r := BouncedRecipient{
-				Address:    cleanLine(strings.Trim(withoutType(cmp.Or(field("Final-Recipient"), field("Original-Recipient"))), "<> "), maxAddressBytes),
+				Address:    cleanLine(strings.Trim(decodeWords(withoutType(cmp.Or(field("Final-Recipient"), field("Original-Recipient")))), "<> "), maxAddressBytes),
 				Action:     keyword(field("Action")),
 				Status:     findStatus(field("Status")),
 				Diagnostic: cleanLine(withoutType(field("Diagnostic-Code")), maxDiagnosticBytes),

@@ -115,6 +115,7 @@ func TestBounceStatus(t *testing.T) {
 		{"failed", "5.1.1", "550 No", true, true},
 		{"failed", "5.0.0", "550 User unknown", true, true},
 		{"failed", "5.1.1", "550 Sender address rejected: User unknown", true, false},
+		{"failed", "5.1.1", "550 IP address blocklisted", true, false},
 		{"failed", "5.2.2", "552 Mailbox full", true, false},
 		{"failed", "5.7.1", "550 PTR record does not exist", true, false},
 		{"failed", "4.4.7", "Timeout", true, false},
