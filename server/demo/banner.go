@@ -29,6 +29,9 @@ At the branch, turn off the WAN switch at the top of the page, edit a record,
 and turn it back on to watch your edit sync.
 `, sample.Salesperson.Name, branch.Location.City, branch.signInLink(sample.Salesperson), sample.Admin.Name, c.Masters()[0].signInLink(sample.Admin))
 	}
+	if c.mail != nil {
+		fmt.Fprintf(&b, "\nNo email leaves this computer. Read it, and answer as the customer:\n\n  Mail catcher: %s\n", c.mail.URL)
+	}
 	b.WriteString("\nOr use the command line, in another terminal in this directory:\n\n")
 	command := shellQuote(cmp.Or(c.opts.Command, "tradepost"))
 	switch {

@@ -38,6 +38,9 @@ func (m *Member) demoRoutes() *httpapi.Demo {
 	for user, key := range m.c.signInKeys {
 		d.Users[key] = user.ID
 	}
+	if m.c.mail != nil {
+		d.MailCatcher = m.c.mail.URL
+	}
 	if m.Role == auth.RoleReplica {
 		d.Online, d.SetOnline = m.online, m.setOnline
 	}

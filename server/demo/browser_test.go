@@ -28,7 +28,7 @@ func TestSignInLinks_WorkAtTwoNodesAndOffline(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster in real time")
 	}
-	c, err := New(t.Context(), Options{Masters: 1, Sites: 1, Accounts: 5, SignInLinks: true}, config.Env{Logger: slog.New(slog.DiscardHandler)})
+	c, err := New(t.Context(), Options{Masters: 1, Sites: 1, Accounts: 5, SignInLinks: true, Mail: true}, config.Env{Logger: slog.New(slog.DiscardHandler)})
 	noError(t, err)
 	defer func() { noError(t, c.Close()) }()
 	jar, err := cookiejar.New(nil)
@@ -50,10 +50,12 @@ func TestSignInLinks_WorkAtTwoNodesAndOffline(t *testing.T) {
 		}
 	}
 	branch, master := c.Branches()[0], c.Masters()[0]
+	want("GET", branch.URL()+"/demo/mail", "", 401, "")
 	want("GET", branch.signInLink(sample.Salesperson), "", 302, "/app/")
 	want("GET", master.signInLink(sample.Admin), "", 302, "/app/")
 	want("GET", branch.URL()+"/api/v1/session", "", 200, sample.Salesperson.Email)
 	want("GET", master.URL()+"/api/v1/session", "", 200, sample.Admin.Email)
+	want("GET", branch.URL()+"/demo/mail", "", 302, c.mail.URL)
 	want("GET", master.URL()+"/demo/wan", "", 404, "")
 
 	want("GET", branch.URL()+"/demo/wan", "", 200, `"online":true`)

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
@@ -31,6 +32,7 @@ type Cluster struct {
 	failed           chan error     // capacity 1: the error of the first node that stopped unexpectedly
 
 	signInKeys map[sample.User]string // secrets of the sign-in links; nil without Options.SignInLinks
+	mail       *mailserver.Server     // nil without Options.Mail
 
 	mu           sync.Mutex // guards the fields below
 	members      []*Member  // masters first, in the order they joined
@@ -63,6 +65,11 @@ func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
+	if o.Mail {
+		if c.mail, err = mailserver.Start(supportAddress, salesAddress); err != nil {
+			return nil, errors.Join(fmt.Errorf("start mail server: %w", err), c.Close())
+		}
+	}
 	if err := c.bootstrap(ctx, nodeLayout); err != nil {
 		return nil, errors.Join(fmt.Errorf("start dev cluster: %w", err), c.Close())
 	}
@@ -91,6 +98,9 @@ func (c *Cluster) Close() error {
 	}
 	stopping.Wait()
 	c.running.Wait()
+	if c.mail != nil {
+		c.mail.Close()
+	}
 	errs = append(errs, c.net.Close())
 	if c.removeDirOnClose {
 		errs = append(errs, os.RemoveAll(c.dir))

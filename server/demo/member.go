@@ -59,7 +59,6 @@ func (m *Member) env(h *simnet.Host) config.Env {
 		}
 		return h.ListenPacket(port)
 	}
-	env.ListenHTTP = func(addr string) (net.Listener, error) { return m.listenHTTP(h, addr) }
 	env.Fatal = m.c.fail
 	env.WAN = m.c.wanControls()
 	if m.c.opts.SignInLinks {
@@ -81,6 +80,27 @@ func (m *Member) listenHTTP(h *simnet.Host, addr string) (net.Listener, error) {
 	return listenBoth(loopback, wan), nil
 }
 
+// open opens the node. It listens first, because the links in emails need the port. m.mu must be held.
+func (m *Member) open() (*server.Node, error) {
+	settings, env := m.settings, m.env(m.host)
+	if env.NoHTTP {
+		return server.Open(settings, env)
+	}
+	l, err := m.listenHTTP(m.host, settings.Listen.HTTP)
+	env.ListenHTTP = func(string) (net.Listener, error) { return l, err }
+	if err != nil {
+		return server.Open(settings, env) // fails with the usual explanation
+	}
+	if m.c.mail != nil {
+		settings.Mail, settings.WebAddress = m.c.mailSettings(), "http://"+l.Addr().String()
+	}
+	n, openErr := server.Open(settings, env)
+	if openErr != nil {
+		l.Close() // Open may have failed before it took the listener
+	}
+	return n, openErr
+}
+
 // Start opens the node's data directory and runs the node. It does nothing if the node is already running.
 func (m *Member) Start() error {
 	m.mu.Lock()
@@ -94,7 +114,7 @@ func (m *Member) Start() error {
 		}
 	}
 	m.host = m.host.Revive()
-	n, err := server.Open(m.settings, m.env(m.host))
+	n, err := m.open()
 	if err != nil {
 		return fmt.Errorf("start %s: %w", m.Name, err)
 	}

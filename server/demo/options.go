@@ -47,6 +47,7 @@ type Options struct {
 	Clients       []string      // cities in which Run generates a [Load]
 	ProbeInterval time.Duration // interval between each node's WAN probes; 0: only on request
 
+	Mail              bool   // starts a mail server for all nodes, and with Accounts adds mailboxes and sample email; not with Virtual
 	SignInLinks       bool   // serves sign-in links for the sample users, and the web app's WAN switch; needs Accounts and loopback addresses
 	ContextsFile      string // where Run registers the nodes as CLI contexts while they run; empty: nowhere
 	AlwaysPassContext bool   // the commands that Run suggests pass --context even if the branch is the current context

@@ -13,12 +13,14 @@ import (
 // DemoSignInPath is the path of a demo sign-in link. The query parameter "key" holds the secret.
 const DemoSignInPath = "/demo/signin"
 
-// Demo configures the routes that exist only in `tradepost dev`: sign-in links, and the web app's
-// WAN switch. They serve only requests from this machine and are not in the OpenAPI document.
+// Demo configures the routes that exist only in `tradepost dev`: sign-in links, the link to the mail catcher,
+// and the WAN switch. They serve only requests from this machine and are not in the OpenAPI document.
 type Demo struct {
 	Users     map[string]crm.RecordID // user IDs, keyed by the secret in each user's sign-in link
 	Online    func() bool             // reports whether this branch's WAN is up; nil at a master
 	SetOnline func(online bool) error // restores or cuts this branch's WAN; nil at a master
+
+	MailCatcher string // secret URL of the mail catcher; optional
 }
 
 // demoWAN is the state of the web app's switch that takes the branch offline and online.
@@ -36,6 +38,9 @@ func (s *Server) demoRoutes() []route {
 		routes = append(routes,
 			newRoute("GET /demo/wan", "", staff, app.AuditDenials, handle(d.showWAN), "", whileLocked),
 			newRoute("PUT /demo/wan", "", staff, app.AuditAction, handleNoResult(d.setWAN), "", whileLocked))
+	}
+	if d.MailCatcher != "" {
+		routes = append(routes, newRoute("GET /demo/mail", "", staff, app.AuditDenials, handleStream(d.openMailCatcher), ""))
 	}
 	for i, r := range routes {
 		routes[i].serve = func(x *exchange) error {
@@ -80,6 +85,11 @@ func (s *Server) signInDemo(x *exchange, r *http.Request) error {
 // isDemoSession reports whether a session with the given sign-in method came from a link of this demo.
 func (s *Server) isDemoSession(method string) bool {
 	return s.cfg.Demo != nil && method == identity.MethodDemo
+}
+
+func (d *Demo) openMailCatcher(x *exchange, _ app.None) error {
+	http.Redirect(x, x.r, d.MailCatcher, http.StatusFound)
+	return nil
 }
 
 func (d *Demo) showWAN(*exchange, app.None) (demoWAN, error) {

@@ -19,6 +19,7 @@ export interface ClusterNode {
   name: string;
   address: string;
   token: string; // path of the token file
+  mailCatcher?: string; // URL of the page that shows the email that the node sends; see mail.ts
 }
 
 // Cluster is a running cluster with sample data: masters m1 to m3, and branches named after their cities.
@@ -133,6 +134,8 @@ export async function startCluster(branches: number, accounts: number): Promise<
     const [, name, address, token] = /^(\S+) +(?:master|replica) .* (http:\S+) +(\S+)$/.exec(line) ?? [];
     if (name && address && token) nodes.push({ name, address, token });
     if (line.includes("/demo/signin?")) links.push(line.trim());
+    const mailCatcher = /Mail catcher: (\S+)/.exec(line)?.[1];
+    if (mailCatcher) for (const node of nodes) node.mailCatcher = mailCatcher;
     if (line.startsWith("Stop with")) return [new Cluster(nodes, links), stop];
   }
   await stop();

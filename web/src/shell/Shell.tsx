@@ -31,7 +31,7 @@ const Palette = lazy(() => import("./Palette").then((m) => ({ default: m.Palette
 const ShortcutsDialog = lazy(() => import("./ShortcutsDialog").then((m) => ({ default: m.ShortcutsDialog })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
 const LeaseBanner = lazy(() => import("./LeaseBanner").then((m) => ({ default: m.LeaseBanner })));
-const WanSwitch = lazy(() => import("./WanSwitch").then((m) => ({ default: m.WanSwitch })));
+const DemoControls = lazy(() => import("./DemoControls").then((m) => ({ default: m.DemoControls })));
 
 // preloadDialogs loads the code of the dialogs 2 seconds after startup, so that they can open even if the
 // node becomes unreachable. It returns a function that cancels the timer.
@@ -102,7 +102,7 @@ export function Shell() {
           </UnstyledButton>
           {session?.method === "demo" && (
             <Suspense>
-              <WanSwitch />
+              <DemoControls />
             </Suspense>
           )}
           <SiteBadge />

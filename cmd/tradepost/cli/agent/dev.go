@@ -27,6 +27,9 @@ It prints links that sign you in to the web app as a salesperson or an admin. Th
 work only on this machine. Without --dir, it also adds each node as a CLI context
 until it stops, and selects the first branch if no context is current.
 
+All email goes to a built-in mail catcher, where you can read it and answer as the
+customer.
+
 It starts any nodes that tradepost apply adds. With --clients, it reports
 failed requests, lost edits and read latency after each rollout.
 
@@ -71,7 +74,7 @@ every check passes.`,
 		if o.Sites < 1 {
 			return cli.UsageError("--sites", "must be at least 1, got %d", o.Sites)
 		}
-		o.SignInLinks, o.Command = o.Accounts > 0 && !o.Story, c.Command
+		o.SignInLinks, o.Mail, o.Command = o.Accounts > 0 && !o.Story, !o.Story, c.Command
 		if o.Dir == "" {
 			o.ContextsFile = contexts.Path(c.LookupEnv, c.ConfigDir)
 		}

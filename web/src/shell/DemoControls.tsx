@@ -1,16 +1,37 @@
 import { i18n } from "@lingui/core";
-import { Switch, Tooltip } from "@mantine/core";
+import { ActionIcon, Switch, Tooltip } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useDemoWan, useSetDemoWan } from "../api/demo";
 import { useStatus } from "../api/hooks";
+import { Icon } from "../ui/Icon";
 
-// WanSwitch takes a demo branch offline and back online by switching its simulated WAN. It renders nothing
-// at a master.
-export function WanSwitch() {
-  return useStatus().data?.role === "replica" ? <BranchSwitch /> : null;
+// DemoControls links to the demo's mail catcher. At a branch, it also shows the WAN switch.
+export function DemoControls() {
+  const atBranch = useStatus().data?.role === "replica";
+  const label = i18n.t("Mail catcher");
+  return (
+    <>
+      <Tooltip label={label}>
+        <ActionIcon
+          component="a"
+          href="/demo/mail"
+          target="_blank"
+          variant="subtle"
+          color="gray"
+          size="lg"
+          visibleFrom="xs"
+          aria-label={label}
+        >
+          <Icon name="mail" />
+        </ActionIcon>
+      </Tooltip>
+      {atBranch && <WanSwitch />}
+    </>
+  );
 }
 
-function BranchSwitch() {
+// WanSwitch takes a demo branch offline and back online by switching its simulated WAN.
+function WanSwitch() {
   const { data: wan } = useDemoWan();
   const setWan = useSetDemoWan();
   if (!wan) return null;
