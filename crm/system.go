@@ -207,7 +207,7 @@ func systemEntities() []*Entity {
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
 		pluginEntity(), pluginPartEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
-		jobQueueEntity(), queuedJobEntity(), webhookEntity(),
+		jobQueueEntity(), queuedJobEntity(), webhookEntity(), campaignClaimEntity(),
 	}, slices.Concat(workflowEntities(), mailboxEntities())...)
 }
 

@@ -82,12 +82,12 @@ const (
 // that it links to, so every prefix of the list is a valid schema.
 func Entities() []*crm.Entity {
 	return []*crm.Entity{
-		user(), queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
+		user(), queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(), campaign(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
 		allocation(), creditLimit(),
 		quote(), quoteLine(), order(), orderLine(), shipment(), shipmentLine(),
 		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),
 		savedView(), favorite(), massUpdate(), massUpdatePart(), duplicateDismissal(), share(),
-		exchangeRate(), consent(), retentionRule(), processingActivity(),
+		exchangeRate(), consent(), campaignMember(), retentionRule(), processingActivity(),
 		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), filePart(), letterhead(),
 		follow(), notificationState(), savedReply(),
 		messageTemplate(), suppression(),

@@ -30,12 +30,12 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		list: "last_name company status email phone lead_source owner", card: "email phone rating owner", header: "email phone lead_source owner", create: "first_name last_name company email phone lead_source",
 		page: `Contact details: first_name last_name title email phone mobile_phone fax address locale
 			Company: company website industry number_of_employees annual_revenue
-			Qualification: status rating lead_source owner territory tags description`},
+			Qualification: status rating lead_source campaign owner territory tags description`},
 	Opportunity: {
 		list: "name account stage amount close_date next_step owner", card: "account amount close_date next_step owner", header: "account amount close_date probability lost_reason owner",
 		create: "name account contact amount close_date stage",
 		page: `Opportunity: name account contact stage amount close_date next_step lost_reason owner description
-			Forecast: pipeline probability forecast_category type lead_source product engage_date`},
+			Forecast: pipeline probability forecast_category type lead_source campaign product engage_date`},
 	Activity: {
 		list: "subject kind at account contact due_date done owner", card: "kind account due_date at owner", header: "at account contact owner", create: "kind subject account contact due_date body",
 		page: `Activity: subject kind body at direction result duration_minutes location ends_at owner
@@ -48,6 +48,11 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		page: `Case: number subject description status priority type origin reason resolution owner queue
 			Related to: account contact order product article parent_case
 			Service level: respond_by responded_at resolve_by closed_at escalated paused_at paused_minutes`},
+	Campaign: {
+		list: "name status send_at cost owner", card: "send_at owner", header: "send_at cost owner", create: "name description",
+		page: "Campaign: name description cost owner started_at finished_at", hidden: "audience filter exclude purpose template reply_to hourly_limit last_error checksum test_to"},
+	CampaignMember: {
+		list: "email campaign contact lead status skip_reason sent_at last_error", card: "campaign sent_at", header: "campaign contact lead sent_at", create: "campaign contact lead email"},
 	Quote: {
 		list: "number account status quote_date valid_until total owner", card: "account total valid_until owner", header: "account total quote_date valid_until owner",
 		page: `Quote: number account contact opportunity status quote_date valid_until payment_terms owner description

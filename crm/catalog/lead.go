@@ -37,6 +37,7 @@ func lead() *crm.Entity {
 			instant(43, "converted_at", "Converted date", historical),
 			consentSummary(44),
 			text(90, "locale", "Language", maxBytes(35), alias("Preferred language", "Lang")),
+			sourceCampaign(),
 		}}
 }
 

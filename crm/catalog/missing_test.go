@@ -13,7 +13,7 @@ func TestMissing(t *testing.T) {
 	var ops []crm.Op
 	for _, e := range Entities() {
 		switch e.ID {
-		case Lead, Quote, QuoteLine, Payment, Consent:
+		case Lead, Quote, QuoteLine, Payment, Consent, CampaignMember:
 			continue // added in a later version
 		case Order:
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.ID > 33 })

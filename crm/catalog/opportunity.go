@@ -31,6 +31,7 @@ func opportunity() *crm.Entity {
 			text(31, "description", "Description", searchable, alias("Notes", "Comments", "Deal description")),
 			text(32, "lost_reason", "Loss reason", maxBytes(255), alias("Closed lost reason")),
 			text(33, "pipeline", "Pipeline", indexed, maxBytes(120)),
+			sourceCampaign(),
 		}}
 }
 

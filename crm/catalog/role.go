@@ -16,6 +16,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		* all all all all all all`},
 	{"manager", `
 		* territory territory territory territory territory none
+		campaign territory territory own own territory none
 		letterhead territory territory territory territory territory none
 		break_glass all own all none none none
 		user all none none none none none`},
@@ -38,7 +39,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		message territory territory none none none none
 		message_template all all own own none none
 		article,saved_reply all all all own none none
-		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,quote,quote_line none none none none none none`},
+		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,quote,quote_line,campaign_member none none none none none none`},
 	{"billing", `
 		* territory none none none none none
 		account territory none territory none territory none
@@ -46,7 +47,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		payment territory territory territory own territory none
 		activity territory territory own own none none
 		message_template all all own own none none
-		lead,opportunity,opportunity_line,stage_change,contact_role,competitor none none none none none none`},
+		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,campaign_member none none none none none none`},
 	{"shipping", `
 		user,product territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms,rating,description
@@ -61,7 +62,7 @@ var builtinRoles = []struct{ name, permissions string }{
 	{"data_protection", `
 		* all none none none all none
 		break_glass all own all none none none
-		account,contact,lead,activity,feedback,case,consent all none all all all none
+		account,contact,lead,activity,feedback,case,consent,campaign_member all none all all all none
 		erasure,retention_rule,processing all all all all all none`},
 	// Portal customers. "own" means records that refer to the customer, and "team" means records of their
 	// account. They see only the fields listed here, so a new field is hidden by default.

@@ -59,7 +59,7 @@ func updateConsentSummary(d *decide.Draft, item *recomputeItem) error {
 	if summaryField == nil || summaryField.Kind != crm.Text {
 		return nil
 	}
-	consents, err := item.e.consentsOf(d, r)
+	consents, err := item.e.recordsAbout(d, r, "consent")
 	if err != nil {
 		return err
 	}
@@ -70,18 +70,20 @@ func updateConsentSummary(d *decide.Draft, item *recomputeItem) error {
 	return nil
 }
 
-// consentsOf returns the consents of a contact or lead, including those that were withdrawn.
-func (e entity) consentsOf(d *decide.Draft, person *crm.Record) ([]*crm.Record, error) {
-	consent := e.entityNamed(d, "consent")
-	if consent.Entity == nil || consent.Field(e.Name) == nil || consent.Field(e.Name).Target != e.Name {
-		return nil, nil
-	}
+// recordsAbout returns the records of the named entities that link to a contact or lead.
+func (e entity) recordsAbout(d *decide.Draft, person *crm.Record, names ...string) ([]*crm.Record, error) {
 	var out []*crm.Record
-	for c, err := range d.Children(crm.Child{Entity: consent.Entity, Field: consent.Field(e.Name)}, person.ID) {
-		if err != nil {
-			return nil, err
+	for _, name := range names {
+		child := e.entityNamed(d, name)
+		if child.Entity == nil || child.Field(e.Name) == nil || child.Field(e.Name).Target != e.Name {
+			continue
 		}
-		out = append(out, c)
+		for r, err := range d.Children(crm.Child{Entity: child.Entity, Field: child.Field(e.Name)}, person.ID) {
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, r)
+		}
 	}
 	return out, nil
 }

@@ -1,11 +1,16 @@
 package derive
 
 import (
+	"slices"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// followConversions carries the opt-outs and consents of a converted lead over to its contact. It runs as a
+// personChildren are the entities whose records belong to either a contact or a lead.
+var personChildren = []string{"consent", "campaign_member"}
+
+// followConversions carries the opt-outs and children of a converted lead over to its contact. It runs as a
 // derivation instead of in the conversion's ops, so that it also covers opt-outs and consents that the
 // conversion's author had not seen or that arrive later.
 func followConversions(d *decide.Draft) error {
@@ -16,9 +21,9 @@ func followConversions(d *decide.Draft) error {
 		case now.Deleted:
 		case e.name() == "lead":
 			if err = e.passOptOuts(d, was, now); err == nil {
-				err = e.passConsents(d, was, now)
+				err = e.passChildren(d, was, now)
 			}
-		case e.name() == "consent" && (was == nil || e.link(was, "lead") != e.link(now, "lead")):
+		case slices.Contains(personChildren, e.name()) && (was == nil || e.link(was, "lead") != e.link(now, "lead")):
 			err = e.followLead(d, now)
 		}
 		if err != nil {
@@ -71,8 +76,8 @@ func isWritten(was, now *crm.Record, f *crm.Field) bool {
 	return !was.Merged() && (old == nil || old.Stamp != c.Stamp)
 }
 
-// passConsents links the lead's consents to its contact when the lead's converted_contact field changes.
-func (e entity) passConsents(d *decide.Draft, was, lead *crm.Record) error {
+// passChildren links the lead's children to its contact when the lead's converted_contact field changes.
+func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
 	var previous crm.RecordID
 	if was != nil {
 		previous = e.link(was, "converted_contact")
@@ -80,14 +85,14 @@ func (e entity) passConsents(d *decide.Draft, was, lead *crm.Record) error {
 	if previous == e.link(lead, "converted_contact") {
 		return nil
 	}
-	consents, err := e.consentsOf(d, lead)
+	children, err := e.recordsAbout(d, lead, personChildren...)
 	if err != nil {
 		return err
 	}
-	for _, c := range consents {
-		consent := entityOf(d, c)
-		if id := consent.link(c, "contact"); id.IsZero() || id == previous {
-			if err := consent.placeConsent(d, c, lead); err != nil {
+	for _, c := range children {
+		child := entityOf(d, c)
+		if id := child.link(c, "contact"); id.IsZero() || id == previous {
+			if err := child.placeChild(d, c, lead); err != nil {
 				return err
 			}
 		}
@@ -95,28 +100,28 @@ func (e entity) passConsents(d *decide.Draft, was, lead *crm.Record) error {
 	return nil
 }
 
-// followLead calls placeConsent for a consent that is new, or that a merge or unmerge moved to another lead. A
-// consent that already has a contact keeps it, unless the lead is no longer converted.
-func (e entity) followLead(d *decide.Draft, consent *crm.Record) error {
-	lead, err := e.linkedRecord(d, consent, "lead")
+// followLead calls placeChild for a child that is new, or that a merge or unmerge moved to another lead. A
+// child that already has a contact keeps it, unless the lead is no longer converted.
+func (e entity) followLead(d *decide.Draft, child *crm.Record) error {
+	lead, err := e.linkedRecord(d, child, "lead")
 	if lead == nil || err != nil {
 		return err
 	}
-	if !e.link(consent, "contact").IsZero() && !entityOf(d, lead).link(lead, "converted_contact").IsZero() {
+	if !e.link(child, "contact").IsZero() && !entityOf(d, lead).link(lead, "converted_contact").IsZero() {
 		return nil
 	}
-	return e.placeConsent(d, consent, lead)
+	return e.placeChild(d, child, lead)
 }
 
-// placeConsent links a consent of the lead to the lead's converted contact and moves it to that contact's
-// territory. If there is no such contact, the consent moves to the lead's territory. A contact that a user
+// placeChild links a child of the lead to the lead's converted contact and moves it to that contact's
+// territory. If there is no such contact, the child moves to the lead's territory. A contact that a user
 // entered is kept.
-func (e entity) placeConsent(d *decide.Draft, consent, lead *crm.Record) error {
+func (e entity) placeChild(d *decide.Draft, child, lead *crm.Record) error {
 	if !e.isChildOf("contact") {
 		return nil
 	}
 	f := e.Field(e.Parent)
-	if c := consent.Cell(f.ID); c != nil && !c.Value.IsNull() && !c.Stamp.Derived() {
+	if c := child.Cell(f.ID); c != nil && !c.Value.IsNull() && !c.Stamp.Derived() {
 		return nil
 	}
 	contact, err := entityOf(d, lead).linkedRecord(d, lead, "converted_contact")
@@ -127,9 +132,9 @@ func (e entity) placeConsent(d *decide.Draft, consent, lead *crm.Record) error {
 	if contact != nil && d.Writable(contact) {
 		person, link = contact, crm.LinkValue(contact.ID)
 	}
-	moved, err := d.MoveToRootOf(consent, person)
+	moved, err := d.MoveToRootOf(child, person)
 	if moved && err == nil {
-		d.Set(consent, f.ID, link)
+		d.Set(child, f.ID, link)
 	}
 	return err
 }

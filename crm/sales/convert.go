@@ -105,7 +105,7 @@ func (c *Conversion) AvoidUsedIDs(v crm.View) error {
 // opportunityValues returns the opportunity's values from the request, with defaults from the lead.
 func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []RecordRef) inputs {
 	values := inputs{}
-	for _, name := range []string{"lead_source", "owner"} {
+	for _, name := range []string{"lead_source", "campaign", "owner"} {
 		values.set(opportunity, name, c.value(lead, name))
 	}
 	name := cmp.Or(c.text(lead, "company"), strings.TrimSpace(c.text(lead, "first_name")+" "+c.text(lead, "last_name")))

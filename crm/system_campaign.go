@@ -1,0 +1,15 @@
+package crm
+
+// EntityCampaignClaim records that a campaign may have sent its email to an address. It is secret, so no record edit can
+// cause a second email. See docs/internals/design/0045-campaigns.md.
+const EntityCampaignClaim EntityID = 89
+
+// Fields of a campaign claim.
+const (
+	ClaimMember FieldID = 16 // ID of the campaign member; empty: released, because the email was certainly not sent
+	ClaimKey    FieldID = 17 // random; authenticates the email's unsubscribe token and Message-ID
+)
+
+func campaignClaimEntity() *Entity {
+	return queueEntity(EntityCampaignClaim, "campaign_claim", "Campaign claim", nil, field(ClaimMember, "member", "Member", Text), field(ClaimKey, "key", "Key", Text))
+}
