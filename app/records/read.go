@@ -99,6 +99,18 @@ type ListInput struct {
 	Projection
 }
 
+// ParseList returns the query for the entity, view, filter and sort order of in. It refuses a filter on an encrypted field.
+func ParseList(rd *app.Reader, in ListInput) (query.List, error) {
+	e, err := app.EntityOf(rd.Schema(), in.Entity)
+	if err == nil {
+		in, err = withView(rd, e, in)
+	}
+	if err != nil {
+		return query.List{}, err
+	}
+	return in.parse(rd, e, nil)
+}
+
 // List returns a page of the records of an entity.
 func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 	e, err := app.EntityOf(rd.Schema(), in.Entity)

@@ -3,6 +3,7 @@ package postal
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
@@ -49,11 +50,27 @@ func Lines(a crm.PostalAddress, from string) (lines []string) {
 	return append(lines, a.Country)
 }
 
-func layoutOf(a crm.PostalAddress, region string) string {
-	isEastAsian := func(r rune) bool {
+// IsEastAsian reports whether text has Chinese, Japanese or Korean characters. An address in these scripts precedes
+// the recipient's name, and a name starts with the family name.
+func IsEastAsian(text string) bool {
+	return strings.ContainsFunc(text, func(r rune) bool {
 		return unicode.In(r, unicode.Han, unicode.Hangul, unicode.Hiragana, unicode.Katakana)
+	})
+}
+
+// Block returns the names that are not empty together with the [Lines] of an address.
+func Block(a crm.PostalAddress, from string, names ...string) []string {
+	names, lines := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" }), Lines(a, from)
+	if !IsEastAsian(a.Street + a.City) {
+		return append(names, lines...)
 	}
-	if layout := eastAsianLayouts[region]; layout != "" && strings.ContainsFunc(a.Street+a.City, isEastAsian) {
+	domestic := a
+	domestic.Country = ""
+	return slices.Insert(lines, len(Lines(domestic, cmp.Or(a.Country, from))), names...) // the country stays last
+}
+
+func layoutOf(a crm.PostalAddress, region string) string {
+	if layout := eastAsianLayouts[region]; layout != "" && IsEastAsian(a.Street+a.City) {
 		return layout
 	}
 	layout := cmp.Or(layouts()[region], defaultLayout)

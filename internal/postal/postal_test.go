@@ -32,6 +32,13 @@ func TestLines(t *testing.T) {
 	}
 }
 
+func TestBlock_EastAsianNameFollowsAddress(t *testing.T) {
+	got := Block(crm.PostalAddress{Street: "本町1", City: "大阪", Country: "JP"}, "FR", "", "佐藤 様")
+	if want := []string{"大阪", "本町1", "佐藤 様", "Japan"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // The test cases of OpenCage's address formatter are independent of the layouts here. They have more components than
 // a PostalAddress, so the test compares only the parts that both sides print unchanged.
 func TestLines_AgreeWithOpenCage(t *testing.T) {

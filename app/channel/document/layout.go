@@ -104,7 +104,7 @@ func (r Renderer) file(title string, pages []*page) (app.File, error) {
 	if err != nil {
 		return app.File{}, err
 	}
-	d.SetCatalogSort(true) // so that equal pages give files of equal size
+	d.SetCatalogSort(true) // for a reproducible order of objects
 	for _, p := range pages {
 		d.AddPageFormat("P", p.size)
 		for _, draw := range p.marks {

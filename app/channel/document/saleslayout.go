@@ -24,7 +24,7 @@ func (d *salesDocument) name() string {
 
 func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 	address := cmp.Or(d.billed.Value("billing_address").Address(), d.billed.Value("shipping_address").Address(), d.account.Value("billing_address").Address())
-	f := d.stationery.begin(t, d.locale, append([]string{d.account.Title(), d.contact.Title()}, postal.Lines(address, d.stationery.country)...), d.details())
+	f := d.stationery.begin(t, d.locale, postal.Block(address, d.stationery.country, d.account.Title(), d.contact.Title()), d.details())
 	f.paragraph(bold(14), d.name())
 	f.y += gap
 	f.repeatOnPages = func() {

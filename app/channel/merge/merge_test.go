@@ -156,3 +156,33 @@ func BenchmarkRender(b *testing.B) {
 		}
 	})
 }
+
+func TestTemplates(t *testing.T) {
+	template := func(name, language string) []string {
+		return []string{"message_template", name + language, "name", name, "language", language, "body", "text"}
+	}
+	withRecords(t, func(rd *store.Reader) {
+		for _, c := range [][3]string{{"a", "fr_ca", "fr-CA"}, {"A", "fr-BE", "fr"}, {"A", "pt", "pt-BR"}, {"A", "de", ""}, {"A", "", ""}, {"B", "de", "en"}, {"C", "de", "sk"}} {
+			if got, err := Find(rd, c[0], c[1]); err != nil || got.Language != c[2] {
+				t.Errorf("%q: got language %q and error %v", c, got.Language, err)
+			}
+		}
+		if _, err := Find(rd, "D", ""); crm.CodeOf(err) != crm.CodeNotFound {
+			t.Errorf("an unknown template: got %v", err)
+		}
+		for _, c := range []struct{ language, entity, body, want string }{
+			{"es", "quote", "{{ total }}", ""},
+			{"es", "", "{{ contact.first_name }} {{ recipient.company }}", ""},
+			{"es", "", "{{ total }}", "without an entity"},
+			{"es", "quote", "{{ totl }}", `"total"`},
+			{"es", "qoute", "text", "qoute"},
+			{"Spanish", "", "text", "not a language code"},
+			{"FR", "", "text", "already exists"},
+		} {
+			req := create(t, rd.Schema(), "message_template", "new", "name", "a", "language", c.language, "entity", c.entity, "body", c.body)
+			if err := ValidateTemplates(rd, &req, noon); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%q: got error %v", c, err)
+			}
+		}
+	}, template("A", ""), template("A", "en"), template("A", "fr"), template("A", "fr-CA"), template("A", "pt-BR"), template("B", "sk"), template("B", "en"), template("C", "sk"))
+}

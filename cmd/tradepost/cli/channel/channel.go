@@ -11,6 +11,9 @@ import (
 func Command(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "channel", Short: "Reach customers by email, phone, web form, letter and campaign"},
 		emailCommand(c),
+		faxCommand(c),
+		letterCommand(c),
+		pdfCommand(c),
 		mailboxCommand(c),
 	)
 }

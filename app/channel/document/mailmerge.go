@@ -1,0 +1,197 @@
+package document
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+)
+
+// maxPages bounds the memory of a mail merge.
+const maxPages = 5 * api.MaxLetters
+
+// A mailMerge builds the result of one request.
+type mailMerge struct {
+	api.MailMerge
+	in         api.MailMergeRequest
+	stationery stationery
+	drafts     []letter
+	entries    []entry // one for each of Letters
+}
+
+// PreviewLetters returns a letter for each selected record in one PDF, and the records that get none. It changes
+// nothing. The error has crm.CodeTooLarge for more than api.MaxLetters records.
+func (r Renderer) PreviewLetters(ctx context.Context, c *app.Call, in Input[api.MailMergeRequest]) (api.MailMerge, error) {
+	m, err := r.mailMerge(ctx, c, in.Body)
+	return m.MailMerge, err
+}
+
+// CreateLetters is like PreviewLetters, and also logs each letter as an activity with its own PDF. It checks all
+// activities before it creates the first. If it is interrupted, a retry with the same idempotency key logs the rest.
+func (r Renderer) CreateLetters(ctx context.Context, c *app.Call, in Input[api.MailMergeRequest]) (api.MailMerge, error) {
+	request, err := requestID(ctx, c)
+	if err != nil {
+		return api.MailMerge{}, err
+	}
+	m, err := r.mailMerge(ctx, c, in.Body)
+	for i := 0; i < len(m.entries) && err == nil; i++ {
+		e := &m.entries[i]
+		e.id, e.hasMoreEdits = request.Derive(m.Letters[i].Record), i+1 < len(m.entries)
+		m.Letters[i].Activity = c.Disclose("activity", e.id)
+		err = e.check(ctx, c)
+	}
+	for i := 0; i < len(m.entries) && err == nil; i++ {
+		if err = cmp.Or(ctx.Err(), c.CheckAccess()); err == nil {
+			err = r.log(ctx, c, m.entries[i])
+		}
+		if problem := app.ErrorOf(err); err != nil && i > 0 && problem.Message != "" {
+			problem.Message += fmt.Sprintf(" (the first %d of %d letters are on their timelines)", i, len(m.entries))
+			err = &problem
+		}
+	}
+	return m.MailMerge, err
+}
+
+func (r Renderer) mailMerge(ctx context.Context, c *app.Call, in api.MailMergeRequest) (*mailMerge, error) {
+	m := &mailMerge{in: in, MailMerge: api.MailMerge{Letters: []api.Letter{}, Skipped: []api.SkippedLetter{}}}
+	switch {
+	case in.Records != nil && in.View+in.Filter+in.Sort != "":
+		return m, app.Invalid("records", "give either records, or a view, filter and sort order")
+	case in.Window != "" && in.Window != "left" && in.Window != "right":
+		return m, app.Invalid("window", "%q is not left or right", app.Truncate(in.Window))
+	}
+	err := c.Read(ctx, m.read)
+	if err == nil && m.isExport() {
+		err = c.AuditExport(in.Entity, nil)
+	}
+	if err != nil {
+		return m, err
+	}
+	t, err := r.typesetter()
+	if err != nil {
+		return m, err
+	}
+	pages, err := m.layOut(t)
+	if c.AddCost(costPerFile + 10*len(pages)); err != nil || len(pages) == 0 {
+		return m, err
+	}
+	file, err := r.file(cmp.Or(in.Template, m.entries[0].subject), pages)
+	m.PDF = file.Content
+	return m, err
+}
+
+func (m *mailMerge) isExport() bool { return len(m.in.Records) != 1 }
+
+func (m *mailMerge) skip(r merge.Record, reason, message string) {
+	m.Skipped = append(m.Skipped, api.SkippedLetter{Record: r.Data.ID.String(), Title: r.Title(), Reason: reason, Message: message})
+}
+
+// read selects the records and fills in their letters.
+func (m *mailMerge) read(rd *app.Reader) error {
+	c, err := newComposer(rd, m.in.MergeText)
+	if err != nil {
+		return err
+	}
+	if m.stationery, err = readStationery(rd); err != nil {
+		return err
+	}
+	if m.in.Window != "" {
+		m.stationery.windowRight = m.in.Window == "right"
+	}
+	selected, err := m.selectRecords(rd)
+	if err != nil {
+		return err
+	}
+	for _, r := range selected {
+		if m.isExport() {
+			if allowed, err := app.May(rd.Reader, access.Export, r.Entity, r.Data.ID); err != nil {
+				return err
+			} else if !allowed {
+				disclose(rd, r)
+				m.skip(r, "not_exportable", "you do not have permission to export this record; create its letter separately")
+				continue
+			}
+		}
+		l, err := c.letter(r)
+		if err != nil {
+			return err
+		}
+		m.drafts = append(m.drafts, l)
+	}
+	return nil
+}
+
+func (m *mailMerge) selectRecords(rd *app.Reader) (selected []merge.Record, err error) {
+	if !m.isExport() {
+		r, err := readRecord(rd, m.in.Entity, m.in.Records[0])
+		return []merge.Record{r}, err
+	}
+	list, err := records.ParseList(rd, records.ListInput{Entity: m.in.Entity, View: m.in.View, Selection: records.Selection{Filter: m.in.Filter, Sort: m.in.Sort}})
+	if err == nil {
+		_, err = app.ExportReader(rd.Reader, list.Entity)
+	}
+	if err != nil {
+		return nil, err
+	}
+	ids := m.in.Records
+	if list.Limit = api.MaxLetters + 1; ids == nil {
+		page, err := rd.List(list)
+		if err != nil {
+			return nil, err
+		}
+		rd.RecordsScanned += page.Scanned
+		for _, rec := range page.Records {
+			ids = append(ids, rec.ID.String())
+		}
+	}
+	if len(ids) > api.MaxLetters {
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: fmt.Sprintf("a mail merge takes at most %d records; select fewer, or add a filter", api.MaxLetters)}
+	}
+	seen := map[crm.RecordID]bool{}
+	for _, id := range ids {
+		r, err := readRecord(rd, m.in.Entity, id)
+		switch code := crm.CodeOf(err); {
+		case code == crm.CodeNotFound || code == crm.CodeDeleted || code == crm.CodeErased:
+			m.Skipped = append(m.Skipped, api.SkippedLetter{Record: id, Reason: "not_found", Message: app.ErrorOf(err).Message})
+		case err != nil:
+			return nil, err
+		case !seen[r.Data.ID]:
+			selected, seen[r.Data.ID] = append(selected, r), true
+		}
+	}
+	return selected, nil
+}
+
+// layOut returns the pages of the letters that can be printed and delivered.
+func (m *mailMerge) layOut(t typesetter) (all []*page, err error) {
+	for _, l := range m.drafts {
+		about := l.to.about
+		address, deliverable := l.to.block(m.stationery.country)
+		if !deliverable {
+			m.skip(about, "no_address", "the recipient has no complete postal address")
+			continue
+		}
+		f, err := l.layOut(t, m.stationery, address)
+		if err != nil {
+			return nil, err
+		}
+		switch pages, err := f.end(); {
+		case err != nil:
+			m.skip(about, "unprintable", app.ErrorOf(err).Message)
+		case !f.addressFits:
+			m.skip(about, "unprintable", "the address does not fit in the envelope's window; shorten it")
+		case len(all)+len(pages) > maxPages:
+			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: fmt.Sprintf("the letters have more than %d pages; select fewer records", maxPages)}
+		default:
+			m.Letters = append(m.Letters, api.Letter{Record: about.Data.ID.String(), Title: about.Title(), Address: address, Pages: len(pages), Missing: l.Missing})
+			m.entries, all = append(m.entries, l.entry("letter", pages)), append(all, pages...)
+		}
+	}
+	return all, nil
+}
