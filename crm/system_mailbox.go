@@ -1,6 +1,6 @@
 package crm
 
-// The entities of mailboxes. The two records of a mailbox have the same ID.
+// The entities of mailboxes.
 const (
 	EntityMailbox      EntityID = 87 // shared, so that branches can offer it as a sender
 	EntityMailboxState EntityID = 88 // only masters have it

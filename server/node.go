@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -18,11 +19,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/app/webhook"
@@ -189,7 +192,8 @@ func (n *Node) open() error {
 	}
 	if n.master != nil {
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
-		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask())
+		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask())
+		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}}.Run)
 		n.registry.MustRegister(n.queue.Metrics())
 	}
 	if n.env.NoHTTP {

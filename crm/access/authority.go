@@ -38,6 +38,19 @@ func (a Author) ChangedAtOtherBranch(v crm.View, r *crm.Record, edits []crm.Stam
 	return false, nil
 }
 
+// IsPlausible reports whether the node is a master, or a branch at which the actor is a user who may sign in.
+func (a Author) IsPlausible(v crm.View) (bool, error) {
+	node, err := nodeRecord(v, a.Node)
+	if node == nil || isMaster(node) {
+		return node != nil, err
+	}
+	user, err := (&Scope{view: v}).userOf(v.Schema().Entity("user"), a.Actor)
+	if user == nil {
+		return false, err
+	}
+	return crm.MaySignIn(v, user, node.Value(crm.NodeSite).Str())
+}
+
 // nodeRecord returns the record of a node, or nil if there is none.
 func nodeRecord(v crm.View, n crm.NodeID) (*crm.Record, error) {
 	e := v.Schema().EntityByID(crm.EntityNode)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/store"
@@ -31,11 +32,17 @@ const templateEntity = "message_template"
 // A Template is a subject and an HTML body with merge fields.
 type Template struct {
 	Subject, HTML string
-	Language      string // of the text, for formatting values; "" means the sender's
+	Language      string        // of the text, for formatting values; "" means the sender's
+	Entity        string        // that it is written for; "" means any
+	Author        access.Author // who last changed the body; zero unless it is stored
 }
 
 func templateOf(r Record) Template {
-	return Template{Subject: r.Text("subject"), HTML: r.Text("body"), Language: r.Text("language")}
+	t := Template{Subject: r.Text("subject"), HTML: r.Text("body"), Language: r.Text("language"), Entity: r.Text("entity")}
+	if t.HTML != "" {
+		t.Author = access.AuthorOf(r.Data.Cell(r.Entity.Field("body").ID).Stamp)
+	}
+	return t
 }
 
 // Find returns the best translation of a template for a language such as fr-CA. In order of preference, that is fr-CA,

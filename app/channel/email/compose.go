@@ -1,0 +1,334 @@
+package email
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	netmail "net/mail"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// maxRecipients limits an email. Larger mailings are campaigns, which check consent.
+const maxRecipients = 50
+
+// A Composer writes email at any node.
+type Composer struct {
+	Files records.Files
+	PDF   func(context.Context, *app.Call, app.Ref) (app.File, error) // renders a sales document
+}
+
+// ComposeInput is the input of Compose.
+type ComposeInput struct {
+	Entity   string `query:"entity" required:"true" doc:"Entity of the record; activity for a reply"`
+	Record   string `query:"record" required:"true" doc:"ID of the record"`
+	Template string `query:"template" doc:"Name of a template"`
+	ReplyAll bool   `query:"reply_all" doc:"In a reply, copy the other recipients"`
+}
+
+func findRecord(rd *store.Reader, entity, id string) (*crm.Entity, *crm.Record, error) {
+	parsed, err := app.ParseID("record", id)
+	if err != nil {
+		return nil, nil, err
+	}
+	return app.LiveRecord(rd, entity, parsed)
+}
+
+func isEmail(rd *store.Reader, r *crm.Record) bool {
+	return r.Entity == catalog.Activity && channel.Get(rd, r, "kind").Str() == "email"
+}
+
+// Compose proposes the sender, the recipient and the text of an email about a record. It changes nothing.
+func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDraft, err error) {
+	boxes, err := ListMailboxes(ctx, c, app.None{})
+	if err != nil {
+		return out, err
+	}
+	err = c.Read(ctx, func(reader *app.Reader) error {
+		rd := reader.Reader
+		e, r, err := findRecord(rd, in.Entity, in.Record)
+		if err != nil {
+			return err
+		}
+		out.Entity, out.Record, out.To, out.Language = e.Name, c.Disclose(e.Name, r.ID), []string{}, merge.Language(rd, e, r)
+		personEntity, person, err := merge.Addressee(rd, e, r)
+		if err != nil {
+			return err
+		}
+		if address := channel.Get(rd, person, "email").Str(); address != "" {
+			c.Disclose(personEntity.Name, person.ID)
+			out.To, out.OptedOut = []string{address}, channel.Get(rd, person, "has_opted_out_of_email").Bool()
+		}
+		supportCase := r
+		if e.ID != catalog.Case {
+			if supportCase, err = rd.Record(catalog.Case, channel.Get(rd, r, "case").Link()); err != nil {
+				return err
+			}
+		}
+		out.From = chooseSender(boxes.Items, channel.Get(rd, r, "mailbox").Str(), supportCase != nil)
+		if isEmail(rd, r) {
+			addReply(&out, rd, r, in.ReplyAll, c.Actor)
+		}
+		if in.Template != "" {
+			if err := addTemplate(&out, reader, in.Template, r); err != nil {
+				return err
+			}
+		}
+		out.Subject = withCaseToken(cmp.Or(out.Subject, channel.Get(rd, supportCase, "subject").Str()), channel.Get(rd, supportCase, "number").Str())
+		user, err := merge.Sender(rd)
+		if out.Signature = user.Text("signature"); !strings.Contains(out.Signature, "</") {
+			out.Signature = mailhtml.FromText(out.Signature)
+		}
+		out.Signature = mailhtml.Sanitize(out.Signature)
+		return err
+	})
+	return out, err
+}
+
+// chooseSender prefers the mailbox of the conversation, then a support mailbox for a case, the user's own, and a shared
+// one, so that the reply is received.
+func chooseSender(boxes []api.Mailbox, current string, isCase bool) string {
+	preferred := []string{current, api.MailboxPersonal, api.MailboxShared}
+	if isCase {
+		preferred = slices.Insert(preferred, 1, api.MailboxSupport)
+	}
+	for _, want := range preferred {
+		if i := slices.IndexFunc(boxes, func(b api.Mailbox) bool { return b.CanSend && (b.Address == want || b.Kind == want) }); i >= 0 {
+			return boxes[i].Address
+		}
+	}
+	return ""
+}
+
+func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string) {
+	addresses := func(field string) []string { return splitAddresses(channel.Get(rd, r, field)) }
+	to := addresses("recipients")
+	if channel.Get(rd, r, "direction").Str() == "in" {
+		to = append(addresses("reply_to"), addresses("sender")...)
+		to = to[:min(len(to), 1)]
+	}
+	if len(to) > 0 && channel.Get(rd, r, "automatic").Str() != "bounce" {
+		out.To = to
+	}
+	out.Subject = replySubject(channel.Get(rd, r, "subject").Str())
+	for _, a := range append(addresses("recipients"), addresses("copies")...) {
+		known := slices.Concat(out.To, out.Cc, addresses("mailbox"), []string{actor, out.From})
+		if all && !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, a) }) {
+			out.Cc = append(out.Cc, a)
+		}
+	}
+}
+
+func replySubject(subject string) string {
+	if strings.HasPrefix(strings.ToLower(subject), "re:") {
+		return subject
+	}
+	return "Re: " + subject
+}
+
+func addTemplate(out *api.EmailDraft, rd *app.Reader, name string, r *crm.Record) error {
+	t, err := merge.Find(rd.Reader, name, out.Language)
+	if err != nil {
+		return err
+	}
+	if link := channel.Get(rd.Reader, r, t.Entity); r.Entity == catalog.Activity && link.Kind() == crm.Link { // a reply about that record
+		if _, r, err = app.LiveRecord(rd.Reader, t.Entity, link.Link()); err != nil {
+			return err
+		}
+		rd.Disclose(t.Entity, r.ID)
+	}
+	zone, err := rd.App.Zone(rd.Reader, rd.Caller)
+	if err != nil {
+		return err
+	}
+	text, err := merge.Render(rd.Reader, t, rd.Schema().EntityByID(r.Entity), r, rd.App.Now().In(zone))
+	out.Subject, out.HTML, out.Missing = cmp.Or(out.Subject, text.Subject), text.HTML, text.Missing
+	return err
+}
+
+// Create puts an email on the timeline of a record, and queues it unless it is a draft. The caller must be allowed to
+// read the record and to create activities.
+func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out api.Email, err error) {
+	if err := checkSender(ctx, c, in.From); err != nil {
+		return out, err
+	}
+	var pdf app.File
+	if in.AttachPDF {
+		id, err := app.ParseID("record", in.Record)
+		if err != nil {
+			return out, err
+		}
+		if pdf, err = w.PDF(ctx, c, app.Ref{Entity: in.Entity, ID: id}); err != nil {
+			return out, err
+		}
+	}
+	written, err := c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
+		_, about, err := findRecord(rd.Reader, in.Entity, in.Record)
+		if err != nil {
+			return err
+		}
+		id := c.App.NewID()
+		v, err := outgoingValues(rd.Reader, in, about, id, c.App.Now())
+		ed.Intent, ed.Ops = "email.create", []crm.Op{v.Create(rd.Reader, catalog.Activity, id)}
+		return err
+	})
+	if err != nil {
+		return out, err
+	}
+	id := app.ByID{ID: written.Subject.ID}
+	if in.AttachPDF {
+		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, id.ID.Derive("pdf"), pdf.Name, pdf.Content); err != nil {
+			return out, err
+		}
+	}
+	if out, err = Get(ctx, c, id); err != nil || in.Draft || !in.AttachPDF || out.Delivery != catalog.DeliveryDraft {
+		return out, err
+	}
+	c.IdempotencyKey = nil // it identifies the draft, and a draft is queued once
+	return Send(ctx, c, id)
+}
+
+// checkSender reports early what would make the delivery fail. A branch does not know whether the masters have a server.
+func checkSender(ctx context.Context, c *app.Call, from string) error {
+	if from == "" {
+		if env := c.App.Env(); env.Master && env.Mail.Sender == nil {
+			return errNoServer
+		}
+		return nil
+	}
+	return queue.Read(ctx, c, func(rd *store.Reader) error {
+		_, err := senderMailbox(rd, from, c.Actor)
+		return err
+	})
+}
+
+// outgoingValues validates an email about a record, and returns the values of its activity.
+func outgoingValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm.RecordID, now time.Time) (channel.Values, error) {
+	v, err := channel.Links(rd, about)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(addRecipients(v, in), addText(v, in)); err != nil {
+		return nil, err
+	}
+	from := crm.EmailValue(strings.ToLower(in.From))
+	maps.Copy(v, channel.Values{"kind": crm.ChoiceValue("email"), "direction": crm.ChoiceValue("out"), "done": crm.BoolValue(true), "at": crm.InstantValue(now),
+		"mailbox": from, "sender": from, "thread": crm.TextValue(id.String()), "delivery": crm.ChoiceValue(catalog.DeliveryQueued)})
+	if in.Draft || in.AttachPDF {
+		v["delivery"] = crm.ChoiceValue(catalog.DeliveryDraft)
+	}
+	if isEmail(rd, about) {
+		text := func(field string) string { return channel.Get(rd, about, field).Str() }
+		v["thread"], v["references"] = crm.TextValue(cmp.Or(text("thread"), id.String())), referencesValue(append(strings.Fields(text("references")), text("message_id")))
+	}
+	person, err := channel.FindPerson(rd, splitAddresses(v["recipients"])[0])
+	switch {
+	case person == nil || !v["contact"].IsNull() || !v["lead"].IsNull():
+	case v["account"].IsNull() || v["account"].Link() == person.Root:
+		v[rd.Schema().EntityByID(person.Entity).Name] = crm.LinkValue(person.ID)
+	}
+	return v, err
+}
+
+func addRecipients(v channel.Values, in api.NewEmail) error {
+	if len(in.To) == 0 || len(in.To)+len(in.Cc)+len(in.Bcc) > maxRecipients {
+		return app.Invalid("to", "give 1 to %d recipients; to reach more people, use a campaign", maxRecipients)
+	}
+	for _, header := range []struct {
+		name, field string
+		texts       []string
+	}{{"to", "recipients", in.To}, {"cc", "copies", in.Cc}, {"bcc", "blind_copies", in.Bcc}} {
+		var list []string
+		for _, text := range header.texts {
+			a, err := netmail.ParseAddress(text)
+			if err != nil || emailValue(a.Address).IsNull() {
+				return app.Invalid(header.name, "%q is not an email address such as ana@example.com", app.Truncate(text))
+			}
+			list = append(list, a.Address)
+		}
+		v[header.field] = crm.TextValue(strings.Join(list, ", "))
+	}
+	return nil
+}
+
+func addText(v channel.Values, in api.NewEmail) error {
+	html := mailhtml.Sanitize(in.HTML)
+	switch {
+	case strings.TrimSpace(in.Subject) == "" || strings.ContainsFunc(in.Subject, unicode.IsControl):
+		return app.Invalid("subject", "give a subject of one line")
+	case in.HTML != "" && in.Text != "":
+		return app.Invalid("text", "give either html or text")
+	case len(html) > maxHTML || len(in.Text) > maxText:
+		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: "the body is longer than 24 KiB of HTML or 16 KiB of text; shorten it, or attach it as a file"}
+	}
+	v["subject"], v["html"], v["body"] = crm.TextValue(in.Subject), crm.TextValue(html), crm.TextValue(cmp.Or(in.Text, channel.Clip(mailhtml.ToText(html), maxText)))
+	return nil
+}
+
+// Send queues a draft, or a message that failed or whose outcome is unknown.
+func Send(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
+	m, err := Get(ctx, c, in)
+	if err != nil || m.Delivery == catalog.DeliveryQueued {
+		return m, err
+	}
+	return changeDelivery(ctx, c, in, "email.send", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
+		v := channel.Values{"delivery_note": {}, "at": crm.InstantValue(c.App.Now())}
+		switch r.Value(catalog.ActivityDelivery).Str() {
+		case catalog.DeliveryUnknown:
+			v["message_id"] = crm.Value{} // see claim
+		case catalog.DeliveryDraft, catalog.DeliveryFailed:
+		default:
+			return app.Invalid("delivery", "this message was already sent or received; write a new one")
+		}
+		setDelivery(rd, req, r, catalog.DeliveryQueued, v)
+		return nil
+	})
+}
+
+// Cancel makes a queued message a draft again. If the masters send it before they learn of this, it becomes sent.
+func Cancel(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
+	return changeDelivery(ctx, c, in, "email.cancel", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
+		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliveryQueued || isClaimed(rd, r) {
+			return app.Invalid("delivery", "this message is not waiting to be sent, so it cannot be canceled")
+		}
+		setDelivery(rd, req, r, catalog.DeliveryDraft, channel.Values{})
+		return nil
+	})
+}
+
+func changeDelivery(ctx context.Context, c *app.Call, in app.ByID, intent string, change func(*store.Reader, *crm.Request, *crm.Record) error) (api.Email, error) {
+	_, err := c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
+		_, r, err := app.LiveRecord(rd.Reader, "activity", in.ID)
+		if err != nil {
+			return err
+		}
+		ed.Intent = intent
+		return change(rd.Reader, &ed.Request, r)
+	})
+	if err != nil {
+		return api.Email{}, err
+	}
+	return Get(ctx, c, in)
+}
+
+// setDelivery adds a change of a message's state, and of the values v, to req. The request fails with crm.CodeGuard if
+// the state has changed since r was read.
+func setDelivery(rd *store.Reader, req *crm.Request, r *crm.Record, state string, v channel.Values) {
+	if state != r.Value(catalog.ActivityDelivery).Str() { // the field's stamp names the author
+		v["delivery"] = crm.ChoiceValue(state)
+	}
+	req.Ops, req.Guards = append(req.Ops, v.Patch(rd, r)), append(req.Guards, unchanged(r, catalog.ActivityDelivery))
+}

@@ -1,0 +1,207 @@
+package email
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	netmail "net/mail"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
+)
+
+// CodeUnparsed means that a received email is malformed.
+const CodeUnparsed crm.Code = "email_malformed"
+
+// Limits of an activity's fields, in bytes.
+const (
+	maxSubject    = 255
+	maxText       = 16 << 10
+	maxHTML       = 24 << 10
+	maxAddresses  = 4000
+	maxReferences = 2000
+	maxNote       = 1000
+)
+
+// maxAttachments limits the files of one email, each of which takes several edits.
+const maxAttachments = 50
+
+// An incoming is a message from a mailbox.
+type incoming struct {
+	*mailparse.Message
+	mailfetch.Entry
+	folder   mailfetch.Folder
+	raw      []byte
+	activity crm.RecordID
+	rejected error // why its effects on other records were rejected; it is then stored without them
+}
+
+func newIncoming(f mailfetch.Folder, e mailfetch.Entry, raw []byte, now time.Time) *incoming {
+	m := &incoming{Message: mailparse.Parse(raw), Entry: e, folder: f, raw: raw}
+	if len(raw) >= mailfetch.MaxMessageBytes {
+		m.Problem = "it is too large to read completely"
+	} else if len(m.Attachments) > maxAttachments {
+		m.Attachments, m.Problem = m.Attachments[:maxAttachments], fmt.Sprintf("it has more than %d attachments", maxAttachments)
+	}
+	m.activity = activityID(m.Message, raw)
+	if m.Arrived.After(now) || m.Arrived.Unix() <= 0 {
+		m.Arrived = now
+	}
+	return m
+}
+
+// activityID is the same for each copy of a message, in any mailbox and under any UID. It covers the content, because a
+// Message-ID can be repeated or forged. Without an ID, the headers that servers add tell equal messages apart.
+func activityID(m *mailparse.Message, raw []byte) crm.RecordID {
+	h := sha256.New()
+	if m.ID == "" || m.Problem != "" {
+		h.Write(raw)
+	} else {
+		fmt.Fprintf(h, "%q %d", []string{m.ID, m.From.Address, joinAddresses(m.To), m.Subject, strings.TrimSpace(m.Text), strings.TrimSpace(m.HTML)}, m.Date.Unix())
+		for _, f := range m.Attachments {
+			fmt.Fprintf(h, " %q %x", f.Name, sha256.Sum256(f.Data))
+		}
+	}
+	return crm.RecordID{}.Derive("email " + string(h.Sum(nil)))
+}
+
+// thread is the thread of a message whose parent is not stored. It is derived from the first message of the
+// conversation, so the order in which folders are read does not matter.
+func (m *incoming) thread() string {
+	first := cmp.Or(m.ID, m.activity.String())
+	if len(m.References) > 0 {
+		first = m.References[0]
+	}
+	return crm.RecordID{}.Derive("thread " + first).String()
+}
+
+// earlierIDs returns the IDs of the messages that m refers to, the most recent first.
+func (m *incoming) earlierIDs() []string {
+	if m.Bounce != nil && m.Bounce.MessageID != "" {
+		return []string{m.Bounce.MessageID}
+	}
+	ids := slices.Clone(m.References)
+	slices.Reverse(ids)
+	return ids
+}
+
+// dependsOn reports whether m cannot be planned until the other message is stored.
+func (m *incoming) dependsOn(other *incoming) bool {
+	return m.activity == other.activity || m.Bounce != nil || slices.Contains(m.References, other.ID)
+}
+
+// needsAnswer reports whether the message can open or reopen a case. Email from a list can, because support addresses
+// are often lists.
+func (m *incoming) needsAnswer() bool { return m.Bounce == nil && !m.AutoReply }
+
+// envelope returns the values that every visibility setting allows.
+func (m *incoming) envelope() channel.Values {
+	at := m.Date
+	if at.Unix() <= 0 || at.After(m.Arrived) {
+		at = m.Arrived
+	}
+	v := channel.Values{"kind": crm.ChoiceValue("email"), "done": crm.BoolValue(true), "at": crm.InstantValue(at),
+		"sender": emailValue(m.From.Address), "reply_to": emailValue(m.ReplyTo.Address), "recipients": crm.TextValue(joinAddresses(m.To)), "copies": crm.TextValue(joinAddresses(m.Cc)),
+		"message_id": crm.TextValue(m.ID), "references": referencesValue(m.References), "thread": crm.TextValue(m.thread())}
+	switch {
+	case m.Bounce != nil:
+		v["automatic"] = crm.ChoiceValue("bounce")
+	case m.AutoReply:
+		v["automatic"] = crm.ChoiceValue("auto_reply")
+	case m.Automated:
+		v["automatic"] = crm.ChoiceValue("bulk")
+	}
+	return v
+}
+
+// emailValue returns an empty value for an address that an email field cannot hold.
+func emailValue(address string) crm.Value {
+	if v := crm.EmailValue(address); (&crm.Field{Kind: crm.Email, Max: 254}).Check(v) == nil {
+		return v
+	}
+	return crm.Value{}
+}
+
+// joinAddresses lists as many addresses, without names, as a field holds.
+func joinAddresses(list []netmail.Address) (text string) {
+	for _, a := range list {
+		if len(text)+len(a.Address) <= maxAddresses {
+			text += a.Address + ", "
+		}
+	}
+	return strings.TrimSuffix(text, ", ")
+}
+
+func splitAddresses(v crm.Value) []string {
+	return strings.FieldsFunc(v.Str(), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
+}
+
+// referencesValue keeps the first ID and the latest ones that fit, as RFC 5537 §3.4.4 describes.
+func referencesValue(ids []string) crm.Value {
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == "" || len(id) > 255 || !mail.IsToken(id) })
+	for len(strings.Join(ids, " ")) > maxReferences {
+		ids = slices.Delete(ids, 1, 2)
+	}
+	return crm.TextValue(strings.Join(ids, " "))
+}
+
+// A file is stored after its activity.
+type file struct {
+	mail.Attachment
+	id crm.RecordID
+}
+
+// The names of the files that hold a body that is too long for its field. Their IDs are derived from these names.
+const (
+	htmlFile = "message.html"
+	textFile = "message.txt"
+)
+
+// addContent adds the body to v, and the files and what is missing from them to p.
+func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
+	m := p.message
+	var notes []string
+	attach := func(key, name string, data []byte) {
+		switch size := int64(len(data)); {
+		case size > maxFileBytes:
+			notes = append(notes, fmt.Sprintf("%s is larger than %d MB, and is only on the mail server.", name, maxFileBytes>>20))
+			p.refusals = append(p.refusals, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("a file of %d bytes is only on the mail server; raise file_mb at the masters and resync the mailbox to store it", size)})
+		case size == 0:
+			notes = append(notes, name+" is empty.")
+		default:
+			p.files = append(p.files, file{mail.Attachment{Name: name, Data: data}, m.activity.Derive(key)})
+		}
+	}
+	v["body"] = crm.TextValue(channel.Clip(m.Text, maxText))
+	if len(m.HTML) > maxHTML {
+		attach(htmlFile, htmlFile, []byte(m.HTML))
+	} else if v["html"] = crm.TextValue(m.HTML); len(m.Text) > maxText {
+		attach(textFile, textFile, []byte(m.Text))
+	}
+	if m.Problem != "" {
+		notes = append(notes, "This email may be incomplete ("+m.Problem+"). See original.eml.")
+		p.refusals = append(p.refusals, &crm.Error{Code: CodeUnparsed, Message: "it could not be read completely; see the original at the activity " + m.activity.String()})
+		attach("original", "original.eml", m.raw)
+	}
+	for i, f := range m.Attachments {
+		attach(strconv.Itoa(i), f.Name, f.Data)
+	}
+	v["delivery_note"] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))
+}
+
+// describeBounce lists the recipients of a delivery report with their results.
+func describeBounce(b *mailparse.Bounce) string {
+	var lines []string
+	for _, r := range b.Recipients {
+		lines = append(lines, strings.TrimPrefix(r.Address+": "+cmp.Or(r.Diagnostic, r.Status, r.Action), ": "))
+	}
+	return channel.Clip(strings.Join(lines, "\n"), maxNote)
+}

@@ -1,0 +1,377 @@
+package email
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// CodeConnection means that the servers of a mailbox could not be used with the given settings.
+const CodeConnection crm.Code = "mailbox_connection_failed"
+
+const (
+	maxFolders  = 10
+	testTimeout = 20 * time.Second
+)
+
+// ByAddress is the input of a use case about one mailbox.
+type ByAddress struct {
+	Address string `path:"address" doc:"Address of the mailbox"`
+}
+
+// UpdateInput is the input of UpdateMailbox.
+type UpdateInput struct {
+	ByAddress
+	Body api.MailboxInput
+}
+
+// ListMailboxes returns the mailboxes that the caller can send from or manage, sorted by address. An administrator
+// manages all mailboxes, and other users their own.
+func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Mailbox], err error) {
+	restricted, err := c.App.IsRestricted(ctx, c.Actor)
+	if err != nil {
+		return out, err
+	}
+	err = queue.Read(ctx, c, func(rd *store.Reader) error {
+		user, err := channel.FindByEmail(rd, catalog.User, c.Actor)
+		if err != nil {
+			return err
+		}
+		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityMailbox)) {
+			if err != nil {
+				return err
+			}
+			box, err := loadMailbox(rd, r)
+			if err != nil {
+				return err
+			}
+			item := api.Mailbox{MailboxSettings: box.MailboxSettings, CanSend: box.allowsSender(c.Actor, channel.Get(rd, user, "roles").Set()), CanManage: !restricted || box.isOwner(c.Actor)}
+			if item.CanManage && box.state != nil {
+				item.Connection, item.Status = new(box.connection()), box.status()
+			}
+			if item.CanSend || item.CanManage {
+				out.Items = append(out.Items, item)
+			}
+		}
+		return nil
+	})
+	slices.SortFunc(out.Items, func(a, b api.Mailbox) int { return strings.Compare(a.Address, b.Address) })
+	return out, err
+}
+
+// get returns the mailbox if the caller manages it.
+func (in ByAddress) get(ctx context.Context, c *app.Call) (api.Mailbox, error) {
+	list, err := ListMailboxes(ctx, c, app.None{})
+	i := slices.IndexFunc(list.Items, func(m api.Mailbox) bool { return m.CanManage && strings.EqualFold(m.Address, in.Address) })
+	if i < 0 || err != nil {
+		return api.Mailbox{}, cmp.Or(err, in.notFound())
+	}
+	return list.Items[i], nil
+}
+
+func (in ByAddress) notFound() error {
+	return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Address), Message: "you manage no mailbox with this address; run `tradepost channel mailbox list`"}
+}
+
+// edit commits the ops, if any, that build adds for a mailbox that the caller manages.
+func (in ByAddress) edit(ctx context.Context, c *app.Call, intent string, build func(*store.Reader, *crm.Request, *mailbox) error) error {
+	if _, err := in.get(ctx, c); err != nil {
+		return err
+	}
+	return queue.EditCurrent(ctx, onBehalfOf(c, in.Address), intent, func(rd *store.Reader, req *crm.Request) error {
+		box, err := findMailbox(rd, in.Address)
+		if box == nil || err != nil {
+			return cmp.Or(err, in.notFound())
+		}
+		return build(rd, req, box)
+	})
+}
+
+// onBehalfOf returns a call that may change the secret records of a mailbox, and that names the user in the audit log.
+func onBehalfOf(c *app.Call, address string) *app.Call {
+	system := systemCall(c.App)
+	system.EditLabel = address + " by " + c.Actor
+	return system
+}
+
+// restart adds a change of the state to req that also makes the sync load the mailbox again.
+func (box *mailbox) restart(rd *store.Reader, req *crm.Request, v queue.Values) {
+	v[crm.MailboxEdits] = crm.IntegerValue(box.state.Value(crm.MailboxEdits).Int() + 1)
+	queue.Update(rd, req, box.state, v)
+}
+
+// CreateMailbox tests a connection and adds its mailbox. The error has [CodeConnection] if the test fails.
+func CreateMailbox(ctx context.Context, c *app.Call, in api.MailboxInput) (out api.Mailbox, err error) {
+	settings, err := checkInput(ctx, c, &in, c.Actor)
+	if err != nil {
+		return out, err
+	}
+	if _, err := (ByAddress{in.Address}).get(ctx, c); err == nil {
+		return out, &crm.Error{Code: crm.CodeExists, Item: "address", Message: in.Address + " is already connected; change that mailbox instead"}
+	}
+	if err := testConnection(ctx, c.App.Env(), &in.Connection); err != nil {
+		return out, err
+	}
+	id := c.App.NewID()
+	err = queue.EditCurrent(ctx, onBehalfOf(c, in.Address), "mailbox.create", func(rd *store.Reader, req *crm.Request) error {
+		req.Ops = append(req.Ops, settings.Op(crm.OpCreate, crm.EntityMailbox, id), connectionValues(in.Connection).Op(crm.OpCreate, crm.EntityMailboxState, stateID(id)))
+		return queue.Activate(rd, req)
+	})
+	if err != nil {
+		return out, err
+	}
+	return ByAddress{in.Address}.get(ctx, c)
+}
+
+// UpdateMailbox replaces the settings of a mailbox, and tests its connection if that has changed.
+func UpdateMailbox(ctx context.Context, c *app.Call, update UpdateInput) (out api.Mailbox, err error) {
+	in, env := update.Body, c.App.Env()
+	var old *mailbox
+	if err := update.edit(ctx, c, "", func(_ *store.Reader, _ *crm.Request, box *mailbox) error { old = box; return nil }); err != nil {
+		return out, err
+	}
+	if !strings.EqualFold(in.Address, old.Address) {
+		return out, app.Invalid("address", "the address of a mailbox cannot change; connect another mailbox")
+	}
+	in.Kind, in.Visibility = cmp.Or(in.Kind, old.Kind), cmp.Or(in.Visibility, old.Visibility)
+	if in.Kind == api.MailboxPersonal {
+		in.Owner = cmp.Or(in.Owner, old.Owner)
+	}
+	settings, err := checkInput(ctx, c, &in, old.Address)
+	if err != nil {
+		return out, err
+	}
+	state, was := queue.Values{}, old.connection()
+	if !bytes.Equal(queue.JSON(in.Connection), queue.JSON(was)) || old.disclosesMore(in, c.Actor) {
+		old.keepSecrets(env, &in, c.Actor)
+		if err := testConnection(ctx, env, &in.Connection); err != nil {
+			return out, err
+		}
+		state = connectionValues(in.Connection)
+	}
+	if now := in.Connection; now.IMAP != was.IMAP || now.User != was.User || now.Since != was.Since || !slices.Equal(now.Folders, was.Folders) {
+		state[crm.MailboxProgress] = crm.Value{}
+	}
+	err = update.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
+		queue.Update(rd, req, box.record, settings)
+		box.restart(rd, req, state)
+		return nil
+	})
+	if err != nil {
+		return out, err
+	}
+	return update.get(ctx, c)
+}
+
+// disclosesMore reports whether someone other than the owner changes what a personal mailbox shares.
+func (box *mailbox) disclosesMore(in api.MailboxInput, actor string) bool {
+	was := box.connection()
+	return box.Kind == api.MailboxPersonal && !box.isOwner(actor) &&
+		(!box.isOwner(in.Owner) || in.Visibility != box.Visibility || in.Connection.Since != was.Since || !slices.Equal(in.Connection.Folders, was.Folders))
+}
+
+// keepSecrets fills in the secrets that an update omits, unless that would send them to another server or use them
+// against their owner's wishes.
+func (box *mailbox) keepSecrets(env app.Env, in *api.MailboxInput, actor string) {
+	destination := func(c api.MailConnection) [4]string {
+		return [4]string{c.IMAP, c.SMTP, c.User, cmp.Or(c.OAuth, new(api.MailOAuth)).TokenURL}
+	}
+	if destination(in.Connection) != destination(box.connection()) || box.disclosesMore(*in, actor) {
+		return
+	}
+	was, _ := box.connectionWithSecrets(env) // a secret whose key is lost must still be replaceable
+	for f, secret := range secretsOf(&in.Connection) {
+		*secret = cmp.Or(*secret, *secretsOf(&was)[f])
+	}
+}
+
+// ResyncMailbox makes the sync read a mailbox again from its start.
+func ResyncMailbox(ctx context.Context, c *app.Call, in ByAddress) (api.Mailbox, error) {
+	err := in.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
+		box.restart(rd, req, queue.Values{crm.MailboxProgress: {}})
+		req.Guards = nil // a running sync changes the progress all the time
+		return nil
+	})
+	if err != nil {
+		return api.Mailbox{}, err
+	}
+	return in.get(ctx, c)
+}
+
+// RemoveMailbox deletes a mailbox and its credentials. Its email stays on the timelines.
+func RemoveMailbox(ctx context.Context, c *app.Call, in ByAddress) (app.None, error) {
+	return app.None{}, in.edit(ctx, c, "mailbox.delete", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
+		box.restart(rd, req, queue.Values{crm.MailboxSecret: {}, crm.MailboxRefreshToken: {}}) // a tombstone keeps its values
+		queue.Delete(rd, req, box.state)
+		queue.Delete(rd, req, box.record)
+		return nil
+	})
+}
+
+// checkInput fills in the defaults, validates the input, and returns the values of the mailbox's shared record. A caller
+// who is not an administrator may use only ownAddress, because the company's server sends under a mailbox's address.
+func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddress string) (v queue.Values, err error) {
+	in.Address, in.Kind, in.Visibility = strings.ToLower(in.Address), cmp.Or(in.Kind, api.MailboxPersonal), cmp.Or(in.Visibility, api.VisibilityFull)
+	if in.Connection.User = cmp.Or(in.Connection.User, in.Address); in.Kind == api.MailboxPersonal {
+		in.Owner = cmp.Or(in.Owner, c.Actor)
+	} else {
+		in.Owner = ""
+	}
+	if restricted, err := c.App.IsRestricted(ctx, c.Actor); err != nil {
+		return nil, err
+	} else if restricted && !(strings.EqualFold(in.Owner, c.Actor) && strings.EqualFold(in.Address, ownAddress)) {
+		return nil, &crm.Error{Code: crm.CodeForbidden, Item: "address", Message: "you can connect only a personal mailbox with your own address; ask an administrator to connect another"}
+	}
+	if err := cmp.Or(checkSettings(in.MailboxSettings), checkConnection(in.Connection)); err != nil {
+		return nil, err
+	}
+	stored := in.MailboxSettings
+	stored.Owner = "" // stored by ID, because a user's address can change
+	v = queue.Values{crm.MailboxAddress: crm.TextValue(in.Address), crm.MailboxSettings: jsonValue(stored), crm.MailboxOwner: {}}
+	return v, queue.Read(ctx, c, func(rd *store.Reader) error {
+		if in.Owner == "" {
+			return checkReferences(rd, in.MailboxSettings)
+		}
+		user, err := channel.FindByEmail(rd, catalog.User, in.Owner)
+		if user == nil {
+			return cmp.Or(err, app.Invalid("owner", "%q is not a user; give the email address of the mailbox's owner, or choose the kind shared or support", app.Truncate(in.Owner)))
+		}
+		v[crm.MailboxOwner] = crm.TextValue(user.ID.String())
+		return nil
+	})
+}
+
+func checkSettings(s api.MailboxSettings) error {
+	switch {
+	case emailValue(s.Address).IsNull() || mail.Domain(s.Address) == "":
+		return app.Invalid("address", "%q is not an email address", app.Truncate(s.Address))
+	case len(s.Name) > 120 || strings.ContainsFunc(s.Name, unicode.IsControl):
+		return app.Invalid("name", "use one line of at most 120 bytes")
+	case !slices.Contains([]string{api.MailboxPersonal, api.MailboxShared, api.MailboxSupport}, s.Kind):
+		return app.Invalid("kind", "use personal, shared or support")
+	case !slices.Contains([]string{api.VisibilityFull, api.VisibilitySubject, api.VisibilityParticipants}, s.Visibility):
+		return app.Invalid("visibility", "use full, subject or participants")
+	case s.Kind == api.MailboxSupport && s.Visibility != api.VisibilityFull:
+		return app.Invalid("visibility", "a case needs the content of its email; use full")
+	case s.Kind != api.MailboxSupport && s.Queue+s.Acknowledge != "":
+		return app.Invalid("kind", "only a support mailbox has a queue and an acknowledgment; remove them or change the kind")
+	case s.Kind == api.MailboxPersonal && (s.Account != "" || len(s.Roles) > 0):
+		return app.Invalid("kind", "a personal mailbox has no roles and no account; remove them or change the kind")
+	}
+	return nil
+}
+
+// checkReferences returns an error if the settings name something that does not exist.
+func checkReferences(rd *store.Reader, s api.MailboxSettings) error {
+	for _, role := range s.Roles {
+		if !slices.ContainsFunc(rd.Schema().Permissions, func(p *crm.Record) bool { return p.Value(crm.PermissionRole).Str() == role }) {
+			return app.Invalid("roles", "there is no role %q; run `tradepost role list`", app.Truncate(role))
+		}
+	}
+	if link, err := queueLink(rd, s); s.Queue != "" && link.IsNull() {
+		return cmp.Or(err, app.Invalid("queue", "there is no queue %q; create it first", app.Truncate(s.Queue)))
+	}
+	if link, err := accountLink(rd, s); s.Account != "" && link.IsNull() {
+		return cmp.Or(err, app.Invalid("account", "%q is not the ID of an account", app.Truncate(s.Account)))
+	}
+	if s.Acknowledge == "" {
+		return nil
+	}
+	_, err := merge.Find(rd, s.Acknowledge, "")
+	return err
+}
+
+// queueLink returns an empty value if the mailbox has no queue, or if the queue no longer exists.
+func queueLink(rd *store.Reader, s api.MailboxSettings) (crm.Value, error) {
+	e := rd.Schema().EntityByID(catalog.Queue)
+	id, ok, err := rd.Lookup(e, e.Field("name"), crm.TextValue(s.Queue))
+	if !ok {
+		return crm.Value{}, err
+	}
+	return crm.LinkValue(id), err
+}
+
+// accountLink is like queueLink, for the account of unknown senders.
+func accountLink(rd *store.Reader, s api.MailboxSettings) (crm.Value, error) {
+	id, err := crm.ParseRecordID(s.Account)
+	if err != nil {
+		return crm.Value{}, nil
+	}
+	account, err := app.Survivor(rd, rd.Schema().EntityByID(catalog.Account), id)
+	if account == nil || account.Deleted {
+		return crm.Value{}, err
+	}
+	return crm.LinkValue(account.ID), err
+}
+
+func checkConnection(c api.MailConnection) error {
+	if err := mail.CheckServer(c.IMAP, c.Plain); err != nil {
+		return app.Invalid("imap", "%s", strings.Replace(err.Error(), "mail.example.com:587", "imap.example.com:993", 1))
+	}
+	if err := mail.CheckServer(c.SMTP, c.Plain); c.SMTP != "" && err != nil {
+		return app.Invalid("smtp", "%v", err)
+	}
+	switch _, err := time.Parse(time.DateOnly, c.Since); {
+	case c.Since != "" && err != nil:
+		return app.Invalid("since", "give a date as YYYY-MM-DD")
+	case len(c.Folders) > maxFolders || len(strings.Join(c.Folders, "")) > 1000:
+		return app.Invalid("folders", "give at most %d folders, with 1,000 bytes in all", maxFolders)
+	case c.OAuth != nil && (c.Password != "" || c.OAuth.ClientID == "" || !mail.IsTokenURL(c.OAuth.TokenURL)):
+		return app.Invalid("oauth", "give a client ID and an https token URL, and no password")
+	}
+	return nil
+}
+
+// testConnection signs in to the servers and opens the folders. It updates the refresh token of conn.
+func testConnection(ctx context.Context, env app.Env, conn *api.MailConnection) error {
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
+	defer cancel()
+	failed := func(item string, err error) error {
+		return &crm.Error{Code: CodeConnection, Item: item, Message: strings.TrimPrefix(describe(err), "the email was not sent: ") + "; the mailbox was not saved"}
+	}
+	if o := cmp.Or(conn.OAuth, new(api.MailOAuth)); conn.Password+o.ClientSecret+o.RefreshToken+o.Code == "" {
+		return app.Invalid("password", "give the password or the OAuth credentials; they are needed again to change a server, the user name, or what another user's mailbox shares")
+	}
+	login, rotated, err := authorize(ctx, env, conn)
+	if err != nil {
+		return failed("oauth", err)
+	} else if conn.OAuth != nil && conn.OAuth.Code != "" && !rotated {
+		return failed("oauth", errors.New("the provider issued no refresh token; request offline access"))
+	}
+	server, err := dialIMAP(ctx, env, *conn, login)
+	if err != nil {
+		return failed("imap", err)
+	}
+	defer server.Close()
+	if _, err := server.Folders(conn.Folders); err != nil {
+		return failed("folders", err)
+	}
+	if conn.SMTP != "" {
+		smtp, err := smtpSender(env, *conn, login).Dial(ctx)
+		if err != nil {
+			return failed("smtp", err)
+		}
+		smtp.Close()
+	}
+	return nil
+}
+
+func dialIMAP(ctx context.Context, env app.Env, conn api.MailConnection, login mail.Login) (*mailfetch.Session, error) {
+	return mailfetch.Dial(ctx, mailfetch.Server{Address: conn.IMAP, Plain: conn.Plain, AllowedNetworks: env.EgressAllow}, login)
+}

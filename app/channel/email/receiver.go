@@ -1,0 +1,254 @@
+package email
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const (
+	// pollInterval is how often all folders are checked. The server usually reports new email in the first at once.
+	pollInterval = 30 * time.Second
+	// minInterval separates two checks, so that a server that keeps reporting changes cannot occupy the master.
+	minInterval   = 100 * time.Millisecond
+	maxRetryDelay = 5 * time.Minute
+	// A fetch has at most fetchCount messages and fetchBytes, or one larger message.
+	fetchCount = 100
+	fetchBytes = 4 << 20
+	// maxLargeFetches limits the memory for larger messages across all mailboxes.
+	maxLargeFetches = 2
+)
+
+// A Receiver copies email from the mailboxes to the timelines.
+type Receiver struct {
+	Files records.Files
+	// Campaigns is called for each message ID that a reply, or a bounce that reports a failure, refers to. If a campaign
+	// sent that message, it may add ops to req, and returns the links for the activity. Otherwise it returns nil.
+	// rd is unscoped. Campaigns may be nil.
+	Campaigns func(rd *store.Reader, req *crm.Request, messageID string, bounce *mailparse.Bounce) (channel.Values, error)
+}
+
+// Run is a [queue.Service]. It keeps one connection to each mailbox, and replaces it when the mailbox is changed.
+func (r Receiver) Run(ctx context.Context, a *app.App) {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	running, large := map[mailboxVersion]context.CancelFunc{}, semaphore.NewWeighted(maxLargeFetches)
+	for ; ctx.Err() == nil; pause(ctx, time.Second) {
+		current, err := mailboxVersions(ctx, a)
+		if err != nil {
+			continue // the queue's runner reports a node that cannot read
+		}
+		for v, stop := range running {
+			if !current[v] {
+				stop()
+				delete(running, v)
+			}
+		}
+		for v := range current {
+			if running[v] == nil {
+				ctx, stop := context.WithCancel(ctx)
+				running[v] = stop
+				workers.Go(func() { (&syncer{Receiver: r, call: systemCall(a), large: large}).run(ctx, v.id) })
+			}
+		}
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+type mailboxVersion struct {
+	id    crm.RecordID
+	edits int64
+}
+
+func mailboxVersions(ctx context.Context, a *app.App) (map[mailboxVersion]bool, error) {
+	versions := map[mailboxVersion]bool{}
+	return versions, queue.Read(ctx, systemCall(a), func(rd *store.Reader) error {
+		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityMailbox)) {
+			if err != nil {
+				return err
+			}
+			state, err := rd.Record(crm.EntityMailboxState, stateID(r.ID))
+			if state == nil {
+				return err
+			}
+			versions[mailboxVersion{r.ID, state.Value(crm.MailboxEdits).Int()}] = true
+		}
+		return nil
+	})
+}
+
+// A syncer reads one mailbox.
+type syncer struct {
+	Receiver
+	call  *app.Call
+	large *semaphore.Weighted
+	box   *mailbox // with the progress that was saved last
+}
+
+// run syncs until ctx ends. It saves each new error for the mailbox's status, and retries with backoff.
+func (s *syncer) run(ctx context.Context, id crm.RecordID) {
+	for delay := time.Second; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
+		err := queue.Read(ctx, s.call, func(rd *store.Reader) error {
+			r, err := rd.Record(crm.EntityMailbox, id)
+			if s.box = nil; r != nil && !r.Deleted {
+				s.box, err = loadMailbox(rd, r)
+			}
+			return err
+		})
+		if err == nil {
+			if s.box == nil || s.box.Paused {
+				return
+			}
+			worked, err := s.follow(ctx)
+			if worked { // servers close old connections, so only a repeated error is reported
+				delay = time.Second
+			} else if p := s.box.progress(); ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard && p.Error != describe(err) {
+				if p.Error == "" {
+					channel.Refuse(s.call, "email", s.box.Address, &crm.Error{Code: CodeConnection, Message: describe(err)})
+				}
+				p.Error = describe(err)
+				_ = s.save(ctx, p, crm.Request{}) // the next attempt tries again
+			}
+		}
+		pause(ctx, delay)
+	}
+}
+
+// follow stores new email until an error occurs, and reports whether it had read all folders by then.
+func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
+	login, err := s.box.login(ctx, s.call.App)
+	if err != nil {
+		return false, err
+	}
+	server, err := dialIMAP(ctx, s.call.App.Env(), s.box.connection(), login)
+	if err != nil {
+		return false, err
+	}
+	defer server.Close()
+	for ; err == nil; pause(ctx, minInterval) {
+		var changed bool
+		if changed, err = s.readFolders(ctx, server); err != nil {
+			break
+		}
+		if worked = true; !changed {
+			err = server.Wait(pollInterval)
+		}
+	}
+	return worked, err
+}
+
+// readFolders stores the new email of all folders. It leaves the first one open, and reports whether that has changed
+// in the meantime.
+func (s *syncer) readFolders(ctx context.Context, server *mailfetch.Session) (changed bool, err error) {
+	folders, err := server.Folders(s.box.connection().Folders)
+	if err != nil {
+		return false, err
+	}
+	before := make([]mailfetch.Status, len(folders))
+	for i, f := range folders {
+		if before[i], err = server.Open(f); err != nil {
+			return false, err
+		}
+		if err := s.readFolder(ctx, server, f, before[i]); err != nil {
+			return false, err
+		}
+	}
+	if err := s.save(ctx, progress{Folders: s.box.progress().Folders, Synced: true}, crm.Request{}); err != nil {
+		return false, err
+	}
+	after, err := server.Open(folders[0])
+	return after != before[0], err
+}
+
+func (s *syncer) readFolder(ctx context.Context, server *mailfetch.Session, f mailfetch.Folder, status mailfetch.Status) error {
+	p := s.box.progress()
+	// A server that was restored from a backup can reuse UIDs under the same UIDVALIDITY.
+	if at := p.Folders[f.Name]; at.UIDValidity != status.UIDValidity || status.UIDNext != 0 && status.UIDNext <= at.UID {
+		p.Folders[f.Name] = cursor{UIDValidity: status.UIDValidity}
+	}
+	if status.Messages == 0 {
+		return s.save(ctx, p, crm.Request{})
+	}
+	entries, err := server.List(p.Folders[f.Name].UID)
+	if err != nil || len(entries) == 0 {
+		return err
+	}
+	last := entries[len(entries)-1].UID
+	since, _ := time.Parse(time.DateOnly, s.box.connection().Since) // zero if there is none
+	entries = slices.DeleteFunc(entries, func(e mailfetch.Entry) bool { return e.Arrived.Before(since) && !e.Arrived.IsZero() })
+	p.Remaining = len(entries)
+	for err = s.save(ctx, p, crm.Request{}); len(entries) > 0 && err == nil; {
+		n := fetchLength(entries)
+		err, entries = s.fetch(ctx, server, f, entries[:n]), entries[n:]
+	}
+	if err != nil {
+		return err
+	}
+	p = s.box.progress()
+	at := p.Folders[f.Name]
+	at.UID = last
+	p.Folders[f.Name] = at
+	return s.save(ctx, p, crm.Request{})
+}
+
+func fetchLength(entries []mailfetch.Entry) (n int) {
+	for room := int64(fetchBytes); n < min(len(entries), fetchCount) && entries[n].Size <= room; n++ {
+		room -= entries[n].Size
+	}
+	return max(n, 1)
+}
+
+func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfetch.Folder, entries []mailfetch.Entry) error {
+	if entries[0].Size > fetchBytes {
+		if err := s.large.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer s.large.Release(1)
+	}
+	contents, err := server.Fetch(entries)
+	if err != nil {
+		return err
+	}
+	messages := make([]*incoming, len(entries))
+	for i, e := range entries {
+		messages[i] = newIncoming(f, e, contents[i], s.call.App.Now())
+	}
+	s.call = systemCall(s.call.App) // a call accumulates the IDs that it has read
+	return s.store(ctx, messages)
+}
+
+// save commits the progress together with the effects, unless nothing has changed. It fails with crm.CodeGuard if another
+// master has read the mailbox in the meantime.
+func (s *syncer) save(ctx context.Context, p progress, effects crm.Request) error {
+	v := queue.Values{crm.MailboxProgress: jsonValue(p)}
+	if len(effects.Ops) == 0 && v[crm.MailboxProgress].Equal(s.box.state.Value(crm.MailboxProgress)) {
+		return nil
+	}
+	err := queue.Edit(ctx, s.call, "email.receive", func(rd *store.Reader, req *crm.Request) error {
+		s.box.update(rd, req, v) // first, so that a rejection creates no review item
+		req.Ops, req.Guards = append(req.Ops, effects.Ops...), append(req.Guards, effects.Guards...)
+		return nil
+	})
+	if err == nil {
+		s.box.state = s.box.state.WithMutation(&crm.Mutation{Ops: []crm.Op{v.Op(crm.OpPatch, crm.EntityMailboxState, s.box.state.ID)}})
+	}
+	return err
+}

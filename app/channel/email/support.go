@@ -1,0 +1,180 @@
+package email
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// CodeSenderLimit means that a sender has opened too many cases.
+const CodeSenderLimit crm.Code = "email_sender_limit"
+
+// Limits per sender. They end a loop with a program that ignores RFC 3834.
+const (
+	casesPerHour          = 20
+	acknowledgmentsPerDay = 3
+)
+
+const maxDescription = 4 << 10
+
+var caseToken = regexp.MustCompile(`\[([^\[\]\s]{1,80})\]`)
+
+// withCaseToken adds a case number to a subject, for mail programs that drop the References header.
+func withCaseToken(subject, number string) string {
+	token := " [" + number + "]"
+	if number == "" || strings.Contains(subject, token[1:]) {
+		return channel.Clip(subject, maxSubject)
+	}
+	return channel.Clip(subject, maxSubject-len(token)) + token
+}
+
+// findCaseBySubject returns the case whose number is in the subject. Numbers can be guessed, so the sender must be its
+// contact or have taken part in it.
+func (p *planner) findCaseBySubject(m *incoming, person *crm.Record) (*crm.Record, error) {
+	e, activity := p.visible.Schema().EntityByID(catalog.Case), p.all.Schema().EntityByID(catalog.Activity)
+	if e == nil || e.Field("number") == nil {
+		return nil, nil
+	}
+	for _, token := range caseToken.FindAllStringSubmatch(m.Subject, 5) {
+		for c, err := range p.visible.Having(e, e.Field("number"), crm.TextValue(token[1])) {
+			if err != nil || person != nil && channel.Get(p.all, c, "contact").Link() == person.ID {
+				return c, err
+			}
+			for r, err := range p.all.Having(activity, activity.Field("case"), crm.LinkValue(c.ID)) {
+				if err != nil || involves(p.all, r, m.From.Address, "sender", "recipients") {
+					return c, err
+				}
+			}
+		}
+	}
+	return nil, nil
+}
+
+// isNew reports whether a message arrived after the mailbox was connected.
+func (box *mailbox) isNew(m *incoming) bool {
+	return !m.Arrived.Before(box.record.Value(crm.FieldCreatedAt).Time().Truncate(time.Second))
+}
+
+// freeSlot returns the first of limit IDs, derived from key, that no record has. If all are taken, it returns the last
+// record instead. This limits a rate across restarts without storing a counter.
+func freeSlot(rd *store.Reader, entity crm.EntityID, key string, limit int) (id crm.RecordID, last *crm.Record, err error) {
+	for i := range limit {
+		id = crm.RecordID{}.Derive(fmt.Sprintf("%s %d", strings.ToLower(key), i))
+		if last, err = rd.Record(entity, id); last == nil {
+			break
+		}
+	}
+	return id, last, err
+}
+
+// openCase adds a case for a message, and adds it to the links of the match.
+func (p *planner) openCase(out *plan, found match) (err error) {
+	m := out.message
+	id := m.activity.Derive("case")
+	if p.box.isNew(m) {
+		var last *crm.Record
+		key := fmt.Sprint("case ", cmp.Or(m.ReplyTo.Address, m.From.Address), " ", m.Arrived.Unix()/3600)
+		if id, last, err = freeSlot(p.all, catalog.Case, key, casesPerHour); err != nil {
+			return err
+		}
+		if last != nil {
+			out.refusals = append(out.refusals, &crm.Error{Code: CodeSenderLimit, Message: fmt.Sprintf("its sender has opened %d cases in one hour, so it was added to the last of them; check for a mail loop", casesPerHour)})
+			if !last.Deleted {
+				found.links["case"] = crm.LinkValue(last.ID)
+			}
+			return nil
+		}
+	} else if c, err := p.all.Record(catalog.Case, id); c != nil || err != nil {
+		return err
+	}
+	text, _ := mailparse.SplitQuote(m.Text)
+	v := channel.Values{"subject": crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")), "description": crm.TextValue(channel.Clip(text, maxDescription)),
+		"origin": crm.ChoiceValue("email"), "account": found.links["account"], "contact": found.links["contact"], "order": found.links["order"]}
+	if v["account"].IsNull() && v["contact"].IsNull() { // a lead
+		if v["account"], err = accountLink(p.all, p.box.MailboxSettings); err != nil {
+			return err
+		}
+	}
+	v["queue"], err = queueLink(p.all, p.box.MailboxSettings)
+	out.Ops, out.newCase, found.links["case"] = append(out.Ops, v.Create(p.all, catalog.Case, id)), id, crm.LinkValue(id)
+	return err
+}
+
+// reopenCase returns a case that is closed, or waits for the customer, to its agent.
+func (p *planner) reopenCase(out *plan, id crm.RecordID) error {
+	c, err := p.all.Record(catalog.Case, id)
+	if status := channel.Get(p.all, c, "status").Str(); (status == "pending" || status == "closed") && p.box.isNew(out.message) {
+		op := channel.Values{"status": crm.ChoiceValue("assigned")}.Patch(p.all, c)
+		if p.visible.PrecheckOps([]crm.Op{op}) == nil {
+			out.Ops = append(out.Ops, op)
+		}
+	}
+	return err
+}
+
+// acknowledge queues the confirmation of a new case, if RFC 3834 allows an answer. It is an edit of its own, because it
+// needs the case's number.
+func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
+	m, now := p.message, s.call.App.Now()
+	to := m.From.Address // not Reply-To, with which anyone could direct email at a third party
+	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || emailValue(to).IsNull() || !s.box.isNew(m) {
+		return nil
+	}
+	return queue.Edit(ctx, s.call, "email.send", func(rd *store.Reader, req *crm.Request) error {
+		id, last, err := freeSlot(rd, catalog.Activity, "acknowledgment "+to+now.UTC().Format(time.DateOnly), acknowledgmentsPerDay)
+		if last != nil || err != nil {
+			return err
+		}
+		if listed, err := channel.Suppressed(rd, to); listed || err != nil {
+			return err
+		}
+		e, c, err := app.LiveRecord(rd, "case", p.newCase)
+		if err != nil {
+			return err
+		}
+		_, received, err := app.LiveRecord(rd, "activity", m.activity)
+		if err != nil {
+			return err
+		}
+		text, err := s.box.renderAcknowledgment(rd, e, c, now)
+		if err != nil {
+			return err
+		}
+		subject := withCaseToken(replySubject(m.Subject), channel.Get(rd, c, "number").Str())
+		v, err := outgoingValues(rd, api.NewEmail{From: s.box.Address, To: []string{to}, Subject: subject, HTML: text.HTML}, received, id, now)
+		if err == nil {
+			v["automatic"] = crm.ChoiceValue("auto_reply")
+			req.Ops = append(req.Ops, v.Create(rd, catalog.Activity, id))
+		}
+		return err
+	})
+}
+
+// renderAcknowledgment reads with the permissions of the template's last editor. Otherwise, whoever may edit or
+// translate the template could have hidden values sent to them.
+func (box *mailbox) renderAcknowledgment(rd *store.Reader, e *crm.Entity, c *crm.Record, now time.Time) (merge.Result, error) {
+	t, err := merge.Find(rd, box.Acknowledge, merge.Language(rd, e, c))
+	if err != nil {
+		return merge.Result{}, err
+	}
+	if rd, err = rd.AsAuthor(t.Author); err != nil {
+		return merge.Result{}, err
+	}
+	if e, c, err = app.LiveRecord(rd, e.Name, c.ID); err != nil {
+		return merge.Result{}, err
+	}
+	return merge.Render(rd, t, e, c, now)
+}

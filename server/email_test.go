@@ -1,0 +1,318 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/email"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+// An emailTest is a master with a mail server, a sales user, and the contact rui@acme.test.
+type emailTest struct {
+	*testNode
+	t                *testing.T
+	mail             *mailserver.Server
+	sales            *client.Client
+	salesID          string
+	account, contact string
+}
+
+// newEmailTest uses smtpAddr for sending, unless it is empty.
+func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
+	if testing.Short() && t.Name() != "TestEmail_SupportMailbox" {
+		t.Skip("waits for the job queue in real time")
+	}
+	t.Parallel()
+	server, err := mailserver.Start()
+	must(t, err)
+	t.Cleanup(server.Close)
+	s := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
+	s.EgressAllow, s.WebAddress, s.FileMB = []string{"127.0.0.1"}, "https://crm.example.com", 1
+	s.Mail = mail.Settings{Server: cmp.Or(smtpAddr, server.SMTPAddr), From: "crm@example.com", Plain: true}
+	env, start := testEnv, time.Now()
+	env.Now = func() time.Time { return start } // the limits per sender restart on the hour
+	_, err = Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
+	must(t, err)
+	e := &emailTest{testNode: startNodeWithEnv(t, s, env), t: t, mail: server}
+	eventually(t, e.app.Ready)
+	eventually(t, e.keys.CheckCanEncrypt)
+	e.salesID, e.sales = e.user("ana@example.com", "sales")
+	e.account = e.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	e.contact = e.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "email": "Rui@acme.test", "account": e.account})
+	return e
+}
+
+func (e *emailTest) user(address, role string) (string, *client.Client) {
+	id := e.mustCreate(e.t, "user", api.Fields{"email": address, "name": "Ana Alves", "roles": []string{role}})
+	token, err := e.api.CreateUserToken(e.t.Context(), "user", id)
+	must(e.t, err)
+	return id, &client.Client{BaseURL: e.api.BaseURL, Token: token.Token}
+}
+
+func (e *emailTest) connect(cl *client.Client, s api.MailboxSettings) api.MailboxInput {
+	e.t.Helper()
+	box, err := cl.Mailboxes().Create(e.t.Context(), api.MailboxInput{MailboxSettings: s, Connection: e.mail.Connection()})
+	must(e.t, err)
+	return api.MailboxInput{MailboxSettings: box.MailboxSettings, Connection: *box.Connection}
+}
+
+func (e *emailTest) receive(d mailserver.Draft) mailserver.Message {
+	e.t.Helper()
+	m, err := e.mail.Send(d)
+	must(e.t, err)
+	return m
+}
+
+func (e *emailTest) awaitSync(address string, stored, skipped, refused int) {
+	e.t.Helper()
+	eventually(e.t, func() error {
+		boxes, err := e.api.Mailboxes().List(e.t.Context())
+		for _, b := range boxes {
+			if s := b.Status; b.Address == address && (s.State != "synced" || s.Stored != stored || s.Skipped != skipped || s.Refused != refused) {
+				return fmt.Errorf("%s: got %+v, want %d stored, %d skipped and %d refused", address, s, stored, skipped, refused)
+			}
+		}
+		return err
+	})
+}
+
+func (e *emailTest) send(in api.NewEmail, to string) string {
+	e.t.Helper()
+	in.Entity, in.Record, in.To, in.Subject = cmp.Or(in.Entity, "contact"), cmp.Or(in.Record, e.contact), []string{to}, cmp.Or(in.Subject, "Hello")
+	m, err := e.sales.Emails().Create(e.t.Context(), in)
+	must(e.t, err)
+	return m.ID
+}
+
+func (e *emailTest) awaitDelivery(id, state, note string) (m api.Email) {
+	e.t.Helper()
+	eventually(e.t, func() (err error) {
+		if m, err = e.api.Emails().Get(e.t.Context(), id); m.Delivery != state || !strings.Contains(m.DeliveryNote, note) {
+			return fmt.Errorf("got %+v, %v, want %s with %q", m, err, state, note)
+		}
+		return nil
+	})
+	return m
+}
+
+// one returns the only record that matches a filter.
+func (e *emailTest) one(entity, filter string) (found api.Record) {
+	e.t.Helper()
+	eventually(e.t, func() error {
+		n := 0
+		for r, err := range e.api.List(e.t.Context(), entity, client.Query{Filter: filter}) {
+			must(e.t, err)
+			found, n = r, n+1
+		}
+		if n != 1 {
+			return fmt.Errorf("%s where %s: got %d records, want 1", entity, filter, n)
+		}
+		return nil
+	})
+	return found
+}
+
+func (e *emailTest) wantCode(want crm.Code) func(any, error) {
+	return func(_ any, err error) {
+		e.t.Helper()
+		if crm.CodeOf(err) != want {
+			e.t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestEmail_QuoteReplyAndBounce(t *testing.T) {
+	e := newEmailTest(t, "")
+	ctx := t.Context()
+	e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com"})
+	deal := e.mustCreate(t, "opportunity", api.Fields{"name": "Pumps", "account": e.account})
+	quote := e.mustCreate(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "opportunity": deal, "quote_date": "2026-01-05"})
+	must(t, e.sales.Do(ctx, "PATCH", "/api/v1/user/"+e.salesID, api.Fields{"signature": "<p>Ana<script>x</script></p>"}, nil))
+	draft, err := e.sales.Emails().Compose(ctx, "quote", quote, "")
+	if err != nil || draft.From != "ana@example.com" || draft.Signature != "<p>Ana</p>" {
+		t.Fatalf("got %+v, %v", draft, err)
+	}
+	draft.HTML, draft.AttachPDF, draft.Bcc = `<p onclick="x">Our <b>offer</b></p>`, true, []string{"ana@example.com"}
+	sent := e.awaitDelivery(e.send(draft.NewEmail, draft.To[0]), "sent", "")
+	caught := e.mail.Caught()[0]
+	if m := caught.Parse(); m.From.Name != "Ana Alves" || m.Automated || strings.TrimSpace(m.HTML) != "<p>Our <b>offer</b></p>" || !bytes.HasPrefix(m.Attachments[0].Data, []byte("%PDF")) || bytes.Contains(caught.Raw, []byte("\nBcc:")) {
+		t.Errorf("sent %.1500s", caught.Raw)
+	}
+	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Send(ctx, sent.ID))
+
+	e.receive(caught.Reply("We accept."))
+	e.awaitSync("ana@example.com", 2, 0, 0) // with the blind copy
+	e.wantColumn(t, "activity", `opportunity.name == "Pumps"`, "thread", sent.Thread, sent.Thread)
+	reply, err := e.sales.Emails().Get(ctx, e.one("activity", `direction == "in"`).ID)
+	if err != nil || strings.Contains(reply.HTML, "offer") || !strings.Contains(reply.QuotedHTML, "offer") {
+		t.Errorf("got %+v, %v, want the quoted text apart", reply, err)
+	}
+	e.awaitDelivery(e.send(api.NewEmail{Entity: "activity", Record: reply.ID}, "rui@acme.test"), "sent", "")
+	if m := e.mail.Caught()[2].Parse(); len(m.References) != 2 || m.References[0] != caught.Parse().ID || m.ReplyTo.Address != "ana@example.com" {
+		t.Errorf("got the answer %+v", m)
+	}
+
+	e.awaitDelivery(e.send(api.NewEmail{From: "ana@example.com"}, "bounce@acme.test"), "bounced", "bounce@acme.test")
+	e.receive(caught.Bounce("victim@acme.test"))
+	e.awaitSync("ana@example.com", 4, 0, 0)
+	e.wantColumn(t, "suppression", "", "email", "bounce@acme.test")
+}
+
+func TestEmail_IsSentAtMostOnce(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	e := newEmailTest(t, sink.Addr)
+	ctx := t.Context()
+	lost, refused, later := e.send(api.NewEmail{}, "silent@acme.test"), e.send(api.NewEmail{}, "nobody@acme.test"), e.send(api.NewEmail{}, "later@acme.test")
+	e.awaitDelivery(refused, "failed", "no such person")
+	e.awaitDelivery(later, "queued", "try again")
+	e.awaitDelivery(lost, "unknown", "answer was lost")
+	_, err := e.api.JobQueue().Pause(ctx)
+	must(t, err)
+	jobs, err := e.api.JobQueue().List(ctx, client.JobQuery{State: api.QueuedWaiting, Kind: "email"})
+	must(t, err)
+	must(t, e.api.JobQueue().Cancel(ctx, jobs.Items[0].ID))
+	e.awaitDelivery(later, "failed", "canceled")
+
+	e.mustPatch(t, "activity", lost, api.Fields{"delivery": "queued"}) // the state after a crash during the transfer
+	canceled, changed := e.send(api.NewEmail{}, "rui@acme.test"), e.send(api.NewEmail{}, "rui@acme.test")
+	_, err = e.sales.Emails().Cancel(ctx, canceled)
+	must(t, err)
+	e.mustPatch(t, "activity", changed, api.Fields{"recipients": "eve@evil.test"})
+	_, err = e.api.JobQueue().Resume(ctx)
+	must(t, err)
+	e.awaitDelivery(changed, "failed", "someone else")
+	e.awaitDelivery(lost, "unknown", "")
+	if n := sink.UnreadCount(); n != 1 {
+		t.Errorf("the server got %d emails, want 1", n)
+	}
+	for id, state := range map[string]string{lost: "unknown", canceled: "sent"} {
+		_, err = e.sales.Emails().Send(ctx, id)
+		must(t, err)
+		e.awaitDelivery(id, state, "")
+	}
+	if n := sink.UnreadCount(); n != 3 {
+		t.Errorf("the server got %d emails after two were sent again, want 3", n)
+	}
+	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Activity, Record: e.app.NewID(), Cells: []crm.Input{{Field: catalog.ActivityDelivery, Value: crm.ChoiceValue("queued")}}}
+	e.wantCode(crm.CodeForbidden)(e.app.Commit(ctx, app.Caller{Actor: "admin", Channel: app.Job}, crm.Request{Ops: []crm.Op{op}}))
+}
+
+func TestEmail_PersonalMailbox(t *testing.T) {
+	e := newEmailTest(t, "")
+	ctx := t.Context()
+	_, colleague := e.user("bea@example.com", "sales")
+	first := e.receive(mailserver.Draft{From: "rui@acme.test", To: "ana@example.com", Subject: "Prices", Text: "Secret", Attachments: []mail.Attachment{{Name: "a.txt", Data: []byte("a")}}})
+	e.receive(mailserver.Draft{From: "doctor@clinic.test", To: "ana@example.com", Subject: "Results", Text: "Private"})
+	e.receive(mailserver.Draft{From: "bea@example.com", To: "ana@example.com", Subject: "Gossip", Text: "x", References: []string{first.Parse().ID}})
+	e.receive(first.Reply("From my phone"))
+	box := e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com", Visibility: "subject"})
+	e.awaitSync(box.Address, 2, 2, 0)
+	e.wantColumn(t, "activity", `contact.last_name == "Costa"`, "direction", "in", "out")
+	e.wantColumn(t, "activity", "", "body", "", "")
+	e.wantColumn(t, "file", "", "name")
+
+	box.Visibility = "full"
+	moved, wrong := box, box
+	moved.Connection.IMAP, wrong.Connection.Password = "localhost:1", "wrong"
+	e.wantCode(crm.CodeInvalid)(e.api.Mailboxes().Update(ctx, box)) // an administrator needs the password for this
+	e.wantCode(crm.CodeInvalid)(e.sales.Mailboxes().Update(ctx, moved))
+	e.wantCode(email.CodeConnection)(e.sales.Mailboxes().Update(ctx, wrong))
+	e.wantCode(crm.CodeNotFound)(colleague.Mailboxes().Update(ctx, box))
+	e.wantCode(crm.CodeForbidden)(colleague.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: "ceo@example.com"}, Connection: e.mail.Connection()}))
+	e.wantCode("")(e.sales.Mailboxes().Update(ctx, box))
+	e.wantCode("")(e.sales.Mailboxes().Resync(ctx, box.Address))
+	e.awaitSync(box.Address, 2, 2, 0)
+	e.wantColumn(t, "file", "", "name", "a.txt")
+	e.wantColumn(t, "activity", "", "subject", "Prices", "Re: Prices")
+
+	forged, err := colleague.Create(ctx, "activity", api.Fields{"kind": "email", "at": time.Now().Format(time.RFC3339), "mailbox": box.Address, "recipients": "rui@acme.test", "delivery": "queued"}, 0)
+	must(t, err)
+	e.awaitDelivery(forged.Item.ID, "failed", "not a mailbox that you can send from")
+	must(t, filepath.WalkDir(e.settings.Dir, func(path string, d fs.DirEntry, err error) error {
+		if b, _ := os.ReadFile(path); bytes.Contains(b, []byte(e.mail.Password)) {
+			t.Errorf("%s has the password", path)
+		}
+		return err
+	}))
+	must(t, e.sales.Mailboxes().Remove(ctx, box.Address))
+	e.connect(e.sales, box.MailboxSettings)
+}
+
+func TestEmail_SupportMailbox(t *testing.T) {
+	e := newEmailTest(t, "")
+	const support = "help@example.com"
+	e.mustCreate(t, "message_template", api.Fields{"name": "Received", "entity": "case", "body": "<p>Your case is {{ number }}.</p>"})
+	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support", Acknowledge: "Received"})
+	e.receive(mailserver.Draft{From: "rui@acme.test", To: support, Subject: "Leak", Text: "It drips."})
+	c := e.one("case", `contact.last_name == "Costa"`)
+	e.awaitDelivery(e.one("activity", `direction == "out"`).ID, "sent", "")
+	ack := e.mail.CaughtFor("rui@acme.test")[0]
+	if m := ack.Parse(); !m.AutoReply || !strings.Contains(m.Text, c.Text("number")) {
+		t.Errorf("got the acknowledgment %s", ack.Raw)
+	}
+	e.wantColumn(t, "case", "", "responded_at", "")
+	for i, step := range []struct {
+		draft  mailserver.Draft
+		status []string
+	}{
+		{ack.OutOfOffice("rui@acme.test"), []string{"closed"}},
+		{ack.Reply("Still dripping"), []string{"assigned"}},
+		{mailserver.Draft{From: "rui@acme.test", To: support, Subject: ack.Parse().Subject, Text: "No references"}, []string{"assigned"}},
+		{ack.Bounce("rui@acme.test"), []string{"closed"}},
+		{mailserver.Draft{From: "noreply@evil.test", To: support, Subject: ack.Parse().Subject, Text: "Guessed"}, []string{"closed", "new"}},
+	} {
+		e.mustPatch(t, "case", c.ID, api.Fields{"status": "closed"})
+		e.receive(step.draft)
+		e.awaitSync(support, i+2, 0, 0)
+		e.wantColumn(t, "case", "", "status", step.status...)
+	}
+	for range 25 {
+		e.receive(mailserver.Draft{From: "robot@loop.test", To: support, Subject: "Loop", Text: "x"})
+	}
+	e.awaitSync(support, 31, 0, 0)
+	e.wantColumn(t, "case", `subject == "Loop"`, "origin", slices.Repeat([]string{"email"}, 20)...)
+	e.wantColumn(t, "activity", `direction == "out"`, "recipients", "rui@acme.test", "robot@loop.test", "robot@loop.test", "robot@loop.test")
+}
+
+func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
+	e := newEmailTest(t, "")
+	const support = "help@example.com"
+	for entity, subject := range map[string]string{"case": "No case", "activity": "No activity"} {
+		e.mustCreate(t, "rule", api.Fields{"name": entity, "entity": entity, "kind": "validation", "expression": fmt.Sprintf("subject != %q", subject), "message": "no"})
+		e.receive(mailserver.Draft{From: "a@b.test", To: support, Subject: subject, Text: "x"})
+	}
+	const repeated = "From: a@b.test\r\nMessage-ID: <1@b.test>\r\nSubject: Same ID\r\n\r\n"
+	for _, raw := range []string{repeated + "one", repeated + "two", "Received: by relay\r\n" + repeated + "two", "\x00\xff not an email", "Content-Type: multipart/mixed\r\n\r\n--x\r\n\xff"} {
+		must(t, e.mail.Deliver(support, []byte(raw)))
+	}
+	e.receive(mailserver.Draft{From: "a@b.test", To: support, Subject: "Large", Text: strings.Repeat("é ", 20_000), HTML: strings.Repeat("<p>é</p>", 9000) + "<script>x</script>end",
+		Attachments: []mail.Attachment{{Name: "big.bin", Data: make([]byte, 2<<20)}, {Name: "small.bin", Data: make([]byte, 100<<10)}}})
+	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	for range 2 {
+		e.awaitSync(support, 6, 0, 2)
+		e.wantColumn(t, "activity", "", "subject", "No case", "Same ID", "Same ID", "", "Large")
+		e.wantColumn(t, "case", "", "subject", "Same ID", "Same ID", "(no subject)", "Large")
+		e.wantColumn(t, "file", "", "name", "original.eml", "message.html", "small.bin")
+		e.wantCode("")(e.api.Mailboxes().Resync(t.Context(), support))
+	}
+	if m := e.awaitDelivery(e.one("activity", `subject == "Large"`).ID, "", "big.bin is larger than 1 MB"); !strings.Contains(m.HTML, "end") || strings.Contains(m.HTML, "script") {
+		t.Errorf("the HTML is incomplete or unsafe: %.100s", m.HTML)
+	}
+	e.wantColumn(t, "review", `kind != "alert"`, "message")
+}
