@@ -171,6 +171,13 @@ const pageRoutes = [
     path: "/call",
     component: lazyPage(() => import("./pages/call/CallPage"), "CallPage"),
   }),
+  ...["/message_template/new", "/message_template/$id"].map((path) =>
+    createRoute({
+      getParentRoute: () => root,
+      path,
+      component: lazyPage(() => import("./pages/templates/TemplatePage"), "TemplatePage"),
+    }),
+  ),
   ...["/quote/new", "/order/new"].map((path) =>
     createRoute({
       getParentRoute: () => root,

@@ -15,9 +15,8 @@ export const firstCustomId = 1024;
 // The built-in entities that have a list in the sidebar. Users open others, such as order lines, from related records.
 const listedEntities =
   `account contact lead opportunity activity quote order shipment return_order invoice credit_note payment
-  case article saved_reply feedback product pipeline exchange_rate service_level queue calendar letterhead`.split(
-    /\s+/,
-  );
+  case article saved_reply feedback product pipeline exchange_rate service_level queue calendar letterhead
+  message_template`.split(/\s+/);
 
 // The pages that each built-in role works in. Any other role gets those of a manager.
 const pagesByRole: Record<string, string> = {

@@ -155,6 +155,7 @@ const iconsByEntity: Record<string, IconName> = {
   feedback: "star",
   article: "book",
   saved_reply: "message",
+  message_template: "mail",
   return_order: "return",
   product: "box",
   pipeline: "funnel",

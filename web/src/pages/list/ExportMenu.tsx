@@ -1,7 +1,12 @@
 import { i18n } from "@lingui/core";
 import { Button, Menu } from "@mantine/core";
+import { Suspense, useState } from "react";
 import { downloadFile } from "../../api/download";
+import { lazy } from "../../ui/lazy";
 import { useDownload } from "../../ui/useDownload";
+import { hasRecipient } from "../letters/entities";
+
+const LetterDialog = lazy(() => import("../letters/LetterDialog").then((m) => ({ default: m.LetterDialog })));
 
 interface Props {
   query: { entity: string; filter: string; sort: string; fields: string };
@@ -14,6 +19,8 @@ const maxSelected = 200; // the selected IDs are sent in a filter, which is limi
 // ExportMenu exports the list, or the selected records, to a file.
 export function ExportMenu({ query, name, selected }: Props) {
   const n = selected.length;
+  const { entity, sort } = query;
+  const [merging, setMerging] = useState(false);
   const download = useDownload(async (format: string) => {
     if (n > maxSelected)
       throw new Error(i18n.t("Select up to {max} records, or filter the list and select all.", { max: maxSelected }));
@@ -22,19 +29,31 @@ export function ExportMenu({ query, name, selected }: Props) {
     await downloadFile("export", { ...query, fields, filter, format, titles: "true" }, `${name}.${format}`);
   });
   return (
-    <Menu shadow="md">
-      <Menu.Target>
-        <Button variant="default" size="xs" loading={download.isPending}>
-          {i18n.t("Export")}
-        </Button>
-      </Menu.Target>
-      <Menu.Dropdown>
-        {n > 0 && (
-          <Menu.Label>{i18n.t("{n, plural, one {# record selected} other {# records selected}}", { n })}</Menu.Label>
+    <>
+      <Menu shadow="md">
+        <Menu.Target>
+          <Button variant="default" size="xs" loading={download.isPending}>
+            {i18n.t("Export")}
+          </Button>
+        </Menu.Target>
+        <Menu.Dropdown>
+          {n > 0 && (
+            <Menu.Label>{i18n.t("{n, plural, one {# record selected} other {# records selected}}", { n })}</Menu.Label>
+          )}
+          <Menu.Item onClick={() => download.mutate("xlsx")}>{i18n.t("Excel (XLSX)")}</Menu.Item>
+          <Menu.Item onClick={() => download.mutate("csv")}>{i18n.t("CSV")}</Menu.Item>
+          {hasRecipient(entity) && <Menu.Item onClick={() => setMerging(true)}>{i18n.t("Letters (PDF)…")}</Menu.Item>}
+        </Menu.Dropdown>
+      </Menu>
+      <Suspense>
+        {merging && (
+          <LetterDialog
+            selection={n > 0 ? { entity, records: selected } : { entity, filter: query.filter, sort }}
+            name={name}
+            onClose={() => setMerging(false)}
+          />
         )}
-        <Menu.Item onClick={() => download.mutate("xlsx")}>{i18n.t("Excel (XLSX)")}</Menu.Item>
-        <Menu.Item onClick={() => download.mutate("csv")}>{i18n.t("CSV")}</Menu.Item>
-      </Menu.Dropdown>
-    </Menu>
+      </Suspense>
+    </>
   );
 }

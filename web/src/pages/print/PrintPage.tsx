@@ -4,6 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
 import { useEffect, useState } from "react";
 import { fetchPage } from "../../api/client";
+import { useSession } from "../../api/currentUser";
 import { useItem, useStatus } from "../../api/hooks";
 import type { Item } from "../../api/types";
 import { type Language, languages } from "../../locales";
@@ -26,7 +27,9 @@ export function PrintPage() {
   const customerDocument = entity === "credit_note" ? invoice.data : item.data;
   const contact = useItem("contact", linkedID(customerDocument, "contact"));
   const order = useItem("order", entity === "invoice" ? linkedID(item.data, "order") : "");
-  const site = useStatus().data?.site;
+  const user = useItem("user", useSession().data?.user?.id ?? "");
+  const nodeSite = useStatus().data?.site;
+  const site = user.data?.site ?? nodeSite;
   const lines = useQuery({
     queryKey: ["list", `${entity}_line`, "of", entity, id],
     queryFn: ({ signal }) =>
@@ -50,7 +53,14 @@ export function PrintPage() {
   }, [item.data?.number]);
 
   if (item.error && !item.data) return <Alert color="red">{item.error.message}</Alert>;
-  const ready = item.data && customerDocument && lines.data && letterheads.isFetched && localizer && !contact.isLoading;
+  const ready =
+    item.data &&
+    customerDocument &&
+    lines.data &&
+    letterheads.isFetched &&
+    localizer &&
+    !contact.isLoading &&
+    !user.isLoading;
   return (
     <>
       <Group mb="md" justify="space-between" data-screen>

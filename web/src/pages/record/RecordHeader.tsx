@@ -5,6 +5,7 @@ import { Link } from "@tanstack/react-router";
 import { type ReactNode, Suspense, useState } from "react";
 import { useBookmarked } from "../../api/bookmarks";
 import { useCanCreate } from "../../api/currentUser";
+import { downloadFile } from "../../api/download";
 import { queryClient } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
@@ -15,9 +16,13 @@ import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { statusField } from "../../ui/Rows";
 import { Star } from "../../ui/Star";
+import { useDownload } from "../../ui/useDownload";
+import { hasPdf, hasRecipient } from "../letters/entities";
 import css from "./record.module.css";
 
 const ConvertLead = lazy(() => import("./ConvertLead").then((m) => ({ default: m.ConvertLead })));
+const LetterDialog = lazy(() => import("../letters/LetterDialog").then((m) => ({ default: m.LetterDialog })));
+const FaxDialog = lazy(() => import("../letters/FaxDialog").then((m) => ({ default: m.FaxDialog })));
 const MergeDialog = lazy(() => import("./MergeDialog").then((m) => ({ default: m.MergeDialog })));
 const ShareDialog = lazy(() => import("./ShareDialog").then((m) => ({ default: m.ShareDialog })));
 const PortalInvite = lazy(() => import("./Portal").then((m) => ({ default: m.PortalInvite })));
@@ -36,7 +41,7 @@ interface Props {
 
 // RecordHeader shows a record's title, its key figures and the actions that apply to the whole record.
 export function RecordHeader({ entity, item, title, locked, onEdit, status, actions, figures, children }: Props) {
-  const [dialog, setDialog] = useState<"share" | "merge">();
+  const [dialog, setDialog] = useState<"share" | "merge" | "letter" | "fax">();
   const deleteRecord = useMutation({
     mutationFn: () => removeRecord(entity.name, item.id, etagOf(item)),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name, item.id] }),
@@ -44,6 +49,10 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
   const [favorites, setFavorite] = useBookmarked("favorite", entity.name);
   const [follows, setFollow] = useBookmarked("follow", entity.name);
   const canFollow = useCanCreate()("follow");
+  const canWriteLetter = useCanCreate()("activity") && hasRecipient(entity.name);
+  const download = useDownload((format) =>
+    downloadFile(`${entity.name}/${item.id}/${format}`, {}, `${title}.${format}`),
+  );
   const following = follows.has(item.id);
   const fulfilled = entity.name === "order" && Boolean(item.shipment_status || item.invoice_status);
   const state = statusField(entity);
@@ -108,6 +117,15 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
               </ActionIcon>
             </Menu.Target>
             <Menu.Dropdown>
+              {hasPdf(entity.name) && (
+                <Menu.Item onClick={() => download.mutate("pdf")}>{i18n.t("Download PDF")}</Menu.Item>
+              )}
+              {canWriteLetter && (
+                <>
+                  <Menu.Item onClick={() => setDialog("letter")}>{i18n.t("Write letter")}…</Menu.Item>
+                  <Menu.Item onClick={() => setDialog("fax")}>{i18n.t("Send fax")}…</Menu.Item>
+                </>
+              )}
               <Menu.Item onClick={() => setDialog("share")}>{i18n.t("Share…")}</Menu.Item>
               {!locked && onEdit && <Menu.Item onClick={() => setDialog("merge")}>{i18n.t("Merge…")}</Menu.Item>}
               {!locked && !fulfilled && onEdit && (
@@ -139,6 +157,10 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
       </div>
       {children}
       <Suspense>
+        {dialog === "letter" && (
+          <LetterDialog selection={{ entity: entity.name, records: [item.id] }} name={title} onClose={close} />
+        )}
+        {dialog === "fax" && <FaxDialog entity={entity.name} record={item.id} title={title} onClose={close} />}
         {dialog === "share" && <ShareDialog entity={entity} id={item.id} title={title} onClose={close} />}
         {dialog === "merge" && <MergeDialog entity={entity} item={item} title={title} onClose={close} />}
       </Suspense>

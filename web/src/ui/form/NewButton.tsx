@@ -11,8 +11,8 @@ import { lazy } from "../lazy";
 
 export const QuickCreate = lazy(() => import("./QuickCreate").then((m) => ({ default: m.QuickCreate })));
 
-// hasOwnForm reports whether records of an entity are entered on a page of their own, together with their lines.
-export const hasOwnForm = (entity: string) => entity === "quote" || entity === "order";
+// hasOwnForm reports whether records of an entity are entered on a page of their own.
+export const hasOwnForm = (entity: string) => ["quote", "order", "message_template"].includes(entity);
 
 // newLabel names the creation of a record. "New" depends on the noun's gender in some languages, so only the common
 // entities get a phrase of their own, and only while they keep their label.

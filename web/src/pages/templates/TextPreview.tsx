@@ -1,0 +1,39 @@
+import { i18n } from "@lingui/core";
+import { Alert, Paper, Text } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { Suspense } from "react";
+import { callApi } from "../../api/client";
+import type { Api } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
+import { lazy } from "../../ui/lazy";
+
+const MailBody = lazy(() => import("../../ui/MailBody").then((m) => ({ default: m.MailBody })));
+
+export const missingNote = (fields: string[]) => i18n.t("No value for {fields}", { fields: fields.join(", ") });
+
+// TextPreview shows a text with the values of one record, and follows the text as it is typed.
+export function TextPreview({ request }: { request: Api["MergePreviewRequest"] }) {
+  const [body] = useDebouncedValue(JSON.stringify(request), 300);
+  const { data, error } = useQuery({
+    queryKey: ["trial", "merge", body],
+    queryFn: ({ signal }) => callApi("POST", "message_template/preview", { body: JSON.parse(body), signal }),
+    placeholderData: keepPreviousData,
+    retry: false,
+    gcTime: 0,
+  });
+  if (error || !data) return <ErrorAlert error={error} />;
+  return (
+    <>
+      <Paper withBorder p="sm">
+        <Text fw={600} mb="xs">
+          {data.subject}
+        </Text>
+        <Suspense>
+          <MailBody html={data.html} />
+        </Suspense>
+      </Paper>
+      {data.missing && <Alert color="orange">{missingNote(data.missing)}</Alert>}
+    </>
+  );
+}
