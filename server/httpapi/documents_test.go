@@ -95,8 +95,10 @@ func TestDocumentPDF(t *testing.T) {
 	}
 
 	m.create(t, "system", "permission", `{"role":"intern","entity":"*","read":"all"}`)
-	m.create(t, "system", "permission", `{"role":"intern","entity":"invoice_line","read":"all","hidden":["unit_price"]}`)
+	permission := m.create(t, "system", "permission", `{"role":"intern","entity":"invoice_line","read":"all","hidden":["unit_price"]}`)
 	m.create(t, "system", "user", `{"name":"Ivo","email":"ivo@example.com","roles":["intern"],"site":"lisbon"}`)
+	m.do(t, "ivo@example.com", "GET", path, "", 403)
+	m.do(t, "system", "PATCH", "/api/v1/permission/"+permission, `{"read":"own","hidden":null}`, 200)
 	m.do(t, "ivo@example.com", "GET", path, "", 403)
 	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"name":"北京"}`, 200)
 	wantTexts(t, m.do(t, letterWriter, "GET", path, "", 400), "U+5317", "pdf_fonts")

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/web"
@@ -71,10 +72,18 @@ func (l salesLine) position() int64 {
 
 // checkComplete refuses a document that would be wrong without the parts that are hidden from the caller.
 func (d *salesDocument) checkComplete(rd *app.Reader) error {
-	complete := d.account.Exists()
+	unrestricted, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
+	if err != nil {
+		return err
+	}
+	allLines, err := d.Children(unrestricted, d.Entity.Name+"_line")
+	if err != nil {
+		return err
+	}
+	complete := d.account.Exists() && len(d.lines) == len(allLines)
 	for _, name := range []string{d.Entity.Name, d.Entity.Name + "_line"} {
 		full, visible := rd.FullSchema().Entity(name), rd.Schema().Entity(name)
-		for field := range strings.FieldsSeq("number quantity unit_price discount tax_rate amount subtotal discount_amount freight tax_amount tax_included total") {
+		for field := range strings.FieldsSeq("number quantity unit_price discount tax_rate amount subtotal discount_amount freight tax_amount tax_included total paid credited balance") {
 			complete = complete && visible != nil && (full.Field(field) == nil || visible.Field(field) != nil)
 		}
 	}
