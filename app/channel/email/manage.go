@@ -129,6 +129,7 @@ func CreateMailbox(ctx context.Context, c *app.Call, in api.MailboxInput) (out a
 		return out, err
 	}
 	id := c.App.NewID()
+	settings[crm.MailboxAddress] = crm.TextValue(in.Address)
 	err = queue.EditCurrent(ctx, onBehalfOf(c, in.Address), "mailbox.create", func(rd *store.Reader, req *crm.Request) error {
 		req.Ops = append(req.Ops, settings.Op(crm.OpCreate, crm.EntityMailbox, id), connectionValues(in.Connection).Op(crm.OpCreate, crm.EntityMailboxState, stateID(id)))
 		return queue.Activate(rd, req)
@@ -243,7 +244,7 @@ func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddre
 	}
 	stored := in.MailboxSettings
 	stored.Owner = "" // stored by ID, because a user's address can change
-	v = queue.Values{crm.MailboxAddress: crm.TextValue(in.Address), crm.MailboxSettings: jsonValue(stored), crm.MailboxOwner: {}}
+	v = queue.Values{crm.MailboxSettings: jsonValue(stored), crm.MailboxOwner: {}}
 	return v, queue.Read(ctx, c, func(rd *store.Reader) error {
 		if in.Owner == "" {
 			return checkReferences(rd, in.MailboxSettings)
