@@ -2,6 +2,7 @@
 package smtpsink
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -32,6 +33,7 @@ type Sink struct {
 type Email struct {
 	From, To string // envelope addresses
 	TLS      bool   // whether the connection used TLS
+	Raw      []byte
 	Header   mail.Header
 	Subject  string // decoded
 	Text     string
@@ -89,16 +91,28 @@ func (s *session) Reset() {}
 
 func (s *session) Logout() error { return nil }
 
-func (s *session) AuthMechanisms() []string { return []string{sasl.Plain} }
+func (s *session) AuthMechanisms() []string { return []string{sasl.Plain, "XOAUTH2"} }
 
-func (s *session) Auth(string) (sasl.Server, error) {
-	return sasl.NewPlainServer(func(_, user, password string) error {
+func (s *session) Auth(mechanism string) (sasl.Server, error) {
+	check := func(_, user, password string) error {
 		if s.sink.checkLogin == nil || !s.sink.checkLogin(user, password) {
 			return smtp.ErrAuthFailed
 		}
 		s.authenticated = true
 		return nil
-	}), nil
+	}
+	if mechanism == sasl.Plain {
+		return sasl.NewPlainServer(check), nil
+	}
+	return xoauth2(check), nil
+}
+
+// xoauth2 passes "Bearer TOKEN" as the password.
+type xoauth2 sasl.PlainAuthenticator
+
+func (check xoauth2) Next(response []byte) (challenge []byte, done bool, err error) {
+	user, token, _ := strings.Cut(strings.TrimSuffix(string(response), "\x01\x01"), "\x01auth=")
+	return nil, true, check("", strings.TrimPrefix(user, "user="), token)
 }
 
 func (s *session) Mail(from string, _ *smtp.MailOptions) error {
@@ -124,12 +138,16 @@ func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 
 // Data stores the email. For the local part "silent", it then closes the connection without an answer.
 func (s *session) Data(r io.Reader) error {
-	m, err := mail.ReadMessage(r)
+	raw, err := io.ReadAll(r)
+	if err != nil {
+		return err
+	}
+	m, err := mail.ReadMessage(bytes.NewReader(raw))
 	if err != nil {
 		return err
 	}
 	email := s.email
-	email.Header = m.Header
+	email.Raw, email.Header = raw, m.Header
 	if email.Subject, err = new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil {
 		return err
 	}

@@ -1,0 +1,62 @@
+package mail
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/emersion/go-msgauth/dkim"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+func TestSend_OAuthAndDKIM(t *testing.T) {
+	var requests atomic.Int32
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if requests.Add(1); r.FormValue("client_secret") != "s3cret" || r.FormValue("refresh_token") != "refresh" {
+			http.Error(w, "internal page", http.StatusBadRequest)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"access_token": "access", "expires_in": 3600}`)
+	}))
+	defer provider.Close()
+	public, private, _ := ed25519.GenerateKey(nil)
+	der, _ := x509.MarshalPKCS8PrivateKey(private)
+	tlsConfig, roots := newTestTLSConfig(t)
+	sink := smtpsink.New(t, tlsConfig, false, func(user, secret string) bool { return user == "post" && secret == "Bearer access" })
+	s := &Sender{AllowedNetworks: loopback, RootCAs: roots, Settings: Settings{Server: sink.Addr, From: "crm@example.com", User: "post", PasswordFile: password(t, "wrong"),
+		OAuth: OAuthSettings{TokenURL: provider.URL, ClientID: "id", RefreshTokenFile: password(t, "refresh")},
+		DKIM:  DKIMSettings{Selector: "crm", KeyFile: password(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))}}}
+	msg := Message{To: []string{"Ján <jan@acme.test>"}, Cc: []string{"eva@acme.test"}, ReplyTo: "ana@example.com", Subject: strings.Repeat("Žltá faktúra ", 12), Text: ".\na  b \n\n", HTML: "<p>é</p>",
+		Attachments: []Attachment{{Name: "a\r\nX-Injected: 1", Type: "text/plain\r\nX-Injected: 1", Data: []byte("x")}}}
+	if err := s.Send(t.Context(), msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "internal page") {
+		t.Errorf("wrong client secret: got %v", err)
+	}
+	s.PasswordFile = password(t, "s3cret")
+	for from, want := range map[string]int{"": 1, "Ana <ana@sales.example.com>": 1, "eve@notexample.com": 0} {
+		msg.From = from
+		if err := s.Send(t.Context(), msg); err != nil {
+			t.Fatal(err)
+		}
+		raw := sink.Next(t).Raw
+		signatures, err := dkim.VerifyWithOptions(bytes.NewReader(raw), &dkim.VerifyOptions{LookupTXT: func(string) ([]string, error) {
+			return []string{"v=DKIM1; k=ed25519; p=" + base64.StdEncoding.EncodeToString(public)}, nil
+		}})
+		if err != nil || len(signatures) != want || want > 0 && signatures[0].Err != nil || bytes.Contains(raw, []byte("\nX-Injected")) {
+			t.Errorf("from %q: want %d valid signatures and no added header in\n%s", from, want, raw)
+		}
+	}
+	if n := requests.Load(); n != 2 {
+		t.Errorf("got %d token requests, want 2", n)
+	}
+}
