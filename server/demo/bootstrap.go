@@ -38,12 +38,18 @@ func (c *Cluster) bootstrap(ctx context.Context, nodeLayout layout) error {
 	if err := c.seed(ctx, nodeLayout.branches); err != nil {
 		return fmt.Errorf("load sample data: %w", err)
 	}
+	if err := c.withMailboxes(ctx, c.connectMailboxes); err != nil {
+		return fmt.Errorf("load sample email: %w", err)
+	}
 	// The leader promotes the other masters to voters in steps, one per second. Waiting only now lets that
 	// overlap with loading the data.
 	if err := c.await(ctx, "the masters to become voters", func() error { return c.checkVoters(ctx, len(nodeLayout.masters)) }); err != nil {
 		return err
 	}
 	if err := c.startBranches(ctx, nodeLayout.branches); err != nil {
+		return err
+	}
+	if err := c.withMailboxes(ctx, c.awaitMailboxes); err != nil {
 		return err
 	}
 	return c.Converge(ctx)

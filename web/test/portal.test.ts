@@ -1,6 +1,7 @@
 import { expect } from "vitest";
 import { axeViolations, newPageAt, test } from "./browser";
 import type { Cluster } from "./cluster";
+import { MailCatcher } from "./mail";
 
 // create creates a record at a branch and returns its ID.
 async function create(cluster: Cluster, entity: string, ...fields: string[]): Promise<string> {
@@ -34,7 +35,9 @@ test("a customer tracks an order, opens a support request and gets a reply", asy
   const agent = await open("sydney");
   await agent.goto(`/app/contact/${eva}`);
   await agent.getByRole("button", { name: "Invite to portal" }).click();
-  const link = await agent.getByLabel("Invitation link").inputValue();
+  await agent.getByText("Sent to eva@wren.example.").waitFor();
+  const invitation = await new MailCatcher(cluster).waitFor("eva@wren.example");
+  const link = /http\S+/.exec(invitation.text)?.[0] ?? "";
 
   const page = await newPageAt(browser, cluster.at("sydney"), { phone: true });
   await page.goto(link);

@@ -28,7 +28,10 @@ type Draft struct {
 // Reply returns the first recipient's answer, which quotes m below text.
 func (m Message) Reply(text string) Draft {
 	p := m.Parse()
-	from := netmail.Address{Address: m.To[0]}
+	var from netmail.Address
+	if len(m.To) > 0 {
+		from.Address = m.To[0]
+	}
 	for _, a := range p.To {
 		if a.Address == from.Address {
 			from = a

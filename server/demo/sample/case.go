@@ -16,17 +16,17 @@ type caseTopic struct {
 }
 
 var caseTopics = []caseTopic{
-	{"Goods damaged in transit", "Complaint", serviceQueue, damageArticle, "Two packages arrived crushed.",
+	{"Goods damaged in transit", "Complaint", ServiceQueue, damageArticle, "Two packages arrived crushed.",
 		"We are sorry about that. Could you send us photos of the packages?", "I have just emailed the photos.", "Shipped replacements and filed a claim with the carrier."},
 	{"Question about an invoice", "Billing", billingQueue, invoiceArticle, "Our accounts team cannot match the invoice to a purchase order.",
 		"Which purchase order number do you have on file?", "I have emailed you a copy of the purchase order.", "Confirmed the reference and sent a copy of the invoice."},
-	{"Wrong quantity delivered", "Complaint", serviceQueue, damageArticle, "The delivery is two units short of the packing slip.",
+	{"Wrong quantity delivered", "Complaint", ServiceQueue, damageArticle, "The delivery is two units short of the packing slip.",
 		"We are checking with the warehouse. Were all packages sealed on arrival?", "Yes, they were all sealed.", "Shipped the missing units at no charge."},
-	{"Safety data sheet needed", "Question", serviceQueue, dataSheetArticle, "We need the safety data sheet for the floor cleaner for an audit.",
+	{"Safety data sheet needed", "Question", ServiceQueue, dataSheetArticle, "We need the safety data sheet for the floor cleaner for an audit.",
 		"Which language do you need it in?", "English is fine, thank you.", "Emailed the current safety data sheet."},
-	{"Cannot find a delivery", "Complaint", serviceQueue, trackingArticle, "Tracking shows the shipment as delivered, but our warehouse cannot find it.",
+	{"Cannot find a delivery", "Complaint", ServiceQueue, trackingArticle, "Tracking shows the shipment as delivered, but our warehouse cannot find it.",
 		"We have asked the carrier for proof of delivery. Does your site have a second entrance?", "Yes, there is a loading dock at the back.", "The goods were found at the loading dock."},
-	{"Can we return surplus stock?", "Return", serviceQueue, returnsArticle, "We ordered more than we need.",
+	{"Can we return surplus stock?", "Return", ServiceQueue, returnsArticle, "We ordered more than we need.",
 		"Unopened goods can be returned. How many units are left?", "Only a few. We may use them next month after all.", "The customer decided to keep the goods."},
 }
 

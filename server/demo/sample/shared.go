@@ -119,7 +119,7 @@ func (c *Company) letterheadOps(r *random) []crm.Op {
 
 // The queues that cases wait in.
 const (
-	serviceQueue    = "Customer service"
+	ServiceQueue    = "Customer service"
 	billingQueue    = "Billing"
 	escalationQueue = "Escalations"
 )
@@ -128,7 +128,7 @@ const (
 // all hours; each site's gold level counts only the site's business hours.
 func (c *Company) serviceOps() []crm.Op {
 	var ops []crm.Op
-	for _, q := range [][2]string{{serviceQueue, "Deliveries, returns and product questions."}, {billingQueue, "Invoices, payments and credit notes."},
+	for _, q := range [][2]string{{ServiceQueue, "Deliveries, returns and product questions."}, {billingQueue, "Invoices, payments and credit notes."},
 		{escalationQueue, "Cases that need a manager."}} {
 		ops = append(ops, create(catalog.Queue, queueID(q[0]), text("name", q[0]), text("description", q[1]), cell{"email", crm.EmailValue(slug(q[0]) + "@tradepost.example")}))
 	}
