@@ -32,6 +32,13 @@ func (p *Person) findMentions() error {
 		if isKnown && p.Items[index].Relation != Document && p.Items[index].Relation != Mention {
 			continue
 		}
+		if e.Name == "suppression" { // an entry is erased as a whole, so a similar address must not match
+			if p.hasEmail(fieldText(Item{Entity: e, Record: rec}, "email")) && !isKnown {
+				indexByRef[rec.Ref()] = len(p.Items)
+				p.add(rec, Related)
+			}
+			continue
+		}
 		fields := p.identifiers.matchingFields(e, rec)
 		mentioned := len(fields) > 0
 		if !mentioned {
@@ -50,6 +57,13 @@ func (p *Person) findMentions() error {
 		}
 	}
 	return nil
+}
+
+// hasEmail reports whether an address is the person's, or one to which a campaign was sent for them.
+func (p *Person) hasEmail(address string) bool {
+	return address != "" && slices.ContainsFunc(p.Items, func(i Item) bool {
+		return (i.Relation == Self || i.Relation == Related && i.Entity.Name == "campaign_member") && crm.FoldCase(fieldText(i, "email")) == crm.FoldCase(address)
+	})
 }
 
 // copySourceFields lists the system entities that hold copies of other records' values, with the fields
