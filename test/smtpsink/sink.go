@@ -124,11 +124,13 @@ func (s *session) Mail(from string, _ *smtp.MailOptions) error {
 	return nil
 }
 
-// Rcpt rejects the local part "nobody" with a permanent error, and "later" with a temporary one.
+// Rcpt rejects the local parts "nobody" and "denied" with a permanent error, and "later" with a temporary one.
 func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 	switch name, _, _ := strings.Cut(to, "@"); name {
 	case "nobody":
 		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "no such person"}
+	case "denied":
+		return &smtp.SMTPError{Code: 554, EnhancedCode: smtp.EnhancedCode{5, 7, 1}, Message: "relay access denied"}
 	case "later":
 		return &smtp.SMTPError{Code: 451, EnhancedCode: smtp.EnhancedCode{4, 3, 0}, Message: "try again"}
 	}
