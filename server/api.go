@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/jobs"
@@ -29,6 +30,7 @@ func (n *Node) appConfig() app.Config {
 	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators()),
 		MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys, Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
 	c.Validators = append(c.Validators, merge.ValidateTemplates)
+	c.Validators = append(c.Validators, campaign.Validate)
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
 		c.CheckLease = func() error { return n.lease.checkAccess(auth.LeaseReadOnly) }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
@@ -192,8 +193,8 @@ func (n *Node) open() error {
 	}
 	if n.master != nil {
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
-		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask())
-		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}}.Run)
+		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(), campaign.Task())
+		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
 		n.registry.MustRegister(n.queue.Metrics())
 	}
 	if n.env.NoHTTP {

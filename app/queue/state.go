@@ -46,6 +46,12 @@ func readState(rd *store.Reader) (s state, err error) {
 	return s, nil
 }
 
+// IsPaused reports whether outbound jobs must wait. A pause does not interrupt an attempt, so a long one must check.
+func IsPaused(rd *store.Reader) (bool, error) {
+	s, err := readState(rd)
+	return s.paused != "", err
+}
+
 // set adds a change of the state to req.
 func (s state) set(rd *store.Reader, req *crm.Request, v Values) {
 	if s.record != nil {

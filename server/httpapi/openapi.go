@@ -25,6 +25,7 @@ var fixedTags = []*huma.Tag{
 	{Name: "documents", Description: "PDFs of sales documents, letters, faxes and templates"},
 	{Name: "reports", Description: "Reports and dashboards"},
 	{Name: "jobs", Description: "Imports and other long-running jobs"},
+	{Name: "campaigns", Description: "Email to a segment of contacts or leads. Campaigns and their members are records."},
 	{Name: "workflows", Description: "Steps that run when a record changes, a time comes or a user presses a button. Only masters manage them."},
 	{Name: "plugins", Description: "WebAssembly plug-ins, with their record actions and panels. Only masters change them."},
 	{Name: "email", Description: "Sent and received email, and the mailboxes that it comes from."},

@@ -74,6 +74,7 @@ func New(cfg Config) (*Server, error) {
 	if err := errors.Join(errors.Join(errs[:]...), cfg.Registry.Register(cfg.App.Metrics())); err != nil {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
+	s.originCheck.AddInsecureBypassPattern(unsubscribePattern)
 	routes := s.routes()
 	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.mcpRoutes(), s.pageRoutes(), s.demoRoutes()) {
 		if r.allow == 0 || r.audit == 0 {

@@ -1,0 +1,154 @@
+package campaign
+
+import (
+	"errors"
+	"regexp"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Reasons for skipping a member.
+const (
+	skipExcluded    = "excluded"
+	skipNoEmail     = "no_email"
+	skipOptedOut    = "opted_out"
+	skipSuppressed  = "suppressed"
+	skipNoConsent   = "no_consent"
+	skipDuplicate   = "duplicate"
+	skipUnavailable = "unavailable"
+	skipCanceled    = "cancelled"
+)
+
+const optOutField = "has_opted_out_of_email"
+
+// An audience is the contacts or leads of a campaign, as one user sees them in one read.
+type audience struct {
+	rd              *app.Reader
+	campaign        record // unscoped
+	entity          *crm.Entity
+	filter, exclude *query.Expr // nil: not set
+}
+
+func audienceOf(rd *app.Reader, campaign record) (a audience, err error) {
+	a = audience{rd: rd, campaign: campaign}
+	if a.entity, err = app.EntityOf(rd.Schema(), campaign.text("audience")); err != nil {
+		return a, err
+	}
+	if a.filter, err = rd.ParseFilter(a.entity, campaign.text("filter"), nil); err != nil {
+		return a, err
+	}
+	a.exclude, err = rd.ParseFilter(a.entity, campaign.text("exclude"), nil)
+	return a, err
+}
+
+// skipReason returns why a person must not get the email, or "". It does not detect duplicates.
+func (a audience) skipReason(person record) (string, error) {
+	switch {
+	case !person.exists():
+		return skipUnavailable, nil
+	case !person.has("email"):
+		return skipNoEmail, nil
+	}
+	if excluded, err := a.excludes(person.get("email")); excluded || err != nil {
+		return skipExcluded, err
+	}
+	return checkConsent(a.campaign.rd, person.Ref(), person.text("email"), a.campaign.text("purpose"))
+}
+
+// excludes reports whether any record with the address matches the exclusions.
+func (a audience) excludes(address crm.Value) (bool, error) {
+	if a.exclude == nil {
+		return false, nil
+	}
+	for r, err := range a.rd.Having(a.entity, a.entity.Field("email"), address) {
+		if err != nil {
+			return false, err
+		}
+		if ok, err := app.Matches(a.rd.Reader, a.exclude, r); ok || err != nil {
+			return ok, err
+		}
+	}
+	return false, nil
+}
+
+// checkConsent returns a skip reason if the person does not want email for a purpose, or "". rd must be unscoped,
+// because an opt-out on any record with the address counts.
+func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) (string, error) {
+	person, err := load(rd, ref.Entity, ref.ID)
+	if err == nil && person.has("converted_contact") { // the contact has the lead's consents, and any later ones
+		person, err = load(rd, catalog.Contact, person.get("converted_contact").Link())
+	}
+	if !person.exists() {
+		return skipUnavailable, err
+	}
+	optedOut := person.get(optOutField).Bool()
+	if err := peopleAt(rd, address, func(r record) { optedOut = optedOut || r.get(optOutField).Bool() }); optedOut || err != nil {
+		return skipOptedOut, err
+	}
+	if listed, err := channel.Suppressed(rd, address); listed || err != nil {
+		return skipSuppressed, err
+	}
+	if purpose != "" && !allowsEmail(person.text("consents"), purpose) {
+		return skipNoConsent, nil
+	}
+	return "", nil
+}
+
+// peopleAt calls fn for each contact and lead with an address.
+func peopleAt(rd *store.Reader, address string, fn func(record)) error {
+	v := crm.EmailValue(address)
+	return errors.Join(having(rd, catalog.Contact, "email", v, fn), having(rd, catalog.Lead, "email", v, fn))
+}
+
+// allowsEmail reports whether a summary of active consents, such as "events:any product news:email", covers email for a
+// purpose. A purpose can contain spaces and colons.
+func allowsEmail(summary, purpose string) bool {
+	for _, m := range consentPattern.FindAllStringSubmatch(summary, -1) {
+		if crm.FoldText(m[1]) == crm.FoldText(purpose) && (m[2] == "email" || m[2] == "any") {
+			return true
+		}
+	}
+	return false
+}
+
+var consentPattern = regexp.MustCompile(`(.+?):(\w+)(?: |$)`)
+
+// Audience counts who would get a campaign if the caller sent it now.
+func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
+	out := api.CampaignAudience{Skipped: map[string]int{}}
+	campaign, err := visibleCampaign(rd, in.ID)
+	if err != nil {
+		return out, err
+	}
+	a, err := audienceOf(rd, campaign)
+	if err != nil {
+		return out, err
+	}
+	addresses := map[string]bool{}
+	for person, err := range all(rd.Reader, a.entity, a.filter) {
+		if err != nil {
+			return out, err
+		}
+		out.Total++
+		address := crm.FoldCase(person.text("email"))
+		switch reason, err := a.skipReason(person); {
+		case err != nil:
+			return out, err
+		case reason != "":
+			out.Skipped[reason]++
+		case addresses[address]:
+			out.Skipped[skipDuplicate]++
+		default:
+			addresses[address] = true
+		}
+	}
+	out.Recipients = len(addresses)
+	rd.RecordsScanned += out.Total
+	return out, nil
+}

@@ -1,0 +1,178 @@
+package campaign
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// retryDelays are the delays after consecutive temporary errors for one recipient.
+var retryDelays = []time.Duration{time.Minute, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 8 * time.Hour, 24 * time.Hour}
+
+// burstPeriod is the share of the hourly limit that one batch may use.
+const burstPeriod = 10 * time.Second
+
+// A batch is the emails that are claimed in one edit, and whose results are saved in another.
+type batch struct {
+	call     *app.Call
+	start    time.Time
+	purpose  string
+	interval time.Duration // between emails, on average
+	emails   []*email
+}
+
+// An email is a claimed message and what became of it.
+type email struct {
+	mail.Message
+	claim  claim
+	person crm.RecordRef
+
+	outcome    outcome
+	skipReason string
+	err        error
+}
+
+// An outcome is the result of trying to send an email.
+type outcome int
+
+const (
+	notSent   outcome = iota // for a reason that is not the recipient's
+	withdrawn                // the person objected after the claim
+	accepted
+	answerLost
+	deferred
+	refused
+)
+
+func outcomeOf(err error) outcome {
+	switch {
+	case err == nil:
+		return accepted
+	case mail.MayBeDelivered(err):
+		return answerLost
+	case crm.CodeOf(err) == crm.CodeInvalid:
+		return refused
+	case mail.IsServerFailure(err):
+		return notSent
+	case crm.CodeOf(err) == mail.CodeRefused:
+		return refused
+	}
+	return deferred
+}
+
+func finalStatus(status string) channel.Values {
+	return channel.Values{"status": crm.ChoiceValue(status), "retry_at": {}}
+}
+
+func skippedFor(reason string) channel.Values {
+	v := finalStatus(skipped)
+	v["skip_reason"] = crm.ChoiceValue(reason)
+	return v
+}
+
+// markInterrupted marks a pending member as unknown if it holds a claim, which means that an earlier attempt stopped
+// before it saved the result.
+func markInterrupted(req *crm.Request, member record) (bool, error) {
+	c, err := loadClaim(member.rd, claimID(member.get("campaign").Link(), member.text("email")))
+	if c.member == member.ID {
+		member.patch(req, finalStatus(unknown))
+	}
+	return c.member == member.ID, err
+}
+
+// claim adds ops to req that skip or claim the members that are due, as far as the hourly limit allows.
+func (b *batch) claim(req *crm.Request, a audience, c composer, members []record) error {
+	b.purpose = a.campaign.text("purpose")
+	if limit := a.campaign.get("hourly_limit").Int(); limit > 0 {
+		b.interval = time.Hour / time.Duration(limit)
+	}
+	for _, m := range members {
+		if retryAt(m).After(b.start) || len(b.emails) > 0 && time.Duration(len(b.emails)+1)*b.interval > burstPeriod {
+			break
+		}
+		if err := b.claimOne(req, a, c, m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *batch) claimOne(req *crm.Request, a audience, c composer, member record) error {
+	if interrupted, err := markInterrupted(req, member); interrupted || err != nil {
+		return err
+	}
+	person, err := load(a.rd.Reader, a.entity.ID, member.get(a.entity.Name).Link())
+	if err != nil {
+		return err
+	}
+	if reason, err := a.skipReason(person); reason != "" || err != nil {
+		member.patch(req, skippedFor(reason))
+		return err
+	}
+	e, address, env := &email{person: person.Ref()}, person.text("email"), b.call.App.Env()
+	switch e.claim, err = loadClaim(member.rd, claimID(a.campaign.ID, address)); {
+	case err != nil || slices.ContainsFunc(b.emails, func(other *email) bool { return other.claim.id == e.claim.id }):
+		return err // the next batch decides, when the other email has a result
+	case !e.claim.member.IsZero():
+		member.patch(req, skippedFor(skipDuplicate))
+		return nil
+	case address != member.text("email"):
+		member.patch(req, channel.Values{"email": person.get("email")})
+	}
+	if err := e.claim.take(member.rd, req, member.ID, env.Rand); err != nil {
+		return err
+	}
+	e.Message, err = c.compose(a, person, person.text("locale"), e.claim.token(address))
+	e.ID = e.claim.messageID(mail.Domain(env.Mail.Sender.From))
+	b.emails = append(b.emails, e)
+	return err
+}
+
+// nextStart returns when the hourly limit allows the next batch.
+func (b *batch) nextStart() time.Time { return b.start.Add(time.Duration(len(b.emails)) * b.interval) }
+
+// save adds the results to req, and releases the claims of the emails that may be tried again.
+func (b *batch) save(rd *store.Reader, req *crm.Request) error {
+	for _, e := range b.emails {
+		member, err := load(rd, catalog.CampaignMember, e.claim.member)
+		member.patch(req, e.result(int(member.get("attempts").Int()), b.call.App.Now()))
+		switch {
+		case e.outcome == notSent || e.outcome == deferred || e.outcome == withdrawn:
+			err = errors.Join(err, releaseClaim(rd, req, e.claim.id))
+		case mail.IsUnknownRecipient(e.err):
+			err = errors.Join(err, channel.Suppress(rd, req, b.call.App.NewID(), e.To[0], "bounced"))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// result returns the new values of a member that had the given number of failed attempts.
+func (e *email) result(attempts int, now time.Time) (v channel.Values) {
+	switch {
+	case e.outcome == notSent:
+		v = channel.Values{"retry_at": crm.InstantValue(now)} // behind the other members
+	case e.outcome == withdrawn:
+		v = skippedFor(e.skipReason)
+	case e.outcome == accepted:
+		v = finalStatus(sent)
+		v["sent_at"] = crm.InstantValue(now)
+	case e.outcome == answerLost:
+		return finalStatus(unknown)
+	case e.outcome == deferred && attempts >= 0 && attempts < len(retryDelays):
+		v = channel.Values{"attempts": crm.IntegerValue(int64(attempts + 1)), "retry_at": crm.InstantValue(now.Add(retryDelays[attempts]))}
+	default:
+		v = finalStatus(failed)
+	}
+	v["last_error"] = errorValue(e.err)
+	return v
+}

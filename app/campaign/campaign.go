@@ -1,0 +1,207 @@
+// Package campaign sends a campaign's email to each address at most once, and reports the results. Users control
+// campaigns at any node, and the master that has the job queue sends them.
+//
+// See docs/internals/design/0045-campaigns.md.
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Statuses of a campaign.
+const (
+	draft     = "draft"
+	scheduled = "scheduled"
+	sending   = "sending"
+	paused    = "paused"
+	completed = "completed"
+	canceled  = "cancelled"
+)
+
+// Statuses of a member.
+const (
+	pending = "pending"
+	sent    = "sent"
+	failed  = "failed"
+	skipped = "skipped"
+	unknown = "unknown"
+)
+
+// The intents of the edits that may cause email.
+const (
+	scheduleIntent = "campaign.schedule"
+	testIntent     = "campaign.test"
+	sendIntent     = "campaign.send"
+)
+
+// ScheduleInput is the input of Schedule.
+type ScheduleInput struct {
+	app.ByID
+	Body api.CampaignSchedule
+}
+
+// Schedule starts, reschedules or resumes a campaign. It is sent with the caller's permissions, within the territories
+// of this node, for as long as its definition and template stay as they are now.
+func Schedule(ctx context.Context, c *app.Call, in ScheduleInput) (app.Written, error) {
+	return change(ctx, c, in.ID, scheduleIntent, []string{draft, scheduled, paused}, func(rd *app.Reader, campaign record) (channel.Values, error) {
+		v := channel.Values{"status": crm.ChoiceValue(scheduled), "send_at": crm.InstantValue(cmp.Or(in.Body.At, c.App.Now())), "finished_at": {}, "last_error": {}}
+		if campaign.has("started_at") {
+			if err := checkResume(rd, campaign, in.Body); err != nil {
+				return nil, err
+			}
+			v["status"], v["send_at"] = crm.ChoiceValue(sending), campaign.get("send_at")
+		}
+		if err := checkDefinition(rd, campaign); err != nil {
+			return nil, err
+		}
+		id := c.App.NewID()
+		sum, err := checksum(campaign, v["send_at"], fmt.Sprintf("%x", id[10:]))
+		v["checksum"] = crm.TextValue(sum)
+		return v, err
+	})
+}
+
+// checkResume refuses a caller who may see fewer members than the one who started the campaign, because the others
+// would be skipped.
+func checkResume(rd *app.Reader, campaign record, in api.CampaignSchedule) error {
+	starter, env := campaign.stampOf("send_at"), rd.App.Env()
+	switch {
+	case !in.At.IsZero():
+		return app.Invalid("at", "the campaign has already started; resume it without a time")
+	case !env.Master && starter.Node != env.Self:
+		return &crm.Error{Code: crm.CodeForbidden, Item: "campaign", Message: "the campaign was started at another site; resume it there or at head office"}
+	case rd.Restricted() && crm.FoldCase(starter.Actor) != crm.FoldCase(rd.Actor):
+		return &crm.Error{Code: crm.CodeForbidden, Item: "campaign", Message: "another user started the campaign; ask them or an administrator to resume it"}
+	}
+	return nil
+}
+
+// Pause stops a campaign after its current batch. Schedule resumes it.
+func Pause(ctx context.Context, c *app.Call, in app.ByID) (app.Written, error) {
+	return stop(ctx, c, in.ID, "campaign.pause", paused)
+}
+
+// Cancel ends a campaign after its current batch. Its pending members are then skipped.
+func Cancel(ctx context.Context, c *app.Call, in app.ByID) (app.Written, error) {
+	return stop(ctx, c, in.ID, "campaign.cancel", canceled)
+}
+
+func stop(ctx context.Context, c *app.Call, id crm.RecordID, intent, status string) (app.Written, error) {
+	return change(ctx, c, id, intent, []string{scheduled, sending, paused}, func(*app.Reader, record) (channel.Values, error) {
+		return channel.Values{"status": crm.ChoiceValue(status), "checksum": {}}, nil
+	})
+}
+
+// TestInput is the input of SendTest.
+type TestInput struct {
+	app.ByID
+	Body api.CampaignTest
+}
+
+// SendTest queues one email for each language of the template, with the values of the first record of the audience. The
+// masters then clear the campaign's test_to field, and report a failure in last_error.
+func SendTest(ctx context.Context, c *app.Call, in TestInput) (app.Written, error) {
+	return change(ctx, c, in.ID, testIntent, []string{draft, scheduled, sending, paused}, func(rd *app.Reader, campaign record) (channel.Values, error) {
+		if in.Body.To == "" {
+			return nil, &crm.Error{Code: crm.CodeRequired, Item: "to", Message: "enter the address that should get the test"}
+		}
+		_, err := testMessages(rd, campaign, in.Body.To)
+		return channel.Values{"test_to": crm.EmailValue(in.Body.To), "last_error": {}}, err
+	})
+}
+
+// change edits a campaign that has one of the given statuses.
+func change(ctx context.Context, c *app.Call, id crm.RecordID, intent string, statuses []string, build func(*app.Reader, record) (channel.Values, error)) (app.Written, error) {
+	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
+		campaign, err := visibleCampaign(rd, id)
+		if err != nil {
+			return err
+		}
+		if status := campaign.text("status"); !slices.Contains(statuses, status) {
+			return app.Invalid("status", "this is not possible for a campaign with the status %q", status)
+		}
+		v, err := build(rd, campaign)
+		ed.Intent, ed.Ops = intent, []crm.Op{v.Patch(rd.Reader, campaign.Record)}
+		return err
+	})
+}
+
+// visibleCampaign returns a campaign that the caller may read. The result is unscoped, so that a hidden field, such as
+// the exclusions, still applies.
+func visibleCampaign(rd *app.Reader, id crm.RecordID) (record, error) {
+	_, visible, err := app.LiveRecord(rd.Reader, "campaign", id)
+	if err != nil {
+		return record{}, err
+	}
+	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
+	if err != nil {
+		return record{}, err
+	}
+	return load(unscoped, catalog.Campaign, visible.ID)
+}
+
+// Validate is an app.Validator. It keeps ordinary edits, such as an import or an undo, from causing email, and checks a
+// campaign's filters and limit.
+func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
+	for i := range req.Ops {
+		op := &req.Ops[i]
+		if op.Entity != catalog.Campaign && op.Entity != catalog.CampaignMember || req.Actor == app.ClusterActor {
+			continue
+		}
+		before, err := rd.Record(op.Entity, op.Record)
+		if err != nil {
+			return err
+		}
+		edit := record{op.Draft(), rd}
+		if op.Entity == catalog.CampaignMember || req.Intent != scheduleIntent && req.Intent != testIntent {
+			err = checkSendsNothing(record{before, rd}, edit)
+		}
+		if err == nil && op.Entity == catalog.Campaign {
+			err = checkValues(record{before, rd}, edit)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkSendsNothing(before, edit record) error {
+	for _, name := range []string{"status", "checksum", "test_to"} {
+		sends := edit.has(name) && (name != "status" || slices.Contains([]string{scheduled, sending, pending}, edit.text(name)))
+		if sends && !edit.get(name).Equal(before.get(name)) {
+			return &crm.Error{Code: crm.CodeReadOnly, Item: name, Message: "an edit, import or undo cannot send a campaign; leave out this value, and send it from its page or with `tradepost channel campaign send`"}
+		}
+	}
+	return nil
+}
+
+func checkValues(before, edit record) error {
+	if edit.has("hourly_limit") && edit.get("hourly_limit").Int() < 1 {
+		return app.Invalid("hourly_limit", "enter at least 1, or leave it empty for no limit")
+	}
+	schema := edit.rd.Schema()
+	e := schema.Entity(cmp.Or(edit.text("audience"), before.text("audience"), "contact"))
+	for _, name := range []string{"filter", "exclude"} {
+		if e == nil || !edit.has(name) {
+			continue
+		}
+		if _, err := query.Parse(schema, e, edit.text(name)); err != nil {
+			return app.WithParam(name, err)
+		}
+	}
+	return nil
+}

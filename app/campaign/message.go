@@ -1,0 +1,129 @@
+package campaign
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"html"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
+	"github.com/tradepost-crm/tradepost/web"
+)
+
+// translations returns the message templates that have the name of the campaign's template.
+func translations(campaign record) (out []record, err error) {
+	rd, name := campaign.rd, crm.FoldText(campaign.text("template"))
+	for t, err := range all(rd, rd.Schema().EntityByID(catalog.MessageTemplate), nil) {
+		if err != nil {
+			return nil, err
+		}
+		if crm.FoldText(t.text("name")) == name {
+			out = append(out, t)
+		}
+	}
+	return out, nil
+}
+
+// checksum returns "NONCE:HASH" for everything that determines who gets which email, and when. The nonce makes each
+// scheduling a change of the field, which then has that edit's stamp.
+func checksum(campaign record, sendAt crm.Value, nonce string) (string, error) {
+	h := sha256.New()
+	fmt.Fprint(h, campaign.ID, sendAt)
+	for _, name := range []string{"audience", "filter", "exclude", "purpose", "reply_to"} {
+		fmt.Fprintf(h, "%q", campaign.text(name))
+	}
+	templates, err := translations(campaign)
+	for _, t := range templates {
+		fmt.Fprintf(h, "%q%q%q", t.text("language"), t.text("subject"), t.text("body"))
+	}
+	return fmt.Sprintf("%s:%x", nonce, h.Sum(nil)[:20]), err
+}
+
+// checkDefinition returns an error unless the caller can use the campaign's filters and every translation of its template.
+func checkDefinition(rd *app.Reader, campaign record) error {
+	a, err := audienceOf(rd, campaign)
+	if err != nil {
+		return err
+	}
+	if !campaign.has("template") {
+		return &crm.Error{Code: crm.CodeRequired, Item: "template", Message: "choose the template of the campaign's email"}
+	}
+	if _, err := merge.Find(rd.Reader, campaign.text("template"), ""); err != nil {
+		return err
+	}
+	templates, err := translations(campaign)
+	for _, t := range templates {
+		if !t.has("subject") {
+			return app.Invalid("template", "add a subject to every translation of the template %q", t.text("name"))
+		}
+		compiled, err := merge.Compile(merge.Template{Subject: t.text("subject"), HTML: t.text("body")})
+		if err == nil {
+			err = compiled.Check(rd.Reader, a.entity)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// A composer writes the emails of one campaign. It caches the compiled templates by language.
+type composer map[string]*merge.Compiled
+
+// compose returns the email for a person, with an unsubscribe link for the token.
+func (c composer) compose(a audience, person record, language, token string) (msg mail.Message, err error) {
+	if c[language] == nil {
+		t, err := merge.Find(a.rd.Reader, a.campaign.text("template"), language)
+		if err != nil {
+			return msg, err
+		}
+		if c[language], err = merge.Compile(t); err != nil {
+			return msg, err
+		}
+	}
+	now, err := a.rd.LocalNow()
+	if err != nil {
+		return msg, err
+	}
+	r, err := c[language].Render(a.rd.Reader, a.entity, person.Record, now)
+	if err != nil {
+		return msg, err
+	}
+	link := a.rd.App.Env().Mail.BaseURL + UnsubscribePath + token
+	body := mailhtml.Sanitize(r.HTML) + fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(web.SignInTexts(r.Locale.Language()).Say("Unsubscribe")))
+	return mail.Message{To: []string{person.text("email")}, ReplyTo: a.campaign.text("reply_to"), Unsubscribe: link, Subject: r.Subject, HTML: body, Text: mailhtml.ToText(body)}, nil
+}
+
+// testMessages returns one email for each translation. Their unsubscribe links have no effect.
+func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Message, err error) {
+	if err := checkDefinition(rd, campaign); err != nil {
+		return nil, err
+	}
+	a, err := audienceOf(rd, campaign)
+	if err != nil {
+		return nil, err
+	}
+	page, err := rd.List(query.List{Entity: a.entity, Where: a.filter, Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	if len(page.Records) == 0 {
+		return nil, app.Invalid("filter", "no record matches the filter, so there are no values for the test; change the filter")
+	}
+	rd.DiscloseRefs(page.Records[0].Ref())
+	templates, err := translations(campaign)
+	for _, t := range templates {
+		msg, err := composer{}.compose(a, record{page.Records[0], rd.Reader}, t.text("language"), "test")
+		if err != nil {
+			return nil, err
+		}
+		msg.To, msg.Subject = []string{to}, "[Test] "+msg.Subject
+		out = append(out, msg)
+	}
+	return out, err
+}

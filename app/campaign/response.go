@@ -1,0 +1,119 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// UnsubscribePath is followed by a token in the URL of an unsubscribe link.
+const UnsubscribePath = "/unsubscribe/"
+
+const unsubscribeIntent = "campaign.unsubscribe"
+
+func systemCall(a *app.App) *app.Call {
+	return &app.Call{App: a, Caller: app.Caller{Actor: app.ClusterActor, Channel: app.System}, Consistency: app.Local}
+}
+
+// CheckToken returns a crm.CodeNotFound error unless this node is a master and the unsubscribe token is valid. It changes
+// nothing.
+func CheckToken(ctx context.Context, a *app.App, token string) error {
+	return queue.Read(ctx, systemCall(a), func(rd *store.Reader) error {
+		_, _, err := parseToken(rd, token)
+		return err
+	})
+}
+
+// Unsubscribe puts the token's address on the suppression list, and opts out the recipient and all other records with
+// that address. It is idempotent, and returns the errors of CheckToken and of app.App.Write.
+func Unsubscribe(ctx context.Context, a *app.App, token string) error {
+	var c claim
+	var address string
+	err := queue.Edit(ctx, systemCall(a), unsubscribeIntent, func(rd *store.Reader, req *crm.Request) (err error) {
+		if c, address, err = parseToken(rd, token); err != nil {
+			return err
+		}
+		member, err := load(rd, catalog.CampaignMember, c.member)
+		markOnce(req, member, "unsubscribed_at", a.Now())
+		return errors.Join(err, channel.Suppress(rd, req, a.NewID(), address, "unsubscribed"))
+	})
+	if err != nil {
+		return err
+	}
+	// This is a separate edit, so that a validation rule for contacts cannot prevent the suppression.
+	err = queue.Edit(ctx, systemCall(a), unsubscribeIntent, func(rd *store.Reader, req *crm.Request) error {
+		optOut := func(person record) {
+			if !person.get(optOutField).Bool() && len(req.Ops) < crm.MaxOps {
+				person.patch(req, channel.Values{optOutField: crm.BoolValue(true)})
+			}
+		}
+		_, person, err := recipientOf(rd, c)
+		optOut(person)
+		return errors.Join(err, peopleAt(rd, address, optOut))
+	})
+	if err != nil {
+		a.Env().Logger.Warn("suppressed an address, but failed to set the email opt-out of its records", "member", c.member, "error", err)
+	}
+	return nil
+}
+
+func markOnce(req *crm.Request, member record, field string, now time.Time) {
+	if !member.has(field) {
+		member.patch(req, channel.Values{field: crm.InstantValue(now)})
+	}
+}
+
+// recipientOf returns the member that holds a claim, and its contact or else its lead. Either may no longer exist.
+func recipientOf(rd *store.Reader, c claim) (member, person record, err error) {
+	switch member, err = load(rd, catalog.CampaignMember, c.member); {
+	case member.has("contact"):
+		person, err = load(rd, catalog.Contact, member.get("contact").Link())
+	case member.has("lead"):
+		person, err = load(rd, catalog.Lead, member.get("lead").Link())
+	}
+	return member, person, err
+}
+
+// Responses records the replies to campaigns, and their bounces.
+type Responses struct{ App *app.App }
+
+// Record adds ops to req that mark the recipient of an email as replied or, if bounce is not nil, as bounced. It returns
+// the links for the activity of the response, or nil if no campaign sent the email. rd must be a master's unscoped Reader.
+func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, bounce *mailparse.Bounce) (channel.Values, error) {
+	c, err := parseMessageID(rd, messageID)
+	if c.member.IsZero() {
+		return nil, err
+	}
+	member, person, err := recipientOf(rd, c)
+	switch {
+	case err != nil || !member.exists():
+		return nil, err
+	case bounce == nil:
+		markOnce(req, member, "replied_at", r.App.Now())
+	case !member.has("bounced_at"):
+		err = r.recordBounce(req, member, bounce)
+	}
+	if err != nil || !person.exists() {
+		return channel.Values{}, err
+	}
+	return channel.Links(rd, person.Record)
+}
+
+// recordBounce suppresses only the member's own address, whatever else the report names.
+func (r Responses) recordBounce(req *crm.Request, member record, bounce *mailparse.Bounce) error {
+	markOnce(req, member, "bounced_at", r.App.Now())
+	for _, to := range bounce.Recipients {
+		if address := member.text("email"); to.Invalid() && crm.FoldCase(to.Address) == crm.FoldCase(address) {
+			return channel.Suppress(member.rd, req, r.App.NewID(), address, "bounced")
+		}
+	}
+	return nil
+}

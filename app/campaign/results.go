@@ -1,0 +1,95 @@
+package campaign
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Results counts a campaign's members, and the leads and opportunities that link to it.
+func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
+	out := api.CampaignResults{Statuses: map[string]int{pending: 0, sent: 0, failed: 0, skipped: 0, unknown: 0}, Skipped: map[string]int{}}
+	campaign, err := visibleCampaign(rd, in.ID)
+	if err != nil {
+		return out, err
+	}
+	link := crm.LinkValue(campaign.ID)
+	responses := map[string]*int{"replied_at": &out.Replied, "bounced_at": &out.Bounced, "unsubscribed_at": &out.Unsubscribed}
+	countMember := func(m record) {
+		if out.Members++; m.has("status") {
+			out.Statuses[m.text("status")]++
+		}
+		if m.has("skip_reason") {
+			out.Skipped[m.text("skip_reason")]++
+		}
+		for field, count := range responses {
+			if m.has(field) {
+				*count++
+			}
+		}
+	}
+	err = errors.Join(having(rd.Reader, catalog.CampaignMember, "campaign", link, countMember),
+		having(rd.Reader, catalog.Lead, "campaign", link, func(record) { out.Leads++ }),
+		addOpportunities(rd.Reader, campaign, &out))
+	rd.RecordsScanned += out.Members + out.Leads + out.Opportunities
+	return out, err
+}
+
+func addOpportunities(rd *store.Reader, campaign record, out *api.CampaignResults) error {
+	isWon, err := wonStages(campaign.rd)
+	if err != nil {
+		return err
+	}
+	sums, conditions := map[string]*big.Rat{}, map[string]bool{}
+	err = having(rd, catalog.Opportunity, "campaign", crm.LinkValue(campaign.ID), func(deal record) {
+		if out.Opportunities++; !isWon[stageKey(deal.text("pipeline"), deal.text("stage"))] {
+			return
+		}
+		out.Won++
+		conditions[fmt.Sprintf("pipeline == %s && stage == %s", query.Literal(deal.get("pipeline")), query.Literal(deal.get("stage")))] = true
+		number, currency, _ := strings.Cut(deal.get("amount").String(), " ")
+		if amount, ok := new(big.Rat).SetString(number); ok {
+			sums[currency] = amount.Add(amount, cmp.Or(sums[currency], new(big.Rat)))
+		}
+	})
+	out.Revenue = []api.CurrencyTotal{}
+	for _, currency := range slices.Sorted(maps.Keys(sums)) {
+		digits, _ := sums[currency].FloatPrec()
+		out.Revenue = append(out.Revenue, api.CurrencyTotal{Amount: sums[currency].FloatString(digits), Currency: currency})
+	}
+	if out.Won > 0 {
+		out.WonFilter = fmt.Sprintf("campaign == %q && (%s)", campaign.ID, strings.Join(slices.Sorted(maps.Keys(conditions)), " || "))
+	}
+	return err
+}
+
+func stageKey(pipeline, stage string) [2]string {
+	return [2]string{crm.FoldText(cmp.Or(pipeline, catalog.SalesPipeline)), crm.FoldText(stage)}
+}
+
+// wonStages reports for each stageKey whether the stage counts as won.
+func wonStages(rd *store.Reader) (map[[2]string]bool, error) {
+	out := map[[2]string]bool{}
+	for stage, err := range all(rd, rd.Schema().EntityByID(catalog.Stage), nil) {
+		if err != nil {
+			return nil, err
+		}
+		pipeline, err := load(rd, catalog.Pipeline, stage.get("pipeline").Link())
+		if err != nil {
+			return nil, err
+		}
+		out[stageKey(pipeline.text("name"), stage.text("name"))] = stage.text("result") == "won"
+	}
+	return out, nil
+}

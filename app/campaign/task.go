@@ -1,0 +1,144 @@
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// testKeyPrefix starts the key of a job that sends a test.
+const testKeyPrefix = "test "
+
+// Task returns the queue's task that sends campaigns and their tests.
+func Task() queue.Task {
+	var running sync.Map // IDs of campaigns
+	return queue.Task{Kind: "campaign", Outbound: true, NewScanner: func() queue.Scanner { return scan }, Run: func(ctx context.Context, a *queue.Attempt) error {
+		w := queue.WorkOf(a.Job)
+		if a.Intent = sendIntent; strings.HasPrefix(w.Key, testKeyPrefix) {
+			return runTest(ctx, a, w.Source)
+		}
+		// The job from before a pause or a cancellation may have a batch in flight, which would count as unknown.
+		if _, busy := running.LoadOrStore(w.Source, true); busy {
+			return a.End(ctx, queue.Result{ContinueAt: a.Call.App.Now().Add(time.Second)})
+		}
+		defer running.Delete(w.Source)
+		return (&sender{job: a, work: w, composer: composer{}}).run(ctx)
+	}}
+}
+
+const mayHaveWork = `status == "scheduled" || status == "sending" || status == "cancelled" && finished_at == null || test_to != null`
+
+func scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
+	err = queue.Read(ctx, c, func(rd *store.Reader) error {
+		e := rd.Schema().EntityByID(catalog.Campaign)
+		if n, err := rd.Count(catalog.Campaign); e == nil || n == 0 {
+			return err
+		}
+		where, err := query.Parse(rd.Schema(), e, mayHaveWork)
+		if err != nil {
+			return err
+		}
+		for campaign, err := range all(rd, e, where) {
+			if err != nil {
+				return err
+			}
+			if campaign.has("test_to") {
+				work = append(work, queue.Work{Key: fmt.Sprint(testKeyPrefix, campaign.ID, campaign.stampOf("test_to").Rev), Source: campaign.ID})
+			}
+			// A changed campaign is paused at once, so that its owner can review it before it is due.
+			if key := jobKey(campaign); key != "" && (isDue(campaign, c.App.Now()) || checkUnchanged(campaign) != nil) {
+				work = append(work, queue.Work{Key: key, Source: campaign.ID})
+			}
+		}
+		return nil
+	})
+	return work, err
+}
+
+// jobKey identifies the request to send or cancel a campaign that is in effect. It is "" if there is none.
+func jobKey(campaign record) string {
+	switch status := campaign.text("status"); {
+	case status == scheduled || status == sending:
+		return fmt.Sprint("send ", campaign.ID, campaign.stampOf("checksum").Rev, campaign.restoredAt())
+	case status == canceled && !campaign.has("finished_at"):
+		return fmt.Sprint("cancel ", campaign.ID, campaign.stampOf("status").Rev, campaign.restoredAt())
+	}
+	return ""
+}
+
+func isDue(campaign record, now time.Time) bool {
+	return campaign.text("status") != scheduled || !campaign.get("send_at").Time().After(now)
+}
+
+// checkUnchanged returns an error unless the campaign is what its author scheduled.
+func checkUnchanged(campaign record) error {
+	nonce, _, _ := strings.Cut(campaign.text("checksum"), ":")
+	sum, err := checksum(campaign, campaign.get("send_at"), nonce)
+	if err == nil && (sum != campaign.text("checksum") || campaign.restoredAt() > campaign.stampOf("checksum").Rev) {
+		return app.Invalid("campaign", "the campaign or its template was changed after it was scheduled; review it before you continue")
+	}
+	return err
+}
+
+// asAuthor returns a Reader for the actor and node that set a field of the campaign, if they may still edit it.
+func asAuthor(a *app.App, campaign record, field string) (*app.Reader, error) {
+	author := access.AuthorOf(campaign.stampOf(field))
+	rd, err := campaign.rd.AsAuthor(author)
+	if err != nil {
+		return nil, err
+	}
+	ok, err := rd.May(access.Edit, campaign.Record)
+	if !ok && err == nil {
+		err = &crm.Error{Code: crm.CodeForbidden, Item: "campaign", Message: author.Actor + " may no longer send this campaign; an administrator can resume it"}
+	}
+	return &app.Reader{Reader: rd, Call: &app.Call{App: a, Caller: app.DeferredCaller(author)}}, err
+}
+
+// mailSender returns the master's SMTP client.
+func mailSender(a *app.App) (*mail.Sender, error) {
+	if s := a.Env().Mail.Sender; s != nil {
+		return s, nil
+	}
+	return nil, &crm.Error{Code: mail.CodeUnavailable, Item: "mail", Message: "email is not configured at head office; ask an administrator to add the mail setting to every master"}
+}
+
+// runTest sends a test. A failure is shown to the user instead of retried.
+func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
+	var to string
+	var messages []mail.Message
+	failure := queue.Read(ctx, job.Call, func(rd *store.Reader) error {
+		campaign, err := load(rd, catalog.Campaign, id)
+		if to = campaign.text("test_to"); to == "" {
+			return err
+		}
+		author, err := asAuthor(job.Call.App, campaign, "test_to")
+		if err == nil {
+			messages, err = testMessages(author, campaign, to)
+		}
+		return err
+	})
+	smtp, err := mailSender(job.Call.App)
+	for failure = cmp.Or(failure, err); failure == nil && len(messages) > 0; messages = messages[1:] {
+		failure = smtp.Send(ctx, messages[0])
+	}
+	return job.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
+		campaign, err := load(rd, catalog.Campaign, id)
+		if campaign.text("test_to") == to {
+			campaign.patch(req, channel.Values{"test_to": {}, "last_error": errorValue(failure)})
+		}
+		return queue.Result{Err: failure}, err
+	})
+}

@@ -1,0 +1,168 @@
+package channel
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+func campaignCommand(c *cli.Env) *cobra.Command {
+	list := cli.ListCommand(c, "campaign", "List campaigns", "name", "status", "template", "send_at", "last_error")
+	list.Example = "  tradepost channel campaign list"
+
+	var to string
+	test := campaignEdit(c, "test", "Send a test email in each language of the template", func(campaign client.Campaign, ctx context.Context, w client.Wait) (client.EditResult, error) {
+		return campaign.Test(ctx, to, w)
+	})
+	test.Flags().StringVar(&to, "to", "", "address that gets the test")
+	test.Example += " --to ana@example.com"
+
+	var at time.Time
+	start := func(campaign client.Campaign, ctx context.Context, w client.Wait) (client.EditResult, error) {
+		return campaign.Send(ctx, at, w)
+	}
+	send := campaignEdit(c, "send", "Send a campaign now or later, or resume it after a pause", start)
+	send.Flags().TimeVar(&at, "at", time.Time{}, []string{time.RFC3339}, "when to start, in RFC 3339 format")
+
+	return cli.CommandGroup(&cobra.Command{Use: "campaign", Short: "Send email to a segment of contacts or leads",
+		Long: "Send email to a segment of contacts or leads. CAMPAIGN is a name or an ID.\nUse `tradepost record` for the objects campaign, campaign_member and suppression."},
+		campaignCreate(c), list,
+		campaignReport(c, "audience", "Count who would get a campaign, and why others would not", client.Campaign.Audience, writeAudience),
+		test, send,
+		campaignEdit(c, "pause", "Pause a campaign", client.Campaign.Pause),
+		campaignEdit(c, "cancel", "Cancel a campaign and skip its pending members", client.Campaign.Cancel),
+		campaignReport(c, "results", "Show the deliveries, responses, leads and revenue of a campaign", client.Campaign.Results, writeCampaignResults))
+}
+
+func campaignCreate(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create a draft campaign", Args: cli.WantArgs("NAME"),
+		Example: "  tradepost channel campaign create Spring --template Newsletter --view Buyers"}
+	flags := cmd.Flags()
+	audience := flags.String("audience", "contact", "contact or lead")
+	view := flags.String("view", "", "saved view whose filter is copied")
+	filter := flags.String("filter", "", "filter for the audience; all records by default")
+	exclude := flags.String("exclude", "", "filter for the records to leave out")
+	template := flags.String("template", "", "name of the message template")
+	purpose := flags.String("purpose", "newsletter", "purpose to which recipients must have consented; empty if no consent is needed")
+	replyTo := flags.String("reply-to", "", "address for replies")
+	limit := flags.Int("hourly-limit", 0, "most emails per hour; 0 for no limit")
+	cmd.MarkFlagsMutuallyExclusive("view", "filter")
+	var wait cli.WaitFlag
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (out client.EditResult, err error) {
+			if *view != "" {
+				if *filter, err = filterOfView(ctx, cl, *audience, *view); err != nil {
+					return out, err
+				}
+			}
+			fields := api.Fields{"name": args[0], "audience": *audience, "filter": *filter, "exclude": *exclude, "template": *template, "purpose": *purpose, "reply_to": *replyTo}
+			if *limit != 0 {
+				fields["hourly_limit"] = *limit
+			}
+			return cl.Create(ctx, "campaign", fields, w)
+		})
+	}
+	return cmd
+}
+
+func filterOfView(ctx context.Context, cl *client.Client, entity, name string) (string, error) {
+	views, err := cl.Views(ctx, entity)
+	if err != nil {
+		return "", err
+	}
+	for _, v := range views {
+		if v.ID == name || crm.FoldText(v.Name) == crm.FoldText(name) {
+			return v.Filter, nil
+		}
+	}
+	return "", &crm.Error{Code: crm.CodeNotFound, Item: "--view", Message: fmt.Sprintf("you have no view of %s named %q", entity, name)}
+}
+
+func findCampaign(ctx context.Context, cl *client.Client, name string) (client.Campaign, error) {
+	if _, err := crm.ParseRecordID(name); err == nil {
+		return cl.Campaign(name), nil
+	}
+	page, _, err := cl.Page(ctx, "campaign", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name)), Limit: 2})
+	switch {
+	case err != nil:
+		return client.Campaign{}, err
+	case len(page.Items) == 0:
+		return client.Campaign{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no campaign has this name; see `tradepost channel campaign list`"}
+	case len(page.Items) > 1:
+		return client.Campaign{}, cli.UsageError(name, "several campaigns have this name; pass an ID")
+	}
+	return cl.Campaign(page.Items[0].ID), nil
+}
+
+func namedCampaignCommand(verb, short string) *cobra.Command {
+	return &cobra.Command{Use: verb + " CAMPAIGN", Short: short, Args: cli.WantArgs("CAMPAIGN"), Example: "  tradepost channel campaign " + verb + " Spring"}
+}
+
+func campaignEdit(c *cli.Env, verb, short string, edit func(client.Campaign, context.Context, client.Wait) (client.EditResult, error)) *cobra.Command {
+	cmd := namedCampaignCommand(verb, short)
+	var wait cli.WaitFlag
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			campaign, err := findCampaign(ctx, cl, args[0])
+			if err != nil {
+				return client.EditResult{}, err
+			}
+			return edit(campaign, ctx, w)
+		})
+	}
+	return cmd
+}
+
+func campaignReport[T any](c *cli.Env, verb, short string, get func(client.Campaign, context.Context) (T, error), write func(io.Writer, T)) *cobra.Command {
+	cmd := namedCampaignCommand(verb, short)
+	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		campaign, err := findCampaign(ctx, cl, args[0])
+		if err != nil {
+			return err
+		}
+		out, err := get(campaign, ctx)
+		if err != nil {
+			return err
+		}
+		return c.Print(cli.NewDetail(out), func(w io.Writer) { write(w, out) })
+	})
+	return cmd
+}
+
+func writeAudience(w io.Writer, a api.CampaignAudience) {
+	fmt.Fprintf(w, "recipients: %d\nskipped: %d\n", a.Recipients, a.Total-a.Recipients)
+	writeSkipReasons(w, a.Skipped)
+}
+
+func writeSkipReasons(w io.Writer, counts map[string]int) {
+	for _, reason := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(w, "  %s: %d\n", reason, counts[reason])
+	}
+}
+
+func writeCampaignResults(w io.Writer, r api.CampaignResults) {
+	fmt.Fprintf(w, "members: %d\n", r.Members)
+	for _, status := range []string{"pending", "sent", "failed", "unknown", "skipped"} {
+		fmt.Fprintf(w, "%s: %d\n", status, r.Statuses[status])
+	}
+	writeSkipReasons(w, r.Skipped)
+	fmt.Fprintf(w, "replied: %d\nbounced: %d\nunsubscribed: %d\n", r.Replied, r.Bounced, r.Unsubscribed)
+	fmt.Fprintf(w, "leads: %d\nopportunities: %d\nwon: %d\n", r.Leads, r.Opportunities, r.Won)
+	for _, sum := range r.Revenue {
+		fmt.Fprintln(w, "revenue:", strings.TrimSpace(cli.GroupDigits(sum.Amount)+" "+sum.Currency))
+	}
+}
