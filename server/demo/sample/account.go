@@ -96,6 +96,7 @@ func (a *accountGenerator) generate() {
 	}
 	a.addAccount()
 	a.addContacts()
+	a.addCampaignMembers()
 	opportunity := a.addOpportunities()
 	a.addCases(a.addOrders())
 	a.addActivities(opportunity)

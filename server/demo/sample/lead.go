@@ -52,7 +52,7 @@ func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
 func (a *accountGenerator) addLead(p person, title string, b business, created time.Time, cells ...cell) {
 	a.add(catalog.Lead, a.newID(), created, append(cells, text("salutation", p.salutation(a.country)), text("first_name", p.first.native), text("last_name", p.last.native),
 		text("title", title), text("company", b.name), choice("industry", b.industry), cell{"email", crm.EmailValue(p.email(b.domain))},
-		cell{"website", crm.URLValue("https://www." + b.domain)}, cell{"address", b.address}, a.leadSource(), text("territory", a.Territory))...)
+		cell{"website", crm.URLValue("https://www." + b.domain)}, cell{"address", b.address}, a.leadSource(), a.sourceCampaign(created), text("territory", a.Territory))...)
 }
 
 // leadSource returns a random lead source. Earlier entries of leadSources are more likely.

@@ -73,7 +73,7 @@ func (a *accountGenerator) addOpportunity(lines []line, stage string, created, c
 	}
 	topic := strings.ToLower(lines[0].product.family.name) + " " + pick(a.random, []string{"contract", "renewal", "for the new site", "bulk order", "tender"})
 	a.add(catalog.Opportunity, id, created, append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic), link("account", a.id), link("contact", a.contacts[0].id),
-		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(), text("pipeline", catalog.SalesPipeline))...)
+		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(), a.sourceCampaign(created), text("pipeline", catalog.SalesPipeline))...)
 	for i, l := range lines {
 		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link("opportunity", id))...)
 	}
