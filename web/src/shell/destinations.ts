@@ -26,6 +26,7 @@ export const synonymsOf = (entity: string): string | undefined =>
     lead: i18n.t("prospects"),
     opportunity: i18n.t("deals, pipeline"),
     activity: i18n.t("tasks, to-dos, notes, calls, meetings"),
+    campaign: i18n.t("marketing, newsletters, mass email"),
     quote: i18n.t("offers, estimates, proposals"),
     shipment: i18n.t("deliveries"),
     invoice: i18n.t("bills, receivables"),

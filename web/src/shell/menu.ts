@@ -14,7 +14,7 @@ export const firstCustomId = 1024;
 
 // The built-in entities that have a list in the sidebar. Users open others, such as order lines, from related records.
 const listedEntities =
-  `account contact lead opportunity activity quote order shipment return_order invoice credit_note payment
+  `account contact lead opportunity campaign activity quote order shipment return_order invoice credit_note payment
   case article saved_reply feedback product pipeline exchange_rate service_level queue calendar letterhead
   message_template`.split(/\s+/);
 

@@ -25,6 +25,7 @@ const kindLabels = (): Record<string, string> => ({
   mass_update: i18n.t("Mass update"),
   report: i18n.t("Scheduled report"),
   retention: i18n.t("Data retention"),
+  campaign: i18n.t("Campaign"),
   deadlines: i18n.t("SLA deadline update"),
   reencrypt: i18n.t("Re-encryption"),
 });

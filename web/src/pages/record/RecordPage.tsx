@@ -34,6 +34,9 @@ const loadWorkflows = () => import("../workflows/RecordWorkflows");
 const WorkflowButton = lazy(() => loadWorkflows().then((m) => ({ default: m.WorkflowButton })));
 const ApprovalBanner = lazy(() => loadWorkflows().then((m) => ({ default: m.ApprovalBanner })));
 const RunHistory = lazy(() => loadWorkflows().then((m) => ({ default: m.RunHistory })));
+const loadCampaign = () => import("../campaigns/CampaignPanels");
+const CampaignActions = lazy(() => loadCampaign().then((m) => ({ default: m.CampaignActions })));
+const CampaignPanels = lazy(() => loadCampaign().then((m) => ({ default: m.CampaignPanels })));
 const DealActions = lazy(() => import("./StageBar").then((m) => ({ default: m.DealActions })));
 const StageBar = lazy(() => import("./StageBar").then((m) => ({ default: m.StageBar })));
 const ReviewCard = lazy(() => import("../reviews/ReviewCard").then((m) => ({ default: m.ReviewCard })));
@@ -116,6 +119,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
         actions={
           <>
             <Suspense>
+              {entity.name === "campaign" && canEdit && <CampaignActions campaign={item} />}
               {buttons.map((button) => (
                 <WorkflowButton key={button.workflow} item={item} button={button} />
               ))}
@@ -139,6 +143,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
         </Suspense>
       </RecordHeader>
       <Suspense>
+        {entity.name === "campaign" && <CampaignPanels entity={entity} campaign={item} canEdit={canEdit} />}
         {runs.map((run) => run.state === "approval" && <ApprovalBanner key={run.id} item={item} run={run} />)}
       </Suspense>
       {error && (

@@ -19,6 +19,7 @@ import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
 import { channelOf, type TimelineEvent } from "./events";
 import css from "./record.module.css";
+import { useCampaignEvents } from "./useCampaignEvents";
 
 interface EventListProps {
   parentEntity: string;
@@ -30,7 +31,10 @@ interface EventListProps {
 
 // EventList shows the form for logging an activity, followed by the timeline events. The user can filter
 // the events by channel (see channelOf).
-export function EventList({ parentEntity, id, events, more, onMore }: EventListProps) {
+export function EventList({ parentEntity, id, events: ownEvents, more, onMore }: EventListProps) {
+  const events = [...ownEvents, ...useCampaignEvents(parentEntity, id)].sort(
+    (a, b) => Date.parse(b.at) - Date.parse(a.at),
+  );
   const activityEntity = useEntity("activity");
   const canLog = useCanCreate()("activity");
   const [channel, setChannel] = useState("");
@@ -123,7 +127,7 @@ function EventRow({ event: { entity: name, item, at } }: { event: TimelineEvent 
             <b>{stages.join(" → ")}</b>
           ) : (
             <RecordLink entity={name} id={item.id}>
-              {titleOf(entity, item) || typeLabel}
+              {fieldText("campaign") || titleOf(entity, item) || typeLabel}
             </RecordLink>
           )}
           <RelativeDate value={at} />

@@ -5,12 +5,12 @@ import type { Item } from "../../api/types";
 export interface TimelineEvent {
   at: string;
   item: Item;
-  entity: "activity" | "case" | "order" | "feedback" | "stage_change";
+  entity: "activity" | "case" | "order" | "feedback" | "stage_change" | "campaign_member";
 }
 
 // channelOf returns an event's channel: the kind of an activity, or else the entity name.
 export const channelOf = ({ entity, item }: TimelineEvent): string =>
-  entity === "activity" ? String(item.kind) : entity;
+  entity === "activity" ? String(item.kind) : entity.replace("_member", "");
 
 // eventsOf merges the records of a customer overview into one list, newest first.
 export function eventsOf(overview: Pick<Overview, "activities" | "cases" | "orders" | "feedback">): TimelineEvent[] {

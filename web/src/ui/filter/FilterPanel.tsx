@@ -12,11 +12,13 @@ interface Props {
   fields: Field[];
   filter: string;
   error?: string; // the server's error for this filter
+  label?: string;
+  delay?: number; // milliseconds between the last input and onChange
   onChange: (filter: string, replace: boolean) => void;
 }
 
 // FilterPanel shows the filter builder next to the filter expression and keeps the two in sync.
-export function FilterPanel({ entity, fields, filter, error, onChange }: Props) {
+export function FilterPanel({ entity, fields, filter, error, label = i18n.t("Filter"), delay = 350, onChange }: Props) {
   const kindOf = (name: string) => fields.find((f) => f.name === name)?.kind;
   const [group, setGroup] = useState<Conditions | undefined>(() => withStarterRow(parseFilter(filter, kindOf), fields));
   const [text, setText] = useState(filter);
@@ -29,7 +31,7 @@ export function FilterPanel({ entity, fields, filter, error, onChange }: Props) 
     onChange(next, hasHistoryEntry.current); // all changes made here share one history entry
     hasHistoryEntry.current = true;
   };
-  const applyDebounced = useDebouncedCallback(useUrlSync(filter, send, showFilter), 350);
+  const applyDebounced = useDebouncedCallback(useUrlSync(filter, send, showFilter), delay);
   const onGroupChange = (next: Conditions) => {
     setGroup(next);
     setText(formatFilter(next, kindOf));
@@ -40,7 +42,7 @@ export function FilterPanel({ entity, fields, filter, error, onChange }: Props) 
     applyDebounced(next);
   };
   return (
-    <Paper withBorder p="sm" component="section" aria-label={i18n.t("Filter")}>
+    <Paper withBorder p="sm" component="section" aria-label={label}>
       <Group align="flex-start" gap="md">
         <div style={{ flex: "2 1 26rem" }}>
           {group ? (

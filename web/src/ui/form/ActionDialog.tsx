@@ -9,15 +9,16 @@ interface Props {
   title: string;
   label: string; // of the button that runs the action
   action: () => Promise<unknown>;
+  width?: number; // pixels
   onClose: () => void;
   children: ReactNode;
 }
 
 // ActionDialog asks for confirmation or input, and runs an action. It closes on success, and otherwise shows the error.
-export function ActionDialog({ title, label, action, onClose, children }: Props) {
+export function ActionDialog({ title, label, action, width, onClose, children }: Props) {
   const run = useMutation({ mutationFn: () => action(), onSuccess: () => onClose() });
   return (
-    <FormDialog title={title} onClose={onClose}>
+    <FormDialog title={title} width={width} onClose={onClose}>
       <form
         onSubmit={(event) => {
           event.preventDefault();
