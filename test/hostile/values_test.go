@@ -283,6 +283,12 @@ func (g *generator) meaningfulText(d *draft, f *crm.Field) (string, bool) {
 		return oneOf(g, "auditor", "auditor", "data_protection", "admin"), true
 	case "saved_report.entity", "saved_view.entity", "permission.entity", "rule.entity":
 		return oneOf(g, "account", "opportunity"), true
+	case "campaign.checksum", "campaign.test_to", "campaign.filter", "campaign.exclude":
+		return "", d.style == fixtureValues
+	case "campaign.status":
+		return "draft", d.style == fixtureValues
+	case "campaign_member.status":
+		return "sent", d.style == fixtureValues
 	case "feedback.score":
 		return fmt.Sprint(1 + g.IntN(5)), true
 	case "retention_rule.entity":
