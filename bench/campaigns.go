@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -114,7 +115,7 @@ func createCampaign(ctx context.Context, cl *client.Client, subscribers int) (id
 	var ops []crm.OpJSON
 	add := func(entity string, fields api.Fields) string {
 		id := crm.NewRecordID(time.Now(), rand.Reader).String()
-		ops = append(ops, crm.OpJSON{Op: "create", Entity: entity, Record: id, Fields: fields.JSON()})
+		ops = append(ops, crm.OpJSON{Op: "create", Entity: entity, Record: id, Fields: maps.Collect(fields.JSON())})
 		return id
 	}
 	add("message_template", api.Fields{"name": "News", "subject": "News for {{contact.last_name}}",

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -116,7 +117,7 @@ func createAudience(ctx context.Context, t *testing.T, cl *client.Client, total 
 	var ops []crm.OpJSON
 	add := func(entity string, fields api.Fields) string {
 		id := crm.NewRecordID(time.Now(), rand.Reader).String()
-		ops = append(ops, crm.OpJSON{Op: "create", Entity: entity, Record: id, Fields: fields.JSON()})
+		ops = append(ops, crm.OpJSON{Op: "create", Entity: entity, Record: id, Fields: maps.Collect(fields.JSON())})
 		return id
 	}
 	for i := range total {
