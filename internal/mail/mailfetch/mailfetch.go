@@ -132,8 +132,9 @@ func (x xoauth2) Start() (string, []byte, error) {
 	return "XOAUTH2", []byte("user=" + x.User + "\x01auth=Bearer " + x.AccessToken + "\x01\x01"), nil
 }
 
-// Next answers the challenge that reports a failure.
-func (xoauth2) Next([]byte) ([]byte, error) { return []byte{}, nil }
+// Next answers the challenge that reports a failure. The answer is that of RFC 7628, because go-imap encodes an empty
+// one as "=", and Dovecot then reports invalid base64 instead of the cause.
+func (xoauth2) Next([]byte) ([]byte, error) { return []byte{1}, nil }
 
 // Close ends the session and waits for its goroutine.
 func (s *Session) Close() {
