@@ -1,0 +1,270 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
+)
+
+// A mailboxTest is a cluster with one customer, and a Dovecot server.
+type mailboxTest struct {
+	*Cluster
+	t        *testing.T
+	dovecot  *dovecot
+	api      *client.Client // of the first master
+	contact  string
+	settings string // path of the masters' settings file
+}
+
+const customerAddress = "eva@wren.example"
+
+func startMailboxTest(t *testing.T, masters int) (context.Context, *mailboxTest) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	t.Cleanup(cancel)
+	m := &mailboxTest{t: t, dovecot: startDovecot(ctx, t), settings: filepath.Join(t.TempDir(), "tradepost.yaml")}
+	m.Cluster = startSitesAt(ctx, t, masters, map[string][]string{"lisbon": {"iberia"}}, func(string) (Location, error) { return Location{}, nil })
+	for _, p := range m.Masters {
+		p.args = append(p.args, "--config", m.settings)
+	}
+	m.configure(ctx, "")
+	var err error
+	m.api, err = m.Masters[0].Client()
+	must(t, err)
+	_, err = m.api.Create(ctx, "account", api.Fields{"name": "Wren Books", "territory": "iberia"}, 0)
+	must(t, err)
+	_, err = m.api.Create(ctx, "contact", api.Fields{"last_name": "Wren", "email": customerAddress, "account": m.list(ctx, "account")[0].ID}, 0)
+	must(t, err)
+	m.contact = m.list(ctx, "contact")[0].ID
+	return ctx, m
+}
+
+// configure restarts the masters with further settings.
+func (m *mailboxTest) configure(ctx context.Context, yaml string) {
+	must(m.t, os.WriteFile(m.settings, []byte("egress_allow: [127.0.0.0/8]\n"+yaml), 0o600))
+	for _, p := range m.Masters {
+		must(m.t, p.Stop())
+		must(m.t, p.Start())
+		must(m.t, p.AwaitReady(ctx))
+	}
+}
+
+func (m *mailboxTest) connect(ctx context.Context, login api.MailConnection) error {
+	login.IMAP, login.Plain, login.Folders = m.dovecot.addr, true, []string{dovecotFolder}
+	_, err := m.api.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: dovecotUser, Kind: api.MailboxShared}, Connection: login})
+	return err
+}
+
+// await returns the first status of the mailbox that ok accepts.
+func (m *mailboxTest) await(ctx context.Context, ok func(api.MailboxStatus) bool) (status api.MailboxStatus) {
+	m.t.Helper()
+	must(m.t, awaitEvery(ctx, 2*time.Millisecond, "the mailbox", func() (bool, error) {
+		boxes, err := m.api.Mailboxes().List(ctx)
+		if len(boxes) == 0 {
+			return false, err
+		}
+		if status = *boxes[0].Status; !ok(status) {
+			return false, fmt.Errorf("%+v", status)
+		}
+		return true, nil
+	}))
+	return status
+}
+
+func syncedWith(messages int) func(api.MailboxStatus) bool {
+	return func(s api.MailboxStatus) bool { return s.State == "synced" && s.Stored+s.Skipped+s.Refused >= messages }
+}
+
+func (m *mailboxTest) list(ctx context.Context, entity string) (records []api.Record) {
+	for r, err := range m.api.List(ctx, entity, client.Query{Limit: 1000}) {
+		must(m.t, err)
+		records = append(records, r)
+	}
+	return records
+}
+
+// checkFile checks that an activity has one file with the given content, or none if that is nil.
+func (m *mailboxTest) checkFile(ctx context.Context, activity string, want []byte) {
+	m.t.Helper()
+	files, err := m.api.Files(ctx, "activity", activity)
+	must(m.t, err)
+	var got bytes.Buffer
+	for _, f := range files {
+		must(m.t, m.api.Download(ctx, f.ID, &got))
+	}
+	if len(files) > 1 || !bytes.Equal(got.Bytes(), want) {
+		m.t.Fatalf("activity %s has the files %+v, want %d bytes with the hash %x", activity, files, len(want), sha256.Sum256(want))
+	}
+}
+
+// customerEmail returns a message, with an attachment of random bytes if size is not 0. Messages differ only in their
+// text and Message-ID.
+func customerEmail(t *testing.T, text string, size int) (raw, file []byte) {
+	d := mailserver.Draft{From: customerAddress, To: dovecotUser, Subject: "Order", Text: text, Date: time.Date(2026, 1, 5, 9, 0, 0, 0, time.UTC)}
+	if size > 0 {
+		file = make([]byte, size)
+		rand.NewChaCha8(sha256.Sum256([]byte(text))).Read(file)
+		d.Attachments = []mail.Attachment{{Name: "drawing.bin", Type: "application/octet-stream", Data: file}}
+	}
+	m, err := d.Encode()
+	must(t, err)
+	return m.Raw, file
+}
+
+// mixedEmails returns n messages, and for the text of each the file that must be stored with it. Of every 20, one has an
+// attachment, one has no Message-ID, one repeats a Message-ID, and one has broken MIME.
+func mixedEmails(t *testing.T, n int) (messages [][]byte, files map[string][]byte) {
+	files = map[string][]byte{}
+	id := regexp.MustCompile(`(?i)Message-ID:.*\n`)
+	for i := range n {
+		text := fmt.Sprint("Message ", i)
+		raw, file := customerEmail(t, text, 0)
+		switch i % 20 {
+		case 0:
+			raw, file = customerEmail(t, text, 150<<10) // takes several edits
+		case 5:
+			raw = id.ReplaceAll(raw, nil)
+		case 10:
+			raw = id.ReplaceAll(raw, []byte("Message-ID: <same@wren.example>\r\n"))
+		case 15:
+			raw = bytes.Replace(raw, []byte("text/plain"), []byte("multipart/mixed; boundary=missing"), 1)
+			file = raw
+		}
+		messages, files[text] = append(messages, raw), file
+	}
+	return messages, files
+}
+
+// The master is killed five times during the first sync. Then the folder gets a new UIDVALIDITY and a new order, so that
+// stored and missing messages alternate, and the master is killed five more times.
+func TestMailbox_SyncSurvivesKillsAndUIDValidityChange(t *testing.T) {
+	const total, kills, step = 5000, 10, 370
+	ctx, m := startMailboxTest(t, 1)
+	messages, files := mixedEmails(t, total)
+	validity := m.dovecot.add(t, messages...)
+	must(t, m.connect(ctx, api.MailConnection{Password: dovecotPassword}))
+	var positions []int
+	for kill, position := 1, 0; kill <= kills; kill++ {
+		position = m.await(ctx, func(s api.MailboxStatus) bool { return s.Stored >= min(position+step, total) }).Stored
+		if kill%2 == 1 { // in the middle of a file
+			position = m.await(ctx, func(s api.MailboxStatus) bool {
+				partial, _, _ := m.api.Page(ctx, "file", client.Query{Filter: "sha256 == null"})
+				return len(partial.Items) > 0 || s.Stored == total
+			}).Stored
+		}
+		must(t, m.Masters[0].Kill())
+		if positions = append(positions, position); position > total-step {
+			t.Fatalf("the kills at %v came too late to interrupt the sync", positions)
+		}
+		if kill == kills/2 {
+			m.dovecot.recreate(t)
+			rand.New(rand.NewPCG(1, 1)).Shuffle(total, func(i, j int) { messages[i], messages[j] = messages[j], messages[i] })
+			if m.dovecot.add(t, messages...) == validity {
+				t.Fatal("UIDVALIDITY has not changed")
+			}
+		}
+		must(t, m.Masters[0].Start())
+		if kill == kills/2 {
+			must(t, m.Masters[0].AwaitReady(ctx))
+			position = m.await(ctx, func(s api.MailboxStatus) bool { return s.Stored < position }).Stored
+		}
+	}
+	status := m.await(ctx, syncedWith(total))
+	activities, wantFiles := m.list(ctx, "activity"), 0
+	for _, r := range activities {
+		file, ok := files[r.Text("body")]
+		if !ok || r.Text("contact") != m.contact {
+			t.Fatalf("%q is stored twice, damaged, or not linked to its sender", r.Text("body"))
+		}
+		if delete(files, r.Text("body")); file != nil {
+			m.checkFile(ctx, r.ID, file)
+			wantFiles++
+		}
+	}
+	if gotFiles := len(m.list(ctx, "file")); len(files) > 0 || status.Stored != total || gotFiles != wantFiles {
+		t.Fatalf("%d messages are missing; %d files, want %d; status %+v", len(files), gotFiles, wantFiles, status)
+	}
+	if reviews := m.list(ctx, "review"); len(reviews) > 0 {
+		t.Errorf("got %d review items, the first: %s", len(reviews), reviews[0].Fields)
+	}
+	t.Logf("killed after messages %v: %d stored, each once, with %d intact files", positions, len(activities), wantFiles)
+}
+
+func TestMailbox_LargeAttachmentDoesNotStallEdits(t *testing.T) {
+	ctx, m := startMailboxTest(t, 3)
+	must(t, m.connect(ctx, api.MailConnection{Password: dovecotPassword}))
+	m.await(ctx, syncedWith(0))
+	// editUntil measures one edit for each poll of the status.
+	editUntil := func(phase string, done func(api.MailboxStatus) bool) {
+		var times []time.Duration
+		began := time.Now()
+		m.await(ctx, func(s api.MailboxStatus) bool {
+			start := time.Now()
+			_, err := m.api.Create(ctx, "lead", api.Fields{"last_name": fmt.Sprint(phase, len(times))}, 0)
+			must(t, err)
+			times = append(times, time.Since(start))
+			return done(s)
+		})
+		slices.Sort(times)
+		n := len(times)
+		t.Logf("%s: %d edits in %v: p50 %v, p99 %v, max %v", phase, n, time.Since(began), times[n/2], times[n*99/100], times[n-1])
+		if times[n-1] > time.Second {
+			t.Errorf("%s: an edit took %v", phase, times[n-1])
+		}
+	}
+	edits := 0
+	editUntil("idle", func(api.MailboxStatus) bool { edits++; return edits == 200 })
+
+	raw, file := customerEmail(t, "See the drawing.", 50<<20)
+	m.dovecot.add(t, raw)
+	editUntil("default file_mb", syncedWith(1))
+	email := m.list(ctx, "activity")[0]
+	if m.checkFile(ctx, email.ID, nil); email.Text("body") != "See the drawing." || !strings.Contains(email.Text("delivery_note"), "drawing.bin") {
+		t.Errorf("got %s, want the text and a note about the attachment", email.Fields)
+	}
+
+	m.configure(ctx, "file_mb: 100")
+	_, err := m.api.Mailboxes().Resync(ctx, dovecotUser)
+	must(t, err)
+	editUntil("file_mb 100", syncedWith(1))
+	m.checkFile(ctx, email.ID, file)
+	if emails := m.list(ctx, "activity"); len(emails) != 1 || emails[0].Text("delivery_note") != "" {
+		t.Errorf("got %s, want one email without a note", emails)
+	}
+}
+
+func TestMailbox_SignsInWithXOAUTH2(t *testing.T) {
+	ctx, m := startMailboxTest(t, 1)
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"access_token": %q, "token_type": "Bearer", "expires_in": 3600}`, map[string]string{"valid": dovecotToken, "revoked": "wrong"}[r.FormValue("refresh_token")])
+	}))
+	defer provider.Close()
+	connect := func(refreshToken string) error {
+		return m.connect(ctx, api.MailConnection{OAuth: &api.MailOAuth{TokenURL: provider.URL, ClientID: "tradepost", ClientSecret: "secret", RefreshToken: refreshToken}})
+	}
+	if err := connect("revoked"); err == nil || !strings.Contains(err.Error(), "Authentication failed") {
+		t.Fatalf("got %v, want Dovecot's refusal of the token", err)
+	}
+	must(t, connect("valid"))
+	raw, _ := customerEmail(t, "Hello", 0)
+	m.dovecot.add(t, raw)
+	if status := m.await(ctx, syncedWith(1)); status.Stored != 1 {
+		t.Errorf("got %+v", status)
+	}
+}
