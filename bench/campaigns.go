@@ -98,7 +98,7 @@ func startSigningMaster(ctx context.Context, c *cluster, mailServer string) (*cl
 		return nil, err
 	}
 	dkim := mail.DKIMSettings{Selector: "news", KeyFile: filepath.Join(c.dir, "dkim.pem")}
-	m.settings.EgressAllow, m.settings.WebAddress = []string{"127.0.0.1"}, "https://crm.example.com"
+	m.settings.WebAddress = "https://crm.example.com"
 	m.settings.Mail = mail.Settings{Server: mailServer, From: "news@example.com", Plain: true, DKIM: dkim}
 	encoded := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
 	if err := errors.Join(os.WriteFile(dkim.KeyFile, encoded, 0o600), m.stop(), m.start(c.env(nil))); err != nil {

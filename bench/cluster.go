@@ -64,7 +64,8 @@ func (c *cluster) env(h *simnet.Host) config.Env {
 func (c *cluster) settings(name string) (s config.Settings, err error) {
 	s = config.Default()
 	s.Dir = filepath.Join(c.dir, name)
-	s.ReadQuota.Records = 1_000_000 // reads are still counted, but a benchmark pages through more than a person does
+	s.ReadQuota.Records = 1_000_000       // reads are still counted, but a benchmark pages through more than a person does
+	s.EgressAllow = []string{"127.0.0.1"} // for mail servers
 	s.Listen = config.Addresses{Sync: name + ":7400", Raft: name + ":7401", HTTP: "127.0.0.1:0"}
 	if c.wan != nil {
 		return s, nil
