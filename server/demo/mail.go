@@ -47,7 +47,11 @@ func (c *Cluster) connectMailboxes(ctx context.Context, cl *client.Client) error
 	}
 	sales := api.MailboxInput{Connection: c.mail.Connection(), MailboxSettings: api.MailboxSettings{Address: salesAddress, Kind: api.MailboxShared}}
 	sales.Connection.Folders = []string{"INBOX"} // its sent email is already on the timelines
-	_, salesErr := cl.Mailboxes().Create(ctx, sales)
+	// A new cluster needs a moment to create the keys that encrypt the password.
+	salesErr := c.await(ctx, "the first mailbox to be connected", func() error {
+		_, err := cl.Mailboxes().Create(ctx, sales)
+		return err
+	})
 	_, err := cl.Mailboxes().Create(ctx, api.MailboxInput{Connection: c.mail.Connection(),
 		MailboxSettings: api.MailboxSettings{Address: supportAddress, Name: supportName, Kind: api.MailboxSupport, Queue: sample.ServiceQueue}})
 	return errors.Join(salesErr, err)
