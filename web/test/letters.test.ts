@@ -11,17 +11,17 @@ async function downloadedText(page: Page, control: Locator): Promise<string> {
 }
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
-const address = JSON.stringify({ street: "5 rue Neuve", city: "Lyon", postal_code: "69001", country: "FR" });
+const address = { street: "5 rue Neuve", city: "Lyon", postal_code: "69001", country: "FR" };
 
-test("a template is written, translated and merged into letters", async ({ page, create }) => {
+test("a template is written, translated and merged into letters", async ({ cluster, page, create }) => {
   const account = await create("account", { name: "Postal Partners", territory: "sydney" });
   const zoe = await create("contact", {
     account,
     first_name: "Zoé",
     last_name: "Lettrier",
     locale: "fr",
-    mailing_address: address,
   });
+  await cluster.send("sydney", "PATCH", `contact/${zoe}`, { mailing_address: address });
   await create("contact", { account, last_name: "Unlisted" });
 
   await page.goto("/app/message_template/new");
@@ -67,12 +67,11 @@ test("a template is written, translated and merged into letters", async ({ page,
   await page.getByText("Portes ouvertes.pdf").waitFor();
 });
 
-test("a quote is downloaded and faxed", async ({ page, create }) => {
+test("a quote is downloaded and faxed", async ({ cluster, page, create }) => {
   const account = await create("account", {
     name: "Facsimile SA",
     territory: "sydney",
     fax: "+33 1 23 45 67 89",
-    billing_address: address,
   });
   const quote = await create("quote", { account, quote_date: "2026-03-05", currency: "EUR" });
   await create("quote_line", { quote, description: "Toner", quantity: "3", unit_price: "10 EUR", tax_rate: "20" });
@@ -93,4 +92,7 @@ test("a quote is downloaded and faxed", async ({ page, create }) => {
     .getByText(/^Quote \S*QUO/)
     .first()
     .waitFor();
+  const listFaxes = () =>
+    cluster.run("sydney", "record", "list", "activity", "--filter", `quote == "${quote}"`, "--fields", "delivery");
+  await expect.poll(listFaxes, { timeout: 30_000 }).toMatch(/sent/i);
 });

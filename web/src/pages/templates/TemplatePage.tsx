@@ -182,7 +182,7 @@ function Preview(text: { entity: string; subject: string; html: string; language
   const label = useEntity(text.entity)?.label;
   return (
     <Panel title={i18n.t("Preview")}>
-      <Stack gap="sm" p="sm">
+      <Stack gap="sm">
         <InputLink name="record" label={label} target={text.entity} value={record} onChange={setRecord} />
         {record && text.html ? (
           <TextPreview request={{ ...text, record: record.id }} />
