@@ -57,7 +57,7 @@ func New(title, orientation string, fallbacks Fonts) (*Document, error) {
 	d := &Document{Fpdf: fpdf.New(orientation, "mm", "A4", ""), builtin: map[Weight]*font.Face{}, Missing: map[rune]bool{}, outlines: map[glyph]fpdf.Template{}}
 	d.SetTitle(withinBMP(title), true)
 	for w, f := range builtin {
-		d.AddUTF8FontFromBytes(builtinFamily, string(w), builtinFiles[w])
+		d.AddUTF8FontFromBytes(builtinFamily, string(w), slices.Clone(builtinFiles[w])) // fpdf writes padding into the bytes
 		d.builtin[w] = font.NewFace(f)
 	}
 	d.SetFont(builtinFamily, "", 10) // fpdf needs a font even for an empty cell
