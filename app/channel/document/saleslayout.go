@@ -65,7 +65,7 @@ func (d *salesDocument) details() [][2]string {
 	}
 	original := ""
 	if d.Entity.Name == "credit_note" {
-		original = join(", ", d.billed.Text("number"), date(d.billed, "invoice_date"))
+		original = join("\n", d.billed.Text("number"), date(d.billed, "invoice_date"))
 	}
 	say := d.texts.Say
 	return [][2]string{
