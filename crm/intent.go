@@ -19,3 +19,7 @@ const (
 	IntentCredentialPrefix = "credential."
 	IntentCredentialReset  = IntentCredentialPrefix + "reset" // voids all earlier credentials
 )
+
+// IntentInboundPrefix starts the intents of the edits for call events and form submissions. If the masters reject one that
+// was made at a master, the sender gets the error, and there is no review item.
+const IntentInboundPrefix = "inbound."

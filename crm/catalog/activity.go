@@ -67,5 +67,11 @@ func activity() *crm.Entity {
 			link(98, "quote", "Quote", "quote"),
 			link(99, "invoice", "Invoice", "invoice"),
 			email(110, "reply_to", "Reply to"),
+
+			// Fields of the calls that a phone line reports.
+			choice(105, "call_status", "Call status"),
+			choices(106, "call_agents", "Agents"), // IDs of the users whose phones rang
+			instant(107, "answered_at", "Answered"),
+			integer(108, "duration_seconds", "Duration (s)"),
 		}}
 }

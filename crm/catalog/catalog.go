@@ -76,6 +76,8 @@ const (
 
 	MessageTemplate crm.EntityID = 100
 	Suppression     crm.EntityID = 101
+
+	WebForm crm.EntityID = 105
 )
 
 // Entities returns new copies of the built-in entity definitions. Each entity comes after the entities
@@ -90,7 +92,7 @@ func Entities() []*crm.Entity {
 		exchangeRate(), consent(), campaignMember(), retentionRule(), processingActivity(),
 		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), filePart(), letterhead(),
 		follow(), notificationState(), savedReply(),
-		messageTemplate(), suppression(),
+		messageTemplate(), suppression(), webForm(),
 	}
 }
 

@@ -41,7 +41,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		page: `Activity: subject kind body at direction result duration_minutes location ends_at owner
 			Related to: account contact lead opportunity case quote order invoice
 			Task: done due_date remind_at queue repeat repeat_from repeat_until`,
-		hidden: "mentions delivery delivery_note html thread references blind_copies mailbox automatic reply_to"},
+		hidden: "mentions call_status call_agents delivery delivery_note html thread references blind_copies mailbox automatic reply_to"},
 	Case: {
 		list: "number subject account status priority resolve_by owner", card: "account priority resolve_by owner", header: "account contact priority resolve_by owner",
 		create: "subject account contact priority description",
@@ -97,6 +97,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	ServiceLevel:    {list: "code respond_minutes resolve_minutes calendar escalate_to", create: "code respond_minutes resolve_minutes calendar"},
 	Queue:           {list: "name email description", create: "name email"},
 	Calendar:        {list: "name hours holidays time_zone", hidden: "clock_changes"},
+	WebForm:         {list: "title name creates active assignee queue", card: "name assignee", create: "title name creates form_fields"},
 	Letterhead:      {list: "name site address tax_number email"},
 }
 

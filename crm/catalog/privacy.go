@@ -18,6 +18,7 @@ func consent() *crm.Entity {
 			text(24, "text_version", "Consent text version", immutable, maxBytes(120), alias("Wording", "Version")),
 			instant(25, "given", "Consent date", required, immutable, indexed, alias("Capture date", "Effective from", "Opt-in date")),
 			instant(26, "withdrawn", "Withdrawn", indexed, policy(crm.Strictest), alias("Effective to", "Opt-out date")),
+			text(105, "text", "Consent text", immutable, maxBytes(2000)),
 		}}
 }
 

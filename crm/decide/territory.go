@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -15,6 +16,10 @@ func (d *decider) assignTerritory(e *crm.Entity, r *crm.Record) error {
 	switch {
 	case e.ID == crm.EntityQueuedJob:
 		return d.assignJobTerritory(r)
+	case e.ID == crm.EntityPhoneLine:
+		t, err := (&credentialPlacer{decider: d}).siteTerritory(r.Value(crm.PhoneLineSite).Str())
+		d.place(r, crm.RecordID{}, cmp.Or(t, crm.HeadOffice))
+		return err
 	case e.Home == crm.HomeShared:
 		d.place(r, crm.RecordID{}, crm.Shared)
 		return nil

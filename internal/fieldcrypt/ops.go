@@ -125,7 +125,7 @@ func (enc Encryptor) Reencrypt(v crm.Value, f *crm.Field, r *crm.Record) (crm.Va
 // KeyTerritory returns the territory whose key encrypts a record's values. Credentials use the key of the
 // shared territory, so that the masters can move and copy them without decrypting them.
 func KeyTerritory(r *crm.Record) crm.TerritoryID {
-	if r.Entity == crm.EntityCredential {
+	if r.Entity.IsSiteCredential() {
 		return crm.Shared
 	}
 	return r.Territory
@@ -147,7 +147,7 @@ func (enc Encryptor) predictTerritory(ops []crm.Op, op crm.Op, r *crm.Record, de
 	s := enc.View.Schema()
 	e := s.EntityByID(op.Entity)
 	switch {
-	case e.Home == crm.HomeShared, e.ID == crm.EntityCredential: // see KeyTerritory
+	case e.Home == crm.HomeShared, e.ID.IsSiteCredential(): // see KeyTerritory
 		return crm.Shared, nil
 	case e.Home == crm.HomeHeadOffice:
 		return crm.HeadOffice, nil

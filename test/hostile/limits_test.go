@@ -29,7 +29,7 @@ var classes = func() map[string]class {
 		sharedData: `product price article saved_reply message_template saved_view favorite follow notification_state share dismissed_duplicate saved_report
 			dashboard dashboard_card report_schedule machine_model campaign`,
 		siteSetting: `letterhead`,
-		companySetting: `entity field rule plugin plugin_part permission territory site join_token service_account pipeline stage calendar
+		companySetting: `entity field rule phone_line web_form plugin plugin_part permission territory site join_token service_account pipeline stage calendar
 			service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook
 			workflow workflow_version workflow_state mailbox mailbox_state campaign_claim suppression`,
 		special: `user credential node purge erasure break_glass allocation credit_limit`,

@@ -289,6 +289,10 @@ func (g *generator) meaningfulText(d *draft, f *crm.Field) (string, bool) {
 		return "draft", d.style == fixtureValues
 	case "campaign_member.status":
 		return "sent", d.style == fixtureValues
+	case "web_form.form_fields", "web_form.required_fields":
+		return "email", true
+	case "web_form.lead_territory", "web_form.consent_purpose", "web_form.consent_text":
+		return "", d.style == fixtureValues
 	case "feedback.score":
 		return fmt.Sprint(1 + g.IntN(5)), true
 	case "retention_rule.entity":

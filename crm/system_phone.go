@@ -1,0 +1,25 @@
+package crm
+
+// EntityPhoneLine is a connection to a phone provider. It is stored with the credentials of its site, so other branches do
+// not receive its secret.
+const EntityPhoneLine EntityID = 91
+
+// Fields of a phone line.
+const (
+	PhoneLineName       FieldID = 16
+	PhoneLineSite       FieldID = 17 // empty: only the masters hold the line
+	PhoneLineSettings   FieldID = 18 // JSON
+	PhoneLineSecret     FieldID = 19
+	PhoneLineAgents     FieldID = 20 // user IDs
+	PhoneLineSecretHash FieldID = 21 // hex SHA-256; only for a generic line
+)
+
+// IsSiteCredential reports whether the entity's records are stored in credential territories.
+func (id EntityID) IsSiteCredential() bool { return id == EntityCredential || id == EntityPhoneLine }
+
+func phoneLineEntity() *Entity {
+	return queueEntity(EntityPhoneLine, "phone_line", "Phone line", nil,
+		field(PhoneLineName, "name", "Name", Text).with(unique), field(PhoneLineSite, "site", "Site", Text).with(func(f *Field) { f.Immutable = true }),
+		field(PhoneLineSettings, "settings", "Settings", Text), field(PhoneLineSecret, "secret", "Secret", Encrypted),
+		field(PhoneLineAgents, "agents", "Agents", Choices), field(PhoneLineSecretHash, "secret_hash", "Secret hash", Text))
+}
