@@ -85,7 +85,7 @@ func (c *Client) Changes(ctx context.Context, entities ...string) iter.Seq2[api.
 				name = event
 			}
 			data, ok := strings.CutPrefix(lines.Text(), "data: ")
-			if !ok || name == "ready" {
+			if !ok || name == "ready" || name == "call" {
 				continue
 			}
 			ev, err := parseChangeEvent(name, data)
