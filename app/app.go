@@ -48,6 +48,7 @@ type App struct {
 	alerts            chan crm.Op // review items that Run has yet to commit
 	anonymousRequests anonymousCounter
 	visits            vipVisitTracker
+	refusals          refusalLog
 	metrics           metrics
 }
 

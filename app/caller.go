@@ -23,6 +23,8 @@ const (
 	Job      Channel = "job"      // an import, a mass update, or the undo of either
 	Workflow Channel = "workflow" // a step of a workflow
 	Mailbox  Channel = "mailbox"  // the sync of a mailbox
+	Phone    Channel = "phone"    // an event of a phone line
+	WebForm  Channel = "web-form" // an anonymous submission
 	System   Channel = "system"   // scheduled work and alerts
 )
 

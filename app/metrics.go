@@ -11,6 +11,7 @@ import (
 type metrics struct {
 	anomalies               *prometheus.CounterVec // labeled by verdict
 	read, exported, blocked *prometheus.CounterVec // labeled by actor_kind
+	refusals                *prometheus.CounterVec // labeled by channel
 }
 
 func newMetrics() metrics {
@@ -20,15 +21,16 @@ func newMetrics() metrics {
 	return metrics{
 		anomalies: meter.InitSeries(meter.Counters("access_anomalies_total", "Users and service accounts with unusual read volume, by action taken. Each is counted at most once per hour and action.", "verdict"),
 			anomaly.Alert.String(), anomaly.StepUp.String(), anomaly.Block.String()),
+		refusals: meter.InitSeries(meter.Counters("channel_refusals_total", "Emails, call events and form submissions that were refused.", "channel"), "email", "phone", "form"),
 		read:     byActor("records_read_total", "Records returned in responses, as recorded in the audit log."),
 		exported: byActor("export_rows_total", "Records exported."),
 		blocked:  byActor("bulk_read_blocked_total", "Responses blocked because the caller exceeded the read quota."),
 	}
 }
 
-// Metrics returns the counters of disclosed records.
+// Metrics returns the counters of disclosed records and refused input.
 func (a *App) Metrics() prometheus.Collector {
-	return meter.NewScrape(a.metrics.anomalies, a.metrics.read, a.metrics.exported, a.metrics.blocked)
+	return meter.NewScrape(a.metrics.anomalies, a.metrics.read, a.metrics.exported, a.metrics.blocked, a.metrics.refusals)
 }
 
 func (m *metrics) countDisclosed(actor string, records int, export, blocked bool) {
