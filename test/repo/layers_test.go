@@ -143,7 +143,7 @@ var serverOnlyDeps = regexp.MustCompile(`bbolt|hashicorp/raft|cel-go|excelize|fp
 
 func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
 	forEachImport(t, func(file, pkg, imported string) {
-		if topFolder(pkg) == "app" && imported == "net/http" && file != "app/identity/openid.go" && file != "app/webhook/sender.go" { // outbound calls
+		if topFolder(pkg) == "app" && imported == "net/http" && file != "app/identity/openid.go" && file != "app/webhook/sender.go" && file != "app/channel/phone/provider.go" { // outbound calls
 			t.Errorf("%s imports net/http: protocols belong in server", file)
 		}
 	})

@@ -1,0 +1,193 @@
+package phone
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	numbers "github.com/tradepost-crm/tradepost/internal/phone"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/web"
+)
+
+// A Service handles the calls at one node. The zero value is ready for concurrent use.
+type Service struct{ writer channel.Writer }
+
+// log applies an event to the activity of its call. When it returns, the change is durable at this node.
+func (s *Service) log(ctx context.Context, a *app.App, l *line, ev api.CallEvent) (out api.Call, err error) {
+	if err := checkEvent(ev); err != nil {
+		return out, err
+	}
+	if ev.At.IsZero() {
+		ev.At = a.Now()
+	}
+	caller := app.Caller{Actor: actorPrefix + l.name, Channel: app.Phone}
+	id := crm.ImportedID("call", l.name, ev.CallID)
+	err = s.writer.Write(ctx, a, caller, id, func(rd *store.Reader, req *crm.Request) error {
+		zone, err := a.Zone(rd, caller)
+		if err != nil {
+			return err
+		}
+		if ev.Number, err = normalize(rd, l.site, ev.Number); err != nil {
+			return err
+		}
+		req.Intent = crm.IntentInboundPrefix + "call_" + string(ev.Status)
+		return callEdit{rd, req, l, ev, id, a.Now().In(zone)}.build()
+	})
+	return api.Call{Activity: id.String(), Number: ev.Number}, err
+}
+
+// A callEdit builds the edit for one event.
+type callEdit struct {
+	rd   *store.Reader
+	req  *crm.Request
+	line *line
+	ev   api.CallEvent
+	id   crm.RecordID // of the activity
+	now  time.Time
+}
+
+func (e callEdit) build() error {
+	old, err := e.rd.Record(catalog.Activity, e.id)
+	if err != nil || old != nil && (old.Deleted || old.Erased()) {
+		return err
+	}
+	get := func(field string) crm.Value { return channel.Get(e.rd, old, field) }
+	before := state{}
+	for _, field := range stateFields {
+		before[field] = get(field)
+	}
+	after := before.with(e.ev)
+	v := maps.Clone(channel.Values(after))
+	if get("number").IsNull() && e.ev.Number != "" {
+		links, err := linksOf(e.rd, e.ev.Number)
+		if err != nil {
+			return err
+		}
+		maps.Copy(v, links)
+		v["number"] = crm.PhoneValue(e.ev.Number)
+	}
+	agents, notified := e.line.agentsNamed(e.ev.Agent), slices.Clone(get("call_agents").Set())
+	// The agent who answers takes the call over from the one whose phone rang first.
+	if len(agents) == 1 && (get("owner").IsNull() || outcomes[e.ev.Status] == "reached" && before["result"].Str() != "reached") {
+		v["owner"] = crm.LinkValue(agents[0].id)
+	}
+	if isLive(after.status()) && (len(agents) == 1 || after.status() == api.CallRinging) {
+		for _, a := range agents {
+			notified = append(notified, a.id.String())
+		}
+		v["call_agents"] = crm.ChoicesValue(notified...)
+	}
+	if old == nil {
+		direction := cmp.Or(e.ev.Direction, "in")
+		v["kind"], v["direction"] = crm.ChoiceValue("call"), crm.ChoiceValue(direction)
+		v["subject"] = e.say(map[string]string{"in": "Incoming call", "out": "Outgoing call"}[direction])
+		e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, e.id))
+		return e.updateTask(e.req.Ops[0].Draft(), after)
+	}
+	e.patch(old, v)
+	return e.updateTask(old.WithMutation(&crm.Mutation{Ops: e.req.Ops}), after)
+}
+
+// patch sets the values that differ, except in fields that someone other than the line has set.
+func (e callEdit) patch(r *crm.Record, v channel.Values) {
+	op := v.Patch(e.rd, r)
+	op.Cells = slices.DeleteFunc(op.Cells, func(in crm.Input) bool {
+		c := r.Cell(in.Field)
+		return r.Value(in.Field).Equal(in.Value) || c != nil && !c.Stamp.Derived() && !strings.HasPrefix(c.Stamp.Actor, actorPrefix)
+	})
+	if len(op.Cells) > 0 {
+		e.req.Ops = append(e.req.Ops, op)
+	}
+}
+
+// updateTask creates the task for a missed call, or completes it if a late event shows that the call was answered.
+func (e callEdit) updateTask(call *crm.Record, s state) error {
+	id, missed := e.id.Derive("missed call"), s.unanswered() && channel.Get(e.rd, call, "direction").Str() == "in"
+	task, err := e.rd.Record(catalog.Activity, id)
+	if task != nil && !task.Deleted && !task.Erased() {
+		e.patch(task, channel.Values{"done": crm.BoolValue(!missed)})
+	}
+	if task != nil || !missed || err != nil {
+		return err
+	}
+	v, err := channel.Links(e.rd, call)
+	if err != nil {
+		return err
+	}
+	if v["queue"], err = findQueue(e.rd, e.line.Queue); v["queue"].IsNull() {
+		if v["owner"] = channel.Get(e.rd, call, "owner"); v["owner"].IsNull() && len(e.line.agents) > 0 {
+			v["owner"] = crm.LinkValue(e.line.agents[int(id[0])%len(e.line.agents)].id)
+		}
+	}
+	v["kind"], v["subject"], v["number"] = crm.ChoiceValue("task"), e.say("Missed call"), channel.Get(e.rd, call, "number")
+	v["at"], v["due_date"], v["done"] = s["at"], crm.DateValue(e.now), crm.BoolValue(false)
+	e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, id))
+	return err
+}
+
+// say translates a message of the web app into the language of the node's site.
+func (e callEdit) say(text string) crm.Value {
+	return crm.TextValue(web.AppTexts(e.rd.Schema().EntityByID(catalog.Activity).SortLanguage).Say(text))
+}
+
+// normalize returns a number in international format if it is valid at the site, or "" if the text is not a number.
+func normalize(rd *store.Reader, site, text string) (string, error) {
+	text, _, _ = strings.Cut(strings.TrimPrefix(strings.TrimPrefix(text, "sip:"), "tel:"), "@")
+	if text, _, _ = strings.Cut(text, ";"); len(crm.PhoneDigits(text)) < 3 || len(text) > 40 || strings.Trim(text, "+0123456789 ()-./") != "" {
+		return "", nil
+	}
+	country, err := rd.SiteCountry(site)
+	return numbers.Normalize(text, numbers.Region(country)), err
+}
+
+// maxMatches limits the records with the same number that are examined.
+const maxMatches = 200
+
+// withNumber returns the records that have a number in one of their phone fields.
+func withNumber(rd *store.Reader, entity crm.EntityID, number string) (out []*crm.Record, err error) {
+	q, want := store.SearchQuery{Text: number}, crm.SplitPhone(number)
+	q.Phone, q.PhoneComplete = numbers.ParseQuery(number, "")
+	hits, err := rd.SearchFor(q, []*crm.Entity{rd.Schema().EntityByID(entity)}, maxMatches)
+	for _, h := range hits {
+		if slices.ContainsFunc(h.Record.Cells, func(c crm.Cell) bool {
+			return c.Value.Kind() == crm.Phone && want.SameNumber(crm.SplitPhone(c.Value.Str()))
+		}) {
+			out = append(out, h.Record)
+		}
+	}
+	return out, err
+}
+
+// linksOf returns the links that all contacts with a number have in common, such as the account for a switchboard. If
+// there is no contact, it tries accounts and then leads.
+func linksOf(rd *store.Reader, number string) (common channel.Values, _ error) {
+	for _, entity := range []crm.EntityID{catalog.Contact, catalog.Account, catalog.Lead} {
+		matches, err := withNumber(rd, entity, number)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range matches {
+			links, err := channel.Links(rd, r)
+			if err != nil {
+				return nil, err
+			}
+			if common == nil {
+				common = links
+			}
+			maps.DeleteFunc(common, func(name string, v crm.Value) bool { return !links[name].Equal(v) })
+		}
+		if common != nil {
+			break
+		}
+	}
+	return common, nil
+}
