@@ -1,0 +1,174 @@
+package webform
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// An entry is a valid submission.
+type entry struct {
+	form      *Form
+	at        time.Time
+	language  string
+	values    map[crm.EntityID]channel.Values
+	text      string      // all values with their labels
+	consents  bool        // the box was checked
+	optedOut  bool        // the owner of the email address has opted out before
+	trialLead *crm.Record // the lead as the form's author would create it; may be nil
+}
+
+func (e *entry) email() string { return e.values[e.form.person]["email"].Str() }
+
+// id returns the ID of the activity for this submission in the hour of at. It depends on the content, because a form on a
+// static page cannot have a token.
+func (e *entry) id(at time.Time) crm.RecordID {
+	return e.form.record.ID.Derive(fmt.Sprintln(at.Unix()/3600, e.consents, e.text))
+}
+
+// redact removes the visitor's values from an error, which a rule or plug-in may have quoted.
+func (e *entry) redact(err error) error {
+	problem := app.ErrorOf(err)
+	for _, values := range e.values {
+		for name, v := range values {
+			if len(v.Str()) > 2 {
+				problem.Message = strings.ReplaceAll(problem.Message, v.Str(), "<"+name+">")
+			}
+		}
+	}
+	return &problem
+}
+
+// build adds the ops that create the activity with that ID and the other records. If match is set, it uses an existing
+// person that rd shows instead of creating one.
+func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match bool) (err error) {
+	f := e.form
+	req.Intent = crm.IntentInboundPrefix + "form"
+	create := func(entity crm.EntityID, v channel.Values) crm.Value {
+		maps.Copy(v, e.values[entity])
+		op := v.Create(rd, entity, id.Derive(fmt.Sprint(entity)))
+		req.Ops = append(req.Ops, op)
+		return crm.LinkValue(op.Record)
+	}
+	var known *crm.Record
+	if match {
+		if known, err = e.findPerson(rd); err != nil {
+			return err
+		}
+	}
+	owner, err := liveLink(rd, catalog.User, f.setting("assignee"))
+	if err != nil {
+		return err
+	}
+	activity := channel.Values{"kind": crm.ChoiceValue("web_form"), "direction": crm.ChoiceValue("in"), "at": crm.InstantValue(e.at), "owner": owner,
+		"subject": crm.TextValue(f.Title), "form": crm.TextValue(f.Name), "body": crm.TextValue(strings.TrimSpace(e.text))}
+	if known == nil {
+		campaign, err := liveLink(rd, catalog.Campaign, f.setting("campaign"))
+		if err != nil {
+			return err
+		}
+		territory := f.setting("lead_territory")
+		if territory.IsNull() {
+			territory = channel.Get(rd, e.trialLead, "territory")
+		}
+		activity[rd.FullSchema().EntityByID(f.person).Name] = create(f.person, channel.Values{"owner": owner, "territory": territory, "campaign": campaign,
+			"lead_source": crm.ChoiceValue("Web"), "locale": crm.TextValue(e.language)})
+	} else {
+		activity[rd.FullSchema().EntityByID(known.Entity).Name] = crm.LinkValue(known.ID)
+		activity["mentions"] = mentions(owner, channel.Get(rd, known, "owner")) // there is no new lead that would notify them
+	}
+	if f.person == catalog.Contact {
+		queue, err := liveLink(rd, catalog.Queue, f.setting("queue"))
+		if err != nil {
+			return err
+		}
+		activity["case"] = create(catalog.Case, channel.Values{"contact": activity["contact"], "owner": owner, "queue": queue, "origin": crm.ChoiceValue("Web")})
+	}
+	switch {
+	case e.consents && e.optedOut:
+		activity["body"] = crm.TextValue(e.text + "\nThe consent box was checked, but this address has opted out. Confirm with the person before you record a consent.")
+	case e.consents:
+		create(catalog.Consent, channel.Values{"contact": activity["contact"], "lead": activity["lead"], "purpose": f.setting("consent_purpose"), "given": crm.InstantValue(e.at),
+			"source": crm.TextValue("Web form " + f.Name), "text": crm.TextValue(f.ConsentText), "text_version": crm.TextValue(f.ConsentVersion())})
+	}
+	req.Ops = append(req.Ops, activity.Create(rd, catalog.Activity, id))
+	return nil
+}
+
+func mentions(users ...crm.Value) crm.Value {
+	var ids []string
+	for _, user := range slices.DeleteFunc(users, crm.Value.IsNull) {
+		ids = append(ids, user.Link().String())
+	}
+	return crm.ChoicesValue(ids...)
+}
+
+// liveLink returns an empty value instead of a link to a deleted or inactive record.
+func liveLink(rd *store.Reader, entity crm.EntityID, link crm.Value) (crm.Value, error) {
+	r, err := rd.Record(entity, link.Link())
+	if r == nil || r.Deleted || channel.Get(rd, r, "active").Equal(crm.BoolValue(false)) {
+		return crm.Value{}, err
+	}
+	return link, nil
+}
+
+// findPerson returns the visitor's contact, or for a lead form their lead, or nil. The email address must be the same,
+// because a consent is for that address. Without one, the record must be a likely duplicate with the same phone number.
+func (e *entry) findPerson(rd *store.Reader) (*crm.Record, error) {
+	for _, id := range slices.Compact([]crm.EntityID{catalog.Contact, e.form.person}) {
+		entity := rd.Schema().EntityByID(id)
+		if entity == nil {
+			continue
+		}
+		draft := e.values[e.form.person].Create(rd, id, crm.RecordID{})
+		candidates, err := records.FindMatches(&app.Reader{Reader: rd}, entity, draft.Draft())
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(candidates, func(c dedupe.Candidate) bool {
+			if e.email() == "" {
+				return slices.Contains(c.Reasons, "same phone")
+			}
+			return strings.EqualFold(channel.Get(rd, c.Record, "email").Str(), e.email())
+		}); i >= 0 {
+			return candidates[i].Record, nil
+		}
+		if r, err := channel.FindByEmail(rd, id, e.email()); r != nil || err != nil {
+			return r, err
+		}
+	}
+	return nil, nil
+}
+
+// hasOptedOut reports whether a contact or lead with the email address has opted out of email, or has withdrawn a consent
+// for the form's purpose. A new consent would override the withdrawal, and anyone can enter the address.
+func (e *entry) hasOptedOut(rd *store.Reader) (bool, error) {
+	if !e.consents {
+		return false, nil
+	}
+	consents, purpose := rd.Schema().EntityByID(catalog.Consent), crm.FoldText(e.form.setting("consent_purpose").Str())
+	for _, name := range []string{"contact", "lead"} {
+		people := rd.Schema().Entity(name)
+		for person, err := range rd.Having(people, people.Field("email"), crm.EmailValue(e.email())) {
+			if err != nil || channel.Get(rd, person, "has_opted_out_of_email").Bool() {
+				return true, err
+			}
+			for c, err := range rd.Children(crm.Child{Entity: consents, Field: consents.Field(name)}, person.ID) {
+				if err != nil || !channel.Get(rd, c, "withdrawn").IsNull() && crm.FoldText(channel.Get(rd, c, "purpose").Str()) == purpose {
+					return true, err
+				}
+			}
+		}
+	}
+	return channel.Suppressed(rd, e.email())
+}

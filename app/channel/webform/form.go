@@ -1,0 +1,219 @@
+// Package webform turns the anonymous submissions of public forms into leads and cases. A submission only ever creates
+// records. See docs/internals/design/0046-phone-and-web-forms.md.
+package webform
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A Form is a valid web_form record.
+type Form struct {
+	Name, Title string
+	Fields      []Field
+	ConsentText string // "": the form asks for no consent
+	ThankYou    string
+	Redirect    string
+	Language    string // "": the visitor's
+
+	record *crm.Record
+	entity *crm.Entity  // of the record
+	person crm.EntityID // what an unknown visitor becomes: a lead, or the contact of a case
+}
+
+// A Field is one input of a form.
+type Field struct {
+	*crm.Field
+	Entity    *crm.Entity
+	Mandatory bool
+}
+
+func (f *Form) setting(name string) crm.Value {
+	if field := f.entity.Field(name); field != nil {
+		return f.record.Value(field.ID)
+	}
+	return crm.Value{}
+}
+
+// ConsentVersion is the value of the consent checkbox. It identifies the text and the purpose that the visitor saw.
+func (f *Form) ConsentVersion() string {
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.setting("consent_purpose").Str()+"\n"+f.ConsentText)))
+}
+
+// author returns the last editor, whose permissions limit what the form does.
+func (f *Form) author() access.Author {
+	var last crm.Stamp
+	for _, c := range f.record.Cells {
+		if !c.Stamp.Derived() && c.Stamp.Rev >= last.Rev {
+			last = c.Stamp
+		}
+	}
+	return access.AuthorOf(last)
+}
+
+var (
+	inputKinds    = []crm.Kind{crm.Text, crm.Email, crm.Phone, crm.URL, crm.Integer, crm.Decimal, crm.Date, crm.Bool, crm.Choice}
+	contactFields = []string{"salutation", "first_name", "last_name", "email", "phone", "mobile_phone"}
+	// internalFields are set by the form or by staff.
+	internalFields = []string{"territory", "status", "locale", "rating", "origin", "escalated", "resolution"}
+)
+
+// allowedFields returns the fields that a form for "lead" or "case" may have. A unique field would reveal which values
+// exist, and an opt-out could not be applied to a known person.
+func allowedFields(schema *crm.Schema, creates string) (out []Field) {
+	for _, name := range map[string][]string{"lead": {"lead"}, "case": {"contact", "case"}}[creates] {
+		e := schema.Entity(name)
+		if e == nil {
+			continue
+		}
+		for _, f := range e.ActiveFields() {
+			if f.ID >= crm.FirstField && slices.Contains(inputKinds, f.Kind) && !f.ReadOnly && !f.Unique && !f.Money && f.Policy != crm.Strictest &&
+				!slices.Contains(internalFields, f.Name) && (name != "contact" || f.Required || slices.Contains(contactFields, f.Name)) {
+				out = append(out, Field{f, e, f.Required && f.Default == ""})
+			}
+		}
+	}
+	return out
+}
+
+// FieldsInput is the input of Fields.
+type FieldsInput struct {
+	Creates string `query:"creates" required:"true" enum:"lead,case" doc:"What the form creates"`
+}
+
+// Fields returns the fields that a form may ask for.
+func Fields(rd *app.Reader, in FieldsInput) (out api.Items[api.FormField], _ error) {
+	for _, f := range allowedFields(rd.Schema(), in.Creates) {
+		out.Items = append(out.Items, api.FormField{Entity: f.Entity.Name, Name: f.Name})
+	}
+	return out, nil
+}
+
+func indexOf(fields []Field, name string) int {
+	return slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })
+}
+
+func (f *Form) names(setting string) []string {
+	return strings.Fields(strings.ReplaceAll(f.setting(setting).Str(), ",", " "))
+}
+
+// formOf leaves out the fields that are no longer allowed, so that retiring a field does not stop the form.
+func formOf(schema *crm.Schema, r *crm.Record) *Form {
+	f := &Form{record: r, entity: schema.EntityByID(catalog.WebForm), person: catalog.Lead}
+	text := func(name string) string { return f.setting(name).Str() }
+	f.Name, f.Title, f.ConsentText, f.ThankYou, f.Redirect, f.Language = text("name"), text("title"), text("consent_text"), text("thank_you"), text("redirect"), text("locale")
+	if text("creates") == "case" {
+		f.person = catalog.Contact
+	}
+	allowed, names, mandatory := allowedFields(schema, cmp.Or(text("creates"), "lead")), f.names("form_fields"), f.names("required_fields")
+	if f.ConsentText != "" || f.person == catalog.Contact {
+		mandatory = append(mandatory, "email")
+	}
+	for i, field := range allowed {
+		if field.Mandatory || slices.Contains(mandatory, field.Name) {
+			allowed[i].Mandatory, names = true, append(names, field.Name)
+		}
+	}
+	for _, name := range names {
+		if i := indexOf(allowed, name); i >= 0 && indexOf(f.Fields, name) < 0 {
+			f.Fields = append(f.Fields, allowed[i])
+		}
+	}
+	return f
+}
+
+// Validate is an [app.Validator] for web forms. It also refuses a form whose records its editor could not create.
+func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
+	if !slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == catalog.WebForm }) || rd.Schema().EntityByID(catalog.WebForm) == nil {
+		return nil
+	}
+	for r, err := range app.EditedRecords(rd, rd.Schema().EntityByID(catalog.WebForm), req.Ops) {
+		if err != nil {
+			return err
+		}
+		if f := formOf(rd.FullSchema(), r); !r.Deleted && !f.setting("active").Equal(crm.BoolValue(false)) {
+			if err := cmp.Or(channel.CheckURLName(f.Name), f.checkFields(rd), f.checkSettings(rd)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (f *Form) checkFields(rd *store.Reader) error {
+	for _, setting := range []string{"form_fields", "required_fields"} {
+		for _, name := range f.names(setting) {
+			if indexOf(f.Fields, name) < 0 {
+				return app.Invalid(setting, "this form cannot ask for %q; use text, number, date, checkbox and dropdown fields that are not unique or internal", app.Truncate(name))
+			}
+		}
+	}
+	ops := []crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity}}
+	if f.ConsentText != "" {
+		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: catalog.Consent})
+	}
+	for _, field := range f.Fields {
+		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: field.Entity.ID, Cells: []crm.Input{{Field: field.ID}}})
+	}
+	return rd.PrecheckOps(ops)
+}
+
+func (f *Form) checkSettings(rd *store.Reader) error {
+	territory, limit := f.setting("lead_territory").Str(), f.setting("hourly_limit")
+	if _, ok, err := rd.TerritoryByCode(territory); territory != "" && !ok {
+		return cmp.Or(err, app.Invalid("lead_territory", "no territory has this code; run `tradepost territory list`"))
+	}
+	switch u, err := url.Parse(f.Redirect); {
+	case f.Redirect != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http"):
+		return app.Invalid("redirect", "give a complete URL, such as https://example.com/thanks")
+	case (f.ConsentText == "") != f.setting("consent_purpose").IsNull():
+		return app.Invalid("consent_text", "give both the purpose and the text of the consent, or neither")
+	case !limit.IsNull() && (limit.Int() < 1 || limit.Int() > 100_000):
+		return app.Invalid("hourly_limit", "give a number from 1 to 100000")
+	case f.person == catalog.Lead && !f.setting("queue").IsNull():
+		return app.Invalid("queue", "only cases have queues; assign leads to a user, or with a workflow")
+	case f.person == catalog.Contact && !f.setting("campaign").IsNull():
+		return app.Invalid("campaign", "only leads are attributed to a campaign; leave this empty")
+	case f.person == catalog.Contact && territory != "":
+		return app.Invalid("lead_territory", "a case goes to the territory of its customer or of the node that serves the form; leave this empty")
+	}
+	return nil
+}
+
+// Find returns an active form that rd shows. The error has crm.CodeNotFound if there is none.
+func Find(rd *app.Reader, name string) (*Form, error) { return find(rd.Reader, name) }
+
+func find(rd *store.Reader, name string) (*Form, error) {
+	if e := rd.Schema().EntityByID(catalog.WebForm); e != nil && e.Field("name") != nil && channel.CheckURLName(name) == nil {
+		for r, err := range rd.Having(e, e.Field("name"), crm.TextValue(name)) {
+			if err != nil {
+				return nil, err
+			}
+			if f := formOf(rd.FullSchema(), r); f.setting("active").Bool() {
+				return f, nil
+			}
+		}
+	}
+	return nil, &crm.Error{Code: crm.CodeNotFound, Item: "form", Message: "no active form has this name; run `tradepost record list web_form`"}
+}
+
+// FindPublic is like Find, for an anonymous visitor.
+func FindPublic(ctx context.Context, c *app.Call, name string) (f *Form, err error) {
+	err = queue.Read(ctx, c, func(rd *store.Reader) error { f, err = find(rd, name); return err })
+	return f, err
+}
