@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -27,7 +28,7 @@ import (
 )
 
 func (n *Node) appConfig() app.Config {
-	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators()),
+	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators(), []app.Validator{webform.Validate}),
 		MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys, Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
 	c.Validators = append(c.Validators, merge.ValidateTemplates)
 	c.Validators = append(c.Validators, campaign.Validate)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/phone"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 )
@@ -24,13 +25,15 @@ type changesInput struct {
 }
 
 // streamChanges streams server-sent events: first "ready", then one "change" per change. The stream ends
-// with "reload" if changes were missed, or with "ended" if the caller has lost access.
+// with "reload" if changes were missed, or with "ended" if the caller has lost access. A stream of all entities also
+// sends "call" when the caller's phone rings.
 //
 // The ID of "ready" is the node's session token. At a master, the changes after it have IDs too. A client that
 // reconnects with an ID gets the changes that it missed before "ready", or else "reload".
 func (s *Server) streamChanges(x *exchange, in changesInput) error {
 	ctx, cancel := context.WithCancel(x.ctx())
 	defer cancel()
+	pops := phone.NewPops(&x.call)
 	sub, err := records.Subscribe(ctx, &x.call, in.ChangesInput)
 	if err != nil {
 		return err
@@ -61,7 +64,7 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 			if !open && ctx.Err() == nil {
 				out.sendReload("the client could not keep up with the changes")
 			}
-			ok = open && out.checkAccess() && out.sendChange(sub.Event(ctx, c))
+			ok = open && out.checkAccess() && out.sendChange(sub.Event(ctx, c)) && (in.Entity != "" || out.sendCall(pops.For(ctx, c)))
 		case <-heartbeat.C:
 			ok = out.checkAccess() && out.write(":\n\n")
 		case <-ctx.Done():
@@ -99,6 +102,13 @@ func (e eventStream) sendChange(ev *api.ChangeEvent, err error) bool {
 		e.x.server.log.Warn("cannot read a record for the change stream", "error", err)
 	}
 	return ev == nil || e.sendEvent("change", e.sub.ResumeToken(ev), ev)
+}
+
+func (e eventStream) sendCall(call *api.Call, err error) bool {
+	if err != nil {
+		e.x.server.log.Warn("cannot read a call for the change stream", "error", err)
+	}
+	return call == nil || e.sendEvent("call", "", call)
 }
 
 func (e eventStream) sendReload(reason string) {

@@ -14,7 +14,7 @@ import (
 const DemoSignInPath = "/demo/signin"
 
 // Demo configures the routes that exist only in `tradepost dev`: sign-in links, the link to the mail catcher,
-// and the WAN switch. They serve only requests from this machine and are not in the OpenAPI document.
+// simulated calls, and the WAN switch. They serve only requests from this machine and are not in the OpenAPI document.
 type Demo struct {
 	Users     map[string]crm.RecordID // user IDs, keyed by the secret in each user's sign-in link
 	Online    func() bool             // reports whether this branch's WAN is up; nil at a master
@@ -33,7 +33,8 @@ func (s *Server) demoRoutes() []route {
 	if d == nil {
 		return nil
 	}
-	routes := []route{webPage("GET "+DemoSignInPath, app.AuditSignIn, s.signInDemo)}
+	routes := []route{webPage("GET "+DemoSignInPath, app.AuditSignIn, s.signInDemo),
+		newRoute("POST /demo/call", "", staff, app.AuditAction, handleCall(s.phone.Simulate), "")}
 	if d.SetOnline != nil {
 		routes = append(routes,
 			newRoute("GET /demo/wan", "", staff, app.AuditDenials, handle(d.showWAN), "", whileLocked),

@@ -22,7 +22,7 @@ import (
 // routes returns all routes of the API.
 func (s *Server) routes() []route {
 	return slices.Concat(s.recordRoutes(), s.salesRoutes(), campaignRoutes(), s.documentRoutes(), s.reportRoutes(), s.jobRoutes(), s.webhookRoutes(), s.workflowRoutes(), s.emailRoutes(), s.accountRoutes(), s.privacyRoutes(),
-		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes())
+		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes(), s.phoneRoutes(), s.webFormRoutes())
 }
 
 // recordRoutes returns the routes that apply to every entity. In a summary, {entity} stands for the
@@ -54,7 +54,7 @@ func (s *Server) recordRoutes() []route {
 		newRoute("POST /api/v1/undo", "undo", staff, app.AuditEdit, handleCall(records.Undo), "Undo an edit, except for values that have changed since"),
 		newRoute("GET /api/v1/lookup", "lookup", staff, app.AuditRead, handleRead("point", records.Lookup), "Find one record by its external ID, another key or its name"),
 		newRoute("GET /api/v1/search", "search", staffAndCustomers, app.AuditRead, handleRead("search", records.Search), "Search records by keyword or phone number"),
-		newRoute("GET /api/v1/changes", "changes", staffAndCustomers, app.AuditRead, handleStream(s.streamChanges, mediaEventStream), "Stream changes as server-sent events: ready, change, reload and ended", noDeadline),
+		newRoute("GET /api/v1/changes", "changes", staffAndCustomers, app.AuditRead, handleStream(s.streamChanges, mediaEventStream), "Stream changes as server-sent events: ready, change, call, reload and ended", noDeadline),
 		newRoute("GET /api/v1/events", "list_events", staff, app.AuditRead, handleCall(feed.Events).onlyIf(s.cfg.App.Env().Master, "list events", "a master"), "Read the change feed from a cursor, at a master", longPoll),
 		newRoute("GET /api/v1/export", "export", staff, app.AuditExport, handleStream(exportRecords, mediaTypes(records.MediaTypes)...), "Export records to a file"),
 		newRoute("GET /api/v1/duplicates", "list_duplicates", staff, app.AuditRead, handleCall(records.ListDuplicates).withQueryMetrics("duplicates"), "List likely duplicates, most likely first", noDeadline),

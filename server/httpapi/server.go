@@ -19,6 +19,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/channel/phone"
+	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -44,6 +46,8 @@ type Server struct {
 	limiter     *rateLimiter
 	concurrency concurrencyLimits
 	serving     *Serving
+	phone       phone.Service
+	forms       *webform.Service
 
 	requestIDPrefix string
 	requestCount    atomic.Uint64
@@ -66,7 +70,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	env := cfg.App.Env()
 	s := &Server{cfg: cfg, log: env.Logger, now: cfg.App.Now, mux: http.NewServeMux(), originCheck: http.NewCrossOriginProtection(),
-		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits()}
+		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits(), forms: webform.New()}
 	var errs [3]error
 	s.metrics, errs[0] = newMetrics(cfg.Registry)
 	s.serving, errs[1] = newServing(cfg.Registry)
@@ -75,8 +79,9 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
 	s.originCheck.AddInsecureBypassPattern(unsubscribePattern)
+	s.originCheck.AddInsecureBypassPattern(submitFormPattern)
 	routes := s.routes()
-	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.mcpRoutes(), s.pageRoutes(), s.demoRoutes()) {
+	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.mcpRoutes(), s.pageRoutes(), s.inboundRoutes(), s.demoRoutes()) {
 		if r.allow == 0 || r.audit == 0 {
 			return nil, fmt.Errorf("httpapi: %s %s lacks a permission or an audit policy", r.method, r.path)
 		}

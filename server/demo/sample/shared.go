@@ -18,7 +18,7 @@ const setupActor = "sample"
 // create the activities and opportunities of [Admin]. Apply them in order.
 func (c *Company) Shared() []crm.Request {
 	r := newRandom(c.seed, sharedStream-1)
-	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), c.campaignOps(), articleOps(), savedReplyOps(), messageTemplateOps(), c.adminOps())
+	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), c.campaignOps(), articleOps(), savedReplyOps(), webFormOps(), messageTemplateOps(), c.adminOps())
 	return pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(ops, 1)))
 }
 

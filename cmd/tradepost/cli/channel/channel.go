@@ -16,6 +16,9 @@ func Command(c *cli.Env) *cobra.Command {
 		letterCommand(c),
 		pdfCommand(c),
 		mailboxCommand(c),
+		phoneCommand(c),
+		formCommand(c),
+		refusalsCommand(c),
 	)
 }
 
