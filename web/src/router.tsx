@@ -71,6 +71,21 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/phone",
+    component: lazyPage(() => import("./pages/inbound/PhoneLinesPage"), "PhoneLinesPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
+    path: "/admin/forms",
+    component: lazyPage(() => import("./pages/inbound/WebFormsPage"), "WebFormsPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
+    path: "/admin/refusals",
+    component: lazyPage(() => import("./pages/inbound/RefusalsPage"), "RefusalsPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/jobs",
     component: lazyPage(() => import("./pages/jobs/JobsPage"), "JobsPage"),
   }),

@@ -46,6 +46,9 @@ const pages = {
 const masterPages = {
   workflows: "/app/admin/workflows",
   workflow: "/app/admin/workflows/_new?template=escalate-case",
+  lines: "/app/admin/phone",
+  forms: "/app/admin/forms",
+  refusals: "/app/admin/refusals",
   webhooks: "/app/admin/webhooks",
   jobs: "/app/admin/jobs",
 };

@@ -1,6 +1,8 @@
-// A StreamEvent is an event of the change stream: a changed record, the session token at which the stream
+import type { Call } from "./calls";
+
+// A StreamEvent is an event of the change stream: a changed record, a call, the session token at which the stream
 // starts, or "missed", which means that anything may have changed.
-export type StreamEvent = { entity: string; id: string } | { since: string } | "missed";
+export type StreamEvent = { entity: string; id: string } | { since: string } | { call: Call } | "missed";
 
 // listenForChanges passes the events of the stream at url to onEvent until signal aborts, and reconnects
 // after errors, including a refusal because the user has too many streams. Set isTakeover when replacing
@@ -16,6 +18,7 @@ export async function listenForChanges(
     const source = new EventSource(url);
     source.addEventListener("ready", (event) => onEvent(missed ? "missed" : { since: event.lastEventId }));
     source.addEventListener("change", (event) => onEvent(JSON.parse(event.data)));
+    source.addEventListener("call", (event) => onEvent({ call: JSON.parse(event.data) }));
     for (const eventName of ["reload", "ended"]) source.addEventListener(eventName, () => onEvent("missed"));
     await new Promise((resolve) => {
       signal.onabort = resolve;

@@ -33,6 +33,8 @@ export function errorSummary(code: string): string {
       return i18n.t("The code is mistyped or was not issued for this branch.");
     case "extension_code_used":
       return i18n.t("The code was already used or adds no time. Ask head office for a new one.");
+    case "do_not_call":
+      return i18n.t("This person has asked not to be called.");
     case "no_leader":
     case "stale":
     case "rate_limited":

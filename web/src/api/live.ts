@@ -1,4 +1,5 @@
 import type { Query } from "@tanstack/react-query";
+import { callEvents } from "./calls";
 import { gapDetector, listenForChanges, type StreamEvent } from "./changes";
 import { queryClient } from "./hooks";
 
@@ -74,6 +75,8 @@ export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent)
   signal.addEventListener("abort", () => clearTimeout(timer));
   return function handle(streamEvent) {
     if (streamEvent === "missed") missed = true;
+    else if ("call" in streamEvent)
+      return void callEvents.dispatchEvent(new CustomEvent("call", { detail: streamEvent.call }));
     else if ("since" in streamEvent) return gapDetector.watch(streamEvent.since, () => handle("missed"));
     else
       changedIdsByEntity.set(

@@ -4,13 +4,15 @@ import { notifications } from "@mantine/notifications";
 import { useDemoWan, useSetDemoWan } from "../api/demo";
 import { useStatus } from "../api/hooks";
 import { Icon } from "../ui/Icon";
+import { DemoChannels } from "./DemoChannels";
 
-// DemoControls links to the demo's mail catcher. At a branch, it also shows the WAN switch.
+// DemoControls simulates calls and links to the demo's mail catcher. At a branch, it also shows the WAN switch.
 export function DemoControls() {
   const atBranch = useStatus().data?.role === "replica";
   const label = i18n.t("Mail catcher");
   return (
     <>
+      <DemoChannels />
       <Tooltip label={label}>
         <ActionIcon
           component="a"

@@ -31,6 +31,7 @@ const Palette = lazy(() => import("./Palette").then((m) => ({ default: m.Palette
 const ShortcutsDialog = lazy(() => import("./ShortcutsDialog").then((m) => ({ default: m.ShortcutsDialog })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
 const LeaseBanner = lazy(() => import("./LeaseBanner").then((m) => ({ default: m.LeaseBanner })));
+const Telephony = lazy(() => import("./Telephony").then((m) => ({ default: m.Telephony })));
 const DemoControls = lazy(() => import("./DemoControls").then((m) => ({ default: m.DemoControls })));
 
 // preloadDialogs loads the code of the dialogs 2 seconds after startup, so that they can open even if the
@@ -141,6 +142,7 @@ export function Shell() {
         )}
         {sessionLoaded && !hasNoRole && <Outlet />}
       </AppShell.Main>
+      <Suspense>{schema.data && <Telephony />}</Suspense>
       <PageTracker />
       <ReauthDialog />
     </AppShell>

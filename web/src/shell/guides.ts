@@ -244,6 +244,21 @@ export const guides = (): Guide[] => [
     ],
   },
   {
+    screen: "phone",
+    label: i18n.t("Connect a phone system"),
+    steps: [i18n.t("Add a line, choose its agents, and enter its address in your phone system.")],
+  },
+  {
+    screen: "forms",
+    label: i18n.t("Put a form on your website"),
+    steps: [i18n.t("Create a form, then click Embed and paste the code into your page.")],
+  },
+  {
+    screen: "refusals",
+    label: i18n.t("Find out why input was refused"),
+    steps: [i18n.t("This list covers this node since it started. Earlier refusals are in the audit log.")],
+  },
+  {
     screen: "pipelines",
     label: i18n.t("Edit pipeline stages"),
     steps: [

@@ -27,6 +27,9 @@ const settingsScreens = [
   "workflows",
   "webhooks",
   "jobs",
+  "phone",
+  "forms",
+  "refusals",
   "pipelines",
 ] as const;
 

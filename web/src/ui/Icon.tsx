@@ -174,6 +174,7 @@ const iconsByEntity: Record<string, IconName> = {
   permission: "shield",
   rule: "check",
   service_account: "key",
+  web_form: "note",
   letterhead: "document",
 };
 

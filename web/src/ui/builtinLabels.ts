@@ -16,6 +16,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Actor", message: "Actor" });
   i18n.t({ id: "label/Address", message: "Address" });
   i18n.t({ id: "label/Addresses", message: "Addresses" });
+  i18n.t({ id: "label/Agents", message: "Agents" });
   i18n.t({ id: "label/Allocated", message: "Allocated" });
   i18n.t({ id: "label/Allocation", message: "Allocation" });
   i18n.t({ id: "label/Allocations", message: "Allocations" });
@@ -24,12 +25,14 @@ export function builtinLabels() {
   i18n.t({ id: "label/Amounts", message: "Amounts" });
   i18n.t({ id: "label/Annual revenue", message: "Annual revenue" });
   i18n.t({ id: "label/Anonymized records", message: "Anonymized records" });
+  i18n.t({ id: "label/Answered", message: "Answered" });
   i18n.t({ id: "label/Approval comments", message: "Approval comments" });
   i18n.t({ id: "label/Approval status", message: "Approval status" });
   i18n.t({ id: "label/Approved by", message: "Approved by" });
   i18n.t({ id: "label/Article", message: "Article" });
   i18n.t({ id: "label/Articles", message: "Articles" });
   i18n.t({ id: "label/Audience", message: "Audience" });
+  i18n.t({ id: "label/Assign to", message: "Assign to" });
   i18n.t({ id: "label/Audit log tree head", message: "Audit log tree head" });
   i18n.t({ id: "label/Author's schema version", message: "Author's schema version" });
   i18n.t({ id: "label/Available", message: "Available" });
@@ -51,6 +54,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Campaign member", message: "Campaign member" });
   i18n.t({ id: "label/Campaign members", message: "Campaign members" });
   i18n.t({ id: "label/Campaigns", message: "Campaigns" });
+  i18n.t({ id: "label/Call status", message: "Call status" });
   i18n.t({ id: "label/Can edit", message: "Can edit" });
   i18n.t({ id: "label/Carried over from merged records", message: "Carried over from merged records" });
   i18n.t({ id: "label/Carrier", message: "Carrier" });
@@ -77,6 +81,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Consent", message: "Consent" });
   i18n.t({ id: "label/Consent date", message: "Consent date" });
   i18n.t({ id: "label/Consent purpose", message: "Consent purpose" });
+  i18n.t({ id: "label/Consent text", message: "Consent text" });
   i18n.t({ id: "label/Consent text version", message: "Consent text version" });
   i18n.t({ id: "label/Consents", message: "Consents" });
   i18n.t({ id: "label/Contact", message: "Contact" });
@@ -92,6 +97,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Cost", message: "Cost" });
   i18n.t({ id: "label/Country", message: "Country" });
   i18n.t({ id: "label/Create", message: "Create" });
+  i18n.t({ id: "label/Creates", message: "Creates" });
   i18n.t({ id: "label/Credential generation", message: "Credential generation" });
   i18n.t({ id: "label/Credential territory", message: "Credential territory" });
   i18n.t({ id: "label/Credit limit", message: "Credit limit" });
@@ -131,6 +137,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Drain", message: "Drain" });
   i18n.t({ id: "label/Due date", message: "Due date" });
   i18n.t({ id: "label/Duration (min)", message: "Duration (min)" });
+  i18n.t({ id: "label/Duration (s)", message: "Duration (s)" });
   i18n.t({ id: "label/Earlier rollouts", message: "Earlier rollouts" });
   i18n.t({ id: "label/Edit", message: "Edit" });
   i18n.t({ id: "label/Email", message: "Email" });
@@ -345,6 +352,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Records remaining", message: "Records remaining" });
   i18n.t({ id: "label/Records with history erased", message: "Records with history erased" });
   i18n.t({ id: "label/Records with name retained", message: "Records with name retained" });
+  i18n.t({ id: "label/Redirect URL", message: "Redirect URL" });
   i18n.t({ id: "label/Reference", message: "Reference" });
   i18n.t({ id: "label/Related records", message: "Related records" });
   i18n.t({ id: "label/Related to", message: "Related to" });
@@ -362,6 +370,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Requested", message: "Requested" });
   i18n.t({ id: "label/Requested delivery date", message: "Requested delivery date" });
   i18n.t({ id: "label/Require 2FA", message: "Require 2FA" });
+  i18n.t({ id: "label/Required fields", message: "Required fields" });
   i18n.t({ id: "label/Reserved", message: "Reserved" });
   i18n.t({ id: "label/Resolution", message: "Resolution" });
   i18n.t({ id: "label/Resolution due", message: "Resolution due" });
@@ -446,6 +455,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Status", message: "Status" });
   i18n.t({ id: "label/Strengths", message: "Strengths" });
   i18n.t({ id: "label/Subject", message: "Subject" });
+  i18n.t({ id: "label/Submissions per hour", message: "Submissions per hour" });
   i18n.t({ id: "label/Subtotal", message: "Subtotal" });
   i18n.t({ id: "label/Suffix", message: "Suffix" });
   i18n.t({ id: "label/Survey type", message: "Survey type" });
@@ -463,6 +473,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Territory number", message: "Territory number" });
   i18n.t({ id: "label/Test recipient", message: "Test recipient" });
   i18n.t({ id: "label/Text", message: "Text" });
+  i18n.t({ id: "label/Thank-you message", message: "Thank-you message" });
   i18n.t({ id: "label/Ticket", message: "Ticket" });
   i18n.t({ id: "label/Time in previous stage (s)", message: "Time in previous stage (s)" });
   i18n.t({ id: "label/Time paused (business minutes)", message: "Time paused (business minutes)" });
@@ -492,6 +503,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Voting status", message: "Voting status" });
   i18n.t({ id: "label/Weaknesses", message: "Weaknesses" });
   i18n.t({ id: "label/Web app serving status", message: "Web app serving status" });
+  i18n.t({ id: "label/Web form", message: "Web form" });
+  i18n.t({ id: "label/Web forms", message: "Web forms" });
   i18n.t({ id: "label/Website", message: "Website" });
   i18n.t({ id: "label/Weight (kg)", message: "Weight (kg)" });
   i18n.t({ id: "label/Width (columns)", message: "Width (columns)" });
@@ -520,6 +533,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Call", message: "Call" });
   i18n.t({ id: "choice/Canceled", message: "Canceled" });
   i18n.t({ id: "choice/Card", message: "Card" });
+  i18n.t({ id: "choice/Case", message: "Case" });
   i18n.t({ id: "choice/Cash", message: "Cash" });
   i18n.t({ id: "choice/Chat", message: "Chat" });
   i18n.t({ id: "choice/Check", message: "Check" });

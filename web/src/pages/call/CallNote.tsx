@@ -2,12 +2,14 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Paper, SegmentedControl, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useRef, useState } from "react";
+import { callEvents } from "../../api/calls";
 import { queryClient, useEntity } from "../../api/hooks";
 import { mutate, newID, type Op } from "../../api/records";
-import type { Api } from "../../api/types";
+import type { Api, Item } from "../../api/types";
 import { useDraft } from "../../ui/draft";
 import { Input } from "../../ui/Input";
 import { toDateTimeLocal } from "../../ui/inputValue";
+import { callStatus, notesOp } from "./reported";
 
 export type Caller = Api["SearchHit"];
 
@@ -15,10 +17,11 @@ const draftField = (name: string) => ({ id: 0, name, label: "", kind: "text" }) 
 
 const minutesSince = (since: string) => Math.max(1, Math.round((Date.now() - Date.parse(since)) / 60_000));
 
-// CallNote logs a phone call with its notes, its duration and an optional follow-up task.
-export function CallNote({ number, caller }: { number: string; caller?: Caller }) {
+// CallNote logs a phone call with its notes, its duration and an optional follow-up task. If a phone line has
+// reported the call, the notes go onto that activity.
+export function CallNote({ number, caller, reported }: { number: string; caller?: Caller; reported?: Item }) {
   const activity = useEntity("activity");
-  const draft = useDraft(`call/${number}`);
+  const draft = useDraft(`call/${reported?.id ?? number}`);
   const [statusMessage, setStatusMessage] = useState("");
   const draftValue = (name: string) => String(draft.typed[name] ?? "");
   // The duration of the first call is measured from when the page opened. If the user logs another call on
@@ -33,25 +36,28 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
   const mutationKey = ["call", number];
   const save = useMutation({
     mutationKey,
-    mutationFn: () => {
+    mutationFn: async () => {
       const callerLink = caller ? { [caller.entity]: caller.id } : {};
       const [firstLine = ""] = draftValue("said").trim().split("\n");
-      const call: Op = {
-        op: "create",
-        entity: "activity",
-        record: newID(),
-        fields: {
-          ...callerLink,
-          kind: "call",
-          at: startedAt(),
-          direction: draftValue("direction") || "in",
-          ...(number && { number }),
-          duration_minutes: minutesSince(startedAt()),
-          subject: firstLine.slice(0, 80) || i18n.t("Call"),
-          body: draftValue("said").trim(),
-          ...(draftValue("result") && { result: draftValue("result") }),
-        },
-      };
+      const result = draftValue("result") ? { result: draftValue("result") } : {};
+      const call: Op = reported
+        ? await notesOp(reported.id, draftValue("said").trim(), result, caller)
+        : {
+            op: "create",
+            entity: "activity",
+            record: newID(),
+            fields: {
+              ...callerLink,
+              kind: "call",
+              at: startedAt(),
+              direction: draftValue("direction") || "in",
+              ...(number && { number }),
+              duration_minutes: minutesSince(startedAt()),
+              subject: firstLine.slice(0, 80) || i18n.t("Call"),
+              body: draftValue("said").trim(),
+              ...result,
+            },
+          };
       const followUp = draftValue("next").trim();
       const due = draftValue("due") || toDateTimeLocal(new Date(Date.now() + 86_400_000)).slice(0, 10);
       const task: Op = {
@@ -68,10 +74,13 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
     onMutate: () => draft.typed,
     onSuccess: (_, __, sentValues) => {
       pendingSave.current = undefined;
+      callEvents.dispatchEvent(new Event("logged"));
       setStatusMessage(
-        i18n.t("{n, plural, one {Call logged (# minute)} other {Call logged (# minutes)}}", {
-          n: minutesSince(startedAt()),
-        }),
+        reported
+          ? i18n.t("Notes saved")
+          : i18n.t("{n, plural, one {Call logged (# minute)} other {Call logged (# minutes)}}", {
+              n: minutesSince(startedAt()),
+            }),
       );
       openedAt.current = "";
       draft.dropSent(sentValues);
@@ -79,7 +88,8 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
       if (caller) queryClient.invalidateQueries({ queryKey: ["item", caller.entity, caller.id] });
     },
   });
-  const isEmpty = draftValue("said").trim() === "" && draftValue("next").trim() === "";
+  const isEmpty =
+    draftValue("said").trim() === "" && draftValue("next").trim() === "" && !(reported && draftValue("result"));
   const submit = () => {
     if (!isEmpty && !queryClient.isMutating({ mutationKey })) save.mutate();
   };
@@ -99,17 +109,28 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
           <Title order={2} size="h5">
             {number || i18n.t("Current call")}
           </Title>
-          <SegmentedControl
-            size="xs"
-            aria-label={i18n.t("Call direction")}
-            value={draftValue("direction") || "in"}
-            onChange={setterFor("direction")}
-            data={[
-              { value: "in", label: i18n.t("Inbound") },
-              { value: "out", label: i18n.t("Outbound") },
-            ]}
-          />
+          {reported ? (
+            <Text size="sm" c="dimmed" aria-live="polite">
+              {callStatus(reported)}
+            </Text>
+          ) : (
+            <SegmentedControl
+              size="xs"
+              aria-label={i18n.t("Call direction")}
+              value={draftValue("direction") || "in"}
+              onChange={setterFor("direction")}
+              data={[
+                { value: "in", label: i18n.t("Inbound") },
+                { value: "out", label: i18n.t("Outbound") },
+              ]}
+            />
+          )}
         </Group>
+        {Boolean(reported?.body) && (
+          <Text size="sm" style={{ whiteSpace: "pre-wrap" }}>
+            {String(reported?.body)}
+          </Text>
+        )}
         <Textarea
           label={i18n.t("Notes")}
           autosize
@@ -122,7 +143,7 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
         {resultField && (
           <Input
             field={resultField}
-            value={draftValue("result") || null}
+            value={draftValue("result") || String(reported?.result ?? "") || null}
             onChange={(value) => setterFor("result")(String(value ?? ""))}
           />
         )}
@@ -141,7 +162,7 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
         </Group>
         <Group gap="sm">
           <Button onClick={submit} loading={save.isPending} disabled={isEmpty}>
-            {i18n.t("Log call")}
+            {reported ? i18n.t("Save notes") : i18n.t("Log call")}
           </Button>
           <Text size="sm" role="status">
             {statusMessage}

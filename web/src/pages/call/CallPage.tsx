@@ -5,7 +5,9 @@ import { Link, useNavigate, useRouterState } from "@tanstack/react-router";
 import { useEffect, useState } from "react";
 import { get } from "../../api/client";
 import { useItem } from "../../api/hooks";
+import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { type Caller, CallNote } from "./CallNote";
 import css from "./call.module.css";
 import { parsePhoneNumber } from "./number";
@@ -23,29 +25,41 @@ const useCallers = (number: string) =>
   });
 
 // CallPage looks up a caller by phone number, in any format. Softphones open it as /app/call?number=…
+// A call that a phone line reported also has the ID of its activity.
 export function CallPage() {
-  const number = parsePhoneNumber(useRouterState({ select: (s) => s.location.searchStr }));
-  return <Call key={number} number={number} />;
+  const search = useRouterState({ select: (s) => s.location.searchStr });
+  const [number, activity] = [parsePhoneNumber(search), new URLSearchParams(search).get("activity") ?? ""];
+  return <Call key={activity || number} number={number} activity={activity} />;
 }
 
-function Call({ number }: { number: string }) {
+function Call({ number, activity }: { number: string; activity: string }) {
   const navigate = useNavigate();
   const callers = useCallers(number);
   const [input, setInput] = useState(number);
   const [selectedID, setSelectedID] = useState<string>();
   const matches = callers.data ?? [];
-  const caller = matches.find((c) => c.id === selectedID) ?? matches[0];
+  const { data: reported, isLoading, error } = useItem("activity", activity);
+  const linked = matches.find((c) => (reported?.[c.entity] as RecordRef | undefined)?.id === c.id);
+  // The notes of a reported call must not go to a guess among several people.
+  const fallback = activity && matches.length > 1 ? undefined : matches[0];
+  const caller = matches.find((c) => c.id === selectedID) ?? linked ?? fallback;
+  const withoutCaller = matches.length > 0 ? i18n.t("Select the caller") : i18n.t("Unknown caller");
+  const withoutNumber = activity ? i18n.t("Number withheld") : i18n.t("Call");
   useEffect(() => {
     document.title = `${caller?.title ?? (number || i18n.t("Call"))} · Tradepost`;
   }, [caller?.title, number]);
   return (
     <>
       <Group justify="space-between" mb="md" align="end">
-        <Title order={1}>{caller ? caller.title : number ? i18n.t("Unknown caller") : i18n.t("Call")}</Title>
+        <Title order={1}>
+          {caller ? caller.title : number ? (callers.isLoading ? number : withoutCaller) : withoutNumber}
+        </Title>
         <form
           onSubmit={(e) => {
             e.preventDefault();
-            navigate({ href: `/call?number=${encodeURIComponent(input.trim())}` });
+            navigate({
+              href: `/call?number=${encodeURIComponent(input.trim())}${activity && `&activity=${activity}`}`,
+            });
           }}
         >
           <Group gap="xs">
@@ -80,10 +94,15 @@ function Call({ number }: { number: string }) {
           ))}
         </Paper>
       )}
-      {callers.data && (
+      <ErrorAlert error={error} />
+      {(callers.data || (reported && !number)) && !isLoading && (
         <div className={css.call}>
-          <CallNote key={caller?.id} number={number} caller={caller} />
-          {caller ? <CallerSummary caller={caller} /> : <UnknownCaller number={number} />}
+          <CallNote key={caller?.id} number={number} caller={caller} reported={reported} />
+          {caller ? (
+            <CallerSummary caller={caller} />
+          ) : (
+            number && matches.length === 0 && <UnknownCaller number={number} />
+          )}
         </div>
       )}
     </>
