@@ -1,0 +1,124 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+const opScreenPop = "from a signed call event to the agent's event stream, with the caller matched and the call durable"
+
+var phoneCalls = section{name: "phone", title: "Phone", operations: []string{opScreenPop}, measure: (*bench).measureScreenPop}
+
+// A callCenter is a phone line with one agent, who listens to the change stream.
+type callCenter struct {
+	admin  *client.Client
+	line   api.PhoneLine
+	events *bufio.Scanner
+}
+
+func (b *bench) measureScreenPop(ctx context.Context) (err error) {
+	node := &sampleNode{cluster: cluster{dir: filepath.Join(b.dir, "phone")}, records: b.nodeRecords}
+	defer func() { err = errors.Join(err, node.close()) }()
+	if err := node.open(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	var c callCenter
+	if c.admin, err = node.members[0].client(); err != nil {
+		return err
+	}
+	if err := c.open(ctx); err != nil {
+		return err
+	}
+	var times []time.Duration
+	for contact, err := range c.admin.List(ctx, "contact", client.Query{Filter: "phone != null"}) {
+		if err != nil {
+			return err
+		}
+		took, err := c.timeCall(ctx, contact.ID, contact.Text("phone"))
+		if err != nil {
+			return err
+		}
+		if times = append(times, took); len(times) == 15*b.edits {
+			break
+		}
+	}
+	calls, matched := len(times), 0
+	for _, err := range c.admin.List(ctx, "activity", client.Query{Filter: `kind == "call" && call_status == "ringing" && account != null`}) {
+		if matched++; err != nil {
+			return err
+		}
+	}
+	if matched <= calls/2 { // the sample gives a few numbers to several customers
+		return fmt.Errorf("only %d of %d calls were matched to a customer", matched, calls)
+	}
+	slices.Sort(times)
+	p99 := times[calls*99/100]
+	b.note("a single master with %s records; %d of %d calls matched one customer", formatThousands(float64(b.nodeRecords)), matched, calls)
+	b.add(atMost(row{operation: opScreenPop, clients: 1, ours: "p50 " + formatDuration(times[calls/2]) + ", p99 " + formatDuration(p99)}, p99, 50*time.Millisecond, 20*time.Millisecond, formatDuration))
+	return nil
+}
+
+// open adds the line and starts the stream, which ends with ctx.
+func (c *callCenter) open(ctx context.Context) error {
+	const agent = "agent@example.com"
+	user, err := c.admin.Create(ctx, "user", api.Fields{"name": "Agent", "email": agent, "roles": []string{"sales"}}, 0)
+	if err != nil {
+		return err
+	}
+	token, err := c.admin.CreateUserToken(ctx, "user", user.Item.ID)
+	if err != nil {
+		return err
+	}
+	err = poll(ctx, func() (err error) { // until the node has its encryption keys
+		c.line, err = c.admin.Phone().SaveLine(ctx, api.PhoneLine{Name: "sales", Agents: []string{agent}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	r, err := http.NewRequestWithContext(ctx, "GET", c.admin.BaseURL+"/api/v1/changes", nil)
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Authorization", "Bearer "+token.Token)
+	resp, err := http.DefaultClient.Do(r)
+	if err == nil {
+		c.events = bufio.NewScanner(resp.Body)
+	}
+	return err
+}
+
+func (c *callCenter) timeCall(ctx context.Context, id, number string) (time.Duration, error) {
+	start := time.Now()
+	r, err := client.NewCallEventRequest(ctx, c.admin.BaseURL+"/phone/"+c.line.Name, c.line.Secret, start, api.CallEvent{CallID: id, Status: api.CallRinging, Number: number})
+	if err != nil {
+		return 0, err
+	}
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return 0, err
+	}
+	if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+		return 0, fmt.Errorf("call event: %s", resp.Status)
+	}
+	for c.events.Scan() {
+		if c.events.Text() == "event: call" && c.events.Scan() {
+			return time.Since(start), json.Unmarshal([]byte(strings.TrimPrefix(c.events.Text(), "data: ")), new(api.Call))
+		}
+	}
+	return 0, cmp.Or(c.events.Err(), errors.New("the change stream ended"))
+}
