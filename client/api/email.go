@@ -7,6 +7,7 @@ import "time"
 //	GET    /api/v1/emails/compose?entity=&record=[&template=][&reply_all=]  EmailDraft; an activity as the record makes it a reply
 //	POST   /api/v1/emails                     NewEmail → Email
 //	GET    /api/v1/emails/{id}                Email, for any activity of kind email or fax
+//	PUT    /api/v1/emails/{id}                EmailCorrection → Email
 //	POST   /api/v1/emails/{id}/send           Email; queues a draft, or a message that failed or whose outcome is unknown
 //	POST   /api/v1/emails/{id}/cancel         Email; makes a queued message a draft again
 //	GET    /api/v1/mailboxes                  Items[Mailbox]
@@ -28,6 +29,15 @@ type NewEmail struct {
 	Text      string   `json:"text,omitempty" doc:"Body as plain text, up to 16 KiB"`
 	AttachPDF bool     `json:"attach_pdf,omitempty" doc:"Attach the record's PDF; for quotes, orders, invoices and credit notes"`
 	Draft     bool     `json:"draft,omitempty" doc:"Do not send it yet. Attach files to the activity, and then send it."`
+}
+
+// EmailCorrection replaces the recipients and the text of a draft or a failed email. See NewEmail for the limits.
+type EmailCorrection struct {
+	To      []string `json:"to"`
+	Cc      []string `json:"cc,omitempty"`
+	Bcc     []string `json:"bcc,omitempty"`
+	Subject string   `json:"subject"`
+	HTML    string   `json:"html"`
 }
 
 // EmailDraft proposes an email about a record. Its HTML does not include the signature.

@@ -26,6 +26,7 @@ func (s *Server) emailRoutes() []route {
 		newRoute("GET /api/v1/emails/compose", "compose_email", staff, app.AuditRead, handleCall(email.Compose), "Propose an email about a record, or a reply"),
 		newRoute("POST /api/v1/emails", "add_email", staff, app.AuditEdit, handleCall(composer.Create), "Send an email or save a draft", created),
 		newRoute("GET /api/v1/emails/{id}", "show_email", staff, app.AuditRead, handleCall(email.Get), "Get an email or fax for display"),
+		newRoute("PUT /api/v1/emails/{id}", "change_email", staff, app.AuditEdit, handleCall(email.Correct), "Correct a draft or a failed email"),
 		newRoute("POST /api/v1/emails/{id}/send", "send_email", staff, app.AuditEdit, handleCall(email.Send), "Queue a draft, or a message that failed or whose outcome is unknown"),
 		newRoute("POST /api/v1/emails/{id}/cancel", "cancel_email", staff, app.AuditEdit, handleCall(email.Cancel), "Make a queued message a draft again"),
 	)...)

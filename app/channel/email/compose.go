@@ -309,6 +309,28 @@ func Cancel(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
 	})
 }
 
+// CorrectInput is the input of Correct.
+type CorrectInput struct {
+	app.ByID
+	Body api.EmailCorrection
+}
+
+// Correct changes an email that was certainly not sent. It keeps the attachments, and does not queue the email.
+func Correct(ctx context.Context, c *app.Call, in CorrectInput) (api.Email, error) {
+	return changeDelivery(ctx, c, in.ByID, "email.correct", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
+		state := r.Value(catalog.ActivityDelivery).Str()
+		if !isEmail(rd, r) || state != catalog.DeliveryDraft && state != catalog.DeliveryFailed {
+			return app.Invalid("delivery", "only a draft or a failed email can be changed; cancel it first, or write a new one")
+		}
+		v, m := channel.Values{}, api.NewEmail{To: in.Body.To, Cc: in.Body.Cc, Bcc: in.Body.Bcc, Subject: in.Body.Subject, HTML: in.Body.HTML}
+		if err := cmp.Or(addRecipients(v, m), addText(v, m)); err != nil {
+			return err
+		}
+		setDelivery(rd, req, r, state, v)
+		return nil
+	})
+}
+
 func changeDelivery(ctx context.Context, c *app.Call, in app.ByID, intent string, change func(*store.Reader, *crm.Request, *crm.Record) error) (api.Email, error) {
 	_, err := c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		_, r, err := app.LiveRecord(rd.Reader, "activity", in.ID)
