@@ -39,7 +39,8 @@ var customerSections = []section{
 	{name: "unallocated_payments", entity: "payment", where: unallocatedPayments, sort: "-payment_date", fields: "number payment_date amount method reference"},
 	{name: "cases", entity: "case", sort: "-created_at", fields: "number subject status priority created_at resolve_by closed_at owner", expand: "owner"},
 	{name: "feedback", entity: "feedback", sort: "-given_at", fields: "kind score sentiment comment given_at contact case order", expand: "contact case order"},
-	{name: "activities", entity: "activity", sort: "-at", fields: "kind subject body at direction duration_minutes done due_date contact owner lead opportunity case order number result location form channel created_by", expand: "contact owner"},
+	{name: "activities", entity: "activity", sort: "-at", fields: "kind subject body at direction duration_minutes done due_date contact owner lead opportunity case order number result location form channel created_by " +
+		"sender recipients copies blind_copies mailbox thread automatic delivery delivery_note", expand: "contact owner"},
 }
 
 // An overviewWriter writes the JSON overview of one customer. It keeps the first error in err.
