@@ -6,8 +6,8 @@ const { entities } = JSON.parse(readFileSync(0, "utf8"));
 const overrides = { Csat: "CSAT", Nps: "NPS", Sms: "SMS", BestCase: "Best case", MostLikely: "Most likely", Id: "Id" };
 const english = (text) => overrides[text] ?? text[0].toUpperCase() + text.slice(1);
 
-// These field labels have their own translations, because the word means something else for a person.
-const perEntity = ["contact/Title", "lead/Title", "user/Name", "user/Title"];
+// These field labels have their own translations, because the word means something else there.
+const perEntity = ["activity/Delivery", "contact/Title", "lead/Title", "user/Name", "user/Title"];
 
 const labels = new Set(perEntity);
 const choices = new Set();

@@ -86,6 +86,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/mailboxes",
+    component: lazyPage(() => import("./pages/mailboxes/MailboxesPage"), "MailboxesPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/jobs",
     component: lazyPage(() => import("./pages/jobs/JobsPage"), "JobsPage"),
   }),
@@ -175,6 +180,11 @@ const pageRoutes = [
     getParentRoute: () => root,
     path: "/reports/$id",
     component: lazyPage(() => import("./pages/reports/ReportPage"), "ReportPage"),
+  }),
+  createRoute({
+    getParentRoute: () => root,
+    path: "/emails",
+    component: lazyPage(() => import("./pages/email/InboxPage"), "InboxPage"),
   }),
   createRoute({
     getParentRoute: () => root,

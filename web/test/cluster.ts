@@ -60,6 +60,13 @@ export class Cluster {
     if (!response.ok) throw new Error(text);
   }
 
+  // create creates a record at a node as its operator, and returns its ID.
+  async create(nodeName: string, entity: string, fields: object): Promise<string> {
+    const id = crypto.randomUUID();
+    await this.send(nodeName, "POST", entity, { id, ...fields });
+    return id;
+  }
+
   private async request(nodeName: string, method: string, path: string, body?: object): Promise<Response> {
     const { address, token } = this.at(nodeName);
     return fetch(`${address}/api/v1/${path}`, {

@@ -2,6 +2,7 @@ import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import { addWorkflow, checkState } from "./automation";
 import { axeViolations, signIn, test } from "./browser";
+import { MailCatcher } from "./mail";
 
 // Test files run concurrently on one cluster. To keep them from interfering, only this file takes a branch
 // offline, and it uses only this branch.
@@ -208,4 +209,61 @@ steps:
   await sales.getByRole("button", { name: "Notifications" }).click();
   await sales.getByRole("dialog").getByText("Workflow “Bettong terms”").nth(1).waitFor();
   await checkState(sales, "workflow-notification");
+});
+
+test("a quote emailed from an offline branch arrives once, and the reply shows on the deal", async ({
+  cluster,
+  browser,
+}) => {
+  const catcher = new MailCatcher(cluster);
+  const email = "ngozi@lagoon.example";
+  await cluster.addUser("femi@example.com", "Femi Seller", "--role", "sales", "--site", offlineBranch);
+  await cluster.waitForSync(offlineBranch);
+  const create = (entity: string, fields: object) => cluster.create(offlineBranch, entity, fields);
+  const account = await create("account", { name: "Lagoon Ferries", territory: offlineBranch });
+  const contact = await create("contact", { first_name: "Ngozi", last_name: "Eze", email, account });
+  const opportunity = await create("opportunity", {
+    name: "New seats",
+    account,
+    stage: "Prospecting",
+    close_date: "2040-01-31",
+  });
+  const quote = await create("quote", { quote_date: "2040-01-02", account, contact, opportunity });
+  await create("quote_line", { quote, description: "Seat", quantity: "40", unit_price: "120" });
+  const page = await signIn(browser, cluster.at(offlineBranch), "femi@example.com");
+  const dialog = page.getByRole("dialog", { name: "New email" });
+  const timeline = page.getByRole("region", { name: "Timeline" });
+
+  await cluster.run("m1", "wan", "cut", offlineBranch);
+  try {
+    await page.goto(`/app/quote/${quote}`);
+    await page.getByRole("button", { name: "Send email" }).click();
+    await dialog.getByRole("textbox", { name: "Message" }).fill("Here is our offer.");
+    await dialog.getByText("Your branch is offline").waitFor({ timeout: 60_000 });
+    await checkState(page, "email-offline-compose");
+    await dialog.getByRole("button", { name: "Send", exact: true }).dblclick();
+    await timeline.getByRole("button", { name: "Cancel sending" }).click();
+    await timeline.getByRole("button", { name: "Send", exact: true }).click();
+    await timeline.getByText("Queued", { exact: true }).waitFor();
+    await timeline.getByRole("link", { name: /\.pdf/ }).waitFor();
+    await checkState(page, "email-offline-queued");
+    expect(await catcher.list(email)).toEqual([]);
+  } finally {
+    await cluster.run("m1", "wan", "heal", offlineBranch);
+  }
+
+  await timeline.getByText("Sent", { exact: true }).waitFor({ timeout: 60_000 });
+  const mail = await catcher.waitFor(email);
+  expect(mail.attachments.map((file) => atob(file.data).slice(0, 5))).toEqual(["%PDF-"]);
+  await page.goto(`/app/opportunity/${opportunity}`);
+  await timeline.getByText("Here is our offer.").waitFor();
+  await catcher.reply(mail, "We accept.");
+  const reply = timeline.getByRole("article", { name: /^Re: / });
+  await reply.getByText("We accept.").waitFor();
+  await checkState(page, "email-reply-on-deal");
+  expect(await reply.textContent()).not.toContain("Here is our offer.");
+  await reply.getByRole("button", { name: "Show quoted text" }).click();
+  await reply.getByText("Here is our offer.").waitFor();
+  expect(await catcher.list(email)).toHaveLength(1);
+  await page.context().close();
 });

@@ -12,6 +12,7 @@ const pages = {
   new: "/app/contact/new",
   reviews: "/app/reviews",
   fleet: "/app/fleet",
+  emails: "/app/emails",
   desk: "/app/desk",
   call: "/app/call",
   quote: "/app/quote/new",
@@ -50,6 +51,7 @@ const masterPages = {
   forms: "/app/admin/forms",
   refusals: "/app/admin/refusals",
   webhooks: "/app/admin/webhooks",
+  mailboxes: "/app/admin/mailboxes",
   jobs: "/app/admin/jobs",
 };
 

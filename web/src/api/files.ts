@@ -26,7 +26,7 @@ export async function attachFile(
   await queryClient.invalidateQueries({ queryKey: sidebarKey(entity, id) });
 }
 
-async function retryWhileUnreachable<T>(call: () => Promise<T>): Promise<T> {
+export async function retryWhileUnreachable<T>(call: () => Promise<T>): Promise<T> {
   for (let delay = 500; ; delay = Math.min(delay * 2, 10_000)) {
     try {
       return await call();

@@ -40,7 +40,12 @@ type EntityRouteResult<M extends Method, Path> = {
   [R in keyof EntityRoutes[M]]: MatchesRoute<Path, R> extends true ? EntityRoutes[M][R] : never;
 }[keyof EntityRoutes[M]];
 
-type FixedRouteResult<M extends Lowercase<Method>, Path> = {
+// A route without parameters takes precedence, such as emails/compose over emails/{id}.
+type FixedRouteResult<M extends Lowercase<Method>, Path> = Path extends keyof paths
+  ? SuccessBody<paths[Path][M]>
+  : PatternResult<M, Path>;
+
+type PatternResult<M extends Lowercase<Method>, Path> = {
   [R in keyof paths]: MatchesRoute<Path, R> extends true ? SuccessBody<paths[R][M]> : never;
 }[keyof paths];
 

@@ -67,6 +67,7 @@ export const Navigation = memo(function Navigation({ onNavigate }: { onNavigate:
     <>
       <ul className={classes.list}>
         {item({ to: "/", label: i18n.t("Home"), icon: "home" })}
+        {entities.some((e) => e.name === "activity") && item({ to: "/emails", label: i18n.t("Emails"), icon: "mail" })}
         {item({ to: "/agenda", label: i18n.t("Calendar"), icon: "calendar" })}
         {item({ to: "/dashboards", label: i18n.t("Dashboards"), icon: "gauge" })}
         {item({ to: "/reviews", label: i18n.t("Needs review"), icon: "review" }, openReviews)}

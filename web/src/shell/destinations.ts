@@ -63,6 +63,7 @@ export function destinations(
     page("/desk", i18n.t("Help desk"), "inbox", i18n.t("support, tickets")),
     page("/call", i18n.t("Call"), "phone"),
     ...listEntities.map((e) => page(`/${e.name}`, pluralOf(e), iconOf(e.name), synonymsOf(e.name))),
+    page("/emails", i18n.t("Emails"), "mail", i18n.t("Inbox")),
     page("/agenda", i18n.t("Calendar"), "calendar", i18n.t("agenda, schedule, meetings")),
     ...listEntities
       .filter((e) => e.name === "opportunity")

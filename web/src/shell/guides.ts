@@ -86,6 +86,15 @@ export const guides = (): Guide[] => [
     ],
   },
   {
+    screen: "emails",
+    label: i18n.t("Send and receive email"),
+    steps: [
+      i18n.t("Open a record and click Send email. Its timeline shows whether the email was sent, and the replies."),
+      i18n.t("Connect a mailbox to send from its address and see its email on timelines."),
+      i18n.t("Email from an unknown sender is under Unmatched. Link it to a record there."),
+    ],
+  },
+  {
     screen: "desk",
     label: i18n.t("Handle support cases"),
     steps: [

@@ -1,6 +1,7 @@
 export type Screen =
   | "home"
   | "reviews"
+  | "emails"
   | "desk"
   | "call"
   | "agenda"
@@ -40,6 +41,7 @@ export function screenOf(path: string): Screen {
     .split("/")
     .filter(Boolean);
   if (!firstSegment) return "home";
+  if (firstSegment === "emails" || secondSegment === "mailboxes") return "emails";
   if (
     firstSegment === "reviews" ||
     firstSegment === "agenda" ||

@@ -35,11 +35,13 @@ export function builtinLabels() {
   i18n.t({ id: "label/Assign to", message: "Assign to" });
   i18n.t({ id: "label/Audit log tree head", message: "Audit log tree head" });
   i18n.t({ id: "label/Author's schema version", message: "Author's schema version" });
+  i18n.t({ id: "label/Automatic message", message: "Automatic message" });
   i18n.t({ id: "label/Available", message: "Available" });
   i18n.t({ id: "label/Balance", message: "Balance" });
   i18n.t({ id: "label/Bank account", message: "Bank account" });
   i18n.t({ id: "label/Bank details", message: "Bank details" });
   i18n.t({ id: "label/Base currency", message: "Base currency" });
+  i18n.t({ id: "label/Bcc", message: "Bcc" });
   i18n.t({ id: "label/Billing address", message: "Billing address" });
   i18n.t({ id: "label/Binary version", message: "Binary version" });
   i18n.t({ id: "label/Birthdate", message: "Birthdate" });
@@ -123,6 +125,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Delete", message: "Delete" });
   i18n.t({ id: "label/Delivered date", message: "Delivered date" });
   i18n.t({ id: "label/Delivery", message: "Delivery" });
+  i18n.t({ id: "label/Delivery details", message: "Delivery details" });
   i18n.t({ id: "label/Department", message: "Department" });
   i18n.t({ id: "label/Depends on", message: "Depends on" });
   i18n.t({ id: "label/Description", message: "Description" });
@@ -142,6 +145,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Edit", message: "Edit" });
   i18n.t({ id: "label/Email", message: "Email" });
   i18n.t({ id: "label/Email opt-out", message: "Email opt-out" });
+  i18n.t({ id: "label/Email signature", message: "Email signature" });
   i18n.t({ id: "label/Emails per hour", message: "Emails per hour" });
   i18n.t({ id: "label/Employees", message: "Employees" });
   i18n.t({ id: "label/End date", message: "End date" });
@@ -191,6 +195,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/From stage", message: "From stage" });
   i18n.t({ id: "label/Granted without approval", message: "Granted without approval" });
   i18n.t({ id: "label/Group by", message: "Group by" });
+  i18n.t({ id: "label/HTML body", message: "HTML body" });
   i18n.t({ id: "label/HTTP address", message: "HTTP address" });
   i18n.t({ id: "label/Hash", message: "Hash" });
   i18n.t({ id: "label/Hidden fields", message: "Hidden fields" });
@@ -235,6 +240,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Location", message: "Location" });
   i18n.t({ id: "label/Loss reason", message: "Loss reason" });
   i18n.t({ id: "label/Lost to this competitor", message: "Lost to this competitor" });
+  i18n.t({ id: "label/Mailbox", message: "Mailbox" });
   i18n.t({ id: "label/Mailing address", message: "Mailing address" });
   i18n.t({ id: "label/Mass update", message: "Mass update" });
   i18n.t({ id: "label/Mass update batch", message: "Mass update batch" });
@@ -354,6 +360,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Records with name retained", message: "Records with name retained" });
   i18n.t({ id: "label/Redirect URL", message: "Redirect URL" });
   i18n.t({ id: "label/Reference", message: "Reference" });
+  i18n.t({ id: "label/References", message: "References" });
   i18n.t({ id: "label/Related records", message: "Related records" });
   i18n.t({ id: "label/Related to", message: "Related to" });
   i18n.t({ id: "label/Remedies", message: "Remedies" });
@@ -363,6 +370,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Repeat from", message: "Repeat from" });
   i18n.t({ id: "label/Repeat until", message: "Repeat until" });
   i18n.t({ id: "label/Reply date", message: "Reply date" });
+  i18n.t({ id: "label/Reply to", message: "Reply to" });
   i18n.t({ id: "label/Reply-to address", message: "Reply-to address" });
   i18n.t({ id: "label/Report", message: "Report" });
   i18n.t({ id: "label/Reports", message: "Reports" });
@@ -458,6 +466,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Submissions per hour", message: "Submissions per hour" });
   i18n.t({ id: "label/Subtotal", message: "Subtotal" });
   i18n.t({ id: "label/Suffix", message: "Suffix" });
+  i18n.t({ id: "label/Suppressed address", message: "Suppressed address" });
+  i18n.t({ id: "label/Suppressed addresses", message: "Suppressed addresses" });
   i18n.t({ id: "label/Survey type", message: "Survey type" });
   i18n.t({ id: "label/Sync address", message: "Sync address" });
   i18n.t({ id: "label/Tags", message: "Tags" });
@@ -467,6 +477,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Tax rate (%)", message: "Tax rate (%)" });
   i18n.t({ id: "label/Team", message: "Team" });
   i18n.t({ id: "label/Template", message: "Template" });
+  i18n.t({ id: "label/Templates", message: "Templates" });
   i18n.t({ id: "label/Terms", message: "Terms" });
   i18n.t({ id: "label/Territories", message: "Territories" });
   i18n.t({ id: "label/Territory", message: "Territory" });
@@ -474,6 +485,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Test recipient", message: "Test recipient" });
   i18n.t({ id: "label/Text", message: "Text" });
   i18n.t({ id: "label/Thank-you message", message: "Thank-you message" });
+  i18n.t({ id: "label/Thread", message: "Thread" });
   i18n.t({ id: "label/Ticket", message: "Ticket" });
   i18n.t({ id: "label/Time in previous stage (s)", message: "Time in previous stage (s)" });
   i18n.t({ id: "label/Time paused (business minutes)", message: "Time paused (business minutes)" });
@@ -510,6 +522,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Width (columns)", message: "Width (columns)" });
   i18n.t({ id: "label/Withdrawn", message: "Withdrawn" });
   i18n.t({ id: "label/Work", message: "Work" });
+  i18n.t({ id: "label/activity/Delivery", message: "Delivery" });
   i18n.t({ id: "label/contact/Title", message: "Title" });
   i18n.t({ id: "label/lead/Title", message: "Title" });
   i18n.t({ id: "label/user/Name", message: "Name" });
@@ -524,9 +537,13 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Arrived late", message: "Arrived late" });
   i18n.t({ id: "choice/Assigned", message: "Assigned" });
   i18n.t({ id: "choice/August", message: "August" });
+  i18n.t({ id: "choice/Automatic reply", message: "Automatic reply" });
   i18n.t({ id: "choice/Bar chart", message: "Bar chart" });
   i18n.t({ id: "choice/Best case", message: "Best case" });
   i18n.t({ id: "choice/Blocker", message: "Blocker" });
+  i18n.t({ id: "choice/Bounce", message: "Bounce" });
+  i18n.t({ id: "choice/Bounced", message: "Bounced" });
+  i18n.t({ id: "choice/Bulk", message: "Bulk" });
   i18n.t({ id: "choice/Busy", message: "Busy" });
   i18n.t({ id: "choice/CSAT", message: "CSAT" });
   i18n.t({ id: "choice/CSV", message: "CSV" });
@@ -600,6 +617,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Line chart", message: "Line chart" });
   i18n.t({ id: "choice/Lost", message: "Lost" });
   i18n.t({ id: "choice/Low", message: "Low" });
+  i18n.t({ id: "choice/Manual", message: "Manual" });
   i18n.t({ id: "choice/Map", message: "Map" });
   i18n.t({ id: "choice/March", message: "March" });
   i18n.t({ id: "choice/May", message: "May" });
@@ -647,6 +665,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Public task", message: "Public task" });
   i18n.t({ id: "choice/Published", message: "Published" });
   i18n.t({ id: "choice/Qualification", message: "Qualification" });
+  i18n.t({ id: "choice/Queued", message: "Queued" });
   i18n.t({ id: "choice/Ramping up", message: "Ramping up" });
   i18n.t({ id: "choice/Ready", message: "Ready" });
   i18n.t({ id: "choice/Received", message: "Received" });
@@ -671,6 +690,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Undone", message: "Undone" });
   i18n.t({ id: "choice/Unknown", message: "Unknown" });
   i18n.t({ id: "choice/Unqualified", message: "Unqualified" });
+  i18n.t({ id: "choice/Unsubscribed", message: "Unsubscribed" });
   i18n.t({ id: "choice/Urgent", message: "Urgent" });
   i18n.t({ id: "choice/User", message: "User" });
   i18n.t({ id: "choice/Value Proposition", message: "Value Proposition" });

@@ -21,9 +21,7 @@ const allowedProperty =
 const isAllowedAttribute = (tag: string, name: string, value: string) =>
   plainAttribute.test(name) ||
   (tag === "a" && name === "href" && /^(https?:\/\/|mailto:|tel:|\{\{)/i.test(value)) ||
-  (tag === "img" &&
-    name === "src" &&
-    /^(data:image\/(png|gif|jpeg|webp);|\/api\/v1\/file\/[\w-]+\/content$)/.test(value));
+  (tag === "img" && name === "src" && /^data:image\/(png|gif|jpeg|webp);/.test(value));
 
 const allowedStyle = (style = "") =>
   style.split(";").flatMap((declaration): [string, string][] => {

@@ -140,6 +140,14 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/mailboxes",
+    group: "system",
+    icon: "mail",
+    label: i18n.t("Mailboxes"),
+    description: i18n.t("Connect email accounts and edit your signature"),
+    keywords: `IMAP, Gmail, Outlook, ${i18n.t("Your signature")}`,
+  },
+  {
     to: "/fleet",
     group: "system",
     icon: "map",

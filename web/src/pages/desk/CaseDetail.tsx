@@ -14,15 +14,18 @@ import { mentionedUsers } from "../../ui/form/mentions";
 import { Icon } from "../../ui/Icon";
 import { fieldsNamed } from "../../ui/labels";
 import { RecordLink } from "../../ui/RecordLink";
+import { Delivery, DeliveryTags } from "../email/Delivery";
+import { EmailContent } from "../email/EmailContent";
 import { toOpenCase } from "./cases";
-import { useConversation } from "./conversation";
+import { type ConversationEntry, useConversation } from "./conversation";
 import { Deadline } from "./Deadline";
 import css from "./desk.module.css";
 import { ReplyForm } from "./ReplyForm";
+import { useReplyChannel } from "./useReplyChannel";
 
 interface CaseUpdate {
   fields?: Fields; // case fields to update
-  reply?: Fields; // fields of a new activity; if the contact uses the portal, the body is sent as a portal message instead
+  reply?: Fields; // fields of a new activity; an email or a portal message takes only the body
   note?: Fields; // fields of a new internal note
   button?: string; // label of the clicked button
 }
@@ -32,8 +35,9 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
   const item = useItem("case", id);
   const entity = useEntity("case");
   const users = useUsers().data?.items;
-  const contact = useItem("contact", (item.data?.contact as RecordRef | undefined)?.id ?? "");
-  const contactUsesPortal = useEntity("message") !== undefined && contact.data?.portal === true;
+  const contactID = (item.data?.contact as RecordRef | undefined)?.id ?? "";
+  const contact = useItem("contact", contactID);
+  const channel = useReplyChannel(id, contactID);
   const draft = useDraft(`case/${id}/answer`);
   const noteDraft = useDraft(`case/${id}/note`);
   const noteText = String(noteDraft.typed.text ?? "");
@@ -44,25 +48,31 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
     mutationKey,
     mutationFn: async ({ fields, reply, note }: CaseUpdate) => {
       const at = new Date().toISOString();
-      if (note)
-        return mutateOnce("case.desk", {
+      if (note) {
+        await mutateOnce("case.desk", {
           op: "create",
           entity: "activity",
           record: noteDraft.etag || newID(),
           fields: { case: id, at, ...note },
         });
+        return noteDraft.dropSent(noteDraft.typed);
+      }
       const ops: Op[] = [];
       if (fields && item.data) ops.push({ op: "patch", entity: "case", record: id, etag: etagOf(item.data), fields });
       if (!reply) return void (await mutate("case.desk", ops));
-      const entry = contactUsesPortal
+      if (channel.sendEmail) {
+        await channel.sendEmail(String(reply.body));
+        draft.dropSent(draft.typed); // first, so that retrying a failed update does not send the email again
+        if (ops.length > 0) await mutate("case.desk", ops);
+        return;
+      }
+      const entry = channel.portal
         ? { entity: "message", fields: { case: id, body: reply.body } }
         : { entity: "activity", fields: { case: id, at, ...reply } };
       await mutateOnce("case.desk", { op: "create", record: draft.etag || newID(), ...entry }, ops);
+      draft.dropSent(draft.typed);
     },
-    onMutate: ({ note }) => (note ? noteDraft : draft).typed,
-    onSuccess: (_, { reply, note }, sentValues) => {
-      if (note) noteDraft.dropSent(sentValues);
-      if (reply) draft.dropSent(sentValues);
+    onSuccess: () => {
       setReassigning(false);
       queryClient.invalidateQueries({ queryKey: ["item", "case", id] });
       queryClient.invalidateQueries({ queryKey: ["list", "case"] });
@@ -94,7 +104,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
       size="xs"
       variant={primary ? "filled" : "default"}
       loading={updateCase.isPending && updateCase.variables.button === label}
-      disabled={updateCase.isPending || contact.isLoading}
+      disabled={updateCase.isPending || (change.reply && !channel.ready)}
       onClick={(event) => {
         // Ignore the second click of a double click. It can arrive before the button is disabled, or hit the
         // button that replaced it.
@@ -118,7 +128,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
         ? button(i18n.t("Log customer reply"), { fields: { status: "assigned" } })
         : button(replyFields ? i18n.t("Reply and wait for customer") : i18n.t("Wait for customer"), {
             reply: replyFields,
-            fields: { status: "pending" },
+            fields: { status: "pending", ...(me && !supportCase.owner && { owner: me.id }) },
           })}
       {button(replyFields ? i18n.t("Reply and resolve") : i18n.t("Resolve"), {
         reply: replyFields,
@@ -183,7 +193,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
         <ReplyForm
           supportCase={supportCase}
           contact={contact.data}
-          usesPortal={contactUsesPortal}
+          replyHint={channel.hint}
           reply={draft}
           note={noteDraft}
           replyActions={replyActions}
@@ -197,14 +207,22 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
 // Conversation shows the case's description and the messages since, and scrolls to the latest.
 function Conversation({ supportCase }: { supportCase: Item }) {
   const { id, description, created_at: at = "" } = supportCase;
-  const entries = [
-    ...(description ? [{ id, at, kind: "customer" as const, text: String(description), author: undefined }] : []),
-    ...useConversation(id),
-  ];
+  const messages = useConversation(id).entries;
+  const openedByEmail =
+    messages[0]?.kind === "customer" && messages[0].email && messages[0].text.startsWith(String(description));
+  const entries: ConversationEntry[] =
+    description && !openedByEmail ? [{ id, at, kind: "customer", text: String(description) }, ...messages] : messages;
   const list = useRef<HTMLOListElement>(null);
   const count = entries.length;
   useLayoutEffect(() => {
-    if (count > 0) list.current?.scrollTo(0, list.current.scrollHeight);
+    const element = list.current;
+    if (count === 0 || !element) return;
+    // Emails load after the list, so it stays at the end until the user touches it.
+    const observer = new ResizeObserver(() => element.scrollTo(0, element.scrollHeight));
+    for (const entry of element.children) observer.observe(entry);
+    const stop = () => observer.disconnect();
+    Object.assign(element, { onwheel: stop, onpointerdown: stop, onkeydown: stop });
+    return stop;
   }, [count]);
   const customer = (supportCase.contact as RecordRef | undefined)?.title ?? i18n.t("Customer");
   return (
@@ -218,15 +236,20 @@ function Conversation({ supportCase }: { supportCase: Item }) {
             <div>
               <div className={css.author}>
                 <b>{author}</b>
+                {entry.kind === "customer" && entry.email?.sender !== author && (
+                  <span>{entry.email?.sender as string}</span>
+                )}
                 {entry.kind === "internal" && (
                   <span>
                     <Icon name="lock" size={12} /> {i18n.t("Internal note")}
                   </span>
                 )}
                 {entry.kind === "reply" && <span>{i18n.t("Public reply")}</span>}
+                {entry.email && <DeliveryTags item={entry.email} />}
                 <RelativeDate value={entry.at} />
               </div>
-              <p>{entry.text}</p>
+              {entry.email ? <EmailContent id={entry.id} /> : <p>{entry.text}</p>}
+              {entry.email && <Delivery item={entry.email} />}
             </div>
           </li>
         );

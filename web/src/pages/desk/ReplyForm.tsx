@@ -19,7 +19,7 @@ const textField: Field = { id: 0, name: "text", label: "", kind: "text" };
 interface Props {
   supportCase: Item;
   contact?: Item;
-  usesPortal: boolean;
+  replyHint: string; // how a reply reaches the customer
   // Each has its own draft, so that switching can never turn a note into a reply.
   reply: DraftState;
   note: DraftState;
@@ -28,7 +28,7 @@ interface Props {
 }
 
 // ReplyForm writes a public reply or an internal note.
-export function ReplyForm({ supportCase, contact, usesPortal, reply, note, replyActions, noteActions }: Props) {
+export function ReplyForm({ supportCase, contact, replyHint, reply, note, replyActions, noteActions }: Props) {
   const [mode, setMode] = useState(note.typed.text && !reply.typed.text ? "note" : "reply");
   const agent = useSession().data?.user?.title;
   const replyText = String(reply.typed.text ?? "");
@@ -48,11 +48,7 @@ export function ReplyForm({ supportCase, contact, usesPortal, reply, note, reply
           ]}
         />
         <Text size="xs" c="dimmed" flex="1 1 12rem">
-          {mode === "note"
-            ? i18n.t("Only your colleagues can see this note.")
-            : usesPortal
-              ? i18n.t("The customer will see this reply in the portal.")
-              : i18n.t("This reply is logged on the case but not sent to the customer.")}
+          {mode === "note" ? i18n.t("Only your colleagues can see this note.") : replyHint}
         </Text>
       </Group>
       {mode === "note" ? (

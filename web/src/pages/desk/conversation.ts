@@ -2,7 +2,8 @@ import { useQuery } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import { useUserName } from "../../api/records";
-import type { RecordRef } from "../../api/types";
+import type { Item, RecordRef } from "../../api/types";
+import { isMessage } from "../record/events";
 
 // ConversationEntry is a note, call, email or portal message on a case.
 export interface ConversationEntry {
@@ -11,10 +12,11 @@ export interface ConversationEntry {
   author?: string;
   kind: "customer" | "reply" | "internal"; // internal: a note, task or meeting, which the customer never sees
   text: string;
+  email?: Item; // the activity, if Tradepost sends or has received it
 }
 
 // useConversation returns the latest activities and messages of a case, oldest first.
-export function useConversation(id: string): ConversationEntry[] {
+export function useConversation(id: string): { entries: ConversationEntry[]; isLoading: boolean } {
   const latestQuery = (entity: string, sort: string) => ({
     queryKey: ["list", entity, "of", "case", id],
     queryFn: ({ signal }: { signal: AbortSignal }) =>
@@ -27,8 +29,11 @@ export function useConversation(id: string): ConversationEntry[] {
     (a): ConversationEntry => ({
       id: a.id,
       at: String(a.at),
-      author: ((a.direction === "in" ? a.contact : a.owner) as RecordRef | undefined)?.title,
+      author:
+        ((a.direction === "in" ? a.contact : a.owner) as RecordRef | undefined)?.title ??
+        (a.sender as string | undefined),
       kind: a.direction === "in" ? "customer" : a.direction === "out" && a.kind !== "note" ? "reply" : "internal",
+      email: isMessage(a) ? a : undefined,
       text: String(a.body ?? a.subject ?? ""),
     }),
   );
@@ -41,5 +46,6 @@ export function useConversation(id: string): ConversationEntry[] {
       text: String(m.body),
     }),
   );
-  return [...activityEntries, ...messageEntries].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  const entries = [...activityEntries, ...messageEntries].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  return { entries, isLoading: activities.isLoading || messages.isLoading };
 }

@@ -11,7 +11,8 @@ import { fieldsNamed } from "../../ui/labels";
 import { RowsSkeleton } from "../../ui/Panel";
 import { RecordLink } from "../../ui/RecordLink";
 import { titleOf } from "../../ui/title";
-import { RecordTimeline, timelineEntities } from "../record/RecordTimeline";
+import { timelineEntities } from "../record/events";
+import { RecordTimeline } from "../record/RecordTimeline";
 import classes from "./list.module.css";
 
 interface Props {

@@ -6,6 +6,7 @@ import type { Entity, Field, Item } from "../../api/types";
 import { fieldsNamed } from "../../ui/labels";
 import { Panel } from "../../ui/Panel";
 import { type Editing, isEditable } from "./editing";
+import { isMessage } from "./events";
 import { FieldRow } from "./FieldRow";
 import css from "./record.module.css";
 
@@ -16,6 +17,9 @@ interface Props {
   reviews: RecordReview[];
 }
 
+// The page of an email shows the email itself, so these fields appear only while editing.
+const messageFields = ["body", "sender", "recipients", "copies", "message_id", "done"];
+
 // Fields renders the field sections of a record page. Empty fields are hidden until the user expands them.
 export function Fields({ entity, item, editing, reviews }: Props) {
   const [showEmpty, emptyFields] = useDisclosure();
@@ -25,9 +29,10 @@ export function Fields({ entity, item, editing, reviews }: Props) {
   const lastSaveRejected = reviews.some(
     (review) => !review.field && review.node === editing.lastSave?.node && review.seq === editing.lastSave?.seq,
   );
+  const omitted = entity.name === "activity" && isMessage(item) ? messageFields : [];
   const sections = (entity.effective_layout.page ?? []).map((s) => ({
     ...s,
-    fields: fieldsNamed(entity, s.fields),
+    fields: fieldsNamed(entity, s.fields).filter((f) => !omitted.includes(f.name) || editing.isOpen(f)),
   }));
   const firstEditableField = sections.flatMap((s) => s.fields).find(isEditable);
   const isVisible = (f: Field) =>

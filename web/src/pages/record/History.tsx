@@ -55,6 +55,8 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
   });
   if (history.error) return <Alert color="red">{history.error.message}</Alert>;
   if (!history.data) return <Skeleton height={120} aria-label={i18n.t("Loading")} />;
+  const technicalFields = entity.name === "activity" ? ["html", "message_id", "thread", "references"] : [];
+  const entries = history.data.items.filter((entry) => !technicalFields.includes(entry.field ?? ""));
   const formatValue = (entry: HistoryEntry, value: unknown) => {
     const field = entity.fields.find((f) => f.name === entry.field);
     return (field ? textOf(field, value) : String(value ?? "")) || i18n.t("empty");
@@ -67,7 +69,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
           {skippedChange.message}
         </Alert>
       ))}
-      {editsOf(history.data.items).map((edit) => (
+      {editsOf(entries).map((edit) => (
         <Stack
           key={`${edit.node}/${edit.seq}/${edit.at}/${edit.entries[0]?.kind}`}
           component="li"

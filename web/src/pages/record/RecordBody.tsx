@@ -6,14 +6,16 @@ import type { Entity, Item } from "../../api/types";
 import { lazy } from "../../ui/lazy";
 import { RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
 import { CustomerRelations, CustomerTimeline } from "./CustomerOverview";
+import { isMessage, timelineEntities } from "./events";
 import { Files } from "./Files";
-import { RecordTimeline, timelineEntities } from "./RecordTimeline";
+import { RecordTimeline } from "./RecordTimeline";
 import { Related } from "./Related";
 import css from "./record.module.css";
 
 // Loaded lazily, because many record pages never show them.
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
 const PluginPanels = lazy(() => import("./PluginPanels").then((m) => ({ default: m.PluginPanels })));
+const Thread = lazy(() => import("../email/Thread").then((m) => ({ default: m.Thread })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 const PortalMessages = lazy(() => import("./Portal").then((m) => ({ default: m.PortalMessages })));
 
@@ -51,8 +53,9 @@ export function RecordBody({
 }: Props) {
   const { name } = entity;
   const hasTimeline = timelineEntities.has(name);
+  const hasThread = name === "activity" && isMessage(item);
   const [showHistory, setShowHistory] = useState(!hasTimeline);
-  const focus = lineEntity && name !== "opportunity" ? "lines" : hasTimeline ? "timeline" : "details";
+  const focus = lineEntity && name !== "opportunity" ? "lines" : hasTimeline || hasThread ? "timeline" : "details";
   const customer = isCustomer(name) && ({ entity: name, id: item.id, title } as const);
   const shownElsewhere = new Set([
     lineEntity?.name ?? "",
@@ -74,6 +77,7 @@ export function RecordBody({
         {focus === "details" && details}
         {focus === "lines" && lines}
         <Suspense>{name === "case" && <PortalMessages id={item.id} />}</Suspense>
+        <Suspense>{hasThread && <Thread item={item} title={i18n.t("Conversation")} />}</Suspense>
         <Paper withBorder radius="lg" className={css.activity}>
           <TabBar label={i18n.t("Activity")}>
             {hasTimeline && (

@@ -9,6 +9,7 @@ import { downloadFile } from "../../api/download";
 import { queryClient } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
+import { firstCustomId } from "../../shell/menu";
 import { Avatar } from "../../ui/Avatar";
 import { FieldValue, hasValue } from "../../ui/FieldValue";
 import { Icon } from "../../ui/Icon";
@@ -17,7 +18,9 @@ import { lazy } from "../../ui/lazy";
 import { statusField } from "../../ui/Rows";
 import { Star } from "../../ui/Star";
 import { useDownload } from "../../ui/useDownload";
+import { ComposeButton } from "../email/ComposeButton";
 import { hasPdf, hasRecipient } from "../letters/entities";
+import { timelineEntities } from "./events";
 import css from "./record.module.css";
 
 const ConvertLead = lazy(() => import("./ConvertLead").then((m) => ({ default: m.ConvertLead })));
@@ -56,6 +59,10 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
   const following = follows.has(item.id);
   const fulfilled = entity.name === "order" && Boolean(item.shipment_status || item.invoice_status);
   const state = statusField(entity);
+  const canEmail =
+    entity.id >= firstCustomId ||
+    timelineEntities.has(entity.name) ||
+    entity.fields.some((f) => f.kind === "email" || timelineEntities.has(f.target ?? ""));
   const close = () => setDialog(undefined);
   return (
     <div className={css.header}>
@@ -83,6 +90,14 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
             {entity.name === "lead" && item.status !== "converted" && onEdit && <ConvertLead lead={item} />}
             {entity.name === "contact" && onEdit && <PortalInvite id={item.id} />}
           </Suspense>
+          {canEmail && entity.name !== "activity" && (
+            <ComposeButton
+              target={{ entity: entity.name, record: item.id }}
+              icon="mail"
+              label={i18n.t("Send email")}
+              variant="default"
+            />
+          )}
           {entity.name === "case" && (
             <Button component={Link} to="/desk" search={{ case: item.id } as never}>
               {i18n.t("Open in help desk")}

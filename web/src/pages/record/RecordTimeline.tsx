@@ -5,10 +5,6 @@ import { RowsSkeleton } from "../../ui/Panel";
 import type { TimelineEvent } from "./events";
 import { EventList } from "./Timeline";
 
-// timelineEntities are the entities that have a timeline. An activity refers to each through a link field named
-// after the entity.
-export const timelineEntities = new Set(["account", "contact", "lead", "opportunity", "case", "order"]);
-
 // RecordTimeline shows the activities of a record, and the stage changes of an opportunity.
 export function RecordTimeline({ entity, id }: { entity: string; id: string }) {
   const [limit, setLimit] = useState(10);

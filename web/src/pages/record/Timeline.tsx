@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Anchor, Button, Checkbox, Chip, Group } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
-import { useState } from "react";
+import { Suspense, useState } from "react";
 import { useCanCreate } from "../../api/currentUser";
 import { queryClient, useEntity } from "../../api/hooks";
 import { etagOf, updateRecord, useUserName } from "../../api/records";
@@ -12,14 +12,17 @@ import { RelativeDate } from "../../ui/FieldValue";
 import { ActivityComposer } from "../../ui/form/ActivityComposer";
 import { activityIconOf, iconOf } from "../../ui/Icon";
 import { choiceLabel } from "../../ui/labels";
+import { lazy } from "../../ui/lazy";
 import { EmptyState } from "../../ui/Panel";
 import { RecordLink } from "../../ui/RecordLink";
 import { isOverdue } from "../../ui/status";
 import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
-import { channelOf, type TimelineEvent } from "./events";
+import { channelOf, isMessage, type TimelineEvent } from "./events";
 import css from "./record.module.css";
 import { useCampaignEvents } from "./useCampaignEvents";
+
+const EmailMessage = lazy(() => import("../email/EmailMessage").then((m) => ({ default: m.EmailMessage })));
 
 interface EventListProps {
   parentEntity: string;
@@ -67,8 +70,8 @@ export function EventList({ parentEntity, id, events: ownEvents, more, onMore }:
         </Chip.Group>
       )}
       <ol className={css.timeline}>
-        {visibleEvents.slice(0, onMore ? 10 : undefined).map((event) => (
-          <EventRow key={event.item.id} event={event} />
+        {visibleEvents.slice(0, onMore ? 10 : undefined).map((event, i) => (
+          <EventRow key={event.item.id} event={event} latest={i === 0} />
         ))}
       </ol>
       {onMore && (more || visibleEvents.length > 10) && (
@@ -98,7 +101,7 @@ function ChannelLabel({ name }: { name: string }) {
   return <>{entity?.label ?? (kindField ? textOf(kindField, name) : name)}</>;
 }
 
-function EventRow({ event: { entity: name, item, at } }: { event: TimelineEvent }) {
+function EventRow({ event: { entity: name, item, at }, latest }: { event: TimelineEvent; latest: boolean }) {
   const entity = useEntity(name);
   const stageField = useEntity("opportunity")?.fields.find((f) => f.name === "stage") ?? {};
   const userName = useUserName();
@@ -132,7 +135,13 @@ function EventRow({ event: { entity: name, item, at } }: { event: TimelineEvent 
           )}
           <RelativeDate value={at} />
         </div>
-        {isActivity && Boolean(item.body) && <p>{String(item.body)}</p>}
+        {isActivity && isMessage(item) ? (
+          <Suspense>
+            <EmailMessage item={item} expanded={latest} />
+          </Suspense>
+        ) : (
+          isActivity && Boolean(item.body) && <p>{String(item.body)}</p>
+        )}
         <small>{details.filter(Boolean).join(" · ")}</small>
         {isTask && <DoneCheckbox item={item} />}
       </div>

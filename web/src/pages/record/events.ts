@@ -1,6 +1,25 @@
 import type { Overview } from "../../api/overview";
 import type { Item } from "../../api/types";
 
+// timelineEntities are the entities that have a timeline. An activity refers to each through a link field named
+// after the entity.
+export const timelineEntities = new Set([
+  "account",
+  "contact",
+  "lead",
+  "opportunity",
+  "case",
+  "quote",
+  "order",
+  "invoice",
+]);
+
+// isMessage reports whether an activity is an email or fax that Tradepost sends or has received, and not one that a
+// user has logged.
+export const isMessage = (activity: Item): boolean =>
+  (activity.kind === "email" || activity.kind === "fax") &&
+  Boolean(activity.delivery ?? activity.mailbox ?? activity.thread);
+
 // TimelineEvent is one entry of a timeline.
 export interface TimelineEvent {
   at: string;

@@ -1,0 +1,53 @@
+import { queryOptions, useQuery } from "@tanstack/react-query";
+import { callApi, get } from "./client";
+import { attachFile, retryWhileUnreachable } from "./files";
+import { queryClient } from "./hooks";
+import { removeRecord } from "./records";
+import type { Api } from "./types";
+
+export type Email = Api["Email"];
+export type EmailDraft = Api["EmailDraft"];
+export type Mailbox = Api["Mailbox"];
+
+// An EmailTarget is the record that a new email is about. An activity makes the email a reply.
+export type EmailTarget = { entity: string; record: string; reply_all?: boolean };
+
+// proposalQuery asks the server for the sender, recipients and subject of a new email.
+export const proposalQuery = (target: EmailTarget) =>
+  queryOptions({
+    queryKey: ["item", target.entity, target.record, "compose", target.reply_all],
+    queryFn: ({ signal }) => get("emails/compose", target, signal),
+    gcTime: 0, // never start from an outdated address
+    meta: { dependsOn: ["contact", "lead", "user"] },
+  });
+
+export const useEmail = (id: string) =>
+  useQuery({
+    queryKey: ["item", "activity", id, "email"],
+    queryFn: ({ signal }) => get(`emails/${id}`, {}, signal),
+    meta: { dependsOn: ["file"] },
+  });
+
+// Mailboxes produce no change events.
+export const mailboxesQuery = queryOptions({
+  queryKey: ["mailboxes"],
+  queryFn: async ({ signal }) => (await get("mailboxes", {}, signal)).items,
+  staleTime: 0,
+});
+
+export const refreshEmails = () =>
+  Promise.all([["list", "activity"], ["item"]].map((queryKey) => queryClient.invalidateQueries({ queryKey })));
+
+// sendEmail queues an email with all of its files, or not at all. onProgress gets the fraction that is uploaded.
+export async function sendEmail(email: Api["NewEmail"], files: File[], onProgress: (fraction: number) => void) {
+  const { id } = await callApi("POST", "emails", { body: { ...email, draft: files.length > 0 } });
+  if (files.length === 0) return;
+  try {
+    for (const [i, file] of files.entries())
+      await attachFile("activity", id, file, (fraction) => onProgress((i + fraction) / files.length));
+    await retryWhileUnreachable(() => callApi("POST", `emails/${id}/send`));
+  } catch (error) {
+    await removeRecord("activity", id, "").catch(() => {}); // at worst, a draft stays on the timeline
+    throw error;
+  }
+}

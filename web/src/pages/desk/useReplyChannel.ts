@@ -1,0 +1,39 @@
+import { i18n } from "@lingui/core";
+import { useQuery } from "@tanstack/react-query";
+import { callApi } from "../../api/client";
+import { proposalQuery } from "../../api/email";
+import { useEntity, useItem } from "../../api/hooks";
+import { useOfflineNotice } from "../email/Delivery";
+import { useConversation } from "./conversation";
+
+// useReplyChannel decides how a reply reaches the customer: as a reply to their last message if that was an email, else in
+// the portal, else by email. Without an address, it is only logged.
+export function useReplyChannel(caseID: string, contactID = "") {
+  const contact = useItem("contact", contactID);
+  const { entries, isLoading } = useConversation(caseID);
+  const received = entries.filter((e) => e.kind === "customer" && (e.email?.automatic ?? "bulk") === "bulk");
+  const lastEmail = received.findLast((e) => e.email);
+  const portal = useEntity("message") !== undefined && contact.data?.portal === true && !received.at(-1)?.email;
+  const target = lastEmail
+    ? { entity: "activity", record: lastEmail.id, reply_all: true }
+    : { entity: "case", record: caseID };
+  const proposal = useQuery({ ...proposalQuery(target), enabled: !portal && !isLoading });
+  const offlineNotice = useOfflineNotice();
+  const loaded = !isLoading && !contact.isLoading;
+  if (portal) return { portal, ready: loaded, hint: i18n.t("The customer will see this reply in the portal.") };
+  if (!loaded || !proposal.data) return { ready: false, hint: proposal.error?.message ?? "" };
+  const { from, to, cc = [], subject, signature = "" } = proposal.data;
+  if (!to?.length)
+    return { ready: true, hint: i18n.t("The customer has no email address, so this reply is only logged.") };
+  return {
+    ready: true,
+    hint: `${i18n.t("This reply is emailed to {recipients}.", { recipients: [...to, ...cc].join(", ") })} ${offlineNotice ?? ""}`,
+    sendEmail: (text: string) =>
+      callApi("POST", "emails", {
+        body: { entity: target.entity, record: target.record, from, to, cc, subject, html: toHtml(text) + signature },
+      }),
+  };
+}
+
+const toHtml = (text: string) =>
+  `<p>${text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll("\n", "<br>")}</p>`;

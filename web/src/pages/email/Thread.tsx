@@ -1,0 +1,60 @@
+import { i18n } from "@lingui/core";
+import { Button, Group, Stack } from "@mantine/core";
+import { useDisclosure } from "@mantine/hooks";
+import { useQuery } from "@tanstack/react-query";
+import { Suspense } from "react";
+import { fetchPage } from "../../api/client";
+import { useSidebar } from "../../api/sidebar";
+import type { Item, RecordRef } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
+import { RelativeDate } from "../../ui/FieldValue";
+import { quoted } from "../../ui/filter/text";
+import { lazy } from "../../ui/lazy";
+import { Panel } from "../../ui/Panel";
+import { RecordChip } from "../../ui/RecordChip";
+import { timelineEntities } from "../record/events";
+import { EmailMessage } from "./EmailMessage";
+
+const LinkDialog = lazy(() => import("./LinkDialog").then((m) => ({ default: m.LinkDialog })));
+
+// Thread shows an email among the latest 100 of its conversation, oldest first. The item's links must be expanded.
+export function Thread({ item, title }: { item: Item; title: string }) {
+  const [linking, linkDialog] = useDisclosure();
+  const canLink = useSidebar("activity", item.id).can_edit;
+  const filter = `thread == ${quoted(String(item.thread))}`;
+  const thread = useQuery({
+    queryKey: ["list", "activity", "thread", item.thread],
+    queryFn: ({ signal }) => fetchPage("activity", { filter, sort: "-at", limit: 100 }, signal),
+    enabled: Boolean(item.thread),
+  });
+  const others = thread.data?.items.filter((other) => other.id !== item.id) ?? [];
+  const messages = [item, ...others].sort((a, b) => Date.parse(String(a.at)) - Date.parse(String(b.at)));
+  return (
+    <Panel title={title}>
+      <Stack gap="xs">
+        <Group gap="4px 1rem" fz="sm">
+          {[...timelineEntities]
+            .filter((name) => item[name])
+            .map((name) => (
+              <RecordChip key={name} {...(item[name] as RecordRef)} entity={name} />
+            ))}
+          {canLink && (
+            <Button variant="default" size="compact-sm" onClick={linkDialog.open}>
+              {i18n.t("Link to record…")}
+            </Button>
+          )}
+        </Group>
+        <ErrorAlert error={thread.error} />
+        {messages.map((message) => (
+          <EmailMessage
+            key={message.id}
+            item={message}
+            expanded={message === item || message === messages.at(-1)}
+            date={<RelativeDate value={String(message.at)} />}
+          />
+        ))}
+      </Stack>
+      <Suspense>{linking && <LinkDialog email={item} others={others} onClose={linkDialog.close} />}</Suspense>
+    </Panel>
+  );
+}

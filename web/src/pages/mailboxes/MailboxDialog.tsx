@@ -1,0 +1,169 @@
+import { i18n } from "@lingui/core";
+import { Checkbox, MultiSelect, NativeSelect, Select, SimpleGrid, TextInput } from "@mantine/core";
+import { useSetState } from "@mantine/hooks";
+import { useQuery } from "@tanstack/react-query";
+import { callApi, fetchPage } from "../../api/client";
+import { currentActor, useHasPrivilege } from "../../api/currentUser";
+import { type Mailbox, mailboxesQuery } from "../../api/email";
+import { queryClient, useItem } from "../../api/hooks";
+import { rolesIn, usePermissions } from "../../api/permissions";
+import type { Api } from "../../api/types";
+import { ActionDialog } from "../../ui/form/ActionDialog";
+import { InputLink } from "../../ui/InputLink";
+import { type Connection, ConnectionFields } from "./ConnectionFields";
+import { kindLabels, toOptions, visibilityLabels } from "./labels";
+
+type Settings = Omit<Api["MailboxInput"], "connection">;
+
+const settingsOf = ({ can_send, can_manage, status, connection, ...settings }: Mailbox): Settings => settings;
+
+// withoutUnused drops the settings that belong to other kinds of mailbox.
+function withoutUnused({ owner, roles, account, queue, acknowledge, ...common }: Settings): Settings {
+  if (common.kind === "personal") return { ...common, owner };
+  return { ...common, roles, account, ...(common.kind === "support" && { queue, acknowledge }) };
+}
+
+// MailboxDialog connects or edits a mailbox. It keeps no draft, because it holds secrets.
+export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose: () => void }) {
+  const isAdmin = useHasPrivilege("administer");
+  const [settings, change] = useSetState<Settings>(
+    mailbox
+      ? settingsOf(mailbox)
+      : { address: currentActor(), owner: currentActor(), kind: "personal", visibility: "full" },
+  );
+  const [connection, changeConnection] = useSetState<Connection>(mailbox?.connection ?? { imap: "" });
+  const save = async () => {
+    const body = { ...withoutUnused(settings), connection };
+    if (mailbox) await callApi("PUT", `mailboxes/${encodeURIComponent(mailbox.address)}`, { body });
+    else await callApi("POST", "mailboxes", { body });
+    await queryClient.invalidateQueries(mailboxesQuery);
+  };
+  return (
+    <ActionDialog
+      title={mailbox?.address ?? i18n.t("Connect mailbox")}
+      label={i18n.t("Save")}
+      action={save}
+      onClose={onClose}
+    >
+      <SimpleGrid cols={{ base: 1, xs: 2 }}>
+        <TextInput
+          label={i18n.t("Email address")}
+          type="email"
+          required
+          data-autofocus
+          readOnly={mailbox !== undefined}
+          value={settings.address}
+          onChange={(e) => change({ address: e.currentTarget.value })}
+        />
+        <TextInput
+          label={i18n.t("Sender name")}
+          value={settings.name ?? ""}
+          onChange={(e) => change({ name: e.currentTarget.value })}
+        />
+      </SimpleGrid>
+      {isAdmin && <AdminFields settings={settings} change={change} />}
+      <NativeSelect
+        label={i18n.t("Visibility")}
+        description={i18n.t("The rest stays on the mail server. Sharing less does not remove stored email.")}
+        data={toOptions(visibilityLabels())}
+        value={settings.visibility}
+        onChange={(e) => change({ visibility: e.currentTarget.value })}
+      />
+      <ConnectionFields address={settings.address} isNew={!mailbox} connection={connection} change={changeConnection} />
+      {mailbox && (
+        <Checkbox
+          label={i18n.t("Pause syncing")}
+          checked={settings.paused ?? false}
+          onChange={(e) => change({ paused: e.currentTarget.checked })}
+        />
+      )}
+    </ActionDialog>
+  );
+}
+
+function AdminFields({ settings, change }: { settings: Settings; change: (changes: Partial<Settings>) => void }) {
+  const { kind, account } = settings;
+  const roles = rolesIn(usePermissions().data ?? []);
+  const accountName = String(useItem("account", account ?? "").data?.name ?? "");
+  return (
+    <>
+      <NativeSelect
+        label={i18n.t("Type")}
+        data={toOptions(kindLabels())}
+        value={kind}
+        onChange={(e) => change({ kind: e.currentTarget.value })}
+      />
+      {kind === "personal" ? (
+        <ValueSelect
+          label={i18n.t("Owner")}
+          entity="user"
+          field="email"
+          value={settings.owner}
+          onChange={(owner) => change({ owner })}
+        />
+      ) : (
+        <SimpleGrid cols={{ base: 1, xs: 2 }}>
+          <MultiSelect
+            label={i18n.t("Roles that may send")}
+            placeholder={settings.roles?.length ? undefined : i18n.t("All")}
+            data={roles}
+            value={settings.roles ?? []}
+            onChange={(roles) => change({ roles })}
+          />
+          <InputLink
+            key={accountName}
+            label={i18n.t("Account for unknown senders")}
+            name="account"
+            target="account"
+            value={account ? { id: account, title: accountName } : null}
+            onChange={(chosen) => change({ account: chosen?.id })}
+          />
+          {kind === "support" && (
+            <>
+              <ValueSelect
+                label={i18n.t("Queue for new cases")}
+                entity="queue"
+                field="name"
+                value={settings.queue}
+                onChange={(queue) => change({ queue })}
+              />
+              <ValueSelect
+                label={i18n.t("Confirmation template")}
+                entity="message_template"
+                field="name"
+                value={settings.acknowledge}
+                onChange={(acknowledge) => change({ acknowledge })}
+              />
+            </>
+          )}
+        </SimpleGrid>
+      )}
+    </>
+  );
+}
+
+// ValueSelect picks a record by the value of one of its fields.
+function ValueSelect(props: {
+  label: string;
+  entity: string;
+  field: string;
+  value?: string;
+  onChange: (value?: string) => void;
+}) {
+  const { label, entity, field, value, onChange } = props;
+  const { data } = useQuery({
+    queryKey: ["list", entity, "values", field],
+    queryFn: ({ signal }) => fetchPage(entity, { fields: field, sort: field, limit: 1000 }, signal),
+  });
+  const values = [...(data?.items.map((item) => item[field]) ?? []), value].filter(Boolean).map(String);
+  return (
+    <Select
+      label={label}
+      searchable
+      clearable
+      data={[...new Set(values)]}
+      value={value ?? null}
+      onChange={(v) => onChange(v ?? undefined)}
+    />
+  );
+}
