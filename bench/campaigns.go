@@ -28,9 +28,12 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
-const opCampaign = "a campaign from a single master to a local SMTP server, from the request to its completion, with merge fields, consent checks and DKIM (RSA-2048)"
+const (
+	opCampaign       = "a campaign from a single master to a local SMTP server, from the request to its completion, with merge fields and consent checks"
+	opSignedCampaign = "the same campaign with DKIM signatures (RSA-2048)"
+)
 
-var campaigns = section{name: "campaigns", title: "Campaigns", operations: []string{opCampaign}, measure: (*bench).measureCampaign}
+var campaigns = section{name: "campaigns", title: "Campaigns", operations: []string{opCampaign, opSignedCampaign}, measure: (*bench).measureCampaigns}
 
 // A mailCounter is an SMTP session that counts emails and discards them.
 type mailCounter struct{ atomic.Int64 }
@@ -46,7 +49,11 @@ func (c *mailCounter) Data(r io.Reader) error {
 	return err
 }
 
-func (b *bench) measureCampaign(ctx context.Context) (err error) {
+func (b *bench) measureCampaigns(ctx context.Context) error {
+	return errors.Join(b.measureCampaign(ctx, opCampaign, false), b.measureCampaign(ctx, opSignedCampaign, true))
+}
+
+func (b *bench) measureCampaign(ctx context.Context, operation string, signed bool) (err error) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -57,9 +64,9 @@ func (b *bench) measureCampaign(ctx context.Context) (err error) {
 		_ = smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return &received, nil })).Serve(ln)
 	})
 	defer serving.Wait()
-	c := &cluster{dir: b.dir, serveHTTP: true}
+	c := &cluster{dir: filepath.Join(b.dir, fmt.Sprint("signed-", signed)), serveHTTP: true}
 	defer func() { err = errors.Join(err, c.close(), ln.Close()) }()
-	cl, err := startSigningMaster(ctx, c, ln.Addr().String())
+	cl, err := startSendingMaster(ctx, c, ln.Addr().String(), signed)
 	if err != nil {
 		return err
 	}
@@ -84,11 +91,11 @@ func (b *bench) measureCampaign(ctx context.Context) (err error) {
 		return fmt.Errorf("the server received %d of %d emails", n, count)
 	}
 	rate := float64(count) / took.Seconds()
-	b.add(atLeast(row{operation: opCampaign, ours: fmt.Sprintf("%s messages in %s: %s/s", formatThousands(float64(count)), formatDuration(took), formatThousands(rate))}, rate, 500, 1000, inUnit("messages/s")))
+	b.add(atLeast(row{operation: operation, ours: fmt.Sprintf("%s messages in %s: %s/s", formatThousands(float64(count)), formatDuration(took), formatThousands(rate))}, rate, 500, 1000, inUnit("messages/s")))
 	return nil
 }
 
-func startSigningMaster(ctx context.Context, c *cluster, mailServer string) (*client.Client, error) {
+func startSendingMaster(ctx context.Context, c *cluster, mailServer string, signed bool) (*client.Client, error) {
 	m, err := c.join(ctx, "m1", auth.RoleMaster, headOffice, c.env(nil))
 	if err != nil {
 		return nil, err
@@ -99,7 +106,10 @@ func startSigningMaster(ctx context.Context, c *cluster, mailServer string) (*cl
 	}
 	dkim := mail.DKIMSettings{Selector: "news", KeyFile: filepath.Join(c.dir, "dkim.pem")}
 	m.settings.WebAddress = "https://crm.example.com"
-	m.settings.Mail = mail.Settings{Server: mailServer, From: "news@example.com", Plain: true, DKIM: dkim}
+	m.settings.Mail = mail.Settings{Server: mailServer, From: "news@example.com", Plain: true}
+	if signed {
+		m.settings.Mail.DKIM = dkim
+	}
 	encoded := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
 	if err := errors.Join(os.WriteFile(dkim.KeyFile, encoded, 0o600), m.stop(), m.start(c.env(nil))); err != nil {
 		return nil, err
