@@ -20,6 +20,8 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
   const mail = new MailCatcher(cluster);
   await cluster.addUser("mia@example.com", "Mia Chen", "--role", "manager", "--site", "sydney");
   const create = (...args: string[]) => cluster.run("sydney", "record", "create", ...args);
+  const account = crypto.randomUUID();
+  await create("account", `id=${account}`, "name=Fairground Supplies");
   const ids: Record<string, string> = {};
   for (const [name, ...fields] of [
     ["luc", "locale=fr"],
@@ -30,10 +32,15 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
   ] as const) {
     ids[name] = crypto.randomUUID();
     const person = [`first_name=${name}`, "last_name=Visitor", `email=${name}@fair.example`];
-    await create("contact", `id=${ids[name]}`, ...person, ...fields);
+    await create("contact", `id=${ids[name]}`, `account=${account}`, ...person, ...fields);
     await create("consent", `contact=${ids[name]}`, "purpose=newsletter", "given=2024-01-01T00:00:00Z");
   }
   await create("saved_view", "name=Visitors", "entity=contact", 'filter=last_name == "Visitor"', "shared=true");
+
+  await cluster.run("sydney", "channel", "campaign", "create", "Notice", "--view", "Visitors", "--purpose", "events");
+  expect(await cluster.run("sydney", "channel", "campaign", "audience", "Notice")).toContain("no_consent: 4");
+  const noPurpose = await cluster.run("sydney", "channel", "campaign", "create", "Recall", "--purpose", "");
+  expect(noPurpose).not.toContain("newsletter");
 
   const page = await signIn(browser, cluster.at("sydney"), "mia@example.com");
   const dialog = page.getByRole("dialog");
