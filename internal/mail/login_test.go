@@ -38,6 +38,7 @@ func TestSend_OAuthAndDKIM(t *testing.T) {
 		OAuth: OAuthSettings{TokenURL: provider.URL, ClientID: "id", RefreshTokenFile: password(t, "refresh")},
 		DKIM:  DKIMSettings{Selector: "crm", KeyFile: password(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))}}}
 	msg := Message{To: []string{"Ján <jan@acme.test>"}, Cc: []string{"eva@acme.test"}, ReplyTo: "ana@example.com", Subject: strings.Repeat("Žltá faktúra ", 12), Text: ".\na  b \n\n", HTML: "<p>é</p>",
+		Unsubscribe: "https://example.com/unsubscribe/x",
 		Attachments: []Attachment{{Name: "a\r\nX-Injected: 1", Type: "text/plain\r\nX-Injected: 1", Data: []byte("x")}}}
 	if err := s.Send(t.Context(), msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "internal page") {
 		t.Errorf("wrong client secret: got %v", err)

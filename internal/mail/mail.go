@@ -5,6 +5,7 @@
 package mail
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto"
@@ -20,6 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/emersion/go-msgauth/dkim"
 	gomail "github.com/wneessen/go-mail"
 	"golang.org/x/oauth2"
 
@@ -103,9 +105,9 @@ func (c *Conn) Send(msg Message) error {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: "invalid email address or header", Err: err}
 	}
 	if domain := Domain(c.sender.From); c.dkimKey != nil && strings.HasSuffix("."+Domain(msg.From), "."+domain) {
-		signer := gomail.NewDKIMSigner(domain, c.sender.DKIM.Selector, c.dkimKey)
-		signer.SignHeaders(msg.signedHeaders()...)
-		m.SetDKIM(signer)
+		if err := sign(m, dkim.SignOptions{Domain: domain, Selector: c.sender.DKIM.Selector, Signer: c.dkimKey, HeaderKeys: msg.signedHeaders()}); err != nil {
+			return c.sender.unavailable(err)
+		}
 	}
 	if err = c.client.Send(m); err == nil || m.IsDelivered() { // an error after the server has accepted the email does not matter
 		return nil
@@ -114,6 +116,27 @@ func (c *Conn) Send(msg Message) error {
 		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: "the mail server rejected the email: " + oneLine(err), Err: err}
 	}
 	return c.sender.unavailable(err)
+}
+
+// sign adds a DKIM signature to a message, which must not change afterward. The signer of go-mail 0.8 is not usable: it
+// folds a long list of headers after signing it, which makes the signature invalid.
+func sign(m *gomail.Msg, options dkim.SignOptions) error {
+	options.HeaderCanonicalization, options.BodyCanonicalization = dkim.CanonicalizationRelaxed, dkim.CanonicalizationRelaxed
+	var raw bytes.Buffer
+	if _, err := m.WriteTo(&raw); err != nil { // also fixes the date, the ID and the MIME boundaries
+		return err
+	}
+	signer, err := dkim.NewSigner(&options)
+	if err != nil {
+		return err
+	}
+	_, err = raw.WriteTo(signer)
+	if err = errors.Join(err, signer.Close()); err != nil {
+		return err
+	}
+	name, value, _ := strings.Cut(signer.Signature(), ":")
+	m.SetGenHeaderPreformatted(gomail.Header(name), strings.TrimSpace(value))
+	return nil
 }
 
 // Close ends the session.

@@ -117,20 +117,16 @@ func (msg Message) setHeaders(m *gomail.Msg) error {
 }
 
 // signedHeaders returns the headers that DKIM signs. RFC 8058 requires those for unsubscribing.
-//
-// The order matters: go-mail folds the list after 73 characters, even inside a name, which makes the signature invalid.
-// In this order, the list is either shorter or has a colon there.
 func (msg Message) signedHeaders() []string {
-	names := []string{"From", "To", "MIME-Version", "Content-Type"}
-	if msg.Unsubscribe != "" {
-		names = append(names, "List-Unsubscribe", "List-Unsubscribe-Post")
-	}
-	names = append(names, "Subject", "Date", "Message-ID")
+	names := []string{"From", "To", "Subject", "Date", "Message-ID", "MIME-Version", "Content-Type"}
 	if len(msg.Cc) > 0 {
 		names = append(names, "Cc")
 	}
 	if msg.ReplyTo != "" {
 		names = append(names, "Reply-To")
+	}
+	if msg.Unsubscribe != "" {
+		names = append(names, "List-Unsubscribe", "List-Unsubscribe-Post")
 	}
 	return names
 }
