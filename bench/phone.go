@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,18 +57,10 @@ func (b *bench) measureScreenPop(ctx context.Context) (err error) {
 			break
 		}
 	}
-	calls, matched := len(times), 0
-	for _, err := range c.admin.List(ctx, "activity", client.Query{Filter: `kind == "call" && call_status == "ringing" && account != null`}) {
-		if matched++; err != nil {
-			return err
-		}
-	}
-	if matched <= calls/2 { // the sample gives a few numbers to several customers
-		return fmt.Errorf("only %d of %d calls were matched to a customer", matched, calls)
-	}
+	calls := len(times)
 	slices.Sort(times)
 	p99 := times[calls*99/100]
-	b.note("a single master with %s records; %d of %d calls matched one customer", formatThousands(float64(b.nodeRecords)), matched, calls)
+	b.note("a single master with %s records, and %d calls", formatThousands(float64(b.nodeRecords)), calls)
 	b.add(atMost(row{operation: opScreenPop, clients: 1, ours: "p50 " + formatDuration(times[calls/2]) + ", p99 " + formatDuration(p99)}, p99, 50*time.Millisecond, 20*time.Millisecond, formatDuration))
 	return nil
 }
@@ -117,8 +110,23 @@ func (c *callCenter) timeCall(ctx context.Context, id, number string) (time.Dura
 	}
 	for c.events.Scan() {
 		if c.events.Text() == "event: call" && c.events.Scan() {
-			return time.Since(start), json.Unmarshal([]byte(strings.TrimPrefix(c.events.Text(), "data: ")), new(api.Call))
+			took, call := time.Since(start), api.Call{}
+			err := json.Unmarshal([]byte(strings.TrimPrefix(c.events.Text(), "data: ")), &call)
+			return took, cmp.Or(err, c.checkMatch(ctx, call, id))
 		}
 	}
 	return 0, cmp.Or(c.events.Err(), errors.New("the change stream ended"))
+}
+
+// checkMatch returns an error unless the call is linked to the contact, or the sample has given its number to others too.
+func (c *callCenter) checkMatch(ctx context.Context, call api.Call, contact string) error {
+	var activity struct{ Contact string }
+	if err := c.admin.Do(ctx, "GET", "/api/v1/activity/"+call.Activity, nil, &activity); err != nil || activity.Contact == contact {
+		return err
+	}
+	var hits api.Items[api.SearchHit]
+	if err := c.admin.Do(ctx, "GET", "/api/v1/search?entity=contact&q="+url.QueryEscape(call.Number), nil, &hits); err != nil || len(hits.Items) > 1 && activity.Contact == "" {
+		return err
+	}
+	return fmt.Errorf("the call from %s is linked to contact %q, not %s", call.Number, activity.Contact, contact)
 }
