@@ -96,12 +96,17 @@ func fillMailbox(ctx context.Context, cl *client.Client, server *mailserver.Serv
 
 // timeMailboxSync connects the mailbox, and returns the time until it is synced.
 func timeMailboxSync(ctx context.Context, cl *client.Client, server *mailserver.Server) (time.Duration, error) {
-	start := time.Now()
+	var start time.Time
 	in := api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: mailboxAddress, Kind: api.MailboxShared}, Connection: server.Connection()}
-	if _, err := cl.Mailboxes().Create(ctx, in); err != nil {
+	err := poll(ctx, func() error { // a new cluster has no key for the password yet
+		start = time.Now()
+		_, err := cl.Mailboxes().Create(ctx, in)
+		return err
+	})
+	if err != nil {
 		return 0, err
 	}
-	err := poll(ctx, func() error {
+	err = poll(ctx, func() error {
 		time.Sleep(20 * time.Millisecond) // so that polling does not compete with the sync
 		boxes, err := cl.Mailboxes().List(ctx)
 		if err == nil && boxes[0].Status.State != "synced" {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
@@ -48,13 +50,16 @@ func (c *Cluster) connectMailboxes(ctx context.Context, cl *client.Client) error
 	sales := api.MailboxInput{Connection: c.mail.Connection(), MailboxSettings: api.MailboxSettings{Address: salesAddress, Kind: api.MailboxShared}}
 	sales.Connection.Folders = []string{"INBOX"} // its sent email is already on the timelines
 	// A new cluster needs a moment to create the keys that encrypt the password.
-	salesErr := c.await(ctx, "the first mailbox to be connected", func() error {
-		_, err := cl.Mailboxes().Create(ctx, sales)
-		return err
+	var salesErr error
+	keysErr := c.await(ctx, "the encryption keys", func() error {
+		if _, salesErr = cl.Mailboxes().Create(ctx, sales); crm.CodeOf(salesErr) == fieldcrypt.CodeNoKeys {
+			return salesErr
+		}
+		return nil
 	})
 	_, err := cl.Mailboxes().Create(ctx, api.MailboxInput{Connection: c.mail.Connection(),
 		MailboxSettings: api.MailboxSettings{Address: supportAddress, Name: supportName, Kind: api.MailboxSupport, Queue: sample.ServiceQueue}})
-	return errors.Join(salesErr, err)
+	return errors.Join(keysErr, salesErr, err)
 }
 
 func (c *Cluster) awaitMailboxes(ctx context.Context, cl *client.Client) error {

@@ -18,6 +18,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
 )
@@ -64,9 +66,12 @@ func (m *mailboxTest) configure(ctx context.Context, yaml string) {
 	}
 }
 
-func (m *mailboxTest) connect(ctx context.Context, login api.MailConnection) error {
+func (m *mailboxTest) connect(ctx context.Context, login api.MailConnection) (err error) {
 	login.IMAP, login.Plain, login.Folders = m.dovecot.addr, true, []string{dovecotFolder}
-	_, err := m.api.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: dovecotUser, Kind: api.MailboxShared}, Connection: login})
+	must(m.t, Await(ctx, "the keys of the new cluster", func() (bool, error) {
+		_, err = m.api.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: dovecotUser, Kind: api.MailboxShared}, Connection: login})
+		return crm.CodeOf(err) != fieldcrypt.CodeNoKeys, nil
+	}))
 	return err
 }
 
