@@ -39,3 +39,30 @@ test("a demo link opens the home page, and an edit made with the WAN off syncs l
   await expect.poll(atHeadOffice).toContain("Offline Florists");
   await pending.waitFor({ state: "detached" });
 });
+
+test("a reply written in the mail catcher appears on the sample opportunity", async ({ browser }) => {
+  const [cluster, stop] = await startCluster(1, 6);
+  onTestFinished(stop);
+  const page = await newPageAt(browser, cluster.at("sydney"));
+  await page.goto(cluster.signInLinks[0] ?? "");
+  const [catcher] = await Promise.all([
+    page.context().waitForEvent("page"),
+    page.getByRole("link", { name: "Mail catcher" }).click(),
+  ]);
+  await catcher.getByRole("link", { name: /^Delivery schedule/ }).click();
+  await catcher.getByText("three monthly shipments").waitFor();
+  expect(await axeViolations(catcher)).toEqual([]);
+  await catcher.getByLabel("Subject").fill("Signed order");
+  await catcher.getByRole("textbox", { name: "Message" }).fill("Please go ahead.");
+  await catcher
+    .getByLabel("Attachment")
+    .setInputFiles({ name: "order.txt", mimeType: "text/plain", buffer: Buffer.from("Signed") });
+  await catcher.getByRole("button", { name: "Send" }).click();
+  await catcher.getByRole("link", { name: /^Signed order/ }).click();
+  await catcher.getByRole("link", { name: "order.txt" }).waitFor();
+
+  const [sample] = await cluster.list("sydney", "activity", 'subject == "Delivery schedule"');
+  const deal = sample?.opportunity as { id: string };
+  await page.goto(`/app/opportunity/${deal.id}`);
+  await page.getByText("Please go ahead.").first().waitFor();
+});
