@@ -107,6 +107,7 @@ test("a refused email says why, and can be corrected and sent again", async ({ c
   await checkState(page, "email-failed-phone");
   await button(page, "Edit").click();
   const to = page.getByRole("dialog").getByLabel("To", { exact: true });
+  await to.click(); // waits for the dialog, which moves the focus when it opens
   await to.press("Backspace");
   await to.fill("kim@yarrow.example");
   await editor(page).press("Control+a"); // fill would race with the editor, which restores its selection on focus
