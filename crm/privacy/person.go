@@ -109,6 +109,9 @@ func CollectPersonData(r Records, subjects ...*crm.Record) (*Person, error) {
 	if err := p.addPersonalAccounts(); err != nil {
 		return nil, err
 	}
+	if err := p.addUnlinkedEmail(); err != nil {
+		return nil, err
+	}
 	for i := 0; i < len(p.Items); i++ { // addReferencing appends to p.Items
 		if err := p.addReferencing(p.Items[i]); err != nil {
 			return nil, err
@@ -204,6 +207,40 @@ func (p *Person) addPersonalAccounts() error {
 	}
 	return nil
 }
+
+// addUnlinkedEmail adds the email that the person wrote, or was the only recipient of, even if it does not link to them,
+// such as from before they became a contact. It also adds the cases without a contact that such an email opened.
+func (p *Person) addUnlinkedEmail() error {
+	activity, supportCase := p.Schema.Entity("activity"), p.Schema.Entity("case")
+	if activity == nil || supportCase == nil {
+		return nil
+	}
+	addresses := map[string]bool{}
+	for _, i := range p.Items {
+		addresses[strings.ToLower(fieldText(i, "email"))] = fieldText(i, "email") != ""
+	}
+	for rec, err := range p.view.All {
+		if err != nil {
+			return err
+		}
+		i := Item{Entity: activity, Record: rec}
+		if rec.Entity != activity.ID || !addresses[strings.ToLower(fieldText(i, counterpartFields[fieldText(i, "direction")]))] {
+			continue
+		}
+		p.add(rec, Related)
+		c, err := p.view.Record(supportCase.ID, rec.Value(activity.Field("case").ID).Link())
+		if err != nil {
+			return err
+		}
+		if c != nil && c.Value(supportCase.Field("contact").ID).IsNull() && c.Value(crm.FieldCreatedAt).Equal(rec.Value(crm.FieldCreatedAt)) {
+			p.add(c, Related)
+		}
+	}
+	return nil
+}
+
+// counterpartFields has the field of an email that names the customer, by direction.
+var counterpartFields = map[string]string{"in": "sender", "out": "recipients"}
 
 // recordIDFields lists the text fields that hold a record ID, by entity.
 var recordIDFields = map[string][]string{"favorite": {"record"}, "follow": {"record"}, "share": {"record"}, "file": {"record"}, "dismissed_duplicate": {"record", "other"}}

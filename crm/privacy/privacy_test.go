@@ -198,3 +198,15 @@ func TestExport_OmitsOtherPeoplesData(t *testing.T) {
 		}
 	})
 }
+
+func TestErase_EmailFromBeforeThePersonWasAContact(t *testing.T) {
+	tm := newTestMaster(t)
+	tm.create("case/1 subject=Diagnosis", "activity/1 at=2026-01-05T10:00:00Z direction=in sender=A@x.example body=Diagnosis case=1",
+		"activity/2 at=2026-01-05T10:00:00Z direction=out recipients=a@x.example body=Diagnosis",
+		"activity/3 at=2026-01-05T10:00:00Z direction=in sender=b@x.example recipients=a@x.example body=Unrelated")
+	tm.create("contact/anna last_name=Xylander email=a@x.example")
+	tm.erase("a@x.example")
+	if left, kept := tm.entitiesContaining("Diagnosis"), tm.entitiesContaining("Unrelated"); left != nil || len(kept) != 1 {
+		t.Errorf("the person's text remains in %v, and another's in %v", left, kept)
+	}
+}

@@ -161,6 +161,8 @@ func (p *planner) keepMissing(v channel.Values, existing *crm.Record) {
 			return true
 		case name == "delivery_note":
 			return value.Equal(existing.Value(f.ID))
+		case f.Kind == crm.Email: // an erasure may have removed it
+			return true
 		default:
 			return value.IsNull() || existing.Cell(f.ID) != nil
 		}
