@@ -316,3 +316,20 @@ func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 	}
 	e.wantColumn(t, "review", `kind != "alert"`, "message")
 }
+
+func TestEmail_FollowsItsCaseOrLeadToAnAccount(t *testing.T) {
+	e := newEmailTest(t, "")
+	lead := e.mustCreate(t, "lead", api.Fields{"last_name": "Lima", "email": "lead@b.test"})
+	for from, to := range map[string]string{"a@b.test": "help@example.com", "b@b.test": "info@example.com", "lead@b.test": "info@example.com"} {
+		e.receive(mailserver.Draft{From: from, To: to, Subject: "Hello", Text: "x", Attachments: []mail.Attachment{{Name: "a.txt", Data: []byte("a")}}})
+	}
+	e.connect(e.api, api.MailboxSettings{Address: "help@example.com", Kind: "support"})
+	e.connect(e.api, api.MailboxSettings{Address: "info@example.com", Kind: "shared"})
+	e.awaitSync("help@example.com", 1, 0, 0)
+	e.awaitSync("info@example.com", 2, 0, 0)
+	e.mustPatch(t, "case", e.one("case", "").ID, api.Fields{"contact": e.contact})
+	e.mustPatch(t, "activity", e.one("activity", `sender == "b@b.test"`).ID, api.Fields{"contact": e.contact})
+	e.mustPatch(t, "lead", lead, api.Fields{"converted_account": e.account, "converted_contact": e.contact, "status": "converted"})
+	e.wantColumn(t, "activity", `account.name == "Acme"`, "sender", "a@b.test", "b@b.test", "lead@b.test")
+	e.wantColumn(t, "file", `account.name == "Acme"`, "name", "a.txt", "a.txt", "a.txt")
+}

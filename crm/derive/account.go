@@ -31,7 +31,9 @@ func assignAccounts(d *decide.Draft) error {
 		switch {
 		case now.Deleted:
 		case e.inheritsAccount():
-			err = e.assignAccount(d, was, now)
+			if err = e.assignAccount(d, was, now); err == nil && was != nil {
+				err = e.moveDependents(d, was)
+			}
 		case e.isFile():
 			err = e.placeFile(d, now)
 		case was != nil && was.Root != now.Root:
@@ -40,6 +42,38 @@ func assignAccounts(d *decide.Draft) error {
 			err = e.moveLeadRecordsToAccount(d, now)
 		}
 		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// moveDependents lets the files of a record follow it to another root. The activities of a case follow it too if they
+// were with it and name no person, as the email of an unknown sender does.
+func (e entity) moveDependents(d *decide.Draft, was *crm.Record) error {
+	r, err := d.Record(was.Entity, was.ID)
+	if r == nil || err != nil || r.Root == was.Root {
+		return err
+	}
+	activity := e.entityNamed(d, "activity")
+	if err := e.moveFiles(d, r); err != nil || e.name() != "case" || activity.Entity == nil || activity.Field("case") == nil {
+		return err
+	}
+	for before, err := range d.Before().Having(activity.Entity, activity.Field("case"), crm.LinkValue(r.ID)) {
+		if err != nil {
+			return err
+		}
+		a, err := d.Record(before.Entity, before.ID)
+		if err != nil {
+			return err
+		}
+		if a == nil || a.Deleted || a.Root != was.Root || !activity.link(a, "contact").IsZero() || !d.Writable(a) {
+			continue
+		}
+		if _, err := activity.inheritAccount(d, a, e, r); err != nil {
+			return err
+		}
+		if err := activity.moveFiles(d, a); err != nil {
 			return err
 		}
 	}
@@ -128,6 +162,9 @@ func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) erro
 			continue
 		}
 		if _, err := related.inheritAccount(d, r, e, lead); err != nil {
+			return err
+		}
+		if err := related.moveFiles(d, r); err != nil {
 			return err
 		}
 	}
