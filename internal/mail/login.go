@@ -34,8 +34,8 @@ type Grant struct {
 // Token requests a token through package egress. The caller should keep its RefreshToken, which the provider may have
 // replaced.
 func (g Grant) Token(ctx context.Context, allowed []netip.Prefix) (token *oauth2.Token, err error) {
-	client := &http.Client{Transport: egress.Transport(allowed), Timeout: connectTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := egress.Client(allowed)
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // the body has the secret
 	defer client.CloseIdleConnections()
 	ctx = context.WithValue(ctx, oauth2.HTTPClient, client)
 	config := oauth2.Config{ClientID: g.ClientID, ClientSecret: g.ClientSecret, RedirectURL: g.RedirectURL,

@@ -67,14 +67,13 @@ func TestSend(t *testing.T) {
 		"connection refused":       func(s *Sender) { s.Server = "127.0.0.1:1" },
 		"a server that has no TLS": func(s *Sender) { s.Server = smtpsink.New(t, nil, false, nil).Addr },
 	} {
-		other := *s
-		misconfigure(&other)
+		other := &Sender{Settings: s.Settings, AllowedNetworks: loopback, RootCAs: roots}
+		misconfigure(other)
 		if err := other.Send(t.Context(), msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "guess") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	other := *s
-	other.AllowedNetworks = nil
+	other := &Sender{Settings: s.Settings, RootCAs: roots}
 	if err := other.Send(t.Context(), msg); crm.CodeOf(err) != egress.CodeRefused {
 		t.Errorf("a private network: %v", err)
 	}
