@@ -145,11 +145,13 @@ func TestEveryListHasJSON(t *testing.T) {
 	d, account, conflict := newPopulatedNode(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	mustRun(t, d, "plan", "../../crm/fleet/planfile/testdata/fleet.yaml", "--save", plan)
+	var email cli.EditOutput
+	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "create", "activity", "kind=email", "subject=Hello", "at=2026-01-05T10:00:00Z", "-o", "json")), &email))
 	args := map[string][]string{
 		"backup list": {"--from", t.TempDir()},
 		"record list": {"account"}, "duplicate list": {"account"}, "record tag list": {"account"}, "record get": {"account", account}, "record customer show": {account}, "review show": {conflict},
 		"report": {"account", "--group", "name"}, "job show": {"1"}, "search": {"acme"}, "schema rule show": {"named"}, "role show": {"interns"}, "user service-account show": {"erp"}, "schema entity show": {"account"},
-		"plan show": {plan}, "node status": {"1"}, "file list": {"account", account},
+		"plan show": {plan}, "node status": {"1"}, "file list": {"account", account}, "channel email show": {email.Record.ID},
 	}
 	readCommands := []string{"list", "show", "get", "status", "check", "version", "report", "search", "list-peers"}
 	count := 0
