@@ -142,7 +142,7 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 	ctx := t.Context()
 	e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com"})
 	deal := e.mustCreate(t, "opportunity", api.Fields{"name": "Pumps", "account": e.account})
-	quote := e.mustCreate(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "opportunity": deal, "quote_date": "2026-01-05"})
+	quote := e.mustCreate(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "opportunity": deal, "quote_date": "2026-01-05", "owner": e.salesID})
 	must(t, e.sales.Do(ctx, "PATCH", "/api/v1/user/"+e.salesID, api.Fields{"signature": "<p>Ana<script>x</script></p>"}, nil))
 	draft, err := e.sales.Emails().Compose(ctx, "quote", quote, "")
 	if err != nil || draft.From != "ana@example.com" || draft.Signature != "<p>Ana</p>" {
@@ -155,6 +155,7 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 		t.Errorf("sent %.1500s", caught.Raw)
 	}
 	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Send(ctx, sent.ID))
+	e.wantColumn(t, "quote", "", "status", "delivered")
 
 	e.receive(caught.Reply("We accept."))
 	e.awaitSync("ana@example.com", 2, 0, 0) // with the blind copy

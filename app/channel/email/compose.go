@@ -190,7 +190,7 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 	}
 	id := app.ByID{ID: written.Subject.ID}
 	if in.AttachPDF {
-		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, id.ID.Derive("pdf"), pdf.Name, pdf.Content); err != nil {
+		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, pdfID(id.ID), pdf.Name, pdf.Content); err != nil {
 			return out, err
 		}
 	}
@@ -284,7 +284,7 @@ func Send(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
 	if err != nil || m.Delivery == catalog.DeliveryQueued {
 		return m, err
 	}
-	return changeDelivery(ctx, c, in, "email.send", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
+	m, err = changeDelivery(ctx, c, in, "email.send", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
 		v := channel.Values{"delivery_note": {}, "at": crm.InstantValue(c.App.Now())}
 		switch r.Value(catalog.ActivityDelivery).Str() {
 		case catalog.DeliveryUnknown:
@@ -296,6 +296,38 @@ func Send(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
 		setDelivery(rd, req, r, catalog.DeliveryQueued, v)
 		return nil
 	})
+	if err == nil {
+		_ = markQuoteSent(ctx, c, in.ID) // the quote stays a draft if the caller or a rule does not allow the change
+	}
+	return m, err
+}
+
+// pdfID is the ID of the file with the sales document that an email is about.
+func pdfID(email crm.RecordID) crm.RecordID { return email.Derive("pdf") }
+
+// markQuoteSent changes the status of a draft quote whose PDF is attached to an email. It is an edit of its own, so that
+// its rejection does not stop the email.
+func markQuoteSent(ctx context.Context, c *app.Call, email crm.RecordID) error {
+	req := crm.Request{Intent: "quote.patch"}
+	err := c.Read(ctx, func(reader *app.Reader) error {
+		rd := reader.Reader
+		pdf, pdfErr := rd.Record(catalog.File, pdfID(email))
+		r, err := rd.Record(catalog.Activity, email)
+		if pdf == nil || pdf.Deleted || err != nil || !channel.Get(rd, r, "order").IsNull() { // the PDF is the order's
+			return cmp.Or(pdfErr, err)
+		}
+		quote, err := rd.Record(catalog.Quote, channel.Get(rd, r, "quote").Link())
+		if channel.Get(rd, quote, "status").Str() == "draft" {
+			if ops := []crm.Op{channel.Values{"status": crm.ChoiceValue("delivered")}.Patch(rd, quote)}; rd.PrecheckOps(ops) == nil {
+				req.Ops = ops
+			}
+		}
+		return err
+	})
+	if c.IdempotencyKey = nil; err == nil && len(req.Ops) > 0 {
+		_, err = c.Commit(ctx, req)
+	}
+	return err
 }
 
 // Cancel makes a queued message a draft again. If the masters send it before they learn of this, it becomes sent.
