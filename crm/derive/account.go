@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,7 +24,7 @@ func (e entity) inheritsAccount() bool {
 
 // assignAccounts gives activities, feedback and cases the account of their related contact, opportunity,
 // case or order. Records related to a lead stay in the lead's territory and move to the account when the
-// lead is converted.
+// lead is converted. Those of a contact without an account stay in the contact's territory until it gets one.
 func assignAccounts(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -37,7 +38,7 @@ func assignAccounts(d *decide.Draft) error {
 		case e.isFile():
 			err = e.placeFile(d, now)
 		case was != nil && was.Root != now.Root:
-			err = e.moveFiles(d, now)
+			err = e.moveDependents(d, was)
 		case e.name() == "lead" && !e.link(now, "converted_account").IsZero() && (was == nil || e.link(was, "converted_account").IsZero()):
 			err = e.moveLeadRecordsToAccount(d, now)
 		}
@@ -48,32 +49,56 @@ func assignAccounts(d *decide.Draft) error {
 	return nil
 }
 
-// moveDependents lets the files of a record follow it to another root. The activities of a case follow it too if they
-// were with it and name no person, as the email of an unknown sender does.
+// moveDependents lets the files of a record follow it to another root or territory. So do the records of a contact that
+// had no account, and the activities of a case that name no person, such as the email of an unknown sender.
 func (e entity) moveDependents(d *decide.Draft, was *crm.Record) error {
 	r, err := d.Record(was.Entity, was.ID)
-	if r == nil || err != nil || r.Root == was.Root {
+	if r == nil || err != nil || r.Root == was.Root && (r.Territory == was.Territory || !r.Root.IsZero()) {
 		return err
 	}
-	activity := e.entityNamed(d, "activity")
-	if err := e.moveFiles(d, r); err != nil || e.name() != "case" || activity.Entity == nil || activity.Field("case") == nil {
-		return err
+	var followers []string
+	switch {
+	case e.name() == "case":
+		followers = []string{"activity"}
+	case e.name() == "contact" && was.Root.IsZero():
+		followers = []string{"case", "activity", "feedback"}
 	}
-	for before, err := range d.Before().Having(activity.Entity, activity.Field("case"), crm.LinkValue(r.ID)) {
+	for _, name := range followers {
+		if err := e.entityNamed(d, name).follow(d, e, was, r); err != nil {
+			return err
+		}
+	}
+	return e.moveFiles(d, r)
+}
+
+// follow moves the records of e that link to a moved record and had the same root, up to [crm.MaxMovedRecords]. Any
+// others keep their link and stay where they are.
+func (e entity) follow(d *decide.Draft, related entity, was, moved *crm.Record) error {
+	if e.Entity == nil || !e.inheritsAccount() || e.Field(related.name()) == nil {
+		return nil
+	}
+	count := 0
+	for before, err := range d.Before().Having(e.Entity, e.Field(related.name()), crm.LinkValue(moved.ID)) {
+		if count++; err != nil || count > crm.MaxMovedRecords {
+			return err
+		}
+		r, err := d.Record(before.Entity, before.ID)
 		if err != nil {
 			return err
 		}
-		a, err := d.Record(before.Entity, before.ID)
-		if err != nil {
-			return err
-		}
-		if a == nil || a.Deleted || a.Root != was.Root || !activity.link(a, "contact").IsZero() || !d.Writable(a) {
+		if r == nil || r.Deleted || r.Root != was.Root || e.link(r, related.name()) != moved.ID || !d.Writable(r) ||
+			related.name() != "contact" && !e.link(r, "contact").IsZero() {
 			continue
 		}
-		if _, err := activity.inheritAccount(d, a, e, r); err != nil {
-			return err
+		if r.Root.IsZero() && moved.Root.IsZero() {
+			_, err = d.MoveToRootOf(r, moved)
+		} else {
+			_, err = e.inheritAccount(d, r, related, moved)
 		}
-		if err := activity.moveFiles(d, a); err != nil {
+		if err == nil {
+			err = e.moveDependents(d, before)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -81,11 +106,12 @@ func (e entity) moveDependents(d *decide.Draft, was *crm.Record) error {
 }
 
 // assignAccount sets the account of a record that has none, or that inherited it through a link that has
-// since changed.
+// since changed. If no related record has an account, the first of them decides the territory.
 func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 	if !e.parent(r).IsZero() && !e.inheritedAccountIsStale(was, r) {
 		return nil
 	}
+	var first *crm.Record
 	for _, name := range relatedLinks {
 		related := e.entityNamed(d, name)
 		if related.Entity == nil || e.link(r, name).IsZero() {
@@ -101,8 +127,13 @@ func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 		if done, err := e.inheritAccount(d, r, related, other); done || err != nil {
 			return err
 		}
+		first = cmp.Or(first, other)
 	}
-	return nil
+	if first == nil || !first.Root.IsZero() || !r.Root.IsZero() {
+		return nil
+	}
+	_, err := d.MoveToRootOf(r, first)
+	return err
 }
 
 // inheritedAccountIsStale reports whether the record's account was derived rather than entered, and one of

@@ -59,6 +59,34 @@ func TestBusiness_ChangingContactMovesActivity(t *testing.T) {
 	fx.want("activity/2", "account="+idOf("account/acme").String())
 }
 
+// Head office stores the email of a branch's contact, so the author's territory is the wrong one.
+func TestBusiness_RecordsFollowContactWithoutAccount(t *testing.T) {
+	fx := newFixture(t)
+	fx.createTerritories("home", "north")
+	fx.mustAccept(fx.do("create account/best name=Best territory=north", "create contact/ana last_name=Silva account=best"))
+	fx.mustAccept(fx.do("edit contact/ana account="))
+	fx.mustAccept(fx.do("create case/c subject=Broken", "create activity/1 at=2026-01-05T10:00:00Z case=c", "create activity/2 at=2026-01-05T10:00:00Z contact=ana",
+		"create activity/entered at=2026-01-05T10:00:00Z contact=ana account=best"))
+	north, _ := fx.territoryAndRoot("account/best", "account")
+	for _, step := range []struct {
+		edit      string
+		territory crm.TerritoryID
+		root      crm.RecordID
+	}{
+		{"edit case/c contact=ana", north, crm.RecordID{}},
+		{"edit contact/ana account=acme", crm.FirstTerritory, idOf("account/acme")},
+		{"edit contact/ana account=best", crm.FirstTerritory, idOf("account/acme")}, // the history stays with the former employer
+	} {
+		fx.mustAccept(fx.do(step.edit))
+		for name, entity := range map[string]string{"case/c": "case", "activity/1": "activity", "activity/2": "activity"} {
+			if at, root := fx.territoryAndRoot(name, entity); at != step.territory || root != step.root {
+				t.Errorf("after %s, %s has territory %d and root %s", step.edit, name, at, root)
+			}
+		}
+		fx.want("activity/entered", "account="+idOf("account/best").String())
+	}
+}
+
 // A lead's activities are in its territory and move to its account on conversion, including activities
 // logged later.
 func TestBusiness_ConversionMovesLeadHistory(t *testing.T) {
