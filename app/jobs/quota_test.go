@@ -11,6 +11,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
+// A stalledReader has no data. The first receive from it waits for a Read, and the second lets the Read return.
+type stalledReader chan struct{}
+
+func (r stalledReader) Read([]byte) (int, error) {
+	r <- struct{}{}
+	r <- struct{}{}
+	return 0, io.EOF
+}
+
 func TestQuota_CountsUploadsInProgress(t *testing.T) {
 	j, _ := newTestNode(t).startJobs(t.TempDir())
 	j.cfg.MaxActorBytes = 3 * importer.HeadBytes
@@ -19,17 +28,13 @@ func TestQuota_CountsUploadsInProgress(t *testing.T) {
 		_, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: actor}, r)
 		return err
 	}
-	r, w := io.Pipe()
-	first := make(chan error)
-	go func() { first <- upload("ana", r) }()
-	for _, part := range []string{file, "\n"} { // the second write returns after the first is counted
-		_, err := io.WriteString(w, part)
-		must(t, err)
-	}
+	first, stalled := make(chan error), make(stalledReader)
+	go func() { first <- upload("ana", io.MultiReader(strings.NewReader(file), stalled)) }()
+	<-stalled
 	if err := upload("ana", strings.NewReader(file)); crm.CodeOf(err) != CodeQuota {
 		t.Errorf("during another upload: got %v, want code %s", err, CodeQuota)
 	}
-	must(t, w.Close())
+	<-stalled
 	must(t, <-first)
 	if err := upload("ana", strings.NewReader(file)); crm.CodeOf(err) != CodeQuota {
 		t.Errorf("after another upload: got %v, want code %s", err, CodeQuota)
