@@ -62,7 +62,7 @@ func activity() *crm.Entity {
 			text(93, "thread", "Thread", indexed, maxBytes(36)),
 			text(94, "references", "References", maxBytes(2000)), // message IDs, separated by spaces
 			text(95, "blind_copies", "Bcc", maxBytes(4000)),
-			email(96, "mailbox", "Mailbox", indexed),
+			email(96, "mailbox", "Mailbox"),
 			choice(97, "automatic", "Automatic message", options("auto_reply", "bounce", "bulk")),
 			link(98, "quote", "Quote", "quote"),
 			link(99, "invoice", "Invoice", "invoice"),
