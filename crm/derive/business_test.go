@@ -86,7 +86,7 @@ func (fx *fixture) op(text string) crm.Op {
 			fx.Fatalf("%s has no field %s", entity, name)
 		}
 		v := crm.LinkValue(idOf(f.Target + "/" + s))
-		if f.Kind != crm.Link {
+		if f.Kind != crm.Link || s == "" {
 			var err error
 			if v, err = f.ParseText(strings.ReplaceAll(s, "_", " ")); err != nil {
 				fx.Fatal(err)
