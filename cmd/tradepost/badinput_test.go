@@ -198,6 +198,7 @@ var validFieldValues = map[string]inputRow{
 	"payment":         {"account": "@account"},
 	"favorite":        {"entity": "account", "record": "+account"},
 	"follow":          {"entity": "account", "record": "+account"},
+	"web_form":        {"form_fields": "last_name"},
 	"file_part":       {"file": "+file"},
 	"saved_view":      {"entity": "account"},
 	"saved_report":    {"entity": "account", "measure": "count"},
