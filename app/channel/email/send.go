@@ -33,6 +33,8 @@ const (
 
 var errNoServer = app.Invalid("from", "head office has no mail server; send from a mailbox with its own SMTP server, or ask an administrator to add the mail setting to every master")
 
+var errAnswerLost = &crm.Error{Code: mail.CodeUnavailable, Message: noteUnknown}
+
 // contentFields are the fields of an activity that decide what is sent to whom.
 var contentFields = []string{"kind", "subject", "body", "html", "recipients", "copies", "blind_copies", "number", "mailbox"}
 
@@ -117,7 +119,7 @@ func send(ctx context.Context, a *queue.Attempt) error {
 	case d.activity == nil: // canceled
 		return a.End(ctx, queue.Result{Err: err, RetryAfter: a.Backoff(err)})
 	case claimed:
-		return d.end(ctx, catalog.DeliveryUnknown, errors.New(noteUnknown))
+		return d.end(ctx, catalog.DeliveryUnknown, errAnswerLost)
 	case err == nil:
 		err = d.transmit(ctx)
 	}
@@ -127,7 +129,7 @@ func send(ctx context.Context, a *queue.Attempt) error {
 	case errors.Is(err, errChanged):
 		return a.End(ctx, queue.Result{ContinueAt: a.Call.App.Now()})
 	case mail.MayBeDelivered(err):
-		return d.end(ctx, catalog.DeliveryUnknown, errors.New(noteUnknown))
+		return d.end(ctx, catalog.DeliveryUnknown, errAnswerLost)
 	case a.Backoff(err) > 0:
 		return d.end(ctx, catalog.DeliveryQueued, err)
 	}
