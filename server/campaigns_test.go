@@ -163,6 +163,8 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 		must(c, err)
 		c.want(audience, "{12 5 map[duplicate:1 excluded:1 no_consent:1 no_email:1 opted_out:2 suppressed:1]}")
 
+		_, err = c.hq.api.Campaign(id).Send(c.Context(), time.Now().Add(-time.Hour), 0)
+		wantCode(c.T, err, crm.CodeInvalid)
 		c.send(id)
 		c.wantState(id, "sending", "", "duplicate:1 excluded:1 failed:1 no_consent:1 no_email:1 opted_out:2 pending:1 sent:2 suppressed:1 unknown:1")
 		emails, subjects := c.received()

@@ -47,6 +47,9 @@ const (
 	sendIntent     = "campaign.send"
 )
 
+// maxStartAge is how far in the past a requested start may be. It allows for the clock of the client.
+const maxStartAge = 5 * time.Minute
+
 // ScheduleInput is the input of Schedule.
 type ScheduleInput struct {
 	app.ByID
@@ -54,9 +57,13 @@ type ScheduleInput struct {
 }
 
 // Schedule starts, reschedules or resumes a campaign. It is sent with the caller's permissions, within the territories
-// of this node, for as long as its definition and template stay as they are now.
+// of this node, for as long as its definition and template stay as they are now. A start more than 5 minutes ago
+// is refused with crm.CodeInvalid, so that a mistyped date sends nothing.
 func Schedule(ctx context.Context, c *app.Call, in ScheduleInput) (app.Written, error) {
 	return change(ctx, c, in.ID, scheduleIntent, []string{draft, scheduled, paused}, func(rd *app.Reader, campaign record) (channel.Values, error) {
+		if at := in.Body.At; !at.IsZero() && c.App.Now().Sub(at) > maxStartAge {
+			return nil, app.Invalid("at", "this time is in the past; enter a later one, or leave it out to send now")
+		}
 		v := channel.Values{"status": crm.ChoiceValue(scheduled), "send_at": crm.InstantValue(cmp.Or(in.Body.At, c.App.Now())), "finished_at": {}, "last_error": {}}
 		if campaign.has("started_at") {
 			if err := checkResume(rd, campaign, in.Body); err != nil {
