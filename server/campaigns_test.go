@@ -320,7 +320,7 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 		c.want(respond(emails[1].Header.Get("Message-ID"), &mailparse.Bounce{Recipients: []mailparse.BouncedRecipient{
 			{Address: "cy@example.com", Action: "failed", Status: "5.1.1"}, {Address: "bo@example.com", Action: "failed", Status: "5.1.1"}}}), bo)
 
-		c.ok(cl.Convert(ctx, ana, api.ConvertLeadRequest{Opportunity: api.Fields{"amount": "100.25 EUR", "stage": "Closed Won"}}, 0))
+		c.ok(cl.Convert(ctx, ana, api.ConvertLeadRequest{Opportunity: api.Fields{"amount": "100.20 EUR", "stage": "Closed Won"}}, 0))
 		for amount, stage := range map[string]string{"50 EUR": "Closed Won", "900 JPY": "Closed Won", "7 EUR": "Closed Lost", "3 EUR": "Prospecting"} {
 			c.create("opportunity", api.Fields{"name": amount, "amount": amount, "stage": stage, "campaign": id})
 		}
@@ -337,7 +337,7 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 		c.want(len(c.list(c.hq, "suppression", "")), "2")
 		c.want(c.list(c.hq, "contact", "has_opted_out_of_email == true")[0].ID, survivor)
 		r := c.wantState(id, "completed", "", "sent:3")
-		c.want([]any{r.Replied, r.Bounced, r.Unsubscribed, r.Leads, r.Opportunities, r.Won, r.Revenue}, "[1 1 1 1 5 3 [{150.25 EUR} {900 JPY}]]")
+		c.want([]any{r.Replied, r.Bounced, r.Unsubscribed, r.Leads, r.Opportunities, r.Won, r.Revenue}, "[1 1 1 1 5 3 [{150.20 EUR} {900 JPY}]]")
 		c.want(len(c.list(c.hq, "opportunity", r.WonFilter)), "3")
 
 		c.create("suppression", api.Fields{"email": "jimbo@example.com"})
