@@ -226,3 +226,19 @@ func TestPhone_ConcurrentEventsAtSeveralMasters(t *testing.T) {
 		nodes[0].wantColumn(t, "review", "", "message")
 	})
 }
+
+func TestPhone_CallAtAMasterReachesTheBranch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts two nodes")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		eventually(t, master.keys.CheckCanEncrypt)
+		ana := addSalesUser(t, master, branch, "ana@example.com")
+		line, err := master.api.Phone().SaveLine(t.Context(), api.PhoneLine{Name: "sales", Site: "lisbon", Agents: []string{"ana@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
+		must(t, err)
+		master.postCallEvent(t, line, time.Now(), api.CallEvent{CallID: "1", Status: api.CallNoAnswer, Agent: "reception"}, http.StatusOK)
+		catchUp(t, branch)
+		branch.wantColumn(t, "activity", "", "owner", "", ana)
+	})
+}

@@ -37,6 +37,7 @@ func TestWebForm(t *testing.T) {
 		master = testFormsOffline(t, master, branch)
 		testFormBadInput(t, master)
 		testFormAuthor(t, master, branch)
+		testFormReachesAssignee(t, master, branch)
 	})
 }
 
@@ -155,4 +156,16 @@ func testFormAuthor(t *testing.T, master, branch *testNode) {
 	master.submitForm(t, "south", 6, "last_name=Ek&email=ek@example.com", 200)
 	wantCount(t, master, "activity", fmt.Sprintf("lead == %q", hidden), 0)
 	master.wantColumn(t, "lead", `last_name == "Ek"`, "territory", "iberia", "nordics")
+}
+
+func testFormReachesAssignee(t *testing.T, master, branch *testNode) {
+	owner := addSalesUser(t, master, branch, "rui@example.com")
+	master.mustCreate(t, "web_form", api.Fields{"name": "quote", "title": "Quote", "form_fields": "email", "assignee": owner})
+	master.mustCreate(t, "web_form", api.Fields{"name": "repair", "title": "Repair", "creates": "case", "form_fields": "subject", "assignee": owner})
+	master.submitForm(t, "quote", 7, "last_name=Melo", 200)
+	master.submitForm(t, "repair", 7, "last_name=Neves&email=neves@example.com&subject=Leak", 200)
+	catchUp(t, branch)
+	for entity, want := range map[string]int{"lead": 1, "contact": 1, "case": 1, "activity": 2} {
+		wantCount(t, branch, entity, fmt.Sprintf("owner == %q", owner), want)
+	}
 }

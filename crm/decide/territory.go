@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"iter"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -55,14 +56,67 @@ func (d *decider) place(r *crm.Record, root crm.RecordID, t crm.TerritoryID) {
 	}
 }
 
-// placeWithDefaultTerritory sets r's root. A new record also goes to its author's home territory. An
+// placeWithDefaultTerritory sets r's root. A new record also goes to its default territory. An
 // existing record keeps its territory, so a later edit or restore at another site does not move it.
-func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) {
+func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) (err error) {
 	t := r.Territory
 	if t == 0 {
-		t = d.env.Home
+		t, err = d.defaultTerritory(r)
 	}
 	d.place(r, root, t)
+	return err
+}
+
+// A prefix and the name of a phone line or web form make up the actor of its edits.
+const (
+	phoneActorPrefix = "phone:"
+	formActorPrefix  = "form:"
+)
+
+// defaultTerritory returns the home territory of the author's site. A master receives calls and form submissions on
+// behalf of all sites, so these go to the home territory of the site that handles them, if it has one.
+func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
+	// The actor identifies such an edit, because any caller can choose an intent.
+	if !d.env.AtMaster || !strings.HasPrefix(d.m.Actor, phoneActorPrefix) && !strings.HasPrefix(d.m.Actor, formActorPrefix) {
+		return d.env.Home, nil
+	}
+	name, err := d.handlingSite(r)
+	if name == "" || err != nil {
+		return d.env.Home, err
+	}
+	site, err := crm.SiteByName(d, name)
+	if site == nil || err != nil {
+		return d.env.Home, err
+	}
+	t, ok, err := d.TerritoryByCode(cmp.Or(site.Value(crm.SiteHome).Str(), cmp.Or(site.Value(crm.SiteTerritories).Set()...)))
+	if !ok {
+		return d.env.Home, err
+	}
+	return t, err
+}
+
+// handlingSite returns the site of the phone line that made the edit, or else that of r's owner, or "".
+func (d *decider) handlingSite(r *crm.Record) (string, error) {
+	if name, ok := strings.CutPrefix(d.m.Actor, phoneActorPrefix); ok {
+		lines := d.Schema().EntityByID(crm.EntityPhoneLine)
+		for line, err := range d.Having(lines, lines.FieldByID(crm.PhoneLineName), crm.TextValue(name)) {
+			if err != nil {
+				return "", err
+			}
+			if site := line.Value(crm.PhoneLineSite).Str(); site != "" {
+				return site, nil
+			}
+		}
+	}
+	users, owner := d.Schema().Entity("user"), d.Schema().EntityByID(r.Entity).Field("owner")
+	if users == nil || users.Field("site") == nil || owner == nil {
+		return "", nil
+	}
+	user, err := d.record(users.ID, r.Value(owner.ID).Link())
+	if user == nil {
+		return "", err
+	}
+	return user.Value(users.Field("site").ID).Str(), err
 }
 
 func (d *decider) assignRootTerritory(e *crm.Entity, r *crm.Record) error {
@@ -73,8 +127,7 @@ func (d *decider) assignRootTerritory(e *crm.Entity, r *crm.Record) error {
 	}
 	code := r.Value(e.Field(territoryField).ID).Str()
 	if code == "" {
-		d.placeWithDefaultTerritory(r, r.ID)
-		return nil
+		return d.placeWithDefaultTerritory(r, r.ID)
 	}
 	t, ok, err := d.TerritoryByCode(code)
 	if err != nil {
@@ -90,8 +143,7 @@ func (d *decider) assignRootTerritory(e *crm.Entity, r *crm.Record) error {
 func (d *decider) assignChildTerritory(e *crm.Entity, r *crm.Record) error {
 	f := e.Field(e.Parent)
 	if f == nil || r.Value(f.ID).IsNull() {
-		d.placeWithDefaultTerritory(r, crm.RecordID{})
-		return nil
+		return d.placeWithDefaultTerritory(r, crm.RecordID{})
 	}
 	target := d.Schema().Entity(f.Target)
 	parent, err := d.record(target.ID, r.Value(f.ID).Link())
