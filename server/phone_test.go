@@ -140,7 +140,7 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		send(ringing)
 		send(api.CallEvent{CallID: "1", Status: api.CallAnswered, Agent: "ana@example.com", At: start.Add(5 * time.Second)})
 		send(api.CallEvent{CallID: "1", Status: api.CallCompleted, At: start.Add(130 * time.Second)})
-		send(api.CallEvent{CallID: "missed", Status: api.CallNoAnswer, Number: switchboard, Agent: "rui@example.com"})
+		send(api.CallEvent{CallID: "missed", Status: api.CallNoAnswer, Agent: "rui@example.com"})
 		send(api.CallEvent{CallID: "missed", Status: api.CallRinging, Number: switchboard})
 		send(api.CallEvent{CallID: "withheld", Status: api.CallEnded})
 		send(api.CallEvent{CallID: "withheld", Status: api.CallAnswered})

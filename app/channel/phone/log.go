@@ -109,27 +109,33 @@ func (e callEdit) patch(r *crm.Record, v channel.Values) {
 	}
 }
 
-// updateTask creates the task for a missed call, or completes it if a late event shows that the call was answered.
+// updateTask creates the task for a missed call. A late event can add the caller to it, or complete it by showing that
+// the call was answered.
 func (e callEdit) updateTask(call *crm.Record, s state) error {
 	id, missed := e.id.Derive("missed call"), s.unanswered() && channel.Get(e.rd, call, "direction").Str() == "in"
 	task, err := e.rd.Record(catalog.Activity, id)
-	if task != nil && !task.Deleted && !task.Erased() {
-		e.patch(task, channel.Values{"done": crm.BoolValue(!missed)})
-	}
-	if task != nil || !missed || err != nil {
+	if err != nil || task == nil && !missed || task != nil && (task.Deleted || task.Erased()) {
 		return err
 	}
 	v, err := channel.Links(e.rd, call)
 	if err != nil {
 		return err
 	}
+	v["number"], v["done"] = channel.Get(e.rd, call, "number"), crm.BoolValue(!missed)
+	if task != nil {
+		if !channel.Get(e.rd, task, "number").IsNull() {
+			v = channel.Values{"done": v["done"]}
+		}
+		e.patch(task, v)
+		return nil
+	}
 	if v["queue"], err = findQueue(e.rd, e.line.Queue); v["queue"].IsNull() {
 		if v["owner"] = channel.Get(e.rd, call, "owner"); v["owner"].IsNull() && len(e.line.agents) > 0 {
 			v["owner"] = crm.LinkValue(e.line.agents[int(id[0])%len(e.line.agents)].id)
 		}
 	}
-	v["kind"], v["subject"], v["number"] = crm.ChoiceValue("task"), e.say("Missed call"), channel.Get(e.rd, call, "number")
-	v["at"], v["due_date"], v["done"] = s["at"], crm.DateValue(e.now), crm.BoolValue(false)
+	v["kind"], v["subject"] = crm.ChoiceValue("task"), e.say("Missed call")
+	v["at"], v["due_date"] = s["at"], crm.DateValue(e.now)
 	e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, id))
 	return err
 }
