@@ -235,10 +235,12 @@ func TestPhone_CallAtAMasterReachesTheBranch(t *testing.T) {
 		master, branch := newPair(t)
 		eventually(t, master.keys.CheckCanEncrypt)
 		ana := addSalesUser(t, master, branch, "ana@example.com")
+		master.mustPatch(t, "user", ana, api.Fields{"time_zone": "Pacific/Honolulu"})
 		line, err := master.api.Phone().SaveLine(t.Context(), api.PhoneLine{Name: "sales", Site: "lisbon", Agents: []string{"ana@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
 		must(t, err)
 		master.postCallEvent(t, line, time.Now(), api.CallEvent{CallID: "1", Status: api.CallNoAnswer, Agent: "reception"}, http.StatusOK)
 		catchUp(t, branch)
 		branch.wantColumn(t, "activity", "", "owner", "", ana)
+		branch.wantColumn(t, "activity", `kind == "task"`, "due_date", "1999-12-31") // it is January 1 in UTC
 	})
 }

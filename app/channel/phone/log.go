@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
@@ -31,28 +30,24 @@ func (s *Service) log(ctx context.Context, a *app.App, l *line, ev api.CallEvent
 	}
 	caller := app.Caller{Actor: actorPrefix + l.name, Channel: app.Phone}
 	id := crm.ImportedID("call", l.name, ev.CallID)
-	err = s.writer.Write(ctx, a, caller, id, func(rd *store.Reader, req *crm.Request) error {
-		zone, err := a.Zone(rd, caller)
-		if err != nil {
-			return err
-		}
+	err = s.writer.Write(ctx, a, caller, id, func(rd *store.Reader, req *crm.Request) (err error) {
 		if ev.Number, err = normalize(rd, l.site, ev.Number); err != nil {
 			return err
 		}
 		req.Intent = crm.IntentInboundPrefix + "call_" + string(ev.Status)
-		return callEdit{rd, req, l, ev, id, a.Now().In(zone)}.build()
+		return callEdit{a, rd, req, l, ev, id}.build()
 	})
 	return api.Call{Activity: id.String(), Number: ev.Number}, err
 }
 
 // A callEdit builds the edit for one event.
 type callEdit struct {
+	app  *app.App
 	rd   *store.Reader
 	req  *crm.Request
 	line *line
 	ev   api.CallEvent
 	id   crm.RecordID // of the activity
-	now  time.Time
 }
 
 func (e callEdit) build() error {
@@ -129,13 +124,28 @@ func (e callEdit) updateTask(call *crm.Record, s state) error {
 		e.patch(task, v)
 		return nil
 	}
+	return e.createTask(id, call, v)
+}
+
+// createTask assigns the task to the line's queue or to an agent. It is due today in the agent's time zone.
+func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values) (err error) {
+	var assignee agent
+	owner, agents := channel.Get(e.rd, call, "owner"), e.line.agents
+	if i := slices.IndexFunc(agents, func(a agent) bool { return a.id == owner.Link() }); i >= 0 {
+		assignee = agents[i]
+	} else if len(agents) > 0 {
+		assignee = agents[int(id[0])%len(agents)]
+		owner = crm.LinkValue(assignee.id)
+	}
+	zone, err := e.app.Zone(e.rd, app.Caller{Actor: assignee.email})
+	if err != nil {
+		return err
+	}
 	if v["queue"], err = findQueue(e.rd, e.line.Queue); v["queue"].IsNull() {
-		if v["owner"] = channel.Get(e.rd, call, "owner"); v["owner"].IsNull() && len(e.line.agents) > 0 {
-			v["owner"] = crm.LinkValue(e.line.agents[int(id[0])%len(e.line.agents)].id)
-		}
+		v["owner"] = owner
 	}
 	v["kind"], v["subject"] = crm.ChoiceValue("task"), e.say("Missed call")
-	v["at"], v["due_date"] = s["at"], crm.DateValue(e.now)
+	v["at"], v["due_date"] = channel.Get(e.rd, call, "at"), crm.DateValue(e.app.Now().In(zone))
 	e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, id))
 	return err
 }
