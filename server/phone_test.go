@@ -19,7 +19,7 @@ import (
 )
 
 // postCallEvent signs an event at the given time. For the zero time, it sends the secret as a bearer token.
-func (n *testNode) postCallEvent(t *testing.T, line api.PhoneLine, signed time.Time, ev api.CallEvent, want int) {
+func (n *testNode) postCallEvent(t *testing.T, line api.PhoneLine, signed time.Time, ev api.CallEvent, want int) string {
 	t.Helper()
 	r, err := client.NewCallEventRequest(t.Context(), n.api.BaseURL+"/phone/"+line.Name, line.Secret, signed, ev)
 	must(t, err)
@@ -29,9 +29,11 @@ func (n *testNode) postCallEvent(t *testing.T, line api.PhoneLine, signed time.T
 	resp, err := http.DefaultClient.Do(r)
 	must(t, err)
 	defer resp.Body.Close()
-	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != want {
+	body, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != want {
 		t.Errorf("%+v: got %d %s, want %d", ev, resp.StatusCode, body, want)
 	}
+	return string(body)
 }
 
 // listenForCalls returns a function that checks the number of the next call in the client's change stream.
@@ -135,6 +137,10 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		passTime(time.Second)
 		branch = startNode(t, branch.settings)
 		eventually(t, branch.app.Ready)
+		if body := branch.postCallEvent(t, line, time.Now(), refused, http.StatusServiceUnavailable); !strings.Contains(body, "bearer token") {
+			t.Errorf("got %s, want the advice to use a bearer token", body)
+		}
+		branch.wantRefusalCount(t, "lisbon", "keys_missing", 1)
 		signed = time.Time{} // the branch now has no keys to check a signature
 		nextCall = listenForCalls(t, as(anaID))
 		send(ringing)
@@ -150,8 +156,8 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		master = startNode(t, master.settings)
 		eventually(t, master.app.Ready)
 		master.awaitRecords(t, "activity", 6)
-		master.awaitRecords(t, "review", 0)
-		master.wantColumn(t, "review", "", "code", "unauthorized")
+		master.awaitRecords(t, "review", 1)
+		master.wantColumn(t, "review", "", "code", "unauthorized", "keys_missing")
 		master.wantColumn(t, "activity", fmt.Sprintf(`contact == %q && owner == %q && result == "reached" && duration_seconds == 125 && duration_minutes == 3`, contact, anaID), "body", "Wants a quote")
 		master.wantColumn(t, "activity", fmt.Sprintf(`account == %q && contact == null && owner == %q`, account, ruiID), "subject", "Incoming call", "Missed call")
 		master.wantColumn(t, "activity", `kind == "task" && done == false`, "number", switchboard)

@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -94,7 +95,12 @@ func readLines(ctx context.Context, c *app.Call) (out []*line, err error) {
 }
 
 func (l *line) secret(a *app.App) (string, error) {
-	return a.Env().Keys.Ring().Decrypt(crm.EntityPhoneLine, crm.PhoneLineSecret, l.record.Value(crm.PhoneLineSecret))
+	secret, err := a.Env().Keys.Ring().Decrypt(crm.EntityPhoneLine, crm.PhoneLineSecret, l.record.Value(crm.PhoneLineSecret))
+	if crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
+		err = &crm.Error{Code: fieldcrypt.CodeNoKeys, Item: "line", Message: "this node has no encryption keys until it connects to a master, so it cannot check signatures or start calls; " +
+			"retry then, or send a generic line's events with its secret as a bearer token"}
+	}
+	return secret, err
 }
 
 func setSecret(v queue.Values, provider, secret string) {
