@@ -71,6 +71,7 @@ func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 	}
 	branch.submitForm(t, "help", 3, "last_name=Other&email=costa@example.com&subject=Late", 200)
 	branch.submitForm(t, "help", 3, "last_name=Faria&email=faria@example.com&subject=Broken", 200)
+	branch.wantRefusalCount(t, "sales", crm.CodeUnknownField, 3) // rating
 
 	master = startNode(t, master.settings)
 	eventually(t, master.app.Ready)

@@ -3,6 +3,7 @@ package webform
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -56,7 +57,7 @@ type Problems map[string]crm.Code
 
 // A Submission is what a visitor sent.
 type Submission struct {
-	Values   url.Values // those that the form does not ask for are ignored
+	Values   url.Values // those that the form does not ask for are not stored
 	Language string
 }
 
@@ -80,8 +81,18 @@ func (s *Service) Submit(ctx context.Context, c *app.Call, f *Form, in Submissio
 	}
 	if err != nil {
 		channel.Refuse(c, "form", f.Name, e.redact(err))
+	} else if names := f.unlistedInputs(in.Values); len(names) > 0 {
+		channel.RefuseQuietly(c, "form", f.Name, &crm.Error{Code: crm.CodeUnknownField,
+			Message: fmt.Sprintf("a submission was stored without the inputs %.100q; add them to the form, or remove them from the website", strings.Join(names, ", "))})
 	}
 	return nil, err
+}
+
+// unlistedInputs returns the sorted names of the inputs that have a value and that the form does not ask for.
+func (f *Form) unlistedInputs(values url.Values) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(name string) bool {
+		return values.Get(name) == "" || indexOf(f.Fields, name) >= 0 || name == ConsentInput && f.ConsentText != ""
+	})
 }
 
 func (s *Service) admit(f *Form, address string, now time.Time) error {
