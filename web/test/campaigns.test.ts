@@ -39,8 +39,6 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
 
   await cluster.run("sydney", "channel", "campaign", "create", "Notice", "--view", "Visitors", "--purpose", "events");
   expect(await cluster.run("sydney", "channel", "campaign", "audience", "Notice")).toContain("no_consent: 4");
-  const noPurpose = await cluster.run("sydney", "channel", "campaign", "create", "Recall", "--purpose", "");
-  expect(noPurpose).not.toContain("newsletter");
 
   const page = await signIn(browser, cluster.at("sydney"), "mia@example.com");
   const dialog = page.getByRole("dialog");

@@ -72,7 +72,11 @@ func campaignCreate(c *cli.Env) *cobra.Command {
 			if *limit != 0 {
 				fields["hourly_limit"] = *limit
 			}
-			return cl.Create(ctx, "campaign", fields, w)
+			if out, err = cl.Create(ctx, "campaign", fields, w); err != nil || *purpose != "" {
+				return out, err
+			}
+			// An empty field of a new record gets its default.
+			return cl.Patch(ctx, "campaign", out.Item.ID, "", api.Fields{"purpose": nil}, w)
 		})
 	}
 	return cmd

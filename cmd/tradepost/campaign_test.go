@@ -1,0 +1,12 @@
+package main
+
+import "testing"
+
+func TestCampaignCreate_EmptyPurposeNeedsNoConsent(t *testing.T) {
+	d := newTestNode(t)
+	createRecord(t, d, "contact", "last_name=Reis", "email=reis@example.com")
+	mustRun(t, d, "channel", "campaign", "create", "News")
+	wantContains(t, mustRun(t, d, "channel", "campaign", "audience", "News"), "recipients: 0")
+	mustRun(t, d, "channel", "campaign", "create", "Notice", "--purpose", "")
+	wantContains(t, mustRun(t, d, "channel", "campaign", "audience", "Notice"), "recipients: 1")
+}
