@@ -63,6 +63,7 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
   await checkPage(page, "audience");
   await submit("Save");
   await expectText(panel("Audience"), "Recipients3Skipped2Excluded1Opted out1");
+  expect(await page.getByRole("button", { name: "Send email", exact: true }).count()).toBe(0);
   await press("Edit", panel("Email"));
   await dialog.getByLabel("Template").first().click();
   await page.getByRole("option", { name: "Catalog announcement" }).click();

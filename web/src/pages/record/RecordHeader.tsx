@@ -62,7 +62,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
   const canEmail =
     entity.id >= firstCustomId ||
     timelineEntities.has(entity.name) ||
-    entity.fields.some((f) => f.kind === "email" || timelineEntities.has(f.target ?? ""));
+    entity.fields.some((f) => f.name === "email" || timelineEntities.has(f.target ?? ""));
   const close = () => setDialog(undefined);
   return (
     <div className={css.header}>
