@@ -18,7 +18,7 @@ GOTEST = $(IN_MEMORY) GOGC=400 $(GO) test -vet=off
 TAGS = grafana
 # Packages with tests that need real processes, root or other programs.
 E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
-E2E_PROGRAMS = chromium prometheus promtool minio dovecot nft ip tc
+E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc
 # Packages whose goroutines share state.
 RACE_PACKAGES = ./master ./master/raftlog ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
 # Their tests that drive state machines from one goroutine. The race detector only makes them ten times slower.
@@ -118,7 +118,7 @@ e2e-programs:
 	@missing=$$(for p in $(E2E_PROGRAMS); do command -v $$p >/dev/null || printf ' %s' $$p; done); \
 	if [ -n "$$missing" ]; then \
 	  echo "The end-to-end tests need programs that are not on the PATH:$$missing"; \
-	  echo "  Debian: apt-get install chromium chromium-headless-shell prometheus nftables iproute2 dovecot-imapd"; \
+	  echo "  Debian: apt-get install chromium chromium-headless-shell prometheus nftables iproute2 dovecot-imapd python3-dkim poppler-utils"; \
 	  echo "  MinIO:  the conda-forge package minio-server"; \
 	  echo "To skip the tests that need them, add E2E_PROGRAMS=chromium to the make command."; \
 	  exit 1; \
