@@ -129,6 +129,11 @@
   labels: [kind]
   roles: [master, replica]
   help: Expiry of the node, cluster CA and web certificates, as Unix time.
+- name: tradepost_channel_refusals_total
+  type: counter
+  labels: [channel]
+  roles: [master, replica]
+  help: Emails, call events and form submissions that were refused.
 - name: tradepost_clock_offset_seconds
   type: gauge
   labels: []
