@@ -363,6 +363,9 @@ func (m *permissionMatrix) probe(role, channel, method, path, body string) (int,
 // checkRoles checks every combination of role, entity, field, channel and action.
 func (m *permissionMatrix) checkRoles(roles ...string) {
 	for _, role := range roles {
+		if len(m.mismatches) > 0 { // each role takes seconds, and the test has already failed
+			return
+		}
 		_, schema := m.probe(role, "schema", "GET", "/api/v1/schema", "")
 		var visibleSchema api.Schema
 		json.Unmarshal([]byte(schema), &visibleSchema)
