@@ -78,6 +78,27 @@ export async function waitUntilIdle(page: Page, requests: TrackedRequests): Prom
   }
 }
 
+// watchPaint starts to wait for an element. The function that it returns gives the Unix time in milliseconds at which the
+// element was first painted fully opaque.
+export async function watchPaint(page: Page, selector: string): Promise<() => Promise<number>> {
+  const watch = await page.evaluateHandle((selector) => {
+    const time = new Promise<number>((resolve) => {
+      const onFrame = () => {
+        if (getComputedStyle(document.querySelector(selector) as Element).opacity !== "1")
+          requestAnimationFrame(onFrame);
+        else setTimeout(() => resolve(performance.timeOrigin + performance.now()));
+      };
+      new MutationObserver((_, observer) => {
+        if (!document.querySelector(selector)) return;
+        observer.disconnect();
+        requestAnimationFrame(onFrame);
+      }).observe(document, { childList: true, subtree: true });
+    });
+    return { time };
+  }, selector);
+  return () => watch.evaluate(({ time }) => time);
+}
+
 // cpuTimer returns a function that reads the CPU time used by the page's main thread, in milliseconds.
 export async function cpuTimer(page: Page): Promise<() => Promise<number>> {
   const session = await page.context().newCDPSession(page);

@@ -11,6 +11,7 @@ import {
   type TrackedRequests,
   trackRequests,
   waitUntilIdle,
+  watchPaint,
 } from "./measure";
 
 const repetitions = Number(process.env.TIMES ?? 25); // repetitions of each interaction
@@ -174,6 +175,42 @@ test("the first page loads within a second", async ({ open }) => {
     `- With an empty browser cache, a list settles after ${median} ms (median of 7 runs) and loads ${Math.round(bytes / 1024)} KiB of compressed JavaScript.`,
   );
   expect(median).toBeLessThanOrEqual(1000);
+});
+
+test("an incoming call is on the screen within 50 ms", async ({ cluster, open }) => {
+  const secret = `whsec_${btoa(crypto.randomUUID())}`;
+  await cluster.send("office", "POST", "phone-lines", {
+    name: "desk",
+    provider: "generic",
+    agents: ["ana@example.com"],
+    secret,
+  });
+  const contacts = await cluster.list("office", "contact", 'phone != null && last_name.startsWith("A")');
+  const page = await open("office");
+  await recordActivity(page);
+  const requests = trackRequests(page);
+  await page.goto("/app/account");
+  const [named, settled]: [number[], number[]] = [[], []];
+  for (const contact of contacts.slice(0, repetitions)) {
+    await page.locator("tbody a").first().waitFor();
+    await waitUntilIdle(page, requests);
+    const painted = await watchPaint(page, ".mantine-Notification-root");
+    const start = performance.timeOrigin + performance.now();
+    const body = JSON.stringify({ call_id: crypto.randomUUID(), status: "ringing", number: contact.phone });
+    const headers = { Authorization: `Bearer ${secret}` };
+    await fetch(`${cluster.at("office").address}/phone/desk`, { method: "POST", headers, body });
+    named.push((await painted()) - start);
+    await page.getByLabel("Notes").waitFor();
+    settled.push((await waitUntilIdle(page, requests)) + (await page.evaluate(() => performance.timeOrigin)) - start);
+    await page.locator(".mantine-Notification-root").waitFor({ state: "detached" });
+    await page.goBack();
+  }
+  const summary = (ms: number[]) => `${Math.round(quantile(0.5, ms))} ms (p95 ${Math.round(quantile(0.95, ms))} ms)`;
+  addReportLine(
+    notes,
+    `- After a call event is sent, the caller is on the screen in a median of ${summary(named)}, and the call's page with the customer's records settles in ${summary(settled)}.`,
+  );
+  expect(quantile(0.5, named)).toBeLessThanOrEqual(50);
 });
 
 test("browser memory does not grow with the number of pages visited", async ({ open }) => {
