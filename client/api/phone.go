@@ -63,6 +63,8 @@ type CallEvent struct {
 type Call struct {
 	Activity string `json:"activity"` // ID
 	Number   string `json:"number"`   // the customer's; empty if it is withheld
+	// Caller is the name of the contact, lead or account of an incoming call, if it has one that the agent may read.
+	Caller string `json:"caller,omitempty"`
 }
 
 // A NewCall asks the provider to connect the caller to a number.

@@ -63,6 +63,11 @@ test("a call opens the right customer, takes notes and keeps unsaved input", asy
   await report({ call_id: "2", status: "ringing" });
   const offer = page.getByRole("link", { name: "Open this call in a new tab" });
   await offer.waitFor();
+  await cluster.create("sydney", "lead", { last_name: "Waitman", phone: "02 5550 7739" });
+  await report({ call_id: "waiting", status: "ringing", number: "+61255507739" });
+  const named = page.getByRole("alert").filter({ hasText: "Waitman" });
+  await named.getByRole("button").click();
+  await named.waitFor({ state: "detached" });
   await report({ call_id: "1", status: "completed", duration_seconds: 95 });
   await page.getByText("Call ended (1:35)").waitFor();
   await checkState(page, "call-pop");

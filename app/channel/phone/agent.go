@@ -49,10 +49,30 @@ func (p *Pops) For(ctx context.Context, change crm.Change) (out *api.Call, err e
 		if ring, ok := ringStamp(rd.Reader, r, user); ok && !ring.HLC.Time().Before(p.since) && ring.HLC.Time().After(oldest) {
 			maps.DeleteFunc(p.shown, func(_ crm.RecordID, at time.Time) bool { return at.Before(oldest) })
 			p.shown[r.ID], out = ring.HLC.Time(), &api.Call{Activity: r.ID.String(), Number: get("number").Str()}
+			out.Caller, err = callerName(rd, r)
 		}
 		return err
 	})
 	return out, err
+}
+
+// callerName returns the title of the first customer record of a call that rd shows, or "".
+func callerName(rd *app.Reader, call *crm.Record) (string, error) {
+	for _, name := range []string{"contact", "lead", "account"} {
+		e := rd.Schema().Entity(name)
+		if e == nil {
+			continue
+		}
+		r, err := rd.Record(e.ID, channel.Get(rd.Reader, call, name).Link())
+		if err != nil {
+			return "", err
+		}
+		if r != nil && !r.Deleted {
+			rd.Disclose(name, r.ID)
+			return e.TitleOf(r), nil
+		}
+	}
+	return "", nil
 }
 
 // ringStamp returns the edit with which a line offered the call to the user, if there is one. user may be nil.

@@ -11,9 +11,12 @@ import { ActionDialog } from "../ui/form/ActionDialog";
 import { Phone } from "../ui/Phone";
 
 const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+// A hidden tab has no frames.
+const nextFrame = () => (document.hidden ? wait(0) : new Promise(requestAnimationFrame));
 
-// useOpenCall returns a function that opens the page of a call. If the user may have unsaved input, it offers a link to a
-// new tab instead. That includes all editors, such as those in Settings, whose changes need no typing.
+// useOpenCall returns a function that shows who is calling and opens the page of the call. If the user may have unsaved
+// input, it offers a link to a new tab instead. That includes all editors, such as those in Settings, whose changes need
+// no typing.
 function useOpenCall(): (call: Call) => void {
   const router = useRouter();
   const entities = useSchema().data?.entities;
@@ -34,13 +37,15 @@ function useOpenCall(): (call: Call) => void {
       const [, page = ""] = router.state.location.pathname.split("/");
       const isRecordPage = page !== "campaign" && entities?.some((e) => e.name === page);
       const canLeave = isRecordPage || ["", "call", "desk", "agenda"].includes(page);
-      if (canLeave && !hasTyped.current && !document.querySelector("[role=dialog]"))
-        return void router.navigate({ href: callPath(call) });
+      const opens = canLeave && !hasTyped.current && !document.querySelector("[role=dialog]");
       notifications.show({
         id: call.activity,
-        title: call.number || i18n.t("Number withheld"),
-        autoClose: 120_000,
-        message: (
+        title: call.caller || call.number || i18n.t("Number withheld"),
+        autoClose: opens ? 2_000 : 120_000,
+        style: { transition: "none" },
+        message: opens ? (
+          i18n.t("Call")
+        ) : (
           <Anchor
             href={`/app${callPath(call)}`}
             target="_blank"
@@ -51,6 +56,11 @@ function useOpenCall(): (call: Call) => void {
           </Anchor>
         ),
       });
+      // The page takes much longer to render, so the notification is painted first.
+      if (opens)
+        void nextFrame()
+          .then(nextFrame)
+          .then(() => router.navigate({ href: callPath(call) }));
     },
     [router, entities],
   );
