@@ -88,6 +88,16 @@ func (m *Master) awaitSession(ctx context.Context, at crm.SessionToken) error {
 	})
 }
 
+// LastEditTime returns when a node made the latest of its edits that this master has applied. It never decreases.
+func (m *Master) LastEditTime(n crm.NodeID) (at time.Time, err error) {
+	err = m.raftNode.db().View(func(tx *store.Tx) error {
+		st, _, err := tx.Node(n)
+		at = st.LastHLC.Time()
+		return err
+	})
+	return at, err
+}
+
 // leaderRev returns a revision at or above everything committed before the call. The error has code
 // no_leader or stale.
 func (m *Master) leaderRev(ctx context.Context) (rev crm.Rev, err error) {

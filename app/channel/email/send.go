@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
@@ -38,9 +39,10 @@ var errAnswerLost = &crm.Error{Code: mail.CodeUnavailable, Message: noteUnknown}
 // contentFields are the fields of an activity that decide what is sent to whom.
 var contentFields = []string{"kind", "subject", "body", "html", "recipients", "copies", "blind_copies", "number", "mailbox"}
 
-// SendTask returns the task that sends each queued email and fax at most once.
-func SendTask() queue.Task {
-	return queue.Task{Kind: jobKind, Outbound: true, NewScanner: func() queue.Scanner { return scanQueued }, Run: send}
+// SendTask returns the task that sends each queued email and fax at most once. lastEdit returns when a node made its
+// latest committed edit.
+func SendTask(lastEdit func(crm.NodeID) (time.Time, error)) queue.Task {
+	return queue.Task{Kind: jobKind, Outbound: true, NewScanner: func() queue.Scanner { return (&scanner{lastEdit: lastEdit}).scan }, Run: send}
 }
 
 // jobKey differs each time that a message is queued.
@@ -48,9 +50,41 @@ func jobKey(r *crm.Record) string {
 	return fmt.Sprint(r.ID, "/", r.Cell(catalog.ActivityDelivery).Stamp.Rev)
 }
 
-// scanQueued returns the queued messages that have no job. It ends those whose job has ended without a result, such as
+// A scanner finds the messages to send.
+type scanner struct {
+	lastEdit func(crm.NodeID) (time.Time, error)
+	holds    map[string]hold // by jobKey
+}
+
+func (s *scanner) scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
+	queued, err := findQueued(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	holds := map[string]hold{}
+	for _, m := range queued {
+		lastEdit, err := s.lastEdit(m.node)
+		if err != nil {
+			return nil, err
+		}
+		if h := s.holds[m.Key]; h.update(lastEdit, c.App.Now()) {
+			work = append(work, m.Work)
+		} else {
+			holds[m.Key] = h
+		}
+	}
+	s.holds = holds
+	return work, nil
+}
+
+type queuedMessage struct {
+	queue.Work
+	node crm.NodeID // where it was queued
+}
+
+// findQueued returns the queued messages that have no job. It ends those whose job has ended without a result, such as
 // by a cancellation, so that none stays queued forever.
-func scanQueued(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
+func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err error) {
 	var ended crm.Request
 	err = queue.Read(ctx, c, func(rd *store.Reader) error {
 		e := rd.Schema().EntityByID(catalog.Activity)
@@ -65,7 +99,7 @@ func scanQueued(ctx context.Context, c *app.Call) (work []queue.Work, err error)
 			case err != nil:
 				return err
 			case job == nil:
-				work = append(work, queue.Work{Key: jobKey(r), Source: r.ID})
+				queued = append(queued, queuedMessage{queue.Work{Key: jobKey(r), Source: r.ID}, r.Cell(catalog.ActivityDelivery).Stamp.Node})
 			case queue.Job{Record: job}.State() != api.QueuedWaiting && len(ended.Ops) < 100:
 				state, note := catalog.DeliveryFailed, "Its job was canceled or failed."
 				if isClaimed(rd, r) {
@@ -82,7 +116,7 @@ func scanQueued(ctx context.Context, c *app.Call) (work []queue.Work, err error)
 	if ended.Intent = "email.deliver"; err == nil && len(ended.Ops) > 0 {
 		_, _ = systemCall(c.App).Commit(ctx, ended) // the next scan tries again, and other messages must not wait
 	}
-	return work, err
+	return queued, err
 }
 
 // isClaimed reports whether a mail server may already have the message.
