@@ -291,6 +291,21 @@ func TestEmail_SupportMailbox(t *testing.T) {
 	e.wantColumn(t, "activity", `direction == "out"`, "recipients", "rui@acme.test", "robot@loop.test", "robot@loop.test", "robot@loop.test")
 }
 
+func TestEmail_WebsiteFormOpensACase(t *testing.T) {
+	e := newEmailTest(t, "")
+	const support = "help@example.com"
+	e.mustCreate(t, "message_template", api.Fields{"name": "Received", "body": "<p>Thank you.</p>"})
+	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support", Acknowledge: "Received"})
+	for i, header := range []string{"Reply-To: eva@new.test", "Subject: Note to self"} {
+		must(t, e.mail.Deliver(support, []byte("From: "+support+"\r\nTo: "+support+"\r\n"+header+"\r\n\r\nHelp")))
+		e.awaitSync(support, i+1, 0, 0)
+	}
+	e.wantColumn(t, "activity", "", "direction", "in", "out")
+	if draft, err := e.sales.Emails().Compose(t.Context(), "case", e.one("case", "").ID, ""); err != nil || !slices.Equal(draft.To, []string{"eva@new.test"}) {
+		t.Errorf("got %+v, %v, want an email to the sender of the form", draft, err)
+	}
+}
+
 func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"

@@ -81,6 +81,15 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		out.From = chooseSender(boxes.Items, channel.Get(rd, r, "mailbox").Str(), supportCase != nil)
 		if isEmail(rd, r) {
 			addReply(&out, rd, r, in.ReplyAll, c.Actor)
+		} else if e.ID == catalog.Case && len(out.To) == 0 {
+			first, err := firstReceived(rd, r.ID)
+			if err != nil {
+				return err
+			}
+			if first != nil {
+				c.Disclose("activity", first.ID)
+				out.To = replyAddress(rd, first)
+			}
 		}
 		if in.Template != "" {
 			if err := addTemplate(&out, reader, in.Template, r); err != nil {
@@ -113,12 +122,35 @@ func chooseSender(boxes []api.Mailbox, current string, isCase bool) string {
 	return ""
 }
 
+// firstReceived returns the earliest email that a case has received, or nil.
+func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Record, err error) {
+	e := rd.Schema().EntityByID(catalog.Activity)
+	if e == nil || e.Field("case") == nil {
+		return nil, nil
+	}
+	for r, err := range rd.Having(e, e.Field("case"), crm.LinkValue(supportCase)) {
+		if err != nil {
+			return nil, err
+		}
+		received := isEmail(rd, r) && channel.Get(rd, r, "direction").Str() == "in" && channel.Get(rd, r, "automatic").Str() != "bounce"
+		if received && (first == nil || r.Value(crm.FieldCreatedAt).Time().Before(first.Value(crm.FieldCreatedAt).Time())) {
+			first = r
+		}
+	}
+	return first, nil
+}
+
+// replyAddress returns the address, if any, that gets the replies to a received email.
+func replyAddress(rd *store.Reader, r *crm.Record) []string {
+	to := append(splitAddresses(channel.Get(rd, r, "reply_to")), splitAddresses(channel.Get(rd, r, "sender"))...)
+	return to[:min(len(to), 1)]
+}
+
 func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string) {
 	addresses := func(field string) []string { return splitAddresses(channel.Get(rd, r, field)) }
 	to := addresses("recipients")
 	if channel.Get(rd, r, "direction").Str() == "in" {
-		to = append(addresses("reply_to"), addresses("sender")...)
-		to = to[:min(len(to), 1)]
+		to = replyAddress(rd, r)
 	}
 	if len(to) > 0 && channel.Get(rd, r, "automatic").Str() != "bounce" {
 		out.To = to

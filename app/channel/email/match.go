@@ -74,6 +74,7 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 		found.external = []string{m.From.Address}
 		return found, nil
 	}
+	toMailbox := len(m.To) > 0 && strings.EqualFold(m.To[0].Address, p.box.Address)
 	for i, a := range slices.Concat([]netmail.Address{m.From, m.ReplyTo}, m.To, m.Cc) {
 		if a.Address == "" {
 			continue
@@ -84,11 +85,14 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 			return found, err
 		}
 		if box != nil || user != nil {
-			asksSupport := p.box.Kind == api.MailboxSupport && user != nil && len(m.To) > 0 && strings.EqualFold(m.To[0].Address, p.box.Address)
+			asksSupport := p.box.Kind == api.MailboxSupport && user != nil && toMailbox
 			found.outbound = found.outbound || i == 0 && !asksSupport
 			continue
 		}
 		found.external = append(found.external, a.Address)
+		if i == 1 && toMailbox { // a website's form writes from the company's address, with the customer in Reply-To
+			found.outbound = m.folder.Sent
+		}
 		if i > 1 && !found.outbound && p.box.Kind == api.MailboxSupport { // a contact in Cc must not get another person's case in the portal
 			break
 		}

@@ -138,6 +138,9 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 		if last != nil || err != nil {
 			return err
 		}
+		if box, err := findMailbox(rd, to); err != nil || box != nil && box.Kind != api.MailboxPersonal {
+			return err
+		}
 		if listed, err := channel.Suppressed(rd, to); listed || err != nil {
 			return err
 		}
