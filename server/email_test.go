@@ -306,6 +306,20 @@ func TestEmail_WebsiteFormOpensACase(t *testing.T) {
 	}
 }
 
+func TestEmail_ForwardToAThirdPartyStaysPrivate(t *testing.T) {
+	e := newEmailTest(t, "")
+	const ana = "ana@example.com"
+	e.connect(e.sales, api.MailboxSettings{Address: ana})
+	first := []string{e.receive(mailserver.Draft{From: "rui@acme.test", To: ana, Subject: "Prices", Text: "x"}).Parse().ID}
+	joined := e.receive(mailserver.Draft{From: "buyer@acme.test", To: ana, Subject: "Terms", Text: "x", References: first})
+	e.awaitSync(ana, 2, 0, 0)
+	e.receive(joined.Reply("Agreed"))
+	e.receive(e.receive(mailserver.Draft{From: ana, To: "lawyer@law.test", Subject: "Can we sue?", Text: "x", References: first}).Reply("Yes"))
+	e.wantCode("")(e.sales.Mailboxes().Resync(t.Context(), ana)) // sent email is only polled
+	e.awaitSync(ana, 3, 2, 0)
+	e.wantColumn(t, "activity", "", "subject", "Prices", "Terms", "Re: Terms")
+}
+
 func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"

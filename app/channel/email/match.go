@@ -25,9 +25,20 @@ type match struct {
 	links    channel.Values // of its activity
 }
 
-// isCustomerEmail is false for private email, and for a customer's email that colleagues discuss among themselves.
-func (m match) isCustomerEmail() bool {
-	return len(m.external) > 0 && (len(m.links) > 0 || m.parent != nil)
+// isCustomerEmail is false for private email, and for a customer's email that is discussed among colleagues or with a
+// third party. Someone new joins a conversation only by answering a stored email directly.
+func (p *planner) isCustomerEmail(m *incoming, found match) bool {
+	switch {
+	case len(found.external) == 0:
+		return false
+	case found.person != nil || found.parent == nil:
+		return len(found.links) > 0
+	case !found.outbound && channel.Get(p.all, found.parent, "message_id").Str() == m.earlierIDs()[0]:
+		return true
+	}
+	return slices.ContainsFunc(found.external, func(address string) bool {
+		return involves(p.all, found.parent, address, "sender", "reply_to", "recipients", "copies")
+	})
 }
 
 // match may add the ops of [Receiver.Campaigns] to req.

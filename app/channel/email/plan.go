@@ -92,7 +92,7 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.box.Kind == api.MailboxPersonal && !found.isCustomerEmail() {
+	if p.box.Kind == api.MailboxPersonal && !p.isCustomerEmail(m, found) {
 		return &plan{message: m, outcome: skipped}, nil
 	}
 	if existing != nil || m.rejected != nil {
