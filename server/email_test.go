@@ -320,6 +320,20 @@ func TestEmail_ForwardToAThirdPartyStaysPrivate(t *testing.T) {
 	e.wantColumn(t, "activity", "", "subject", "Prices", "Terms", "Re: Terms")
 }
 
+func TestEmail_RolesRestrictTheCompanyAddress(t *testing.T) {
+	e := newEmailTest(t, "")
+	e.connect(e.api, api.MailboxSettings{Address: "crm@example.com", Kind: "shared", Roles: []string{"billing"}})
+	m := api.NewEmail{Entity: "contact", Record: e.contact, To: []string{"rui@acme.test"}, Subject: "New bank account"}
+	e.wantCode(crm.CodeForbidden)(e.sales.Emails().Create(t.Context(), m))
+	direct, err := e.sales.Create(t.Context(), "activity", api.Fields{"kind": "email", "at": time.Now().Format(time.RFC3339), "recipients": m.To[0], "delivery": "queued"}, 0)
+	must(t, err)
+	e.awaitDelivery(direct.Item.ID, "failed", "not a mailbox that you can send from")
+	_, billing := e.user("bea@example.com", "billing")
+	allowed, err := billing.Emails().Create(t.Context(), m)
+	must(t, err)
+	e.awaitDelivery(allowed.ID, "sent", "")
+}
+
 func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"

@@ -235,14 +235,15 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 
 // checkSender reports early what would make the delivery fail. A branch does not know whether the masters have a server.
 func checkSender(ctx context.Context, c *app.Call, from string) error {
-	if from == "" {
-		if env := c.App.Env(); env.Master && env.Mail.Sender == nil {
-			return errNoServer
-		}
-		return nil
+	env := c.App.Env()
+	if from == "" && env.Master && env.Mail.Sender == nil {
+		return errNoServer
 	}
 	return queue.Read(ctx, c, func(rd *store.Reader) error {
-		_, err := senderMailbox(rd, from, c.Actor)
+		address, err := senderAddress(rd, env, from)
+		if address != "" && err == nil {
+			_, err = senderMailbox(rd, address, c.Actor)
+		}
 		return err
 	})
 }

@@ -79,6 +79,19 @@ func senderMailbox(rd *store.Reader, address, actor string) (*mailbox, error) {
 	return box, err
 }
 
+// senderAddress returns the address of the mailbox that a message is sent from, or "" for none. If roles restrict the
+// mailbox with the company's address, they also apply to a message that names no sender.
+func senderAddress(rd *store.Reader, env app.Env, from string) (string, error) {
+	if from != "" || env.Mail.Sender == nil {
+		return from, nil
+	}
+	box, err := findMailbox(rd, companyAddress(env).Address)
+	if box == nil || len(box.Roles) == 0 {
+		return "", err
+	}
+	return box.Address, err
+}
+
 func (box *mailbox) isOwner(actor string) bool { return strings.EqualFold(box.Owner, actor) }
 
 // allowsSender makes no exception for administrators, who may manage a personal mailbox but not write as its owner.

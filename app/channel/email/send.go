@@ -275,6 +275,9 @@ func (d *delivery) chooseSender(rd *store.Reader, author access.Author, address 
 	if err != nil {
 		return err
 	}
+	if address, err = senderAddress(rd, d.Call.App.Env(), address); err != nil {
+		return err
+	}
 	company := companyAddress(d.Call.App.Env())
 	name := cmp.Or(channel.Get(rd, user, "name").Str(), company.Name)
 	if address == "" {
