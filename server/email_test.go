@@ -144,6 +144,8 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 	deal := e.mustCreate(t, "opportunity", api.Fields{"name": "Pumps", "account": e.account})
 	quote := e.mustCreate(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "opportunity": deal, "quote_date": "2026-01-05", "owner": e.salesID})
 	must(t, e.sales.Do(ctx, "PATCH", "/api/v1/user/"+e.salesID, api.Fields{"signature": "<p>Ana<script>x</script></p>"}, nil))
+	e.mustCreate(t, "message_template", api.Fields{"name": "Invoice", "entity": "invoice", "body": "<p>Please pay {{ total }}.</p>"})
+	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Compose(ctx, "quote", quote, "Invoice"))
 	draft, err := e.sales.Emails().Compose(ctx, "quote", quote, "")
 	if err != nil || draft.From != "ana@example.com" || draft.Signature != "<p>Ana</p>" {
 		t.Fatalf("got %+v, %v", draft, err)

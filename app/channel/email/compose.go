@@ -182,6 +182,9 @@ func addTemplate(out *api.EmailDraft, rd *app.Reader, name string, r *crm.Record
 		}
 		rd.Disclose(t.Entity, r.ID)
 	}
+	if t.Entity != "" && t.Entity != rd.Schema().EntityByID(r.Entity).Name {
+		return app.Invalid("template", "%q is for records of %s; choose another template", name, t.Entity)
+	}
 	zone, err := rd.App.Zone(rd.Reader, rd.Caller)
 	if err != nil {
 		return err
