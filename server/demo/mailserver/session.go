@@ -2,6 +2,7 @@ package mailserver
 
 import (
 	"io"
+	"strings"
 
 	"github.com/emersion/go-imap/v2/imapserver"
 	"github.com/emersion/go-imap/v2/imapserver/imapmemserver"
@@ -20,6 +21,21 @@ func (s *imapSession) Login(user, password string) error {
 	}
 	s.UserSession = imapmemserver.NewUserSession(s.server.Account(user))
 	return nil
+}
+
+func (s *imapSession) AuthenticateMechanisms() []string { return []string{"XOAUTH2"} }
+
+func (s *imapSession) Authenticate(string) (sasl.Server, error) { return xoauth2{s}, nil }
+
+// xoauth2 accepts the server's password as an access token.
+type xoauth2 struct{ session *imapSession }
+
+func (x xoauth2) Next(response []byte) (challenge []byte, done bool, err error) {
+	if response == nil {
+		return nil, false, nil
+	}
+	user, token, _ := strings.Cut(string(response), "\x01auth=Bearer ")
+	return nil, true, x.session.Login(strings.TrimPrefix(user, "user="), strings.TrimSuffix(token, "\x01\x01"))
 }
 
 type smtpSession struct {
