@@ -188,6 +188,11 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 	e.awaitDelivery(refused, "failed", "no such person")
 	e.awaitDelivery(later, "queued", "try again")
 	e.awaitDelivery(lost, "unknown", "answer was lost")
+	var notified api.Items[api.Notification]
+	must(t, e.sales.Do(ctx, "GET", "/api/v1/notifications", nil, &notified))
+	if n := notified.Items; len(n) != 2 || n[0].Kind != "undelivered" {
+		t.Errorf("got %+v, want notifications of the failed and the unknown email", n)
+	}
 	_, err := e.api.JobQueue().Pause(ctx)
 	must(t, err)
 	jobs, err := e.api.JobQueue().List(ctx, client.JobQuery{State: api.QueuedWaiting, Kind: "email"})

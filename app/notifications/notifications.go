@@ -67,7 +67,7 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 		return nil, err
 	}
 	var events []event
-	for _, source := range []func() ([]event, error){f.mentions, f.assignments, f.reminders, f.dueTasks, f.followedChanges} {
+	for _, source := range []func() ([]event, error){f.mentions, f.assignments, f.reminders, f.dueTasks, f.undelivered, f.followedChanges} {
 		found, err := source()
 		if err != nil {
 			return nil, err
@@ -139,6 +139,17 @@ func (f *finder) dueTasks() (out []event, err error) {
 	for _, rec := range found {
 		due := f.cell(rec, "due_date").Value
 		out = append(out, event{kind: "due", record: rec, at: crm.StartOfDay(due, f.now.Location()), day: due})
+	}
+	return out, err
+}
+
+// undelivered reports the user's emails and faxes that did not, or may not, reach a recipient.
+func (f *finder) undelivered() (out []event, err error) {
+	found, err := f.list("activity", "-updated_at", `delivery in ["failed", "bounced", "unknown"]`, f.mine(), f.recent("updated_at"))
+	for _, rec := range found {
+		if s := f.cell(rec, "delivery").Stamp; f.byOther(s) {
+			out = append(out, event{kind: "undelivered", record: rec, at: s.HLC.Time()})
+		}
 	}
 	return out, err
 }

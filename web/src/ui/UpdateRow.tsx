@@ -34,6 +34,7 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
     assignment: i18n.t("{who} assigned this to you", { who }),
     reminder: i18n.t("Reminder"),
     due: i18n.t("Task due"),
+    undelivered: i18n.t("Delivery problem"),
     follow: fields ? i18n.t("{who} changed {fields}", { who, fields }) : i18n.t("Added by {who}", { who }),
   };
   const target = activityKind && about ? about : record;
