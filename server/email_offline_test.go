@@ -57,3 +57,18 @@ func TestEmail_CanceledOfflineIsNotSent(t *testing.T) {
 		c.want(subjects, "[Kept]")
 	})
 }
+
+func TestEmail_OnlyAMasterReportsAMissingServer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts two nodes")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		for n, want := range map[*testNode]bool{hq: true, branch: false} {
+			draft, err := n.api.Emails().Compose(t.Context(), "account", n.mustCreate(t, "account", api.Fields{"name": "Pumps"}), "")
+			if err != nil || draft.NoServer != want {
+				t.Errorf("got %+v, %v, want NoServer %v", draft, err, want)
+			}
+		}
+	})
+}

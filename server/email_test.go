@@ -150,7 +150,7 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 	e.mustCreate(t, "message_template", api.Fields{"name": "Invoice", "entity": "invoice", "body": "<p>Please pay {{ total }}.</p>"})
 	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Compose(ctx, "quote", quote, "Invoice"))
 	draft, err := e.sales.Emails().Compose(ctx, "quote", quote, "")
-	if err != nil || draft.From != "ana@example.com" || draft.Signature != "<p>Ana</p>" {
+	if err != nil || draft.From != "ana@example.com" || draft.NoServer || draft.Signature != "<p>Ana</p>" {
 		t.Fatalf("got %+v, %v", draft, err)
 	}
 	draft.HTML, draft.AttachPDF, draft.Bcc = `<p onclick="x">Our <b>offer</b></p>`, true, []string{"ana@example.com"}

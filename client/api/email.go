@@ -47,6 +47,7 @@ type EmailDraft struct {
 	Language  string   `json:"language,omitempty" doc:"The recipient's language"`
 	Missing   []string `json:"missing,omitempty" doc:"Merge fields of the template that have no value"`
 	OptedOut  bool     `json:"opted_out,omitempty" doc:"The recipient has opted out of email"`
+	NoServer  bool     `json:"no_server,omitempty" doc:"There is no mail server to send it. Only a master knows this."`
 }
 
 // Email is an activity of kind email or fax, prepared for display.

@@ -185,6 +185,13 @@ test("an email to support is answered from the help desk, in the same thread", a
   await checkState(page, "email-desk");
   expect(await conversation.getByText("It drips at night.").count()).toBe(1);
   expect(await answers()).toHaveLength(1);
+
+  await page.getByLabel("Send by email").uncheck();
+  await page.getByLabel("Your reply").fill("Confirmed by phone.");
+  await button(page, "Reply").click();
+  await conversation.getByText("Confirmed by phone.").waitFor();
+  const logged = 'body == "Confirmed by phone." && delivery == null';
+  expect(await cluster.run("sydney", "record", "list", "activity", "--filter", logged)).toContain("The pump leaks");
 });
 
 test.for(["contact", "lead"])(

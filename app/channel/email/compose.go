@@ -79,6 +79,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			}
 		}
 		out.From = chooseSender(boxes.Items, channel.Get(rd, r, "mailbox").Str(), supportCase != nil)
+		out.NoServer = lacksServer(c.App.Env(), out.From)
 		if isEmail(rd, r) {
 			addReply(&out, rd, r, in.ReplyAll, c.Actor)
 		} else if e.ID == catalog.Case && len(out.To) == 0 {
@@ -236,10 +237,15 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 	return Send(ctx, c, id)
 }
 
-// checkSender reports early what would make the delivery fail. A branch does not know whether the masters have a server.
+// lacksServer reports whether an email certainly cannot be sent. A branch does not know whether the masters have a server.
+func lacksServer(env app.Env, from string) bool {
+	return from == "" && env.Master && env.Mail.Sender == nil
+}
+
+// checkSender reports early what would make the delivery fail.
 func checkSender(ctx context.Context, c *app.Call, from string) error {
 	env := c.App.Env()
-	if from == "" && env.Master && env.Mail.Sender == nil {
+	if lacksServer(env, from) {
 		return errNoServer
 	}
 	return queue.Read(ctx, c, func(rd *store.Reader) error {

@@ -194,6 +194,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
           supportCase={supportCase}
           contact={contact.data}
           replyHint={channel.hint}
+          emailOption={channel.emailOption}
           reply={draft}
           note={noteDraft}
           replyActions={replyActions}

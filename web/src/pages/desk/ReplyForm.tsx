@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Button, Group, Menu, SegmentedControl, Text, Textarea } from "@mantine/core";
+import { Button, Checkbox, Group, Menu, SegmentedControl, Text, Textarea } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { fetchPage } from "../../api/client";
@@ -20,6 +20,7 @@ interface Props {
   supportCase: Item;
   contact?: Item;
   replyHint: string; // how a reply reaches the customer
+  emailOption?: { checked: boolean; onChange: () => void }; // set if the reply can be emailed
   // Each has its own draft, so that switching can never turn a note into a reply.
   reply: DraftState;
   note: DraftState;
@@ -28,7 +29,16 @@ interface Props {
 }
 
 // ReplyForm writes a public reply or an internal note.
-export function ReplyForm({ supportCase, contact, replyHint, reply, note, replyActions, noteActions }: Props) {
+export function ReplyForm({
+  supportCase,
+  contact,
+  replyHint,
+  emailOption,
+  reply,
+  note,
+  replyActions,
+  noteActions,
+}: Props) {
   const [mode, setMode] = useState(note.typed.text && !reply.typed.text ? "note" : "reply");
   const agent = useSession().data?.user?.title;
   const replyText = String(reply.typed.text ?? "");
@@ -47,6 +57,7 @@ export function ReplyForm({ supportCase, contact, replyHint, reply, note, replyA
             { value: "note", label: i18n.t("Internal note") },
           ]}
         />
+        {mode === "reply" && emailOption && <Checkbox size="xs" label={i18n.t("Send by email")} {...emailOption} />}
         <Text size="xs" c="dimmed" flex="1 1 12rem">
           {mode === "note" ? i18n.t("Only your colleagues can see this note.") : replyHint}
         </Text>

@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import { callApi } from "../../api/client";
 import { proposalQuery } from "../../api/email";
 import { useEntity, useItem } from "../../api/hooks";
@@ -7,7 +8,7 @@ import { useOfflineNotice } from "../email/Delivery";
 import { useConversation } from "./conversation";
 
 // useReplyChannel decides how a reply reaches the customer: as a reply to their last message if that was an email, else in
-// the portal, else by email. Without an address, it is only logged.
+// the portal, else by email. It is only logged without an address or a mail server, or if the agent turns email off.
 export function useReplyChannel(caseID: string, contactID = "") {
   const contact = useItem("contact", contactID);
   const { entries, isLoading } = useConversation(caseID);
@@ -19,14 +20,20 @@ export function useReplyChannel(caseID: string, contactID = "") {
     : { entity: "case", record: caseID };
   const proposal = useQuery({ ...proposalQuery(target), enabled: !portal && !isLoading });
   const offlineNotice = useOfflineNotice();
+  const [byEmail, setByEmail] = useState(true);
   const loaded = !isLoading && !contact.isLoading;
   if (portal) return { portal, ready: loaded, hint: i18n.t("The customer will see this reply in the portal.") };
   if (!loaded || !proposal.data) return { ready: false, hint: proposal.error?.message ?? "" };
   const { from, to, cc = [], subject, signature = "" } = proposal.data;
   if (!to?.length)
     return { ready: true, hint: i18n.t("The customer has no email address, so this reply is only logged.") };
+  if (proposal.data.no_server)
+    return { ready: true, hint: i18n.t("Email is not set up, so this reply is only logged.") };
+  const emailOption = { checked: byEmail, onChange: () => setByEmail(!byEmail) };
+  if (!byEmail) return { ready: true, emailOption, hint: i18n.t("This reply is only logged.") };
   return {
     ready: true,
+    emailOption,
     hint: `${i18n.t("This reply is emailed to {recipients}.", { recipients: [...to, ...cc].join(", ") })} ${offlineNotice ?? ""}`,
     sendEmail: (text: string) =>
       callApi("POST", "emails", {
