@@ -40,12 +40,12 @@ func TestSend(t *testing.T) {
 	tlsConfig, roots := newTestTLSConfig(t)
 	sink := smtpsink.New(t, tlsConfig, false, func(user, password string) bool { return user == "post" && password == "s3cret" })
 	s := &Sender{Settings: Settings{Server: sink.Addr, From: "Acme <service@example.com>", User: "post", PasswordFile: password(t, "s3cret")}, AllowedNetworks: loopback, RootCAs: roots}
-	msg := Message{To: []string{"ana@example.com"}, Subject: "Žltá faktúra\r\nBcc: eve@example.com", Text: "Dobrý deň,\n\n.\nBye", Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}}}
+	msg := Message{To: []string{"ana@bücher.example"}, Subject: "Žltá faktúra\r\nBcc: eve@example.com", Text: "Dobrý deň,\n\n.\nBye", Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}}}
 	if err := s.Send(t.Context(), msg); err != nil {
 		t.Fatal(err)
 	}
 	got := sink.Next(t)
-	if got.From != "service@example.com" || got.To != "ana@example.com" || !got.TLS || !strings.HasPrefix(got.Subject, "Žltá faktúra") || got.Text != msg.Text {
+	if got.From != "service@example.com" || got.To != "ana@xn--bcher-kva.example" || !got.TLS || !strings.HasPrefix(got.Subject, "Žltá faktúra") || got.Text != msg.Text {
 		t.Errorf("got %+v", got)
 	}
 	if got.Header.Get("Bcc") != "" || got.Header.Get("Message-Id") == "" || got.Header.Get("Auto-Submitted") != "auto-generated" {

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	gomail "github.com/wneessen/go-mail"
+	"golang.org/x/net/idna"
 )
 
 // An Origin says what caused an email, so that programs that receive it know whether to answer (RFC 3834).
@@ -76,17 +77,33 @@ func (msg Message) build() (*gomail.Msg, error) {
 }
 
 func (msg Message) setAddresses(m *gomail.Msg) error {
-	err := errors.Join(m.From(msg.From), m.To(msg.To...), m.Bcc(msg.Bcc...))
+	err := errors.Join(m.From(msg.From), m.To(withASCIIDomains(msg.To)...), m.Bcc(withASCIIDomains(msg.Bcc)...))
 	if len(msg.To) == 0 {
 		err = errors.Join(err, gomail.ErrNoRcptAddresses)
 	}
 	if len(msg.Cc) > 0 {
-		err = errors.Join(err, m.Cc(msg.Cc...))
+		err = errors.Join(err, m.Cc(withASCIIDomains(msg.Cc)...))
 	}
 	if msg.ReplyTo != "" {
 		err = errors.Join(err, m.ReplyTo(msg.ReplyTo))
 	}
 	return err
+}
+
+// withASCIIDomains encodes international domain names (RFC 5891), which a server without SMTPUTF8 would refuse. It leaves
+// invalid addresses unchanged.
+func withASCIIDomains(addresses []string) (out []string) {
+	for _, text := range addresses {
+		if a, err := mail.ParseAddress(text); err == nil && !IsToken(a.Address) {
+			start := strings.LastIndex(a.Address, "@") + 1
+			if domain, err := idna.Lookup.ToASCII(a.Address[start:]); err == nil {
+				a.Address = a.Address[:start] + domain
+				text = a.String()
+			}
+		}
+		out = append(out, text)
+	}
+	return out
 }
 
 func (msg Message) setHeaders(m *gomail.Msg) error {
