@@ -45,7 +45,8 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 		f.row(bold(10), columns, row[:]...)
 		f.y++
 	}
-	if bank := d.stationery.letterhead.Text("bank_details"); d.Entity.Name == "invoice" && bank != "" {
+	settled := d.Text("payment_status") == "settled"
+	if bank := d.stationery.letterhead.Text("bank_details"); d.Entity.Name == "invoice" && bank != "" && !settled {
 		lines := append(f.lines(tableStyle, f.body.width, d.texts.Say("Please pay to the following account and include the invoice number:")), f.lines(bold(9), f.body.width, bank)...)
 		f.y += gap
 		f.reserve(heightOf(lines))
