@@ -173,7 +173,7 @@ func (c *caller) mutate(a attempt) {
 		c.send(action{c.name, "preview", act.details}, http.MethodPost, "mutations/preview", req, nil)
 	}
 	if c.send(act, http.MethodPost, "mutations"+committed, req, a.ops) && a.tellsValue && !c.limits.readsAll {
-		w.escape(act, disclosed, "response confirms a guessed value ("+a.kind+")")
+		w.escape(act, disclosed, "response confirms a guessed value of "+a.entity.Name+" ("+a.kind+")")
 	}
 }
 

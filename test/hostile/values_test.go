@@ -104,7 +104,7 @@ func (g *generator) isFixtureEntity(e *crm.Entity) bool {
 	switch e.Name {
 	case "user", "stage_change", "retention_rule", "report_schedule", "share":
 		return false
-	case "mass_update", "mass_update_part", "board_note", "service_account":
+	case "mass_update", "mass_update_part", "board_note", "service_account", "suppression":
 		return g.site == headOffice
 	case "letterhead":
 		return true
