@@ -287,6 +287,9 @@ func (m *permissionMatrix) isAllowed(role string, v *markedField, action crm.Fie
 		return false
 	}
 	grantsAccess := func(l string) bool {
+		if m.asServiceAccount && v.entity.Home == crm.HomeHeadOffice { // a service account has no site
+			return l == "all"
+		}
 		return l != "" && l != "none" && (l != "own" || role == "sales" || m.portal != nil)
 	}
 	permission := m.permissions[role][v.entity.Name]
