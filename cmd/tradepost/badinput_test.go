@@ -351,7 +351,11 @@ func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badV
 	case crm.File:
 		invalid("not base64", "***")
 	case crm.Link: // non-ID text is not always invalid: the CLI and imports look it up as a key
-		if e.Name+"."+f.Name != "order.credit_limit" { // derived: any value is replaced
+		switch e.Name + "." + f.Name {
+		case "order.credit_limit": // derived: any value is replaced
+		case "web_form.queue": // a lead form cannot have one
+			invalidInValidRecord("dangling link", crm.RecordID{0: 0xff, 15: 1}.String(), crm.CodeInvalid, "")
+		default:
 			invalidInValidRecord("dangling link", crm.RecordID{0: 0xff, 15: 1}.String(), crm.CodeNotFound, "")
 		}
 	default:
