@@ -33,6 +33,11 @@ func (e Emails) Send(ctx context.Context, id string) (api.Email, error) {
 	return fetch[api.Email](ctx, e.c, request{method: "POST", path: path("emails", id, "send")})
 }
 
+// Correct changes the recipients and the text of a draft or a failed email. It does not queue the email.
+func (e Emails) Correct(ctx context.Context, id string, in api.EmailCorrection) (api.Email, error) {
+	return fetch[api.Email](ctx, e.c, request{method: "PUT", path: path("emails", id), body: in})
+}
+
 // Cancel makes a queued email a draft again.
 func (e Emails) Cancel(ctx context.Context, id string) (api.Email, error) {
 	return fetch[api.Email](ctx, e.c, request{method: "POST", path: path("emails", id, "cancel")})
