@@ -121,7 +121,7 @@ func newPair(t *testing.T) (master, replica *testNode) {
 	eventually(t, func() error {
 		var s api.Status
 		if err := replica.api.Status(ctx, &s); err != nil || !s.Connected || s.Outbox.Entries > 0 || s.Verified == 0 {
-			return errors.Join(err, errors.New("the replica's edit is not committed and verified"))
+			return errors.Join(err, fmt.Errorf("the replica's edit is not committed and verified: %+v", s))
 		}
 		if err := master.api.Status(ctx, &s); err != nil || !s.Ready {
 			return errors.Join(err, errors.New("the cluster is still bootstrapping"))
