@@ -425,3 +425,24 @@ func TestEmail_FollowsItsCaseOrLeadToAnAccount(t *testing.T) {
 	e.wantColumn(t, "activity", `account.name == "Acme"`, "sender", "a@b.test", "b@b.test", "lead@b.test")
 	e.wantColumn(t, "file", `account.name == "Acme"`, "name", "a.txt", "a.txt", "a.txt")
 }
+
+func TestEmail_QuotePDFIsHiddenFromRolesWithoutQuotes(t *testing.T) {
+	e := newEmailTest(t, "")
+	ctx := t.Context()
+	_, service := e.user("sam@example.com", "service")
+	quote := e.mustCreate(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "quote_date": "2026-01-05"})
+	id := e.send(api.NewEmail{Entity: "quote", Record: quote, AttachPDF: true, Draft: true}, "rui@acme.test")
+	for cl, want := range map[*client.Client]int{e.sales: 1, service: 0} {
+		if m, err := cl.Emails().Get(ctx, id); err != nil || len(m.Attachments) != want {
+			t.Errorf("got %v, %v, want %d attachments", m.Attachments, err, want)
+		}
+	}
+	file, err := crm.ParseRecordID(e.one("file", "").ID)
+	must(t, err)
+	part := "/api/v1/file_part/" + catalog.PartID(file, 0).String()
+	must(t, e.sales.Do(ctx, "GET", part, nil, nil))
+	e.wantCode(crm.CodeNotFound)(nil, service.Do(ctx, "GET", part, nil, nil))
+	e.wantCode("")(service.Emails().Correct(ctx, id, api.EmailCorrection{To: []string{"sam@example.com"}, Subject: "For me"}))
+	e.wantCode("")(service.Emails().Send(ctx, id))
+	e.awaitDelivery(id, "failed", "access")
+}

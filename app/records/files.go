@@ -276,10 +276,18 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 	return uploadStatus(ctx, c, id)
 }
 
-// Put attaches content, which must not be empty, to a record as the file with the given ID. Each part is an edit of its
-// own, so other edits are not held up. Repeating the call continues an interrupted one, and does nothing if the file is
-// complete or was deleted.
-func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, id crm.RecordID, name string, content []byte) error {
+// A NewFile is a file that the node has received or generated.
+type NewFile struct {
+	ID      crm.RecordID
+	Name    string
+	Content []byte // not empty
+	Source  string // the entity that it was generated from, which its readers must be allowed to read; may be empty
+}
+
+// Put attaches a file to a record. Each part is an edit of its own, so other edits are not held up. Repeating the call
+// continues an interrupted one, and does nothing if the file is complete or was deleted.
+func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) error {
+	id, name, content := in.ID, in.Name, in.Content
 	defer func(key *app.IdempotencyKey) { c.IdempotencyKey = key }(c.IdempotencyKey)
 	c.IdempotencyKey = nil // the ID makes it idempotent
 	var f file
@@ -293,7 +301,11 @@ func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, id crm.RecordI
 	case err != nil || f.Record != nil && (f.Deleted || f.isComplete()):
 		return err
 	case f.Record == nil:
-		if _, err := c.Commit(ctx, crm.Request{Intent: "file.attach", Ops: []crm.Op{f.createOp(id, to, name, int64(len(content)))}}); err != nil {
+		op := f.createOp(id, to, name, int64(len(content)))
+		if in.Source != "" {
+			op.Cells = append(op.Cells, f.input("source", crm.TextValue(in.Source)))
+		}
+		if _, err := c.Commit(ctx, crm.Request{Intent: "file.attach", Ops: []crm.Op{op}}); err != nil {
 			return err
 		}
 	case f.size() != int64(len(content)):

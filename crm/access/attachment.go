@@ -26,11 +26,21 @@ func attachmentGrant(roles []string, permissions []map[string]permission, action
 	return g
 }
 
-// mayAccessAttachment reports whether the actor may perform the action on a file or file part.
+// mayAccessAttachment reports whether the actor may perform the action on a file or file part. A generated file,
+// such as the PDF of a quote on an email, also needs read access to the entity that it was generated from.
 func (s *Scope) mayAccessAttachment(a Action, r Row) (bool, error) {
-	target, err := attachedTo(s.view.Schema(), r, func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	schema := s.view.Schema()
+	load := func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		return s.targetRecord(&crm.Op{Entity: e, Record: id})
-	})
+	}
+	file, ok, err := fileOf(schema, r, load)
+	if !ok {
+		return false, err
+	}
+	if source := schema.Entity(file.Value(schema.Entity("file").Field("source").ID).Str()); source != nil && s.schema.EntityByID(source.ID) == nil {
+		return false, nil
+	}
+	target, err := attachedTo(schema, file, load)
 	if target == nil || err != nil {
 		return false, err
 	}
@@ -42,17 +52,29 @@ func (s *Scope) mayAccessAttachment(a Action, r Row) (bool, error) {
 	return s.CanRead(rowOf(target))
 }
 
-// attachedTo returns the record that a file or file part is attached to, or nil if load does not find it.
-func attachedTo(schema *crm.Schema, r Row, load func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (*crm.Record, error) {
+// A loader returns a record, or nil if there is none.
+type loader func(crm.EntityID, crm.RecordID) (*crm.Record, error)
+
+// fileOf returns r if it is a file, and its file if it is a part.
+func fileOf(schema *crm.Schema, r Row, load loader) (_ Row, ok bool, _ error) {
 	e := schema.EntityByID(r.Entity)
-	if e.Name == "file_part" {
-		fileEntity := schema.Entity("file")
-		file, err := load(fileEntity.ID, r.Value(e.Field(e.Parent).ID).Link())
-		if file == nil || err != nil {
-			return nil, err
-		}
-		e, r = fileEntity, rowOf(file)
+	if e.Name != "file_part" {
+		return r, true, nil
 	}
+	file, err := load(schema.Entity("file").ID, r.Value(e.Field(e.Parent).ID).Link())
+	if file == nil || err != nil {
+		return Row{}, false, err
+	}
+	return rowOf(file), true, nil
+}
+
+// attachedTo returns the record that a file or file part is attached to, or nil if load does not find it.
+func attachedTo(schema *crm.Schema, r Row, load loader) (*crm.Record, error) {
+	r, ok, err := fileOf(schema, r, load)
+	if !ok {
+		return nil, err
+	}
+	e := schema.EntityByID(r.Entity)
 	targetEntity := schema.Entity(r.Value(e.Field("entity").ID).Str())
 	id, parseErr := crm.ParseRecordID(r.Value(e.Field("record").ID).Str())
 	if targetEntity == nil || parseErr != nil || isAttachment[targetEntity.Name] {

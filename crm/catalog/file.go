@@ -32,6 +32,7 @@ func file() *crm.Entity {
 			integer(23, "size", "Size", required, immutable),
 			text(24, "sha256", "SHA-256", maxBytes(64)),
 			instant(25, "modified_at", "Last modified", immutable),
+			text(26, "source", "Source", immutable, maxBytes(64)), // the entity of the record that the file was generated from
 		}}
 }
 

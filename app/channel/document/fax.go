@@ -68,7 +68,7 @@ func (r Renderer) fax(ctx context.Context, c *app.Call, in api.FaxRequest) (out 
 	switch {
 	case err != nil:
 	case Supports(in.Entity) && in.Template+in.Subject+in.HTML == "":
-		e.kind = "fax"
+		e.kind, e.source = "fax", in.Entity
 		e.subject, e.pages, err = r.salesPages(ctx, c, app.Ref{Entity: in.Entity, ID: e.to.about.Data.ID}, in.Language)
 	default:
 		e, out.Missing, err = r.faxLetter(ctx, c, e.to, in.MergeText)

@@ -17,6 +17,7 @@ type entry struct {
 	kind, subject, body string
 	to                  recipient
 	pages               []*page
+	source              string         // the entity of the sales document on the pages, if any
 	values              channel.Values // further fields of the activity
 	hasMoreEdits        bool           // another edit of the request follows
 }
@@ -101,5 +102,6 @@ func (r Renderer) log(ctx context.Context, c *app.Call, e entry) error {
 	}
 	// The file's ID depends on its content, so that an upload is never continued with different bytes.
 	files := records.Files{DetectType: func([]byte) string { return MediaType }}
-	return files.Put(ctx, c, app.Ref{Entity: "activity", ID: e.id}, e.id.Derive(string(file.Content)), file.Name, file.Content)
+	return files.Put(ctx, c, app.Ref{Entity: "activity", ID: e.id},
+		records.NewFile{ID: e.id.Derive(string(file.Content)), Name: file.Name, Content: file.Content, Source: e.source})
 }

@@ -226,7 +226,7 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 	}
 	id := app.ByID{ID: written.Subject.ID}
 	if in.AttachPDF {
-		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, pdfID(id.ID), pdf.Name, pdf.Content); err != nil {
+		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, records.NewFile{ID: pdfID(id.ID), Name: pdf.Name, Content: pdf.Content, Source: in.Entity}); err != nil {
 			return out, err
 		}
 	}
@@ -355,7 +355,7 @@ func markQuoteSent(ctx context.Context, c *app.Call, email crm.RecordID) error {
 		rd := reader.Reader
 		pdf, pdfErr := rd.Record(catalog.File, pdfID(email))
 		r, err := rd.Record(catalog.Activity, email)
-		if pdf == nil || pdf.Deleted || err != nil || !channel.Get(rd, r, "order").IsNull() { // the PDF is the order's
+		if channel.Get(rd, pdf, "source").Str() != "quote" || pdf.Deleted || err != nil {
 			return cmp.Or(pdfErr, err)
 		}
 		quote, err := rd.Record(catalog.Quote, channel.Get(rd, r, "quote").Link())

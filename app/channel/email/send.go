@@ -235,8 +235,8 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []crm.RecordID, err err
 			return nil, err
 		}
 		if complete := f.Cell(e.Field("sha256").ID); complete != nil {
-			if isForeign(complete.Stamp) {
-				return nil, denied
+			if visible, err := scoped.Record(f.Entity, f.ID); visible == nil || isForeign(complete.Stamp) {
+				return nil, cmp.Or(err, error(denied))
 			}
 			files, size = append(files, f.ID), size+channel.Get(rd, f, "size").Int()
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -102,7 +103,7 @@ func (s *syncer) commit(ctx context.Context, plans []*plan) error {
 		effects = crm.Request{}
 	}
 	for _, f := range last.files {
-		if err := s.Files.Put(ctx, s.call, app.Ref{Entity: "activity", ID: last.message.activity}, f.id, f.Name, f.Data); isRejection(err) {
+		if err := s.Files.Put(ctx, s.call, app.Ref{Entity: "activity", ID: last.message.activity}, records.NewFile{ID: f.id, Name: f.Name, Content: f.Data}); isRejection(err) {
 			last.refusals = append(last.refusals, refusal(err, "an attachment is only on the mail server"))
 		} else if err != nil {
 			return err
