@@ -204,8 +204,10 @@ func TestMailbox_SyncSurvivesKillsAndUIDValidityChange(t *testing.T) {
 	if gotFiles := len(m.list(ctx, "file")); len(files) > 0 || status.Stored != total || gotFiles != wantFiles {
 		t.Fatalf("%d messages are missing; %d files, want %d; status %+v", len(files), gotFiles, wantFiles, status)
 	}
-	if reviews := m.list(ctx, "review"); len(reviews) > 0 {
-		t.Errorf("got %d review items, the first: %s", len(reviews), reviews[0].Fields)
+	reviews := m.list(ctx, "review")
+	isOther := func(r api.Record) bool { return r.Text("kind") != "alert" || r.Text("code") != "email_malformed" }
+	if len(reviews) == 0 || len(reviews) > kills+1 || slices.ContainsFunc(reviews, isOther) {
+		t.Errorf("got the review items %v, want only an alert about the broken messages, at most once per start", reviews)
 	}
 	t.Logf("killed after messages %v: %d stored, each once, with %d intact files", positions, len(activities), wantFiles)
 }
