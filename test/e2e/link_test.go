@@ -47,13 +47,17 @@ func TestUnreliableLink(t *testing.T) {
 		}
 		return Location{}, nil
 	})
-	b := newBranch(ctx, t, c.Replicas[0], 2)
+	const workers = 2
+	b := newBranch(ctx, t, c.Replicas[0], workers)
 	run := func(text string) {
 		script, err := faultnet.ParseScript(text)
 		must(t, err)
 		must(t, script.Run(ctx, map[string]*faultnet.Proxy{"wan": proxy}))
 	}
 	for _, f := range faultScripts {
+		// A black hole affects only an open session, and an empty outbox does not prove that there is one.
+		// An edit that began after the last reset does, once it is committed.
+		b.awaitEdits(ctx, t, workers+1)
 		b.awaitCommitted(ctx, t)
 		before := proxy.Counts()
 		run(f.script)
