@@ -160,7 +160,8 @@ func (r *Replica) publishChange(c *change) error {
 	r.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
 	r.updateLink(func(l *link) {
 		l.head = max(l.head, c.batch.To)
-		if len(c.batch.Digests) > 0 {
+		// Digests are sent only for territories that changed, so verified data stays verified after an empty batch.
+		if len(c.batch.Digests) > 0 || l.verifiedRev == c.batch.From && len(c.items) == 0 && !c.hasEarlierParts {
 			l.verifiedRev = c.batch.To
 		}
 	})

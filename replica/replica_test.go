@@ -861,6 +861,28 @@ func TestDigest_MismatchIsAlarmedAndRepaired(t *testing.T) {
 	})
 }
 
+// A drain waits for the verified revision, so it must not stay behind after an edit in another territory.
+func TestDigest_VerifiedAfterEditElsewhere(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScriptedMaster(t)
+		m.edit(create(crm.EntityTerritory, "territory east", text(crm.TerritoryCode, "east"), text(crm.TerritoryName, "East")))
+		b := start(t, m, t.TempDir())
+		m.set(func() { m.corruptBatch = func(batch *syncproto.Batch) { batch.Digests = nil } })
+		m.edit(account("acme", text(accTerritory, "east")))
+		synctest.Wait()
+		verified := m.head()
+		b.want(b.Status().VerifiedRev, verified)
+
+		// Records that arrive without a digest stay unverified, also after a later empty batch.
+		m.edit(account("globex", text(accTerritory, "north")))
+		synctest.Wait()
+		m.edit(account("initech", text(accTerritory, "east")))
+		synctest.Wait()
+		b.want(b.Status().Cursor, m.head())
+		b.want(b.Status().VerifiedRev, verified)
+	})
+}
+
 func TestPurge_LostGrantLeavesNoByte(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScriptedMaster(t)
