@@ -13,6 +13,9 @@ import (
 // is set, and otherwise builds the binary on the first call.
 var sharedBinary func() (string, error)
 
+// sharedDir holds the files that several tests use. It is removed after the last test.
+var sharedDir string
+
 func TestMain(m *testing.M) {
 	if flag.Parse(); testing.Short() {
 		fmt.Println("skipped under -short: these tests run real processes")
@@ -23,6 +26,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+	sharedDir = dir
 	sharedBinary = sync.OnceValues(func() (string, error) {
 		if bin := os.Getenv("TRADEPOST_TEST_BINARY"); bin != "" {
 			return bin, nil
