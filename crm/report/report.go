@@ -29,6 +29,7 @@ type Report struct {
 	Limit      int         // maximum number of result rows, applied after sorting; 0 means no limit
 	Conversion *Conversion // nil: amounts stay in their currencies; see Convert
 	Calendar   Calendar    // Parse sets it to DefaultCalendar
+	Selection  *Selection  // nil unless the report comes from Select
 }
 
 // A Group splits the records by the value at a path.
@@ -237,6 +238,9 @@ func (r *Report) RatesEntity() *crm.Entity {
 // Paths returns the paths that the report reads. The list may contain duplicates.
 func (r *Report) Paths() []*query.Path {
 	paths := slices.Clone(r.Where.Paths())
+	if r.Selection != nil {
+		paths = append(paths, r.Selection.Paths...)
+	}
 	for _, g := range r.Groups {
 		paths = append(paths, g.Path)
 	}

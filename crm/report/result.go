@@ -18,6 +18,8 @@ type Column struct {
 
 // A Result is the table a report yields.
 type Result struct {
+	Frame *Frame // replaces Columns, Rows and Totals if the report comes from Select
+
 	Columns         []Column
 	Rows            [][]crm.Value
 	Totals          []crm.Value // by column, over all groups regardless of Limit; Null for group columns and mixed currencies

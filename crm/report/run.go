@@ -61,6 +61,9 @@ func (ts *Tables) Run(def *Report) (*Result, error) {
 	}
 	r := &run{ts: ts, def: def, primary: ts.tables[def.Entity.ID]}
 	r.plan()
+	if def.Selection != nil {
+		return r.frame(), nil
+	}
 	r.scan()
 	for _, s := range r.sides[1:] {
 		s.releaseSlotOffsets()
