@@ -42,7 +42,7 @@ func (n *Node) appConfig() app.Config {
 // apiConfig returns the configuration of this node's HTTP server.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
-		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Workflows: &n.workflows, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
+		App: n.app, Reports: n.reports, Analytics: n.analytics, Accounts: n.accounts, Jobs: n.jobs, Workflows: &n.workflows, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
 		Documents: document.Renderer{Fonts: n.reports.Fonts},
 		Status:    n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
 		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,

@@ -19,6 +19,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/analytics"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/app/identity"
@@ -79,6 +80,7 @@ type Node struct {
 	workflows          workflow.Engine
 	queue              *queue.Runner // masters only
 	reports            *reports.Service
+	analytics          *analytics.Service
 	accounts           *accounts.Service
 	authenticator      *identity.Authenticator // nil without HTTP
 	portal             *identity.Portal        // nil without HTTP
@@ -188,6 +190,7 @@ func (n *Node) open() error {
 		return err
 	}
 	n.reports = reports.New(n.app, 0)
+	n.analytics = analytics.New(n.app, n.reports.Columns())
 	if n.reports.Fonts, err = pdf.LoadFonts(n.settings.PDFFonts); err != nil {
 		return config.Invalid("pdf_fonts", "%v", err)
 	}

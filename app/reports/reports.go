@@ -27,6 +27,9 @@ func New(a *app.App, cacheBytes int64) *Service {
 	return &Service{app: a, columnCache: store.NewColumns(cacheBytes)}
 }
 
+// Columns returns the column cache, so that analyses can share it.
+func (s *Service) Columns() *store.Columns { return s.columnCache }
+
 // queryWhileAuthorized is app.Query for slow work that must stop if the caller loses access.
 func queryWhileAuthorized[T any](ctx context.Context, c *app.Call, fn func(context.Context, *app.Reader) (T, error)) (out T, err error) {
 	err = c.WhileAuthorized(ctx, func(ctx context.Context) error {

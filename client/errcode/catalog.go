@@ -41,6 +41,12 @@ var Catalog = []Group{
 		{"needs_review", 0, ExitNeedsReview, "With `--detailed-exitcode`: the command found something that needs review.",
 			"Check the command's output."},
 	}},
+	{"Analytics", []Info{
+		{"insufficient_data", 422, ExitFailed, "There is not enough data for a reliable result.",
+			"The message gives the minimum. Widen the filter or the period, or check the as-of date."},
+		{"not_converged", 422, ExitFailed, "The model could not be fitted to this data.",
+			"Use more data or fewer inputs, and check for extreme values."},
+	}},
 	{"Records", []Info{
 		{"required", 422, ExitFailed, "A required field is empty.",
 			"Set the field that the message names."},

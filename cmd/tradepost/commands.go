@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/access"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/agent"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/analyze"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/channel"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
@@ -42,7 +43,7 @@ func rootCommand(c *cli.Env) *cobra.Command {
 	addGroup("start", "Getting Started:", []*cobra.Command{agent.DevCommand(c), cli.ContextCommand(c)})
 	root.SetCompletionCommandGroupID("start")
 	root.SetHelpCommandGroupID("start") // otherwise the hidden help command adds an empty section to --help
-	addGroup("data", "Data Commands:", append(data.Commands(c), channel.Command(c)))
+	addGroup("data", "Data Commands:", append(data.Commands(c), analyze.Command(c), channel.Command(c)))
 	addGroup("access", "Access Control Commands:", access.Commands(c))
 	addGroup("cluster", "Cluster Management Commands:", cluster.Commands(c, agent.RaftRecoverCommand(c)))
 	addGroup("agent", "Server Commands:", agent.Commands(c))

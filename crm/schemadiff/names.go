@@ -11,6 +11,7 @@ var reservedNames = []string{
 	"calls", "channel-refusals", "phone-lines", "web-forms",
 	"job-queue", "webhooks", "workflows", "workflow-runs", "workflow-templates",
 	"emails", "mailboxes",
+	"analytics", "insights",
 }
 
 // Reserved reports whether the API or the app uses word as a first path segment, so that a new entity

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/analytics"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
@@ -35,8 +36,9 @@ type Config struct {
 	App       *app.App
 	Workflows *workflow.Engine // nil: workflows cannot be managed
 	Plugins   *plugin.Host
-	Reports   *reports.Service  // nil: a service with the default cache
-	Accounts  *accounts.Service // nil: sign-in is disabled
+	Reports   *reports.Service   // nil: a service with the default cache
+	Analytics *analytics.Service // nil: a service that shares the cache of Reports
+	Accounts  *accounts.Service  // nil: sign-in is disabled
 	Jobs      *jobs.Jobs
 	Documents document.Renderer
 	Fleet     fleet.Service

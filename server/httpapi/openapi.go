@@ -24,6 +24,7 @@ var fixedTags = []*huma.Tag{
 	{Name: "sales", Description: "Customers, leads and sales documents"},
 	{Name: "documents", Description: "PDFs of sales documents, letters, faxes and templates"},
 	{Name: "reports", Description: "Reports and dashboards"},
+	{Name: "analytics", Description: "Segments, suggestions, scores, forecasts and the models behind them"},
 	{Name: "jobs", Description: "Imports and other long-running jobs"},
 	{Name: "campaigns", Description: "Email to a segment of contacts or leads. Campaigns and their members are records."},
 	{Name: "workflows", Description: "Steps that run when a record changes, a time comes or a user presses a button. Only masters manage them."},

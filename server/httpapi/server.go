@@ -19,6 +19,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/analytics"
 	"github.com/tradepost-crm/tradepost/app/channel/phone"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/reports"
@@ -64,6 +65,9 @@ func New(cfg Config) (*Server, error) {
 	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, 15*time.Second)
 	if cfg.Reports == nil {
 		cfg.Reports = reports.New(cfg.App, 0)
+	}
+	if cfg.Analytics == nil {
+		cfg.Analytics = analytics.New(cfg.App, cfg.Reports.Columns())
 	}
 	if cfg.Accounts == nil {
 		cfg.Accounts = accounts.New(accounts.Service{App: cfg.App})

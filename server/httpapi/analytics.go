@@ -1,0 +1,8 @@
+package httpapi
+
+// analyticsRoutes returns the routes below /api/v1/analytics. A route that scans records uses the query kind
+// "report", so that the concurrency limit of reports applies.
+func (s *Server) analyticsRoutes() []route {
+	var routes []route
+	return withTag("analytics", routes...)
+}
