@@ -1,0 +1,100 @@
+package analytics
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/report"
+)
+
+// A Selection describes the input of an analysis.
+type Selection struct {
+	Entity string
+	Paths  []string // such as "account.industry"
+	Filter string   // the caller's condition; may be ""
+	Where  string   // the condition that the analysis adds; may be ""
+	IDs    bool     // also copy the record IDs
+
+	// Currency is the currency to convert amounts to, or "own" for the organization's. With "", amounts that are
+	// all in one currency stay in it, and others are converted to the organization's.
+	Currency string
+	RateDate string // path of the date whose exchange rate applies; see [report.Report.Convert]
+}
+
+// A Frame is a copy of columns whose amounts are all in one currency.
+type Frame struct {
+	*report.Frame
+	Currency string // "" if no amount has a currency
+}
+
+// Select copies columns of the records that the caller may read out of the column cache. The Frame stays valid
+// after the read ends. Select discloses nothing: pass the records that a result shows to [app.Call.Disclose].
+//
+// A hidden entity or field gives the same error as an unknown one. The error has crm.CodeInvalid if the amounts
+// cannot all be converted to one currency.
+func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Frame, error) {
+	def, err := sel.parse(rd)
+	if err != nil {
+		return Frame{}, err
+	}
+	result, err := s.Columns.Run(ctx, rd.Reader, def)
+	if err != nil {
+		return Frame{}, err
+	}
+	rd.RecordsScanned += result.Scanned
+	currencies := result.Frame.Currencies
+	switch {
+	case result.MixedCurrencies > 0:
+		return Frame{}, app.Invalid("currency", "%d records have amounts in more than one currency; correct them, or exclude them with a filter", result.MixedCurrencies)
+	case len(result.Unrated) > 0:
+		return Frame{}, missingRate(result.Unrated[0], def.Conversion.Currency)
+	case len(currencies) <= 1:
+		return Frame{result.Frame, cmp.Or(currencies...)}, nil
+	}
+	if sel.Currency = derive.CorporateCurrency(rd.Schema()); sel.Currency == "" {
+		currencies[0] = cmp.Or(currencies[0], "none")
+		return Frame{}, app.Invalid("currency", "the amounts are in several currencies (%s); specify a currency to convert them to, or select one with a filter", strings.Join(currencies, ", "))
+	}
+	return s.Select(ctx, rd, sel)
+}
+
+func missingRate(u report.Unrated, target string) error {
+	if u.Currency == "" {
+		return app.Invalid("currency", "cannot convert %d records to %s, because their amounts have no currency; set it, or exclude them with a filter", u.Records, target)
+	}
+	return app.Invalid("currency", "cannot convert %d records from %s to %s, because there is no exchange rate for %s; add the rate, or exclude them with a filter",
+		u.Records, u.Currency, target, cmp.Or(u.First.String(), "a record without a date"))
+}
+
+func (sel Selection) parse(rd *app.Reader) (*report.Report, error) {
+	e, err := app.EntityOf(rd.Schema(), sel.Entity)
+	if err != nil {
+		return nil, err
+	}
+	paths := make([]*query.Path, len(sel.Paths))
+	for i, text := range sel.Paths {
+		if paths[i], err = query.ParsePath(rd.Schema(), e, text); err != nil {
+			return nil, err
+		}
+		if k := paths[i].Kind(); k.Opaque() || k == crm.Address {
+			return nil, app.Invalid(text, "cannot analyze a field of kind %s", k)
+		}
+	}
+	where, err := rd.ParseFilter(e, sel.Filter, nil) // separately, so that an error position refers to the caller's text
+	if err == nil && sel.Where != "" {
+		where, err = rd.ParseFilter(e, report.AndFilters(sel.Filter, sel.Where), nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	def := report.Select(e, where, report.Selection{Paths: paths, IDs: sel.IDs})
+	if def.Calendar, err = rd.Calendar(); err == nil && sel.Currency != "" {
+		err = def.Convert(rd.Schema(), sel.Currency, sel.RateDate)
+	}
+	return def, err
+}
