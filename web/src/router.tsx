@@ -181,6 +181,13 @@ const pageRoutes = [
     path: "/reports/$id",
     component: lazyPage(() => import("./pages/reports/ReportPage"), "ReportPage"),
   }),
+  ...["/insights", "/insights/$tab"].map((path) =>
+    createRoute({
+      getParentRoute: () => root,
+      path,
+      component: lazyPage(() => import("./pages/insights/InsightsPage"), "InsightsPage"),
+    }),
+  ),
   createRoute({
     getParentRoute: () => root,
     path: "/emails",

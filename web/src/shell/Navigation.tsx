@@ -70,6 +70,7 @@ export const Navigation = memo(function Navigation({ onNavigate }: { onNavigate:
         {entities.some((e) => e.name === "activity") && item({ to: "/emails", label: i18n.t("Emails"), icon: "mail" })}
         {item({ to: "/agenda", label: i18n.t("Calendar"), icon: "calendar" })}
         {item({ to: "/dashboards", label: i18n.t("Dashboards"), icon: "gauge" })}
+        {item({ to: "/insights", label: i18n.t("Insights"), icon: "trend" })}
         {item({ to: "/reviews", label: i18n.t("Needs review"), icon: "review" }, openReviews)}
       </ul>
       <Section title={i18n.t("Workspace")}>{items(main)}</Section>

@@ -58,6 +58,7 @@ export function destinations(
     page("/", i18n.t("Home"), "home"),
     page("/reviews", i18n.t("Needs review"), "review", i18n.t("conflicts, approvals")),
     page("/dashboards", i18n.t("Dashboards"), "gauge", i18n.t("analytics, charts, forecast")),
+    page("/insights", i18n.t("Insights"), "trend", i18n.t("forecast, funnel, trends, segments, churn, cross-sell")),
     page("/reports", i18n.t("Reports"), "chart"),
     page("/reports/new", i18n.t("New report"), "chart"),
     page("/desk", i18n.t("Help desk"), "inbox", i18n.t("support, tickets")),

@@ -86,6 +86,15 @@ export const guides = (): Guide[] => [
     ],
   },
   {
+    screen: "insights",
+    label: i18n.t("Analyze your data"),
+    steps: [
+      i18n.t("Each tab analyzes the records that you can view. Click a chart or a number to open its records."),
+      i18n.t("To analyze an earlier period, change the date at the top."),
+      i18n.t("A back-test compares past predictions with what happened. Check it before you rely on a prediction."),
+    ],
+  },
+  {
     screen: "emails",
     label: i18n.t("Send and receive email"),
     steps: [

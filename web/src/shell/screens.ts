@@ -9,6 +9,7 @@ export type Screen =
   | "fleet"
   | "dashboards"
   | "reports"
+  | "insights"
   | "list"
   | "record"
   | "new"
@@ -49,6 +50,7 @@ export function screenOf(path: string): Screen {
     firstSegment === "fleet" ||
     firstSegment === "dashboards" ||
     firstSegment === "reports" ||
+    firstSegment === "insights" ||
     firstSegment === "desk" ||
     firstSegment === "call"
   )

@@ -4,8 +4,7 @@ import { GridComponent, LegendComponent, TooltipComponent } from "echarts/compon
 import { type ECharts, init, use } from "echarts/core";
 import { CanvasRenderer } from "echarts/renderers";
 import { useEffect, useRef } from "react";
-import { type Chart, type ChartKind, formatCompact } from "./chart";
-import type { Row } from "./shape";
+import { type Chart, type ChartKind, formatCompact, formatRounded } from "./chart";
 
 use([BarChart, LineChart, GridComponent, LegendComponent, TooltipComponent, CanvasRenderer]);
 
@@ -18,9 +17,9 @@ const colors = {
 
 interface Props {
   kind: ChartKind;
-  chart: Chart;
+  chart: Chart<{ filter: string }>;
   height: number;
-  onOpen: (row: Row) => void;
+  onOpen: (row: { filter: string }) => void;
 }
 
 // ChartCanvas draws a chart. Clicking a value opens its records. The data table is the accessible
@@ -55,6 +54,7 @@ export default function ChartCanvas({ kind, chart, height, onOpen }: Props) {
     scheme,
     chart.currency,
     chart.labels,
+    chart.bands,
     chart.series.map((s) => [s.name, s.values]),
   ]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the key changes whenever the chart needs redrawing
@@ -62,7 +62,7 @@ export default function ChartCanvas({ kind, chart, height, onOpen }: Props) {
   return <div ref={container} style={{ height }} aria-hidden="true" />;
 }
 
-function chartOptions(kind: ChartKind, chart: Chart, scheme: "light" | "dark") {
+function chartOptions(kind: ChartKind, chart: Chart<unknown>, scheme: "light" | "dark") {
   const textColor = scheme === "dark" ? "#c9c9c9" : "#495057";
   const text = { color: textColor, fontSize: 12, fontFamily: getComputedStyle(document.body).fontFamily };
   const common = {
@@ -95,25 +95,45 @@ function chartOptions(kind: ChartKind, chart: Chart, scheme: "light" | "dark") {
     return { ...common, ...funnelOptions(chart, categoryAxis, text, scheme === "dark" ? "#1a1a1a" : "#ffffff") };
   return {
     ...common,
-    tooltip: { ...common.tooltip, trigger: "axis", axisPointer: { type: kind === "line" ? "line" : "shadow" } },
+    tooltip: {
+      ...common.tooltip,
+      trigger: "axis",
+      valueFormatter: formatRounded,
+      axisPointer: { type: kind === "line" ? "line" : "shadow" },
+    },
     grid: { left: 4, right: 16, top: 10, bottom: chart.series.length > 1 ? 30 : 4, containLabel: true },
     xAxis: chart.timeSeries ? categoryAxis : values,
     yAxis: chart.timeSeries ? values : categoryAxis,
-    series: chart.series.map((s) => ({
-      type: kind === "line" ? "line" : "bar",
-      name: s.name,
-      data: s.values,
-      barMaxWidth: 28,
-      symbolSize: 7,
-      lineStyle: { width: 2.5 },
-      itemStyle: kind === "line" ? {} : { borderRadius: chart.timeSeries ? [3, 3, 0, 0] : [0, 3, 3, 0] },
-    })),
+    series: [
+      ...chart.series.map((s) => ({
+        type: kind === "line" ? "line" : "bar",
+        name: s.name,
+        data: s.values,
+        barMaxWidth: 28,
+        symbolSize: s.values.length > 60 ? 4 : 7,
+        lineStyle: { width: 2.5, type: s.dashed ? "dashed" : "solid" },
+        itemStyle: kind === "line" ? {} : { borderRadius: chart.timeSeries ? [3, 3, 0, 0] : [0, 3, 3, 0] },
+      })),
+      ...bandSeries(chart, colors[scheme][chart.series.length - 1]),
+    ],
   };
+}
+
+// bandSeries draws each band as an area that is stacked on an invisible line.
+function bandSeries({ bands = [] }: Chart<unknown>, color?: string) {
+  const hidden = { type: "line", silent: true, symbol: "none", lineStyle: { opacity: 0 }, tooltip: { show: false } };
+  return bands.flatMap((band, i) => {
+    const line = { ...hidden, stack: `band ${i}`, stackStrategy: "all" };
+    return [
+      { ...line, data: band.map((range) => range?.[0] ?? null) },
+      { ...line, data: band.map((range) => range && range[1] - range[0]), areaStyle: { color, opacity: 0.14 } },
+    ];
+  });
 }
 
 // funnelOptions returns the chart options for a funnel. It draws one centered bar per stage instead of a
 // tapering shape, because a stage's value may exceed the previous one's.
-function funnelOptions(chart: Chart, categoryAxis: object, text: object, insideColor: string) {
+function funnelOptions(chart: Chart<unknown>, categoryAxis: object, text: object, insideColor: string) {
   const values = chart.series[0]?.values.map((v) => v ?? 0) ?? [];
   const max = Math.max(...values, 0);
   const bar = { type: "bar", name: "funnel", tooltip: { show: false }, stack: "funnel", barWidth: "82%" };

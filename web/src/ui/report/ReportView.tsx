@@ -66,7 +66,8 @@ function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType;
   const { shape, entity, chartType, name, height } = props;
   const navigate = useNavigate();
   const chart = useMemo(() => (shape.groups.length > 0 ? chartOf(shape) : undefined), [shape]);
-  const openRecords = (row: Row) => navigate({ to: `/${entity}`, search: { filter: row.filter } as never });
+  const openRecords = (row: Pick<Row, "filter">) =>
+    navigate({ to: `/${entity}`, search: { filter: row.filter } as never });
   if (chartType === "number") return <BigNumber entity={entity} shape={shape} />;
   if (chartType === "pivot") return <Pivot entity={entity} shape={shape} label={name} />;
   const table = <ReportTable entity={entity} shape={shape} label={name} />;

@@ -8,15 +8,17 @@ export type ChartKind = "bars" | "line" | "funnel";
 
 // A Series is one line or set of bars in a chart. There is one for each combination of a currency and a
 // value of the second group-by field, so that currencies are never added together. Counts have no currency.
-export interface Series {
+export interface Series<R = Row> {
   name: string;
   values: (number | null)[];
-  rows: (Row | undefined)[]; // the source row of each value
+  rows: (R | undefined)[]; // the source row of each value
+  dashed?: boolean; // a line of estimates
 }
 
-export interface Chart {
+export interface Chart<R = Row> {
   labels: string[];
-  series: Series[];
+  series: Series<R>[];
+  bands?: ([low: number, high: number] | null)[][]; // shaded ranges around the last line
   currency?: string; // of the values, if all series have the same
   timeSeries: boolean; // the labels are dates, laid out from left to right
 }

@@ -1,0 +1,52 @@
+import { i18n } from "@lingui/core";
+import { Stack } from "@mantine/core";
+import type { UseQueryResult } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { Problem, type WithRevision } from "../../api/client";
+import { ErrorAlert } from "../../ui/ErrorAlert";
+import { EmptyState, RowsSkeleton } from "../../ui/Panel";
+import { AsOf } from "../../ui/report/AsOf";
+import classes from "./insights.module.css";
+
+// Analysis shows the result of useAnalysis and how fresh it is, or why there is no result.
+export function Analysis<T>(props: { query: UseQueryResult<WithRevision<T>>; children: (result: T) => ReactNode }) {
+  const { data, error, isPlaceholderData } = props.query;
+  if (error) return <AnalysisError error={error} />;
+  if (!data) return <RowsSkeleton rows={6} />;
+  return (
+    <Stack gap="sm" className={classes.result} aria-busy={isPlaceholderData}>
+      {props.children(data.data)}
+      <AsOf rev={data.rev} asOf={data.asOf} />
+    </Stack>
+  );
+}
+
+// AnalysisError shows too little data, or a fit that did not converge, as an answer instead of a failure.
+export function AnalysisError({ error }: { error: Error }) {
+  const titles: Record<string, string> = {
+    insufficient_data: i18n.t("Not enough data"),
+    not_converged: i18n.t("No reliable result"),
+  };
+  const title = error instanceof Problem && titles[error.code];
+  if (!title) return <ErrorAlert error={error} />;
+  const reason = error.detail.replace("not enough data: ", "");
+  return <EmptyState icon="trend" title={title} hint={`${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`} />;
+}
+
+// Settings is the row of inputs above a result.
+export const Settings = ({ children }: { children: ReactNode }) => <div className={classes.settings}>{children}</div>;
+
+// Columns puts panels side by side if they fit.
+export const Columns = ({ children }: { children: ReactNode }) => <div className={classes.columns}>{children}</div>;
+
+// Figures is a row of key numbers.
+export const Figures = ({ items }: { items: [label: string, value: ReactNode][] }) => (
+  <dl className={classes.figures}>
+    {items.map(([label, value]) => (
+      <div key={label}>
+        <dt>{label}</dt>
+        <dd>{value}</dd>
+      </div>
+    ))}
+  </dl>
+);

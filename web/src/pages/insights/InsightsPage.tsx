@@ -1,0 +1,61 @@
+import { i18n } from "@lingui/core";
+import { Stack, TextInput } from "@mantine/core";
+import { useNavigate, useParams } from "@tanstack/react-router";
+import { Suspense } from "react";
+import { useSchema } from "../../api/hooks";
+import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
+import classes from "./insights.module.css";
+import { tabs } from "./tabs";
+import { useSetting } from "./useAnalysis";
+
+// InsightsPage shows one analysis at a time. The as-of date applies to all of them.
+export function InsightsPage() {
+  const { tab } = useParams({ strict: false }) as { tab?: string };
+  const navigate = useNavigate();
+  const [asOf, setAsOf] = useSetting("as_of");
+  const entities = useSchema().data?.entities;
+  if (!entities) return <RowsSkeleton />;
+  const visible = tabs.filter((t) => t.needs.every((name) => entities.some((e) => e.name === name)));
+  const current = visible.find((t) => t.id === tab) ?? visible[0];
+  const open = (id: string) => navigate({ to: `/insights/${id}`, search: (asOf ? { as_of: asOf } : {}) as never });
+  return (
+    <Stack gap="sm">
+      <PageHeader
+        title={i18n.t("Insights")}
+        actions={
+          <TextInput
+            key={current?.id}
+            type="date"
+            size="xs"
+            className={classes.inline}
+            label={i18n.t("As of")}
+            defaultValue={asOf}
+            min="1900-01-01"
+            max="9999-12-31"
+            onChange={({ currentTarget: input }) => input.validity.valid && setAsOf(input.value)}
+          />
+        }
+      />
+      {current ? (
+        <>
+          <TabBar label={i18n.t("Insights")}>
+            {visible.map((t) => (
+              <Tab key={t.id} active={t === current} onClick={() => open(t.id)}>
+                {t.label()}
+              </Tab>
+            ))}
+          </TabBar>
+          <Suspense key={current.id} fallback={<RowsSkeleton />}>
+            <current.Content />
+          </Suspense>
+        </>
+      ) : (
+        <EmptyState
+          icon="trend"
+          title={i18n.t("No analyses available")}
+          hint={i18n.t("Ask an administrator for access to orders or opportunities.")}
+        />
+      )}
+    </Stack>
+  );
+}

@@ -1,0 +1,30 @@
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { useNavigate, useSearch } from "@tanstack/react-router";
+import { getWithRevision } from "../../api/client";
+
+// useSetting keeps a setting of an analysis in the URL, so that it survives a drill-down and can be shared.
+export function useSetting(name: string, initial = ""): [string, (value: string) => void] {
+  const search = useSearch({ strict: false }) as Record<string, unknown>;
+  const navigate = useNavigate();
+  const set = (value: string) =>
+    navigate({
+      to: ".",
+      search: ((old: object) => ({ ...old, [name]: value === initial ? undefined : value })) as never,
+      replace: true,
+      resetScroll: false,
+    });
+  return [String(search[name] ?? initial), set];
+}
+
+// useAnalysis requests a path such as "analytics/forecast" with the page's as-of date. An analysis reads many records,
+// so it runs when its tab opens instead of after every change.
+export function useAnalysis<Path extends string>(path: Path, settings: Parameters<typeof getWithRevision>[1] = {}) {
+  const params = { as_of: useSetting("as_of")[0], ...settings };
+  return useQuery({
+    queryKey: ["analysis", path, params],
+    queryFn: ({ signal }) => getWithRevision(path, params, signal),
+    placeholderData: keepPreviousData,
+    staleTime: 0,
+    refetchOnWindowFocus: false,
+  });
+}
