@@ -50,6 +50,7 @@ type App struct {
 	visits            vipVisitTracker
 	refusals          refusalLog
 	metrics           metrics
+	segments          store.SegmentResolver // may be nil
 }
 
 // New returns an App. It panics if cfg.Node is nil.
@@ -66,6 +67,10 @@ func New(cfg Config) *App {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	return &App{cfg: cfg, alerts: make(chan crm.Op, maxQueuedAlerts), metrics: newMetrics()}
 }
+
+// SetSegmentResolver makes segment("name") available in filters and workflow conditions. Call it before the App is
+// used. It is not part of Config, because the resolver is a use case that needs the App.
+func (a *App) SetSegmentResolver(resolve store.SegmentResolver) { a.segments = resolve }
 
 // Now returns the time of the node's clock.
 func (a *App) Now() time.Time { return a.cfg.Now() }
@@ -140,6 +145,7 @@ func (a *App) read(ctx context.Context, c Caller, consistency crm.Consistency, f
 		defer cancel()
 	}
 	return a.cfg.Node.Read(ctx, consistency, func(unscoped *store.Reader) error {
+		unscoped.UseSegments(ctx, a.segments)
 		scoped, err := a.scopedReader(unscoped, c)
 		if err != nil {
 			return err
@@ -170,6 +176,13 @@ type trustedNode struct {
 	Node
 	app     *App
 	channel Channel
+}
+
+func (t trustedNode) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	return t.Node.Read(ctx, consistency, func(rd *store.Reader) error {
+		rd.UseSegments(ctx, t.app.segments)
+		return fn(rd)
+	})
 }
 
 func (t trustedNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -144,15 +143,9 @@ func ExportReader(rd *store.Reader, e *crm.Entity) (*store.Reader, error) {
 
 // Matches reports whether a record, which may be deleted, satisfies a filter. A nil filter matches all.
 func Matches(rd *store.Reader, where *query.Expr, rec *crm.Record) (ok bool, err error) {
-	ok = where.Match(func(p *query.Path) crm.Value {
-		if p.Link == nil {
-			return p.PartOf(rec.Value(p.Field.ID))
-		}
-		linked, linkErr := rd.Record(p.Entity.ID, rec.Value(p.Link.ID).Link())
-		err = cmp.Or(err, linkErr)
-		return p.Value(linked)
-	})
-	return ok && err == nil, err
+	ev := query.Evaluator{View: rd, FollowDeleted: rec.Deleted}
+	ok = ev.Match(where, rec.ID, rec.Value)
+	return ok, ev.Err
 }
 
 // DeletedWithParent reports whether a record was deleted with its parent, so that restoring the

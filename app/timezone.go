@@ -60,11 +60,24 @@ func (rd *Reader) ParseFilter(e *crm.Entity, text string, find query.Finder) (*q
 	if err != nil {
 		return nil, err
 	}
-	where, err := query.ParseWith(rd.Schema(), e, text, query.Options{Find: find, Zone: zone, International: SitePhones(rd.Reader)})
+	opts := FilterOptions(rd.Reader, zone)
+	opts.Find = find
+	where, err := query.ParseWith(rd.Schema(), e, text, opts)
 	if err != nil {
 		return nil, WithParam("filter", err)
 	}
 	return where, nil
+}
+
+// FilterOptions returns the options for a filter that a user wrote and that is evaluated with rd. zone may be nil.
+func FilterOptions(rd *store.Reader, zone *time.Location) query.Options {
+	return query.Options{Zone: zone, International: SitePhones(rd), Segments: rd.Segment}
+}
+
+// CheckFilter validates a filter without computing the segments that it names.
+func CheckFilter(schema *crm.Schema, e *crm.Entity, text string) error {
+	_, err := query.ParseWith(schema, e, text, query.Options{Segments: query.AnySegment})
+	return err
 }
 
 // profileActor is the actor that reads regional settings for callers who may not see their records.

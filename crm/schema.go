@@ -56,6 +56,7 @@ type Entity struct {
 	Retired      bool         `json:"retired,omitempty"`      // accepts no new records; existing ones are kept
 	Layout       *Layout      `json:"layout,omitempty"`       // nil: the default from LayoutOf
 	Translations Translations `json:"translations,omitempty"` // translations of the entity's and its fields' labels
+	Reference    *Reference   `json:"reference,omitempty"`    // nil unless the entity is a reference table
 	Fields       []*Field     `json:"-"`                      // sorted by ID
 	Secret       bool         `json:"-"`                      // its records, and their existence, are hidden from all users
 

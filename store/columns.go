@@ -218,7 +218,7 @@ func (s *columnSet) runReport(ctx context.Context, rd *Reader, def *report.Repor
 	if visible, err := s.visibility.visibleRecords(ctx, rd, ts, s.loadedState, def.Needs()); err != nil {
 		return nil, err
 	} else if len(visible) > 0 {
-		ts = ts.VisibleOnly(visible, def.Entity.ID)
+		ts = ts.VisibleOnly(visible)
 	}
 	return ts.Run(def)
 }

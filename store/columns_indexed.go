@@ -19,8 +19,11 @@ const (
 )
 
 // runIndexed computes a report without the cache, from the records that an index selects for its filter. ok is
-// false if no index is selective enough.
+// false if no index is selective enough, or if the report reads more than directly linked records.
 func runIndexed(ctx context.Context, rd *Reader, def *report.Report) (result *report.Result, ok bool, err error) {
+	if slices.ContainsFunc(def.Paths(), func(p *query.Path) bool { return !p.IsSimple() }) {
+		return nil, false, nil
+	}
 	all := rd.unrestricted()
 	ids, ok := all.reportCandidates(def)
 	if !ok {
@@ -32,7 +35,7 @@ func runIndexed(ctx context.Context, rd *Reader, def *report.Report) (result *re
 	}
 	ts := p.tables
 	if len(p.visible) > 0 {
-		ts = ts.VisibleOnly(p.visible, def.Entity.ID)
+		ts = ts.VisibleOnly(p.visible)
 	}
 	result, err = ts.Run(def)
 	return result, true, err
@@ -46,7 +49,7 @@ func (r *Reader) reportCandidates(def *report.Report) (ids []crm.RecordID, ok bo
 		return ids, true
 	}
 	for _, link := range linksOf(def.Where.Paths()) {
-		index := indexOn(e, link.Link)
+		index := indexOn(e, link.Link.From.Field)
 		if index == nil {
 			continue
 		}
@@ -68,7 +71,7 @@ func (r *Reader) reportCandidates(def *report.Report) (ids []crm.RecordID, ok bo
 // linksOf returns one path for each link that the paths follow.
 func linksOf(paths []*query.Path) (links []*query.Path) {
 	for _, p := range paths {
-		if p.Link != nil && !slices.ContainsFunc(links, func(l *query.Path) bool { return l.Link.ID == p.Link.ID }) {
+		if p.Link != nil && !slices.ContainsFunc(links, func(l *query.Path) bool { return l.Link.Name == p.Link.Name }) {
 			links = append(links, p)
 		}
 	}
@@ -134,7 +137,7 @@ func (p *partialTables) load(ctx context.Context, def *report.Report, ids []crm.
 		}
 		for _, l := range links {
 			if found {
-				linked[RecordKey{l.Entity.ID, p.raw.Peek(l.Link.ID).Link()}] = true
+				linked[RecordKey{l.Entity.ID, p.raw.Peek(l.Link.From.Field.ID).Link()}] = true
 			}
 		}
 	}

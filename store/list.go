@@ -34,10 +34,8 @@ func (r *Reader) List(q query.List) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	if r.isWritable() {
-		r.linkTargets = nil
-	}
 	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize()}
+	l.evaluator = query.Evaluator{View: r, Related: r.readable()}
 	p := l.choosePlan()
 	l.filter = q.Where.Residual(p.fixedFields)
 	l.showsAll = r.ShowsAll(q.Entity.ID)
@@ -142,8 +140,9 @@ type lister struct {
 	raw      crm.Raw
 
 	filter     *query.Expr // the conditions of q.Where that the plan's index does not decide
-	showsAll   bool        // all records of the entity are visible
-	matchesAll bool        // all records of the plan are visible and pass the filter
+	evaluator  query.Evaluator
+	showsAll   bool // all records of the entity are visible
+	matchesAll bool // all records of the plan are visible and pass the filter
 }
 
 // A hit is a candidate record for the page. Only those on the page are decoded.
@@ -272,8 +271,8 @@ func (l *lister) match(m *merge) (h hit, ok bool, err error) {
 			return h, false, err
 		}
 	}
-	if ok, err = l.matchesFilter(); err != nil {
-		return h, false, err
+	if ok = l.evaluator.Match(l.filter, h.key.ID, l.raw.Peek); l.evaluator.Err != nil {
+		return h, false, l.evaluator.Err
 	}
 	return h, ok, l.wrapCorrupt(&h, l.raw.Err())
 }
@@ -317,21 +316,6 @@ func (l *lister) decode(h *hit, fields []crm.FieldID) (*crm.Record, error) {
 	return rec, l.wrapCorrupt(h, err)
 }
 
-// matchesFilter reports whether the record in l.raw matches the filter.
-func (l *lister) matchesFilter() (ok bool, err error) {
-	ok = l.filter.Match(func(p *query.Path) crm.Value {
-		if p.Link == nil {
-			return p.PartOf(l.raw.Peek(p.Field.ID))
-		}
-		target, lerr := l.r.linkTarget(p.Entity.ID, l.raw.Peek(p.Link.ID).Link())
-		if lerr != nil {
-			err = lerr
-		}
-		return p.Value(target)
-	})
-	return ok, err
-}
-
 // loadRaw loads the hit into l.raw.
 func (l *lister) loadRaw(h *hit) error {
 	return l.wrapCorrupt(h, l.raw.ResetString(h.key.Entity, h.key.ID, h.encoded()))
@@ -344,32 +328,9 @@ func (l *lister) wrapCorrupt(h *hit, err error) error {
 	return l.r.corruptRecordError(h.key, h.inOverlay, err)
 }
 
-// linkTarget returns the live record that a link points to, or nil if there is none.
-func (r *Reader) linkTarget(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	k := RecordKey{e, id}
-	if rec, ok := r.linkTargets[k]; ok || id.IsZero() {
-		return rec, nil
-	}
-	rec, err := r.Record(e, id)
-	if err != nil {
-		return nil, err
-	}
-	if liveCount(rec) == 0 {
-		rec = nil
-	}
-	if r.linkTargets == nil || len(r.linkTargets) >= maxCachedLinkTargets {
-		r.linkTargets = map[RecordKey]*crm.Record{}
-	}
-	r.linkTargets[k] = rec
-	return rec, nil
-}
-
-// maxCachedLinkTargets limits the linked records cached for filters that follow a link.
-const maxCachedLinkTargets = 4096
-
 // page decodes the records of the page.
 func (l *lister) page() (Page, error) {
-	p := Page{Scanned: l.scanned}
+	p := Page{Scanned: l.scanned + l.evaluator.Scanned}
 	n := min(len(l.hits), l.pageSize)
 	if n > 0 {
 		p.Records = make([]*crm.Record, n)

@@ -110,7 +110,7 @@ func (fx *listFixture) want(q query.List) []*crm.Record {
 			if p.Link == nil {
 				return p.Value(r)
 			}
-			target := fx.records[p.Entity.ID][r.Value(p.Link.ID).Link()]
+			target := fx.records[p.Entity.ID][r.Value(p.Link.From.Field.ID).Link()]
 			if target == nil || target.Deleted {
 				return crm.Value{}
 			}

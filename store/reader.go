@@ -32,8 +32,10 @@ type Reader struct {
 
 	breakGlass *crm.Record // the actor's active break-glass grant, or nil
 
-	linkTargets        map[RecordKey]*crm.Record // cache of records that filters reached through a link
-	rebuiltOverlayRows map[crm.EntityID][]row    // built by rebuildOverlayRows if the journal's rows do not match the base's schema
+	beforeAction *Reader // the Reader on which ForAction was called, or nil
+	segments     segmentCache
+
+	rebuiltOverlayRows map[crm.EntityID][]row // built by rebuildOverlayRows if the journal's rows do not match the base's schema
 }
 
 var _ crm.View = (*Reader)(nil)

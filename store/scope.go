@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -41,8 +42,16 @@ func (r *Reader) AsAuthor(a access.Author) (*Reader, error) {
 // ForAction returns a Reader for the same actor, restricted to the records on which the actor can perform
 // a.
 func (r *Reader) ForAction(a access.Action) (*Reader, error) {
-	return r.unrestricted().as(r.actor, a, r.breakGlass, r.limit)
+	scoped, err := r.unrestricted().as(r.actor, a, r.breakGlass, r.limit)
+	if err == nil {
+		scoped.beforeAction = r.readable()
+	}
+	return scoped, err
 }
+
+// readable returns the Reader without the restriction of ForAction. Predicates use it, so that a filter selects the
+// same records in an export as in a list.
+func (r *Reader) readable() *Reader { return cmp.Or(r.beforeAction, r) }
 
 func (r *Reader) as(actor string, action access.Action, breakGlass *crm.Record, limit access.TerritoryLimit) (*Reader, error) {
 	scope, err := access.ForAction(r, actor, action, breakGlass)
@@ -51,7 +60,7 @@ func (r *Reader) as(actor string, action access.Action, breakGlass *crm.Record, 
 	}
 	scope = limit.Narrow(r, scope)
 	scoped := *r
-	scoped.unrestrictedReader, scoped.scope, scoped.actor, scoped.breakGlass, scoped.linkTargets, scoped.publicSchema = r, scope, actor, breakGlass, nil, r.base.Schema().Public()
+	scoped.unrestrictedReader, scoped.scope, scoped.actor, scoped.breakGlass, scoped.segments.known, scoped.publicSchema = r, scope, actor, breakGlass, nil, r.base.Schema().Public()
 	scoped.limit = limit
 	if scope == nil {
 		return &scoped, nil

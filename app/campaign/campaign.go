@@ -17,7 +17,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -206,7 +205,7 @@ func checkValues(before, edit record) error {
 		if e == nil || !edit.has(name) {
 			continue
 		}
-		if _, err := query.Parse(schema, e, edit.text(name)); err != nil {
+		if err := app.CheckFilter(schema, e, edit.text(name)); err != nil {
 			return app.WithParam(name, err)
 		}
 	}

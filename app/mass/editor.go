@@ -44,7 +44,7 @@ func (p *Plan) newEditor(rd *store.Reader, batch []*Target) (editor, error) {
 		return u, err
 	}
 	u := updater{id: p.ID, partDef: parts}
-	if u.change, err = parseChange(rd.Schema(), p.Request, p.Zone, app.SitePhones(rd)); err != nil {
+	if u.change, err = parseChange(rd.Schema(), p.Request, p.Zone, app.FilterOptions(rd, nil)); err != nil {
 		return nil, err
 	}
 	massUpdate, err := rd.Record(catalog.MassUpdate, p.ID)

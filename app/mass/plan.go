@@ -89,7 +89,7 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Lo
 	if req.ID != "" {
 		return nil, app.Invalid("id", "id is allowed only with the verb undo")
 	}
-	c, err := parseChange(rd.Schema(), req, zone.String(), app.SitePhones(rd))
+	c, err := parseChange(rd.Schema(), req, zone.String(), app.FilterOptions(rd, nil))
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +192,7 @@ type change struct {
 	isRestore bool
 }
 
-func parseChange(schema *crm.Schema, req api.MassUpdate, zoneName string, international func(crm.Value) (crm.Value, error)) (c change, err error) {
+func parseChange(schema *crm.Schema, req api.MassUpdate, zoneName string, opts query.Options) (c change, err error) {
 	kind, ok := map[api.MassVerb]crm.OpKind{api.MassPatch: crm.OpPatch, api.MassDelete: crm.OpDelete, api.MassRestore: crm.OpRestore}[req.Verb]
 	if !ok {
 		return c, app.Invalid("verb", "unknown verb %q; use patch, delete, restore or undo", app.Truncate(string(req.Verb)))
@@ -200,12 +200,11 @@ func parseChange(schema *crm.Schema, req api.MassUpdate, zoneName string, intern
 	if c.entity, err = app.EntityOf(schema, req.Entity); err != nil {
 		return c, err
 	}
-	zone, err := app.TimeZone(zoneName)
-	if err != nil {
+	if opts.Zone, err = app.TimeZone(zoneName); err != nil {
 		return c, err
 	}
 	// The filter is stored as plaintext. That is safe because Parse rejects conditions on encrypted fields.
-	if c.where, err = query.ParseWith(schema, c.entity, req.Filter, query.Options{Zone: zone, International: international}); err != nil {
+	if c.where, err = query.ParseWith(schema, c.entity, req.Filter, opts); err != nil {
 		return c, app.WithParam("filter", err)
 	}
 	switch fields := len(req.Set) + len(req.Add) + len(req.Remove); {
@@ -300,7 +299,7 @@ func (p *Plan) Secrets(schema *crm.Schema) ([]app.Secret, error) {
 	if p.Request.Verb != api.MassPatch || len(p.Targets) == 0 {
 		return nil, nil
 	}
-	c, err := parseChange(schema, p.Request, p.Zone, nil)
+	c, err := parseChange(schema, p.Request, p.Zone, query.Options{Segments: query.AnySegment})
 	for i := range c.ops {
 		c.ops[i].Record = p.Targets[0].Record
 	}

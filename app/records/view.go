@@ -30,7 +30,7 @@ func validateView(v api.View, schema *crm.Schema) error {
 	if err != nil {
 		return err
 	}
-	if _, err = query.Parse(schema, e, v.Filter); err != nil {
+	if err = app.CheckFilter(schema, e, v.Filter); err != nil {
 		return app.WithParam("filter", err)
 	}
 	if _, err = query.ParseFields(e, v.Fields); err != nil {
@@ -119,7 +119,7 @@ func withView(rd *app.Reader, e *crm.Entity, in ListInput) (ListInput, error) {
 	}
 	v := views[i]
 	if in.Filter != "" && v.Filter != "" {
-		if _, err := query.Parse(rd.Schema(), e, in.Filter); err != nil {
+		if err := app.CheckFilter(rd.Schema(), e, in.Filter); err != nil {
 			return in, app.WithParam("filter", err) // parse it separately, so that the error position refers to the caller's filter
 		}
 		in.Filter = "(" + in.Filter + ") && (" + v.Filter + ")"

@@ -40,7 +40,7 @@ func parse(rd *store.Reader, q api.ReportQuery, calendar report.Calendar, now ti
 	if err != nil {
 		return out, "", err
 	}
-	if _, err := query.Parse(rd.Schema(), e, q.Filter); err != nil {
+	if err := app.CheckFilter(rd.Schema(), e, q.Filter); err != nil {
 		return out, "", app.WithParam("filter", err) // parse it separately, so that the error position refers to the caller's filter
 	}
 	period, err := report.ParsePeriod(rd.Schema(), e, q.Period, calendar, now)
@@ -52,7 +52,7 @@ func parse(rd *store.Reader, q api.ReportQuery, calendar report.Calendar, now ti
 		return out, "", withParam(err)
 	}
 	out.Def.Calendar = calendar
-	if out.Def.Where, err = query.ParseWith(rd.Schema(), e, out.Filter, query.Options{Zone: calendar.Zone, International: app.SitePhones(rd)}); err != nil {
+	if out.Def.Where, err = query.ParseWith(rd.Schema(), e, out.Filter, app.FilterOptions(rd, calendar.Zone)); err != nil {
 		return out, "", err
 	}
 	if q.Currency != "" {
@@ -96,7 +96,7 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 		return out, nil
 	}
 	previous := *out.Def
-	if previous.Where, err = query.ParseWith(rd.Schema(), previous.Entity, previousFilter, query.Options{Zone: calendar.Zone, International: app.SitePhones(rd.Reader)}); err != nil {
+	if previous.Where, err = query.ParseWith(rd.Schema(), previous.Entity, previousFilter, app.FilterOptions(rd.Reader, calendar.Zone)); err != nil {
 		return out, err
 	}
 	result, err := s.columnCache.Run(ctx, rd.Reader, &previous)

@@ -201,7 +201,7 @@ func (c *compiler) compileCondition(item, text string, hasPrevious bool) *rule.E
 	if text == "" {
 		return nil
 	}
-	x, err := rule.CompileCondition(c.schema, c.entity, text)
+	x, err := rule.CompileExtendedCondition(c.schema, c.entity, text)
 	if c.check(item, err) {
 		c.require(hasPrevious || !x.ReadsPrevious(), item, previousNotAllowed)
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -132,8 +131,9 @@ func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipie
 	}
 	p, r := source.path, s.record
 	if p.Link != nil {
-		if r, err = app.LinkedRecord(s.rd, s.entity, r, p.Link.Name); r == nil {
-			return nil, err
+		ev := query.Evaluator{View: s.rd}
+		if r = ev.Follow(p.Link, r.Value); r == nil {
+			return nil, ev.Err
 		}
 	}
 	if p.Kind() == crm.Email {

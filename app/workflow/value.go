@@ -59,7 +59,7 @@ func (c *compiler) compileTemplate(item, text string) (t template) {
 		if !found || !c.require(closed, item, "{{ has no closing }}") {
 			break
 		}
-		x, err := rule.Compile(c.schema, c.entity, source)
+		x, err := rule.CompileExtended(c.schema, c.entity, source)
 		if !c.check(item, err) || !c.require(!x.ReadsPrevious(), item, previousNotAllowed) {
 			break
 		}
@@ -114,7 +114,8 @@ func (p *program) scope(rd *store.Reader, r *crm.Record, now time.Time) scope {
 }
 
 func (s scope) evaluate(x *rule.Expr) (crm.Value, error) {
-	return x.Value(rule.Records{Now: s.record, Was: s.was, Linked: s.rd.Record, UTCOffset: crm.UTCOffsetOf(s.now)})
+	return x.Value(rule.Records{Now: s.record, Was: s.was, Linked: s.rd.Record, UTCOffset: crm.UTCOffsetOf(s.now),
+		View: s.rd, Filter: app.FilterOptions(s.rd, s.now.Location())})
 }
 
 // holds evaluates a condition. A nil condition is true.

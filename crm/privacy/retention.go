@@ -73,6 +73,11 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record) (r Rule, err error) {
 		return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: "months must be at least 1"}
 	}
 	r.Where, err = query.Parse(s, r.Entity, value("condition").Str())
+	for _, p := range r.Where.Paths() {
+		if !p.IsSimple() { // a record that this node lacks must not cause an erasure
+			return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: "a retention rule cannot use " + p.String() + "; use fields of the record or of a directly linked record"}
+		}
+	}
 	return r, err
 }
 
@@ -108,7 +113,7 @@ func (r Rule) matches(v crm.View, rec *crm.Record) (ok bool, err error) {
 		if p.Link == nil {
 			return p.PartOf(rec.Value(p.Field.ID))
 		}
-		linked, readErr := v.Record(p.Entity.ID, rec.Value(p.Link.ID).Link())
+		linked, readErr := v.Record(p.Entity.ID, rec.Value(p.Link.From.Field.ID).Link())
 		if readErr != nil {
 			err = readErr
 		}

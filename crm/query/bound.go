@@ -35,13 +35,13 @@ func (x *Expr) Bounds() []Bound {
 
 // OfLinked returns conditions that the record behind a link must meet for x to match, or nil if there are none. A
 // record without such a linked record does not match x. The result is only for [Expr.Bounds].
-func (x *Expr) OfLinked(link *crm.Field) *Expr {
+func (x *Expr) OfLinked(link *Link) *Expr {
 	if x == nil {
 		return nil
 	}
 	var conditions []*Node
 	for _, n := range x.conjuncts() {
-		if n.Path == nil || n.Path.Link == nil || n.Path.Link.ID != link.ID || n.Test(crm.Value{}) {
+		if n.Path == nil || n.Other != nil || n.Path.Predicate != nil || n.Path.Link.String() != link.String() || n.Test(crm.Value{}) {
 			continue
 		}
 		own := *n
@@ -91,9 +91,9 @@ func (n *Node) isExactEquality() bool {
 }
 
 // ownField returns the field that n tests, or nil unless that is a whole, unencrypted field of the record
-// itself.
+// itself that is compared with literals.
 func (n *Node) ownField() *crm.Field {
-	if n.Path == nil || n.Path.Link != nil || n.Path.Part != "" || n.matchEncrypted != nil {
+	if n.Path == nil || n.Path.Link != nil || n.Path.Part != "" || n.Path.Predicate != nil || n.Other != nil || n.matchEncrypted != nil {
 		return nil
 	}
 	return n.Path.Field

@@ -22,7 +22,7 @@ func (p *parser) buildComparison(left operand, op Op, at int, right operand) (*N
 	case left.kind == isLiteral && right.kind == isPath:
 		return p.compare(right.path, swappedOperandsOp[op], at, left.lit)
 	case left.kind == isPath && right.kind == isPath:
-		return nil, p.errorf(right.at, "two fields cannot be compared; put text values in quotes")
+		return p.comparePaths(left.path, op, at, right.path)
 	case left.kind == isList || right.kind == isList:
 		return nil, p.errorf(at, "a list is allowed only after the in operator")
 	}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -37,7 +38,9 @@ type Node struct {
 	Children []*Node
 	Path     *Path
 	Values   []crm.Value // of the path's kind, but Text for Contains, Prefix and Suffix
+	Other    *Path       // replaces Values in a comparison of two fields
 
+	zone           *time.Location       // in which a date begins, if Other is set
 	folded         []string             // case- and accent-folded forms of the text Values
 	matchEncrypted func(crm.Value) bool // equality test that replaces Values if the field is encrypted
 }
@@ -75,7 +78,7 @@ func (x *Expr) String() string {
 }
 
 // Match reports whether a record matches the filter. get must return the record's value at a path (see
-// [Path.Value]), or Null if it has none.
+// [Evaluator]), or Null if it has none.
 func (x *Expr) Match(get func(p *Path) crm.Value) bool {
 	return x == nil || x.root.match(get)
 }
@@ -98,6 +101,9 @@ func (n *Node) match(get func(p *Path) crm.Value) bool {
 		return false
 	case Not:
 		return !n.Children[0].match(get)
+	}
+	if n.Other != nil {
+		return n.TestPair(get(n.Path), get(n.Other))
 	}
 	return n.Test(get(n.Path))
 }
@@ -142,6 +148,14 @@ func (n *Node) writeChildren(b *strings.Builder, parentOp Op) {
 }
 
 func (n *Node) comparisonText() string {
+	switch {
+	case n.Other != nil:
+		return n.Path.String() + " " + opText[n.Op] + " " + n.Other.String()
+	case n.Path.Predicate != nil && n.Op == Ne:
+		return "!" + n.Path.String()
+	case n.Path.Predicate != nil:
+		return n.Path.String()
+	}
 	switch n.Op {
 	case Null:
 		return n.Path.String() + " == null"

@@ -9,7 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Test reports whether the leaf condition n is true for a record whose value at n.Path is v.
+// Test reports whether the leaf condition n is true for a record whose value at n.Path is v. n.Other must be
+// nil; see [Node.TestPair].
 func (n *Node) Test(v crm.Value) bool {
 	if v.IsNull() {
 		return n.Op == Null || n.Op == Ne
@@ -37,7 +38,7 @@ func (n *Node) Test(v crm.Value) bool {
 		return strings.HasSuffix(crm.FoldText(v.Str()), n.folded[0])
 	case Lt, Le, Gt, Ge:
 		c, ok := n.compare(v, 0)
-		return ok && (n.Op == Lt && c < 0 || n.Op == Le && c <= 0 || n.Op == Gt && c > 0 || n.Op == Ge && c >= 0)
+		return ok && n.Op.holds(c)
 	}
 	return false
 }

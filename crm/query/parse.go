@@ -37,6 +37,9 @@ type Options struct {
 	// International converts a national phone number to international format. If it is not nil, ==, != and
 	// in compare a phone field with both forms of a number.
 	International func(crm.Value) (crm.Value, error)
+	// Segments resolves segment("name") while the filter is parsed, and its errors are returned unchanged. If it is
+	// nil, such filters are rejected.
+	Segments Segments
 }
 
 // ParseWith is like Parse, with options.
@@ -51,7 +54,7 @@ func ParseWith(schema *crm.Schema, e *crm.Entity, text string, opts Options) (*E
 	if at >= 0 {
 		return nil, ErrorAt(parseFilterOp, text, at, message)
 	}
-	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone, international: opts.International}
+	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone, international: opts.International, segments: opts.Segments}
 	return p.parse()
 }
 
@@ -69,6 +72,8 @@ type parser struct {
 	zone      *time.Location // nil: UTC
 
 	international func(crm.Value) (crm.Value, error) // may be nil
+	segments      Segments                           // may be nil
+	predicates    int                                // number parsed so far
 }
 
 // An operand is one side of a comparison. kind says which of cond, path, list and lit is set.
@@ -98,12 +103,17 @@ func (p *parser) parse() (*Expr, error) {
 	if t := p.peek(); t.kind != end {
 		return nil, p.errorf(t.at, "unexpected %s; join conditions with && or ||", t.describe())
 	}
+	x := p.exprOf(root)
+	if len(x.text) > MaxLength {
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: fmt.Sprintf("the filter is %d bytes long in canonical form; the limit is %d", len(x.text), MaxLength)}
+	}
+	return x, nil
+}
+
+func (p *parser) exprOf(root *Node) *Expr {
 	var b strings.Builder
 	root.write(&b, 0)
-	if b.Len() > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: fmt.Sprintf("the filter is %d bytes long in canonical form; the limit is %d", b.Len(), MaxLength)}
-	}
-	return &Expr{root: root, paths: p.pathOrder, text: b.String()}, nil
+	return &Expr{root: root, paths: p.pathOrder, text: b.String()}
 }
 
 func (p *parser) peek() token { return p.tokens[0] }
@@ -331,7 +341,7 @@ func (p *parser) namedOperand(t token) (operand, error) {
 	if slices.Contains(reservedWords, t.val) {
 		return operand{}, p.errorf(t.at, "%s is a reserved word", t.val)
 	}
-	if p.peek().is("(") {
+	if p.peek().is("(") && !isPredicate(t.val) {
 		return p.function(t)
 	}
 	return p.path(t)
@@ -364,8 +374,8 @@ func (p *parser) function(t token) (operand, error) {
 		}
 		return operand{at: t.at, lit: RawLiteral{kind, arg.val, arg.at}}, p.expect(")")
 	}
-	known := []string{"has", "date", "timestamp"}
-	return operand{}, p.errorf(t.at, "unknown function %s; use has, date or timestamp%s", truncate(t.val), Suggest(t.val, known))
+	known := []string{"has", "exists", "segment", "date", "timestamp"}
+	return operand{}, p.errorf(t.at, "unknown function %s; use has, exists, segment, date or timestamp%s", truncate(t.val), Suggest(t.val, known))
 }
 
 var methods = map[string]Op{"contains": Contains, "startsWith": Prefix, "endsWith": Suffix}
@@ -381,6 +391,9 @@ func (p *parser) path(first token) (operand, error) {
 			return operand{}, p.errorf(t.at, "expected a name after the dot, found %s", t.describe())
 		}
 		parts = append(parts, t)
+	}
+	if p.peek().is("(") && isPredicate(parts[len(parts)-1].val) {
+		return p.predicate(parts)
 	}
 	if !p.peek().is("(") || len(parts) == 1 {
 		path, err := p.resolve(parts)

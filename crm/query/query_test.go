@@ -170,7 +170,7 @@ func TestParseErrors(t *testing.T) {
 		{`stage in ["won", ""]`, crm.CodeInvalid, `1:18: a list cannot contain null`},
 		{`stage in [["won"]]`, crm.CodeInvalid, `a list can contain only literals`},
 		{`stage in [stage]`, crm.CodeInvalid, `a list can contain only literals`},
-		{`name == stage`, crm.CodeInvalid, `1:9: two fields`},
+		{`name == amount`, crm.CodeInvalid, `1:6: name is of kind text`},
 		{`name == won`, crm.CodeUnknownField, `1:9: deal has no field "won"`},
 		{`1 == 1`, crm.CodeInvalid, `two literals`},
 		{`1 < pieces < 3`, crm.CodeInvalid, `cannot be chained`},
@@ -184,7 +184,7 @@ func TestParseErrors(t *testing.T) {
 		{`hsa(name)`, crm.CodeInvalid, `did you mean "has"?`},
 		{`has("name")`, crm.CodeInvalid, `has() requires a field`},
 		{`has(name.contains("x"))`, crm.CodeInvalid, `has() requires a field`},
-		{`account.parent.name == "x"`, crm.CodeInvalid, `1:16: a path can follow only one link`},
+		{`account.parent.parent.name == "x"`, crm.CodeInvalid, `1:23: a path can follow at most two links`},
 		{`about.name == "x"`, crm.CodeInvalid, `can link to any entity`},
 		{`name.first == "x"`, crm.CodeInvalid, `name has no parts`},
 		{`name == "x`, crm.CodeInvalid, `1:9: unterminated string`},
@@ -277,7 +277,7 @@ func TestSortAndFields(t *testing.T) {
 func TestPath(t *testing.T) {
 	schema, deal := testSchema(t)
 	p, err := ParsePath(schema, deal, "account.billing_address.city")
-	if err != nil || p.Link != deal.Field("account") || p.Entity.Name != "account" || p.Part != "city" || p.Kind() != crm.Text {
+	if err != nil || p.Link.From.Field != deal.Field("account") || p.Entity.Name != "account" || p.Part != "city" || p.Kind() != crm.Text {
 		t.Fatalf("ParsePath = %+v, %v; want the city of the linked account", p, err)
 	}
 	r := &crm.Record{Cells: []crm.Cell{{Field: 17, Value: crm.AddressValue(crm.PostalAddress{City: "Porto", Country: "PT"})}}}

@@ -39,8 +39,8 @@ type column struct {
 	// Used if kind is links.
 	links   []uint32 // by row: the linked row of target, or 0 if there is none
 	target  *table
-	visible []uint32   // a copy of links with 0 for each link to a hidden record; nil if all targets are visible
-	sources []rowRange // by row of target: a range that contains every row that links to it; may be shorter than target
+	visible []uint32   // a copy of links with 0 for each link to a hidden record; see visibleLinks
+	sources []rowRange // by row of target: a range that contains every row that links to it; may be shorter than target, and is nil for a computed link
 
 	owner *Tables
 }
@@ -200,10 +200,16 @@ func (c *column) code(v crm.Value) uint32 {
 
 // visibleLinks returns, for each row, the target row whose columns may be read.
 func (c *column) visibleLinks() []uint32 {
-	if c.visible != nil {
-		return c.visible
+	if !c.target.limited {
+		return c.links
 	}
-	return c.links
+	if c.visible == nil {
+		c.visible = make([]uint32, len(c.links))
+		for row, target := range c.links {
+			c.visible[row] = target * uint32(oneIf(c.target.live[target]))
+		}
+	}
+	return c.visible
 }
 
 // follow returns the visible target of each of the rows, in buf.

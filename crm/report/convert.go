@@ -20,7 +20,7 @@ type Conversion struct {
 const OwnCurrency = "own"
 
 // Convert makes the report convert all amounts to one currency. date is the path of the date field that
-// selects each record's exchange rate: a field of the record or one link away. It defaults to the entity's
+// selects each record's exchange rate: a field of the record or of a linked one. It defaults to the entity's
 // first date field. If there is none, a line item uses its document's first date field, and any other
 // record uses its creation date.
 func (r *Report) Convert(schema *crm.Schema, currency, date string) error {

@@ -19,7 +19,7 @@ type term struct {
 	op    byte // as in Expr
 	l, r  *term
 	col   *column // for a field
-	link  *column // for a field one link away
+	link  *column // for a field of a linked record
 	num   int64   // for a constant
 	scale int
 
@@ -36,10 +36,8 @@ func (t *table) bind(x *Expr) *term {
 	n := &term{op: x.Op, leftFactor: 1, rightFactor: 1, v: make([]int64, blockSize), present: make([]bool, blockSize), wide: make([]bool, blockSize)}
 	switch {
 	case x.Path != nil:
-		n.col = t.column(x.Path.Field, x.Path.Part)
-		if x.Path.Link != nil {
-			n.link, n.targets = t.column(x.Path.Link, ""), make([]uint32, blockSize)
-			n.col = n.link.target.column(x.Path.Field, x.Path.Part)
+		if n.link, n.col = t.resolve(x.Path); n.link != nil {
+			n.targets = make([]uint32, blockSize)
 		}
 		n.scale = int(n.col.scale)
 		if x.Kind == crm.Instant {

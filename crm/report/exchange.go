@@ -53,7 +53,7 @@ func (r *run) newConversion(def *Conversion) *conversion {
 	}
 	t := r.primary
 	if def.Date.Link != nil {
-		c.link = t.column(def.Date.Link, "")
+		c.link = t.link(def.Date.Link)
 		t = c.link.target
 	}
 	c.days = newDim(t.column(def.Date.Field, ""), Day, r.def.Calendar)

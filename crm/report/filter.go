@@ -27,7 +27,7 @@ type valueRange struct {
 
 // add adds the condition n on the rows of t. onLinkTarget is as in [table.mask].
 func (f *filter) add(t *table, n *query.Node, onLinkTarget bool) {
-	if n.Path != nil && n.Op != query.Ne && !n.Test(crm.Value{}) {
+	if p := n.Path; p != nil && (p.Link == nil || onLinkTarget) && p.Predicate == nil && n.Other == nil && n.Op != query.Ne && !n.Test(crm.Value{}) {
 		if c := t.column(n.Path.Field, n.Path.Part); c.kind == integers || c.kind == decimals {
 			if lo, hi, ok := c.interval(n); ok {
 				f.addRange(valueRange{c, lo, hi})
@@ -102,16 +102,16 @@ func conjuncts(x *query.Expr) []*query.Node {
 	}
 }
 
-// commonLink returns the link field that all paths in n follow, or nil if none of them follows a link. It
+// commonLink returns the link that all paths in n follow, or nil if none of them follows a link. It
 // returns false if the paths differ in this respect.
-func commonLink(n *query.Node) (*crm.Field, bool) {
+func commonLink(n *query.Node) (*query.Link, bool) {
 	if n.Path != nil {
-		return n.Path.Link, true
+		return n.Path.Link, n.Other == nil || n.Other.Link.String() == n.Path.Link.String()
 	}
 	first, ok := commonLink(n.Children[0])
 	for _, childNode := range n.Children[1:] {
 		link, sameLink := commonLink(childNode)
-		ok = ok && sameLink && link == first
+		ok = ok && sameLink && link.String() == first.String()
 	}
 	return first, ok
 }
@@ -122,7 +122,9 @@ func (t *table) mask(n *query.Node, onLinkTarget bool) mask {
 	link, sameLink := commonLink(n)
 	switch {
 	case sameLink && link != nil && !onLinkTarget:
-		return t.linkedMask(n, t.column(link, ""))
+		return t.linkedMask(n, t.link(link))
+	case n.Other != nil:
+		return t.pairMask(n, onLinkTarget)
 	case n.Op == query.And || n.Op == query.Or:
 		return t.joinedMask(n, onLinkTarget)
 	case n.Op == query.Not:
@@ -134,7 +136,7 @@ func (t *table) mask(n *query.Node, onLinkTarget bool) mask {
 			}
 		}
 	}
-	return t.column(n.Path.Field, n.Path.Part).mask(n)
+	return t.valuesOf(n.Path).mask(n)
 }
 
 // linkedMask evaluates n once per row of the link's target and looks up the results.

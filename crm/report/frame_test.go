@@ -31,7 +31,7 @@ func TestFrameCopiesOnlyVisibleMatchingRecords(t *testing.T) {
 		ts, visible := NewTables(ds.schema), Visibility{}
 		ds.fill(ts, ts.Extend(def.Needs()))
 		ts.SetVisible(visible, accountID, id(1), true)
-		res, err := ts.VisibleOnly(visible, orderID).Run(def)
+		res, err := ts.VisibleOnly(visible).Run(def)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -124,7 +124,7 @@ func (g *naiveGroup) add(def *Report, get func(*query.Path) crm.Value, convert f
 
 func (ds *dataset) valueAt(p *query.Path, r *crm.Record) crm.Value {
 	if p.Link != nil {
-		return p.Value(ds.records[p.Entity.ID][r.Value(p.Link.ID).Link()])
+		return p.Value(ds.records[p.Entity.ID][r.Value(p.Link.From.Field.ID).Link()])
 	}
 	return p.Value(r)
 }

@@ -214,13 +214,7 @@ type Need struct {
 
 // Needs returns the columns that the report reads, for [Tables.Extend]. The list may contain duplicates.
 func (r *Report) Needs() []Need {
-	needs := []Need{{Entity: r.Entity}}
-	for _, p := range r.Paths() {
-		if p.Link != nil {
-			needs = append(needs, Need{Entity: r.Entity, Field: p.Link})
-		}
-		needs = append(needs, Need{p.Entity, p.Field, p.Part})
-	}
+	needs := AppendNeeds([]Need{{Entity: r.Entity}}, r.Paths()...)
 	if r.Conversion != nil {
 		needs = append(needs, r.Conversion.rateColumns...)
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 // A run is one execution of a report. It scans the primary table, which is that of the report's entity, in
@@ -33,6 +34,7 @@ type run struct {
 // A side is one side of a join: the primary table or the target table of one link, with the filters and
 // groups that read only that table.
 type side struct {
+	name   string  // the text of the link
 	link   *column // nil for the primary table
 	table  *table
 	filter filter
@@ -117,17 +119,18 @@ func (r *run) plan() {
 }
 
 // side returns the side for a link, adding it if necessary. A nil link means the primary table.
-func (r *run) side(link *crm.Field) *side {
+func (r *run) side(link *query.Link) *side {
 	if link == nil {
 		return r.sides[0]
 	}
-	col := r.primary.column(link, "")
+	name := link.String()
 	for _, s := range r.sides[1:] {
-		if s.link == col {
+		if s.name == name {
 			return s
 		}
 	}
-	s := &side{link: col, table: col.target}
+	col := r.primary.link(link)
+	s := &side{name: name, link: col, table: col.target}
 	r.sides = append(r.sides, s)
 	return s
 }
@@ -182,7 +185,7 @@ func (s *side) releaseSlotOffsets() {
 // candidates returns a set that includes every row of the primary table whose target passes the filter, or nil
 // if that set is not small.
 func (s *side) candidates() rowSet {
-	if !s.selective || s.slotOffsets[0] != 0 { // sources does not list the rows without a visible target
+	if !s.selective || s.link.sources == nil || s.slotOffsets[0] != 0 { // sources does not list the rows without a visible target
 		return nil
 	}
 	set, budget := newRowSet(len(s.link.links)), len(s.link.links)/selectiveDivisor

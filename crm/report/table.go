@@ -28,6 +28,8 @@ func NewTables(schema *crm.Schema) *Tables {
 // Invariant: rows that are not live, including row 0, are null in every column.
 type table struct {
 	entity    *crm.Entity
+	owner     *Tables
+	limited   bool // in a view from VisibleOnly: hidden rows are not live, but keep their values
 	needed    bool // some report reads its records
 	rows      map[crm.RecordID]uint32
 	ids       []crm.RecordID // by row
@@ -35,7 +37,7 @@ type table struct {
 	liveCount int
 	columns   []*column
 
-	rates atomic.Pointer[derive.Rates] // cache for the exchange rate table; nil until a report needs it
+	rates *atomic.Pointer[derive.Rates] // cache for the exchange rate table; nil until a report needs it
 }
 
 func (ts *Tables) table(e *crm.Entity) *table {
@@ -45,7 +47,7 @@ func (ts *Tables) table(e *crm.Entity) *table {
 	}
 	t := ts.tables[id]
 	if t == nil {
-		t = &table{entity: e, rows: map[crm.RecordID]uint32{}, ids: make([]crm.RecordID, 1), live: make([]bool, 1)}
+		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[derive.Rates]), rows: map[crm.RecordID]uint32{}, ids: make([]crm.RecordID, 1), live: make([]bool, 1)}
 		ts.tables[id] = t
 	}
 	return t

@@ -2,8 +2,10 @@ package report
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // Visibility records which rows of Tables a user may see, by entity and row. It lists only the entities to
@@ -19,31 +21,22 @@ func (ts *Tables) SetVisible(visibility Visibility, e crm.EntityID, id crm.Recor
 	}
 }
 
-// VisibleOnly returns a view of the Tables restricted to the visible records, for reports on the entity
-// primary. The view is valid until the next Put or Delete. Building it takes a few nanoseconds per record.
-func (ts *Tables) VisibleOnly(visibility Visibility, primary crm.EntityID) *Tables {
+// VisibleOnly returns a view of the Tables restricted to the visible records. The view belongs to one goroutine and
+// is valid until the next Put or Delete. Building it takes a few nanoseconds per record.
+func (ts *Tables) VisibleOnly(visibility Visibility) *Tables {
 	out := *ts
 	out.tables = make(map[crm.EntityID]*table, len(ts.tables))
 	for e, t := range ts.tables {
-		if visible, limited := visibility[e]; limited || e == primary {
-			t = t.visibleOnly(visible, limited)
-		}
-		out.tables[e] = t
+		visible, limited := visibility[e]
+		out.tables[e] = t.visibleOnly(visible, limited)
+		out.tables[e].owner = &out
 	}
-	t := out.tables[primary]
-	for i, c := range t.columns {
-		if c.kind != links || c.target.entity == nil {
-			continue
-		}
-		if visible, limited := visibility[c.target.entity.ID]; limited {
-			restricted := *c
-			restricted.visible = slices.Clone(c.links)
-			for row, target := range restricted.visible {
-				if int(target) >= len(visible) || !visible[target] {
-					restricted.visible[row] = 0
-				}
+	for _, t := range out.tables {
+		for i, c := range t.columns {
+			if c.kind == links {
+				t.columns[i] = new(*c)
+				t.columns[i].target = out.table(c.target.entity)
 			}
-			t.columns[i] = &restricted
 		}
 	}
 	return &out
@@ -51,10 +44,12 @@ func (ts *Tables) VisibleOnly(visibility Visibility, primary crm.EntityID) *Tabl
 
 // visibleOnly returns a shallow copy of t. If limited is set, only the rows marked in visible are live.
 func (t *table) visibleOnly(visible []bool, limited bool) *table {
-	out := &table{entity: t.entity, needed: t.needed, rows: t.rows, ids: t.ids, live: t.live, liveCount: t.liveCount, columns: slices.Clone(t.columns)}
+	out := new(*t)
+	out.columns, out.limited = slices.Clone(t.columns), limited
 	if !limited {
 		return out
 	}
+	out.rates = new(atomic.Pointer[derive.Rates])
 	out.live, out.liveCount = make([]bool, len(t.live)), 0
 	for row, live := range t.live[:min(len(t.live), len(visible))] {
 		if live && visible[row] {

@@ -27,6 +27,9 @@ type binder struct {
 	slots    []slot
 	loopVars []string // variables of the enclosing loops, two per loop
 	hasLoop  bool     // the expression has a loop
+
+	extended   bool                 // see CompileExtended
+	predicates map[string]predicate // by the identifier that replaces each in text
 }
 
 // A slot defines a CEL variable that replaces a field path, a condition or a constant in the expression.
@@ -35,6 +38,7 @@ type slot struct {
 	path          *query.Path // nil for a constant
 	readsPrevious bool        // read from the record before the edit
 	condition     *query.Node // condition on the value; nil for the value itself
+	predicate     string      // the source text, if path is a predicate
 	constant      crm.Value
 	mayBeResult   bool // may be the result of the expression
 }
@@ -43,6 +47,11 @@ const slotPrefix = "@"
 
 // replaceWithSlot replaces e with a variable for s.
 func (b *binder) replaceWithSlot(e ast.Expr, s slot) {
+	for _, p := range b.predicates {
+		if p.path == s.path {
+			s.predicate = p.text
+		}
+	}
 	e.SetKindCase(b.factory.NewIdent(e.ID(), slotPrefix+strconv.Itoa(len(b.slots))))
 	b.slots = append(b.slots, s)
 }
@@ -249,6 +258,9 @@ func (b *binder) path(e ast.Expr) (path *query.Path, readsPrevious bool, err err
 	if root.Kind() != ast.IdentKind || slices.Contains(b.loopVars, root.AsIdent()) {
 		return nil, false, nil
 	}
+	if p, ok := b.predicates[root.AsIdent()]; ok && names == nil {
+		return p.path, false, nil
+	}
 	names = append(names, root.AsIdent())
 	slices.Reverse(names)
 	if names[0] == "was" && b.entity.Field("was") == nil {
@@ -258,6 +270,9 @@ func (b *binder) path(e ast.Expr) (path *query.Path, readsPrevious bool, err err
 		}
 	}
 	path, err = query.PathAt(b.schema, b.entity, strings.Join(names, "."), parseExpressionOp, b.text, b.offsetOf(root))
+	if err == nil && !b.extended && !path.IsSimple() {
+		return nil, false, b.errorf(root, notInRules, path)
+	}
 	return path, readsPrevious, err
 }
 

@@ -42,7 +42,7 @@ func compileRule(s *crm.Schema, r *crm.Rule) (*compiledRule, error) {
 		if p := slot.path; p != nil {
 			f := p.Field.ID
 			if p.Link != nil {
-				f = p.Link.ID
+				f = p.Link.From.Field.ID
 			}
 			c.reads = append(c.reads, f)
 		}

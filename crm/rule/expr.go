@@ -29,31 +29,38 @@ const parseExpressionOp = "parse expression"
 // Compile compiles an expression over the records of e. The error is a [crm.Error] whose Item is
 // "line:column" and whose code is invalid, unknown_field or too_large.
 func Compile(schema *crm.Schema, e *crm.Entity, text string) (*Expr, error) {
-	return compile(schema, e, text, (*binder).bindValue)
+	return compile(&binder{schema: schema, entity: e, text: text}, (*binder).bindValue)
 }
 
 // CompileCondition is like Compile, but requires a boolean result.
 func CompileCondition(schema *crm.Schema, e *crm.Entity, text string) (*Expr, error) {
-	x, err := compile(schema, e, text, (*binder).bindCondition)
+	return compileCondition(&binder{schema: schema, entity: e, text: text})
+}
+
+func compileCondition(b *binder) (*Expr, error) {
+	x, err := compile(b, (*binder).bindCondition)
 	if err == nil && !x.resultType.IsExactType(cel.BoolType) {
-		return nil, query.ErrorAt(parseExpressionOp, text, 0, fmt.Sprintf("the expression returns a %s, but a condition must be true or false, such as amount > 0", x.resultType))
+		return nil, query.ErrorAt(parseExpressionOp, b.text, 0, fmt.Sprintf("the expression returns a %s, but a condition must be true or false, such as amount > 0", x.resultType))
 	}
 	return x, err
 }
 
-func compile(schema *crm.Schema, e *crm.Entity, text string, bind func(*binder, ast.Expr) error) (*Expr, error) {
-	if len(text) > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseExpressionOp, Item: "1:1", Message: fmt.Sprintf("the expression has %d bytes; the maximum is %d", len(text), MaxLength)}
+func compile(r *binder, bind func(*binder, ast.Expr) error) (*Expr, error) {
+	if len(r.text) > MaxLength {
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseExpressionOp, Item: "1:1", Message: fmt.Sprintf("the expression has %d bytes; the maximum is %d", len(r.text), MaxLength)}
 	}
 	lang, err := celEnv()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", parseExpressionOp, err)
 	}
-	tree, issues := lang.Parse(text)
+	if err := r.extractPredicates(); err != nil {
+		return nil, err
+	}
+	tree, issues := lang.Parse(r.text)
 	if issues.Err() != nil {
 		return nil, compileError(issues)
 	}
-	r := &binder{schema: schema, entity: e, text: text, info: tree.NativeRep().SourceInfo(), factory: ast.NewExprFactory()}
+	r.info, r.factory = tree.NativeRep().SourceInfo(), ast.NewExprFactory()
 	if err := bind(r, tree.NativeRep().Expr()); err != nil {
 		if e, ok := errors.AsType[*crm.Error](err); ok {
 			return nil, &crm.Error{Code: e.Code, Op: parseExpressionOp, Item: e.Item, Message: e.Message}
@@ -102,6 +109,10 @@ type Records struct {
 	Linked func(crm.EntityID, crm.RecordID) (*crm.Record, error)
 	// UTCOffset is that of the edit's author. The function date uses it.
 	UTCOffset crm.UTCOffset
+
+	// View and Filter are needed only by an extended expression; see [CompileExtended].
+	View   crm.View
+	Filter query.Options
 }
 
 // ErrCostLimit is returned when an expression takes more than MaxCost steps in a loop or reads more than
@@ -182,10 +193,13 @@ func (ev *evaluation) value(s *slot) crm.Value {
 	if s.readsPrevious {
 		r = ev.Was
 	}
+	if r != nil && !s.path.IsSimple() {
+		return ev.extendedValue(s, r)
+	}
 	if r == nil || s.path.Link == nil {
 		return s.path.Value(r)
 	}
-	id := r.Value(s.path.Link.ID).Link()
+	id := r.Value(s.path.Link.From.Field.ID).Link()
 	if id.IsZero() || ev.err != nil {
 		return crm.Value{}
 	}

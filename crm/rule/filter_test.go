@@ -105,7 +105,7 @@ func checkAgreesWithFilter(t *testing.T, schema *crm.Schema, e *crm.Entity, text
 			if p.Link == nil {
 				return p.Value(rec)
 			}
-			target, _ := linked(0, rec.Value(p.Link.ID).Link())
+			target, _ := linked(0, rec.Value(p.Link.From.Field.ID).Link())
 			return p.Value(target)
 		})
 		if got, err := x.Holds(Records{Now: rec, Linked: linked}); err != nil || got != want {

@@ -112,8 +112,8 @@ func (s *Sheet) pathLabel(p *query.Path) string {
 	if p.Part != "" {
 		label += ": " + s.texts.Say(addressPartLabels[p.Part])
 	}
-	if p.Link != nil {
-		label = s.texts.Label(p.Link.Label) + ": " + label
+	for l := p.Link; l != nil; l = l.From.Link {
+		label = s.texts.Label(l.Label) + ": " + label
 	}
 	return label
 }
