@@ -205,7 +205,7 @@ func systemEntities() []*Entity {
 			field(JoinTokenSite, "site", "Site", Text).with(required), field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
-		pluginEntity(), pluginPartEntity(), phoneLineEntity(),
+		pluginEntity(), pluginPartEntity(), phoneLineEntity(), modelEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), campaignClaimEntity(),
 	}, slices.Concat(workflowEntities(), mailboxEntities())...)

@@ -15,6 +15,8 @@ import (
 type Service struct {
 	App     *app.App
 	Columns *store.Columns // shared with reports
+
+	models modelCache
 }
 
 // New returns a Service that reads through the given column cache.

@@ -95,7 +95,7 @@ func groupName(rd *store.Reader, j Job) (string, error) {
 	source := WorkOf(j).Source
 	for _, e := range rd.Schema().Entities {
 		id := j.Group()
-		if e.ID == catalog.SavedReport || e.ID == catalog.Dashboard || e.ID == catalog.Campaign {
+		if e.ID == catalog.SavedReport || e.ID == catalog.Dashboard || e.ID == catalog.Campaign || e.ID == crm.EntityModel {
 			id = source
 		} else if !e.Secret || e.ID == crm.EntityQueuedJob {
 			continue

@@ -42,7 +42,7 @@ type Scanner func(context.Context, *app.Call) ([]Work, error)
 type Work struct {
 	Key    string       // if set, work with this key is queued only once, even if its job fails or is canceled
 	Node   crm.NodeID   // the only master that can run it; 0: the one that has the queue
-	Source crm.RecordID // the record that it is about; the job is named after a report, dashboard or campaign; optional
+	Source crm.RecordID // the record that it is about; the job is named after a report, dashboard, campaign or model; optional
 	Since  crm.Rev      // it concerns the changes after this revision; optional
 }
 

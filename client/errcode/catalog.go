@@ -46,6 +46,8 @@ var Catalog = []Group{
 			"The message gives the minimum. Widen the filter or the period, or check the as-of date."},
 		{"not_converged", 422, ExitFailed, "The model could not be fitted to this data.",
 			"Use more data or fewer inputs, and check for extreme values."},
+		{"model_not_fitted", 409, ExitFailed, "The model has no parameters yet.",
+			"Check its status with `tradepost analyze model show`."},
 	}},
 	{"Records", []Info{
 		{"required", 422, ExitFailed, "A required field is empty.",

@@ -4,5 +4,6 @@ package httpapi
 // "report", so that the concurrency limit of reports applies.
 func (s *Server) analyticsRoutes() []route {
 	var routes []route
+	routes = append(routes, s.modelRoutes()...)
 	return withTag("analytics", routes...)
 }

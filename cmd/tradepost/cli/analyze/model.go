@@ -1,0 +1,173 @@
+package analyze
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+func modelCommand(c *cli.Env) *cobra.Command {
+	named := func(use, short string) *cobra.Command {
+		return &cobra.Command{Use: use + " NAME", Short: short, Args: cli.WantArgs("NAME"), Example: "  tradepost analyze model " + use + " lead-score"}
+	}
+	show := named("show", "Show a model and the history of its back-tests")
+	show.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		m, err := cl.Analytics().Models().Get(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		return printModel(c, m)
+	})
+	refit := awaitsFit(c, named("refit", "Fit a model to the current records"), func(ctx context.Context, models client.Models, args []string) (api.Model, error) {
+		return models.Refit(ctx, args[0])
+	})
+	remove := named("remove", "Remove a model and its history")
+	remove.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		if err := c.Confirm("remove the model " + args[0] + " and its history"); err != nil {
+			return err
+		}
+		if err := cl.Analytics().Models().Remove(ctx, args[0]); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "removed", "model "+args[0])
+	})
+	return cli.CommandGroup(&cobra.Command{Use: "model", Short: "Manage models that are refitted on a schedule",
+		Long: "A model is a saved analysis. The masters fit it to the records of all territories,\nand send its parameters to every branch. Only an administrator can change models, at a master."},
+		modelSave(c), modelList(c), modelKinds(c), show, refit, remove)
+}
+
+func modelSave(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "save NAME KIND [SETTING=VALUE...]", Short: "Create or replace a model, and fit it", Args: cli.WantArgs("NAME", "KIND", "[SETTING=VALUE...]"),
+		Long:    "Create or replace a model, and fit it. New settings discard the parameters and the history.\nRun `tradepost analyze model kinds` to list the kinds and their settings.",
+		Example: "  tradepost analyze model save lead-score score entity=lead --schedule daily"}
+	schedule := cmd.Flags().String("schedule", "weekly", "how often to refit: daily, weekly, monthly or manual")
+	cli.CompleteFlagChoices(cmd, "schedule", "daily", "weekly", "monthly", "manual")
+	return awaitsFit(c, cmd, func(ctx context.Context, models client.Models, args []string) (api.Model, error) {
+		def := api.ModelDefinition{Name: args[0], Kind: args[1], Schedule: *schedule, Settings: map[string]string{}}
+		for _, arg := range args[2:] {
+			name, value, ok := strings.Cut(arg, "=")
+			if !ok {
+				return api.Model{}, cli.UsageError(arg, "write a setting as SETTING=VALUE")
+			}
+			def.Settings[name] = value
+		}
+		return models.Save(ctx, def)
+	})
+}
+
+// awaitsFit makes cmd call request, wait for the fit, and fail if the fit does.
+func awaitsFit(c *cli.Env, cmd *cobra.Command, request func(context.Context, client.Models, []string) (api.Model, error)) *cobra.Command {
+	detach := cmd.Flags().Bool("detach", false, "do not wait for the fit")
+	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		m, err := request(ctx, cl.Analytics().Models(), args)
+		if err == nil && m.Pending && !*detach {
+			c.Note("waiting for the fit; it continues if you interrupt this command")
+			m, err = cl.Analytics().Models().Await(ctx, m.Name)
+		}
+		if err != nil {
+			return err
+		}
+		if err := printModel(c, m); err != nil || m.Pending || m.History[0].Code == "" {
+			return err
+		}
+		return &crm.Error{Code: crm.Code(m.History[0].Code), Op: "fit model", Item: m.Name, Message: m.Error}
+	})
+	return cmd
+}
+
+func modelList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List the models whose inputs you may read", Args: cli.WantArgs(), Example: "  tradepost analyze model list",
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+			list, err := cl.Analytics().Models().List(ctx)
+			if err != nil {
+				return err
+			}
+			g := cli.NewGrid("name", "kind", "schedule", "status", "fitted")
+			for _, m := range list.Items {
+				fitted := "never"
+				if m.Fit != nil {
+					fitted = m.Fit.At.In(c.Location()).Format(time.DateTime)
+				}
+				g.Add(m.Name, m.Kind, m.Schedule, modelStatus(m), fitted)
+			}
+			return c.Print(cli.NewListing(list.Items), g.Render)
+		})}
+}
+
+func modelKinds(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "kinds", Short: "List the kinds of models and their settings", Args: cli.WantArgs(), Example: "  tradepost analyze model kinds",
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+			list, err := cl.Analytics().Models().List(ctx)
+			if err != nil {
+				return err
+			}
+			g := cli.NewGrid("kind", "settings")
+			g.NoTruncate = true
+			for _, k := range list.Kinds {
+				g.Add(k.Name, strings.Join(k.Settings, ", "))
+			}
+			return c.Print(cli.NewListing(list.Kinds), g.Render)
+		})}
+}
+
+func modelStatus(m api.Model) string {
+	switch {
+	case m.Pending:
+		return "fitting"
+	case m.Fit == nil:
+		return "fit failed"
+	case m.Error != "":
+		return "refit failed; previous parameters kept"
+	case m.Fit.Backtest == nil:
+		return "ready; not back-tested"
+	case !m.Fit.Backtest.BeatsBaseline():
+		return "ready; no better than the baseline"
+	}
+	return "ready"
+}
+
+func printModel(c *cli.Env, m api.Model) error {
+	return c.Print(cli.NewDetail(m), func(w io.Writer) {
+		fmt.Fprintf(w, "%s (%s, %s): %s\n", m.Name, m.Kind, m.Schedule, modelStatus(m))
+		for _, name := range slices.Sorted(maps.Keys(m.Settings)) {
+			fmt.Fprintf(w, "  %s=%s\n", name, cli.Sanitize(m.Settings[name]))
+		}
+		if m.Error != "" {
+			fmt.Fprintln(w, "error:", cli.Sanitize(m.Error))
+		}
+		if m.NextFit != nil {
+			fmt.Fprintln(w, "next fit:", m.NextFit.In(c.Location()).Format(time.DateTime))
+		}
+		g := cli.NewGrid("time", "records", "result")
+		g.NoTruncate = true
+		for _, f := range m.History {
+			g.Add(f.At.In(c.Location()).Format(time.DateTime), f.Records, cmp.Or(f.Error, strings.TrimSpace(formatBacktest(f.Backtest)+" "+f.Note)))
+		}
+		g.Render(w)
+	})
+}
+
+// formatBacktest returns one sentence, or "" for nil.
+func formatBacktest(b *api.Backtest) string {
+	if b == nil {
+		return ""
+	}
+	verdict := "no better than"
+	if b.BeatsBaseline() {
+		verdict = "better than"
+	}
+	return strings.ReplaceAll(fmt.Sprintf("Back-test on %s from %s to %s: %s %.4g, %s %.4g for the baseline (%s).",
+		cli.FormatCount(b.Cases, "prediction"), b.From, b.To, b.Metric, b.Model, verdict, b.Baseline, b.BaselineName), "_", " ")
+}
