@@ -273,7 +273,7 @@ func (c *Client) Report(ctx context.Context, query api.ReportQuery) (api.ReportR
 // An Export specifies the records and the format of an export.
 type Export struct {
 	Query
-	Format string // csv, xlsx, jsonl, vcard, vcard3 or ical; "" is csv
+	Format string // csv, xlsx, parquet, jsonl, vcard, vcard3 or ical; "" is csv
 	Raw    bool   // CSV only: do not escape text that a spreadsheet would treat as a formula
 	Reason string // the reason for including encrypted fields; "" omits them
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/flat"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -20,18 +21,19 @@ import (
 const (
 	CSV      = "csv"
 	XLSX     = "xlsx"
+	Parquet  = "parquet"
 	VCard4   = "vcard"
 	VCard3   = "vcard3"
 	Calendar = "ical"
 )
 
 // Formats lists the export formats that this package writes.
-var Formats = []string{CSV, XLSX, VCard4, VCard3, Calendar}
+var Formats = []string{CSV, XLSX, Parquet, VCard4, VCard3, Calendar}
 
 // ExportOptions configures an export.
 type ExportOptions struct {
 	Format            string
-	Fields            []string // field names; nil selects the id and all importable fields. vCards and calendars have a fixed set
+	Fields            []string // field names; nil selects the id and all importable fields, or all fields for Parquet. vCards and calendars have a fixed set
 	Decrypted         bool     // the records contain decrypted values; otherwise encrypted fields are omitted
 	IncludeLinkTitles bool     // CSV and XLSX: add a column with the target's title after each link
 	Raw               bool     // CSV only: do not escape text that a spreadsheet would treat as a formula
@@ -55,7 +57,7 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 		o.OnLinkTitle = func(crm.RecordRef) {}
 	}
 	switch o.Format {
-	case CSV, XLSX:
+	case CSV, XLSX, Parquet:
 	case VCard4, VCard3, Calendar:
 		return newVObjectWriter(w, e, o, reader)
 	default:
@@ -64,6 +66,12 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 	c, err := columnsOf(e, o.Fields, o.Decrypted)
 	if err != nil {
 		return nil, err
+	}
+	if o.Format == Parquet {
+		if o.Fields == nil {
+			c.fields = flat.Fields(e, o.Decrypted)
+		}
+		return newParquetWriter(w, e, c.fields), nil
 	}
 	if o.IncludeLinkTitles {
 		c.reader, c.onTitle = reader, o.OnLinkTitle

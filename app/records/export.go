@@ -21,6 +21,7 @@ import (
 var MediaTypes = map[string]string{
 	formatJSONL: "application/jsonl", importer.CSV: "text/csv; charset=utf-8", importer.VCard4: "text/vcard; charset=utf-8", importer.VCard3: "text/vcard; charset=utf-8",
 	importer.Calendar: "text/calendar; charset=utf-8", importer.XLSX: "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+	importer.Parquet: "application/vnd.apache.parquet",
 }
 
 // formatJSONL is the JSON Lines format, which this package writes itself: one record per line, in the
@@ -33,8 +34,8 @@ const costPerExportedRecord = 5
 // ExportInput is the input of NewExport.
 type ExportInput struct {
 	Entity string `query:"entity" required:"true"`
-	Format string `query:"format" doc:"csv (the default), xlsx, jsonl, vcard, vcard3 or ical"`
-	Fields string `query:"fields" doc:"Columns to export; by default, the ID and all importable fields"`
+	Format string `query:"format" doc:"csv (the default), xlsx, parquet, jsonl, vcard, vcard3 or ical"`
+	Fields string `query:"fields" doc:"Columns to export; by default, the ID and all importable fields, or all fields in parquet"`
 	Selection
 	Titles bool `query:"titles" doc:"In csv and xlsx, add a column with the title next to each link"`
 	Raw    bool `query:"raw" doc:"In csv, do not escape text that a spreadsheet would run as formulas"`

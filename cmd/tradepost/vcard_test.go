@@ -219,7 +219,7 @@ func TestCardsForTheWrongEntity(t *testing.T) {
 		{[]string{"import", "activity", events, "--create-links", "subject"}, `activity has no link "subject"`},
 		{[]string{"export", "order", "--format", "vcard"}, "use csv for order"},
 		{[]string{"export", "contact", "--format", "ical"}, "use csv for contact"},
-		{[]string{"export", "contact", "--format", "pdf"}, "not one of csv, xlsx, vcard, vcard3, ical, jsonl"},
+		{[]string{"export", "contact", "--format", "pdf"}, "not one of csv, xlsx, parquet, vcard, vcard3, ical, jsonl"},
 		{[]string{"export", "contact", "--format", "vcard", "--fields", "email"}, "omit the flag, or export csv"},
 		{[]string{"export", "contact", "--safe", "--raw"}, "[safe raw]"},
 		{[]string{"export", "contact", "--format", "vcard", "-o", "json"}, "omit one of them"},

@@ -17,7 +17,7 @@ func exportCommand(c *cli.Env) *cobra.Command {
 	var options client.Export
 	var safe bool
 	cmd := &cobra.Command{
-		Use: "export ENTITY", Short: "Export records as CSV, XLSX, vCard, iCalendar or JSON Lines", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use: "export ENTITY", Short: "Export records as CSV, XLSX, Parquet, vCard, iCalendar or JSON Lines", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Write records to standard output as CSV, or as JSON Lines with -o json. You can edit the
 file and import it again: its id column identifies each record. With --fields, include id
 for that purpose.
@@ -26,11 +26,15 @@ Spreadsheets treat a cell that starts with =, +, - or @ as a formula. Unless you
 --raw, such text is prefixed with an apostrophe, which import removes. --format xlsx
 writes an Excel workbook with typed text, number and date cells.
 
+--format parquet writes typed columns for analysis in other tools. It includes computed
+fields, and cannot be imported.
+
 --format vcard exports contacts or accounts as vCard 4.0; use vcard3 for older address
 books. --format ical exports activities as iCalendar. Importing such a file into the same
 cluster changes nothing.`,
 		Example: `  tradepost export account >accounts.csv
   tradepost export order --filter 'order_date >= date("2026-01-01")' --format xlsx >orders.xlsx
+  tradepost export order_line --format parquet >order_line.parquet
   tradepost export contact --format vcard >contacts.vcf`,
 	}
 	f := cmd.Flags()
@@ -39,10 +43,10 @@ cluster changes nothing.`,
 	f.StringSliceVar(&options.Fields, "fields", nil, "fields to export (default: id and all importable fields)")
 	f.BoolVar(&safe, "safe", false, "escape text that spreadsheets would treat as a formula (the default)")
 	f.BoolVar(&options.Raw, "raw", false, "do not escape text that looks like a formula")
-	f.StringVar(&options.Format, "format", "csv", "file format: csv, xlsx, jsonl, vcard, vcard3 or ical")
+	f.StringVar(&options.Format, "format", "csv", "file format: csv, xlsx, parquet, jsonl, vcard, vcard3 or ical")
 	f.StringVar(&options.Reason, "reveal", "", "include encrypted fields, and record this reason in the audit log")
 	cmd.MarkFlagsMutuallyExclusive("safe", "raw")
-	cli.CompleteFlagChoices(cmd, "format", "csv", "xlsx", formatJSONLines, "vcard", "vcard3", "ical")
+	cli.CompleteFlagChoices(cmd, "format", "csv", "xlsx", "parquet", formatJSONLines, "vcard", "vcard3", "ical")
 	c.CompleteFlagFromNode(cmd, "fields", cli.CompleteFieldNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {

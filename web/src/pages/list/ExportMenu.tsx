@@ -42,6 +42,7 @@ export function ExportMenu({ query, name, selected }: Props) {
           )}
           <Menu.Item onClick={() => download.mutate("xlsx")}>{i18n.t("Excel (XLSX)")}</Menu.Item>
           <Menu.Item onClick={() => download.mutate("csv")}>{i18n.t("CSV")}</Menu.Item>
+          <Menu.Item onClick={() => download.mutate("parquet")}>Parquet</Menu.Item>
           {hasRecipient(entity) && <Menu.Item onClick={() => setMerging(true)}>{i18n.t("Letters (PDF)…")}</Menu.Item>}
         </Menu.Dropdown>
       </Menu>
