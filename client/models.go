@@ -20,7 +20,7 @@ func (m Models) List(ctx context.Context) (api.ModelList, error) {
 
 // Get returns a model with its parameters.
 func (m Models) Get(ctx context.Context, name string) (api.Model, error) {
-	return fetch[api.Model](ctx, m.c, request{method: "GET", path: path("analytics", "models", name)})
+	return fetch[api.Model](ctx, m.c, request{method: "GET", path: path("analytics", "models", name, "details")})
 }
 
 // Save creates a model or replaces its definition. New settings discard the parameters and request a fit.
