@@ -191,6 +191,7 @@ func (n *Node) open() error {
 	}
 	n.reports = reports.New(n.app, 0)
 	n.analytics = analytics.New(n.app, n.reports.Columns())
+	n.app.SetSegmentResolver(n.analytics.ResolveSegment)
 	if n.reports.Fonts, err = pdf.LoadFonts(n.settings.PDFFonts); err != nil {
 		return config.Invalid("pdf_fonts", "%v", err)
 	}

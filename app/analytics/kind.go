@@ -13,6 +13,7 @@ import (
 // kinds returns the kinds of models.
 func (s *Service) kinds() []Kind {
 	var kinds []Kind
+	kinds = append(kinds, s.customerKinds()...)
 	return kinds
 }
 
@@ -30,6 +31,8 @@ type Kind struct {
 	Inputs func(Settings) ([]Selection, error)
 	// Fit runs at a master, for a caller who may read every record.
 	Fit func(context.Context, *app.Call, Settings) (Fit, error)
+	// Refit replaces Fit for a model that already has parameters. It may be nil.
+	Refit func(context.Context, *app.Call, *Model) (Fit, error)
 }
 
 // A Fit is the result of fitting a model. It is sent to every branch and shown to users who can read only some of the

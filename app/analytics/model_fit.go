@@ -105,7 +105,9 @@ func (s *Service) fitModel(ctx context.Context, c *app.Call, m *Model) (_ api.Mo
 	}()
 	var fit Fit
 	k, err := s.kind(m.Kind)
-	if err == nil {
+	if m.Fit != nil && k.Refit != nil {
+		fit, err = k.Refit(ctx, c, m)
+	} else if err == nil {
 		fit, err = k.Fit(ctx, c, m.Settings)
 	}
 	if err == nil {

@@ -37,11 +37,15 @@ type Orders struct {
 // Orders returns the [PlacedOrders] that the caller may read and that pass filter. Amounts are converted at the
 // rate of the order date. currency and the errors are as in [Service.Select].
 func (s *Service) Orders(ctx context.Context, rd *app.Reader, asOf time.Time, filter, currency string, extraPaths ...string) (Orders, error) {
-	f, err := s.Select(ctx, rd, Selection{Entity: "order", Paths: append([]string{"account", "order_date", "total"}, extraPaths...),
-		Filter: filter, Where: PlacedOrders("", asOf), Currency: currency, RateDate: "order_date"})
+	f, err := s.Select(ctx, rd, orderSelection(asOf, filter, currency, extraPaths...))
 	if err != nil {
 		return Orders{}, err
 	}
 	c := f.Columns
 	return Orders{Accounts: c[0].Links, Account: c[0].Codes, Day: c[1].Days, Total: c[2].Numbers, Currency: f.Currency, Extra: c[3:]}, nil
+}
+
+func orderSelection(asOf time.Time, filter, currency string, extraPaths ...string) Selection {
+	return Selection{Entity: "order", Paths: append([]string{"account", "order_date", "total"}, extraPaths...),
+		Filter: filter, Where: PlacedOrders("", asOf), Currency: currency, RateDate: "order_date"}
 }

@@ -68,6 +68,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	if cfg.Analytics == nil {
 		cfg.Analytics = analytics.New(cfg.App, cfg.Reports.Columns())
+		cfg.App.SetSegmentResolver(cfg.Analytics.ResolveSegment)
 	}
 	if cfg.Accounts == nil {
 		cfg.Accounts = accounts.New(accounts.Service{App: cfg.App})
