@@ -14,6 +14,7 @@ import (
 func (s *Service) kinds() []Kind {
 	var kinds []Kind
 	kinds = append(kinds, s.customerKinds()...)
+	kinds = append(kinds, s.scoreKind())
 	return kinds
 }
 

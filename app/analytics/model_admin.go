@@ -58,9 +58,11 @@ func (s *Service) GetModel(rd *app.Reader, in ModelName) (api.Model, error) {
 	if !visible {
 		return api.Model{}, modelNotFound(in.Name)
 	}
-	if m.Fit != nil {
-		out.Parameters, err = m.parameterJSON()
+	if m.Fit == nil {
+		return out, nil
 	}
+	text, err := m.parameterJSON()
+	out.Parameters = string(text)
 	return out, err
 }
 

@@ -18,7 +18,7 @@ type Model struct {
 	Error      string     `json:"error,omitempty" doc:"Why the latest fit failed, or why the settings are no longer valid"`
 	NextFit    *time.Time `json:"next_fit,omitempty"`
 	History    []ModelFit `json:"history" doc:"The latest fits, newest first"`
-	Parameters Opaque     `json:"parameters,omitempty" doc:"Their form depends on the kind. Lists omit them."`
+	Parameters string     `json:"parameters,omitempty" doc:"JSON text for inspection. Its form depends on the kind and can change. Lists omit it."`
 }
 
 // A ModelFit is one attempt to fit a model.

@@ -160,7 +160,7 @@ func TestEveryListHasJSON(t *testing.T) {
 		if cmd.HasSubCommands() || !slices.Contains(readCommands, cmd.Name()) || path == "file get" { // file get prints the file's contents
 			return
 		}
-		if slices.Contains(masterOnlyCommands, path) || path == "plugin show" { // only a master can install a plug-in to show
+		if slices.Contains(masterOnlyCommands, path) || path == "plugin show" || path == "analyze model show" { // only a master can create these
 			return
 		}
 		count++

@@ -15,8 +15,8 @@ type builtinReport struct {
 // The web app's ready-made views use the same filters. The closed stages of a custom pipeline are recognized by the
 // forecast category and probability that they set.
 const (
-	openOpportunities = `!(stage in ["Closed Won", "Closed Lost"]) && forecast_category != "Closed" && (forecast_category != "Omitted" || probability != 0)`
-	wonOpportunities  = `stage == "Closed Won" || forecast_category == "Closed"`
+	OpenOpportunities = `!(stage in ["Closed Won", "Closed Lost"]) && forecast_category != "Closed" && (forecast_category != "Omitted" || probability != 0)`
+	WonOpportunities  = `stage == "Closed Won" || forecast_category == "Closed"`
 	openCases         = `status in ["new", "assigned", "pending"]`
 	unshippedOrders   = `status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])`
 	placedOrders      = `!(status in ["draft", "cancelled"])`
@@ -29,14 +29,14 @@ var builtinDashboards = []struct {
 	reports []builtinReport
 }{
 	{"Sales", []builtinReport{
-		{"Open opportunities", "opportunity", "", "sum(amount) as amount, count", openOpportunities, "", "", "number", 1},
-		{"Won this month", "opportunity", "", "sum(amount) as amount, count", wonOpportunities, "close_date:this_month", "", "number", 1},
-		{"Closing in the next 30 days", "opportunity", "", "sum(amount) as amount, count", openOpportunities, "close_date:next_30_days", "", "number", 1},
-		{"Overdue opportunities", "opportunity", "", "count", openOpportunities, "close_date:past", "", "number", 1},
-		{"Opportunities by stage", "opportunity", "stage", "count, sum(amount) as amount", openOpportunities, "", "", "funnel", 2},
-		{"Won by month", "opportunity", "close_date:month", "sum(amount) as amount, count", wonOpportunities, "close_date:last_12_months", "", "bars", 2},
-		{"Forecast by month", "opportunity", "close_date:month", "sum(amount*probability*0.01) as forecast", openOpportunities, "close_date:next_12_months", "", "bars", 2},
-		{"Won by industry", "opportunity", "account.industry", "sum(amount) as amount, count", wonOpportunities, "close_date:last_12_months", "-amount", "bars", 2}}},
+		{"Open opportunities", "opportunity", "", "sum(amount) as amount, count", OpenOpportunities, "", "", "number", 1},
+		{"Won this month", "opportunity", "", "sum(amount) as amount, count", WonOpportunities, "close_date:this_month", "", "number", 1},
+		{"Closing in the next 30 days", "opportunity", "", "sum(amount) as amount, count", OpenOpportunities, "close_date:next_30_days", "", "number", 1},
+		{"Overdue opportunities", "opportunity", "", "count", OpenOpportunities, "close_date:past", "", "number", 1},
+		{"Opportunities by stage", "opportunity", "stage", "count, sum(amount) as amount", OpenOpportunities, "", "", "funnel", 2},
+		{"Won by month", "opportunity", "close_date:month", "sum(amount) as amount, count", WonOpportunities, "close_date:last_12_months", "", "bars", 2},
+		{"Forecast by month", "opportunity", "close_date:month", "sum(amount*probability*0.01) as forecast", OpenOpportunities, "close_date:next_12_months", "", "bars", 2},
+		{"Won by industry", "opportunity", "account.industry", "sum(amount) as amount, count", WonOpportunities, "close_date:last_12_months", "-amount", "bars", 2}}},
 	{"Service", []builtinReport{
 		{"Open cases", "case", "", "count", openCases, "", "", "number", 1},
 		{"Overdue cases", "case", "", "count", openCases, "resolve_by:past", "", "number", 1},

@@ -22,7 +22,7 @@ func TestCustomerValue_MatchesPublishedCDNOWResults(t *testing.T) {
 	var out struct{ Item api.CustomerValue }
 	var params struct{ Value clv.Model }
 	n.cliJSON(&out, "analyze", "customer-value", "--as-of", "1997-09-30")
-	must(t, json.Unmarshal(out.Item.Parameters, &params))
+	must(t, json.Unmarshal([]byte(out.Item.Parameters), &params))
 	b, g := params.Value.Purchases, params.Value.Spend
 	t.Logf("%d customers: %+v, %+v", out.Item.Customers, b, g)
 	for _, p := range [][2]float64{{b.R, 0.243}, {b.Alpha, 4.414}, {b.A, 0.793}, {b.B, 2.426}, {b.LogLikelihood, -9582.4}, {g.P, 6.25}, {g.Q, 3.74}, {g.Gamma, 15.44}, {g.LogLikelihood, -4055.9}} {

@@ -12,6 +12,7 @@ func Command(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "analyze", Short: "Segment customers, score records and forecast sales",
 		Long: "Analyze the records that you may read. Analyses run at any node, also while it is offline."},
 		rfmCommand(c), clustersCommand(c), segmentsCommand(c), customerValueCommand(c),
+		scoreCommand(c),
 		modelCommand(c),
 	)
 }

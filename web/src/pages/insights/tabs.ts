@@ -1,4 +1,6 @@
+import { i18n } from "@lingui/core";
 import type { ComponentType } from "react";
+import { lazy } from "../../ui/lazy";
 
 // An InsightTab is the page at /insights/{id}.
 export interface InsightTab {
@@ -9,4 +11,12 @@ export interface InsightTab {
 }
 
 // The tabs, in order: sales, customers, products, then models.
-export const tabs: InsightTab[] = [];
+export const tabs: InsightTab[] = [
+  {
+    id: "scoring",
+    label: () => i18n.t("Scoring"),
+    needs: ["opportunity"],
+    Content: lazy(() => import("./ScoringTab")),
+  },
+  { id: "models", label: () => i18n.t("Models"), needs: ["account"], Content: lazy(() => import("./ModelsTab")) },
+];

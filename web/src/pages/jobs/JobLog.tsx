@@ -28,6 +28,7 @@ const kindLabels = (): Record<string, string> => ({
   retention: i18n.t("Data retention"),
   campaign: i18n.t("Campaign"),
   deadlines: i18n.t("SLA deadline update"),
+  model_fit: i18n.t("Model fit"),
   reencrypt: i18n.t("Re-encryption"),
 });
 

@@ -15,6 +15,7 @@ import css from "./record.module.css";
 // Loaded lazily, because many record pages never show them.
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
 const PluginPanels = lazy(() => import("./PluginPanels").then((m) => ({ default: m.PluginPanels })));
+const ScorePanel = lazy(() => import("../insights/ScorePanel"));
 const Thread = lazy(() => import("../email/Thread").then((m) => ({ default: m.Thread })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 const PortalMessages = lazy(() => import("./Portal").then((m) => ({ default: m.PortalMessages })));
@@ -103,6 +104,7 @@ export function RecordBody({
       </div>
       {focus !== "details" && <div className={css.details}>{details}</div>}
       <div className={css.related}>
+        <Suspense>{(name === "lead" || name === "opportunity") && <ScorePanel entity={name} item={item} />}</Suspense>
         <Suspense>
           {plugins.length > 0 && (
             <PluginPanels plugins={plugins} entity={name} id={item.id} lineEntity={lineEntity?.name} />

@@ -46,7 +46,7 @@ export function pathsOf(schema: Schema, entity: Entity): Field[] {
   });
 }
 
-const nestedField = (outer: Field, inner: Field): Field => ({
+export const nestedField = (outer: Pick<Field, "name" | "label">, inner: Field): Field => ({
   ...inner,
   name: `${outer.name}.${inner.name}`,
   label: `${outer.label}: ${inner.label}`,

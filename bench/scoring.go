@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+const (
+	opScoreFit    = "fit, cross-validate and back-test a deal score, and rank the open deals"
+	opRecordScore = "score of one deal with its reasons, over HTTP"
+)
+
+var dealScoring = section{name: "scoring", title: "Scoring", operations: []string{opScoreFit, opRecordScore}, measure: (*bench).measureScoring}
+
+func (b *bench) measureScoring(ctx context.Context) (err error) {
+	node := &sampleNode{cluster: cluster{dir: filepath.Join(b.dir, "scoring")}, records: b.nodeRecords}
+	defer func() { err = errors.Join(err, node.close()) }()
+	if err := node.open(ctx); err != nil {
+		return err
+	}
+	admin, err := node.members[0].client()
+	if err != nil {
+		return err
+	}
+	a, start := admin.Analytics(), time.Now()
+	ranked, _, err := a.Scores(ctx, api.ScoreQuery{Entity: "opportunity", Limit: 200})
+	if err != nil {
+		return err
+	}
+	took := time.Since(start)
+	b.note("a single master with %d closed and %d open deals", ranked.Evaluation.Records, ranked.Total)
+	b.add(atMost(row{operation: opScoreFit, clients: 1, ours: formatDuration(took)}, took, 2*time.Second, time.Second, formatDuration))
+
+	if _, err := a.Models().Save(ctx, api.ModelDefinition{Name: "deal-score", Kind: "score", Settings: map[string]string{"entity": "opportunity"}}); err != nil {
+		return err
+	}
+	if _, err := a.Models().Await(ctx, "deal-score"); err != nil {
+		return err
+	}
+	var times []time.Duration
+	for _, deal := range ranked.Items {
+		start := time.Now()
+		scores, _, err := a.RecordScores(ctx, "opportunity", deal.ID)
+		if times = append(times, time.Since(start)); len(scores) == 0 || scores[0].Score == nil {
+			return errors.Join(err, fmt.Errorf("deal %s has no score", deal.ID))
+		}
+	}
+	slices.Sort(times)
+	p50 := times[len(times)/2]
+	b.add(atMost(row{operation: opRecordScore, clients: 1, ours: "p50 " + formatDuration(p50)}, p50, 2*time.Millisecond, time.Millisecond, formatDuration))
+	return nil
+}

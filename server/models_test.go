@@ -1,0 +1,202 @@
+package server
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/analytics"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+var dealModel = api.ModelDefinition{Name: "deals", Kind: "score", Settings: map[string]string{"entity": "opportunity", "fields": "lead_source,amount,type,stage,probability"}}
+
+// importClosedDeals adds 96 deals to a territory that the branch does not hold. Referrals and small deals are won more
+// often. One account has 12 of the deals, with a type of its own.
+func importClosedDeals(t *testing.T, hq *testNode) {
+	_, err := hq.api.AddTerritory(t.Context(), "nordics", "Nordics", 0)
+	must(t, err)
+	rows := "name,account.name,account.territory,type,lead_source,amount,close_date,stage\n"
+	for i := range 96 {
+		dealType, stage := "New", "Closed Lost"
+		if i < 12 {
+			dealType = "Fjordkraft renewal"
+		}
+		if i/2%4 <= 2*(i%2) {
+			stage = "Closed Won"
+		}
+		rows += fmt.Sprintf("Fjordkraft deal,Fjordkraft %d,nordics,%s,%s,%d EUR,%s,%s\n", max(i, 11), dealType, []string{"Web", "Referral"}[i%2], 1000+i/2%4*1000,
+			time.Now().AddDate(0, 0, i-100).Format(time.DateOnly), stage)
+	}
+	spec := api.ImportSpec{Entity: "opportunity", CreateLinks: []string{"account"}, KeyFrom: []string{"close_date"}}
+	wantJob(t, hq.jobs, awaitJob(t, hq.jobs, importCSV(t, hq.jobs, spec, rows).ID), api.JobDone, api.JobCounts{Created: 96, Linked: 85})
+}
+
+func (n *testNode) awaitModel(t *testing.T, name string) api.Model {
+	t.Helper()
+	m, err := n.api.Analytics().Models().Await(t.Context(), name)
+	must(t, err)
+	return m
+}
+
+func (n *testNode) saveModel(t *testing.T, def api.ModelDefinition) api.Model {
+	t.Helper()
+	_, err := n.api.Analytics().Models().Save(t.Context(), def)
+	must(t, err)
+	return n.awaitModel(t, def.Name)
+}
+
+func dealScores(t *testing.T, cl *client.Client, id string, want int) []api.ModelScore {
+	t.Helper()
+	scores, _, err := cl.Analytics().RecordScores(t.Context(), "opportunity", id)
+	if err != nil || len(scores) != want {
+		t.Fatalf("got %+v, %v, want %d scores", scores, err, want)
+	}
+	return scores
+}
+
+func TestModels_BranchScoresOfflineWithoutForeignRows(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
+		hq, branch := newPair(t)
+		importClosedDeals(t, hq)
+		hq.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": "1999-01-01", "rate": "2"})
+		if m := hq.saveModel(t, dealModel); m.Error != "" || m.Fit.Records != 96 || !m.Fit.Backtest.BeatsBaseline() {
+			t.Fatalf("got %+v", m)
+		}
+		token, err := branch.api.CreateUserToken(ctx, "user", addSalesUser(t, hq, branch, "sam@example.com"))
+		must(t, err)
+		sales := &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
+		hq.stop()
+		waitConnected(t, branch, false)
+
+		wantNoLeaks(t, branch.settings.Dir, "Fjordkraft")
+		if p := branch.awaitModel(t, "deals").Parameters; strings.Contains(p, "Fjordkraft") || !strings.Contains(p, "Referral") {
+			t.Errorf("parameters: %s", p)
+		}
+		_, _, err = sales.Analytics().Scores(ctx, api.ScoreQuery{Entity: "opportunity"})
+		wantCode(t, err, "insufficient_data")
+
+		create := func(amount any) string {
+			return branch.mustCreate(t, "opportunity", api.Fields{"name": "Pumps", "lead_source": "Web", "amount": amount})
+		}
+		id, dollars, _ := create("2000 EUR"), create("4000 USD"), create(nil)
+		before := *dealScores(t, sales, id, 1)[0].Score
+		if got := *dealScores(t, sales, dollars, 1)[0].Score; got != before {
+			t.Errorf("the same amount scores %v in dollars and %v in euros", got, before)
+		}
+		branch.mustPatch(t, "opportunity", id, api.Fields{"lead_source": "Referral"})
+		if got := dealScores(t, sales, id, 1)[0]; *got.Score < before+0.3 || got.Reasons[0].Value != "Referral" {
+			t.Errorf("the score went from %v to %v because of %v", before, *got.Score, got.Reasons)
+		}
+		list, _, err := sales.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"})
+		if err != nil || len(list.Items) != 3 || list.Items[0].ID != id || fmt.Sprint(list.Evaluation.Fields[3:]) != "[{probability leak 0} {stage leak 0}]" {
+			t.Fatalf("got %+v, %v", list, err)
+		}
+		for _, item := range list.Items {
+			if got := *dealScores(t, sales, item.ID, 1)[0].Score; math.Abs(got-item.Score) > 1e-12 {
+				t.Errorf("the page has %v, and the list %+v", got, item)
+			}
+		}
+		wantAuditEvent(t, branch, "analytics.scores", id)
+		if got := dealScores(t, sales, create("5 GBP"), 1)[0]; got.Score != nil || !strings.Contains(got.Error, "exchange rate") {
+			t.Errorf("without a rate: %+v", got)
+		}
+		branch.mustPatch(t, "opportunity", id, api.Fields{"stage": "Closed Lost"})
+		dealScores(t, sales, id, 0)
+
+		_, err = branch.api.Analytics().Models().Save(ctx, dealModel)
+		wantCode(t, err, crm.CodeNotFound)
+		forged := crm.Request{Actor: "admin", Intent: "model.save"}
+		_, err = branch.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+			models, err := rd.Models()
+			queue.Update(rd, &forged, models[0], queue.Values{crm.ModelParameters: crm.FileValue([]byte("forged"))})
+			return err
+		})
+		must(t, err)
+		_, err = branch.backend().Commit(ctx, forged) // test/hostile checks that the masters refuse it too
+		wantCode(t, err, crm.CodeForbidden)
+	})
+}
+
+func TestModels_RefitAndKeepTheLastGoodParameters(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var skew atomic.Int64
+		testEnv.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
+		hq, branch := newPair(t)
+		branch.stop()
+		ctx, models := t.Context(), hq.api.Analytics().Models()
+		afterDays := func(days time.Duration, wantFits int) api.Model {
+			t.Helper()
+			skew.Add(int64(days * 24 * time.Hour))
+			passTime(5 * time.Second)
+			m := hq.awaitModel(t, "deals")
+			if len(m.History) != wantFits {
+				t.Fatalf("got %+v, want %d fits", m, wantFits)
+			}
+			return m
+		}
+		if m := hq.saveModel(t, dealModel); m.Fit != nil || !strings.Contains(m.Error, "at least 20") {
+			t.Errorf("without data: %+v", m)
+		}
+		_, _, err := hq.api.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"})
+		wantCode(t, err, analytics.CodeModelNotFitted)
+		importClosedDeals(t, hq)
+		afterDays(1, 2)
+		afterDays(6, 2)
+		good := afterDays(1, 3)
+
+		hq.mustCreate(t, "opportunity", api.Fields{"name": "No rate", "stage": "Closed Won", "amount": "5 GBP"})
+		_, err = models.Refit(ctx, "deals")
+		must(t, err)
+		if m := afterDays(0, 4); !strings.Contains(m.Error, "GBP") || !m.Fit.At.Equal(good.Fit.At) || m.Parameters != good.Parameters {
+			t.Errorf("after a failed refit: %+v", m)
+		}
+		testModelPermissions(t, hq)
+
+		if m := hq.saveModel(t, api.ModelDefinition{Name: "deals", Kind: "score", Settings: map[string]string{"entity": "lead"}}); m.Parameters != "" || len(m.History) != 1 {
+			t.Errorf("after a change of the settings: %+v", m)
+		}
+		for _, bad := range [][2]string{{"fields", "account"}, {"fields", "account.name"}, {"fields", "contact.email"}, {"date", "amount"}, {"outcome", "amount >"},
+			{"as_of", "soon"}, {"currency", "euro"}, {"entity", "account"}, {"color", "red"}} {
+			_, err := models.Save(ctx, api.ModelDefinition{Name: "bad", Kind: "score", Settings: map[string]string{"entity": "opportunity", bad[0]: bad[1]}})
+			wantCode(t, err, crm.CodeInvalid)
+		}
+		must(t, models.Remove(ctx, "deals"))
+		wantCode(t, models.Remove(ctx, "deals"), crm.CodeNotFound)
+		hq.saveModel(t, dealModel)
+	})
+}
+
+func testModelPermissions(t *testing.T, hq *testNode) {
+	ctx := t.Context()
+	open := hq.mustCreate(t, "opportunity", api.Fields{"name": "Open", "account": hq.mustCreate(t, "account", api.Fields{"name": "Oslo", "territory": "nordics"})})
+	dealScores(t, hq.api, open, 1)
+
+	_, manager := hq.userWithRole(t, "manager")
+	if list, _, err := manager.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"}); err != nil || list.Total != 0 {
+		t.Errorf("a manager of another territory got %+v, %v", list, err)
+	}
+	_, _, err := manager.Analytics().RecordScores(ctx, "opportunity", open)
+	wantCode(t, err, crm.CodeNotFound)
+	_, err = manager.Analytics().Models().Save(ctx, dealModel)
+	wantCode(t, err, crm.CodeForbidden)
+
+	hq.mustCreate(t, "permission", api.Fields{"role": "intern", "entity": "opportunity", "read": "all", "hidden": []string{"amount"}})
+	_, intern := hq.userWithRole(t, "intern")
+	dealScores(t, intern, open, 0)
+	_, err = intern.Analytics().Models().Get(ctx, "deals")
+	wantCode(t, err, crm.CodeNotFound)
+	_, _, err = intern.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"})
+	wantCode(t, err, crm.CodeNotFound)
+	if list, err := intern.Analytics().Models().List(ctx); err != nil || len(list.Items) > 0 || list.CanManage {
+		t.Errorf("with a hidden input: %+v, %v", list, err)
+	}
+}

@@ -1,0 +1,36 @@
+import { i18n } from "@lingui/core";
+import { Text } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { get } from "../../api/client";
+import type { Item } from "../../api/types";
+import { Panel } from "../../ui/Panel";
+import { Figures } from "./Analysis";
+import { formatPercent } from "./format";
+import { backtestWarning } from "./models";
+import { ScoreReasons, usePaths } from "./ScoreReasons";
+
+// ScorePanel shows the scores of a record. It is empty if no model applies.
+export default function ScorePanel({ entity, item }: { entity: string; item: Item }) {
+  const paths = usePaths(entity);
+  const { data } = useQuery({
+    queryKey: ["scores", item.id, item.etag],
+    queryFn: ({ signal }) => get("analytics/record-scores", { entity, id: item.id }, signal),
+    placeholderData: (previous, query) => (query?.queryKey[1] === item.id ? previous : undefined),
+    staleTime: 0,
+    meta: { dependsOn: ["account", "contact"] },
+  });
+  return data?.items.map((s) => (
+    <Panel key={s.model} title={data.items.length > 1 ? s.model : i18n.t("Predictive score")}>
+      <Figures
+        items={[
+          [i18n.t("Score"), formatPercent(s.score)],
+          [i18n.t("Average rate"), formatPercent(s.rate)],
+        ]}
+      />
+      <ScoreReasons paths={paths} reasons={s.reasons ?? []} />
+      <Text size="xs" c="var(--app-warning)" mt={4}>
+        {s.error ?? backtestWarning(s.backtest)}
+      </Text>
+    </Panel>
+  ));
+}
