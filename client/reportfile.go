@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/url"
+	"strconv"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 )
@@ -27,10 +28,13 @@ func (c *Client) ReportFile(ctx context.Context, saved api.SavedReport, format, 
 // reportParams returns the query parameters of a report.
 func reportParams(query api.ReportQuery) url.Values {
 	q := url.Values{"entity": {query.Entity}}
-	for name, text := range map[string]string{"group": query.Group, "measure": query.Measure, "filter": query.Filter, "sort": query.Sort, "currency": query.Currency, "rate_date": query.RateDate, "period": query.Period} {
+	for name, text := range map[string]string{"group": query.Group, "measure": query.Measure, "filter": query.Filter, "sort": query.Sort, "currency": query.Currency, "rate_date": query.RateDate, "period": query.Period, "having": query.Having} {
 		setParam(q, name, text)
 	}
 	setLimit(q, query.Limit)
+	if query.Top != 0 {
+		q.Set("top", strconv.Itoa(query.Top))
+	}
 	if query.Titles {
 		q.Set("expand", "*")
 	}

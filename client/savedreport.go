@@ -22,7 +22,7 @@ func (c *Client) SaveReport(ctx context.Context, saved api.SavedReport, w Wait) 
 	if err != nil {
 		return EditResult{}, err
 	}
-	fields := api.Fields{"name": saved.Name, "group": saved.Group, "measure": saved.Measure, "filter": saved.Filter, "period": saved.Period, "sort": saved.Sort, "limit": nil,
+	fields := api.Fields{"name": saved.Name, "group": saved.Group, "measure": saved.Measure, "filter": saved.Filter, "period": saved.Period, "sort": saved.Sort, "limit": nil, "having": saved.Having, "top": nil,
 		"currency": saved.Currency, "rate_date": saved.RateDate, "chart": cmp.Or(saved.Chart, "table"), "shared": saved.Shared, "description": saved.Description}
 	for name, value := range fields {
 		if text, ok := value.(string); ok && strings.TrimSpace(text) == "" {
@@ -31,6 +31,9 @@ func (c *Client) SaveReport(ctx context.Context, saved api.SavedReport, w Wait) 
 	}
 	if saved.Limit > 0 {
 		fields["limit"] = saved.Limit
+	}
+	if saved.Top != 0 {
+		fields["top"] = saved.Top
 	}
 	for _, old := range ownReports {
 		if crm.FoldText(old.Name) == crm.FoldText(saved.Name) && old.Entity == saved.Entity {

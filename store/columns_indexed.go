@@ -21,7 +21,7 @@ const (
 // runIndexed computes a report without the cache, from the records that an index selects for its filter. ok is
 // false if no index is selective enough, or if the report reads more than directly linked records.
 func runIndexed(ctx context.Context, rd *Reader, def *report.Report) (result *report.Result, ok bool, err error) {
-	if slices.ContainsFunc(def.Paths(), func(p *query.Path) bool { return !p.IsSimple() }) {
+	if def.HasCohorts() || slices.ContainsFunc(def.Paths(), func(p *query.Path) bool { return !p.IsSimple() }) {
 		return nil, false, nil
 	}
 	all := rd.unrestricted()

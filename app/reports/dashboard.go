@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
-	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
 func toDashboardSummary(e *crm.Entity, r *crm.Record) api.DashboardSummary {
@@ -127,11 +126,14 @@ func cardsOf(rd *app.Reader, dashboard crm.RecordID, currency string) ([]card, e
 // cards of a dashboard can be compared. A report that names a currency keeps it. One that leads with a count is not
 // converted, because a missing rate would leave records out of the count.
 func withCurrency(rd *app.Reader, r api.SavedReport, currency string) api.SavedReport {
-	def, _, err := parse(rd.Reader, r.Query(), report.DefaultCalendar, rd.App.Now())
-	if err != nil || r.Currency != "" || !def.Def.HasAmounts() || def.Def.Measures[0].Fn == report.Count {
+	def, err := parse(rd.Schema(), r.Query(), validationOptions(rd.App.Now()))
+	if err != nil || r.Currency != "" || !def.HasAmounts() {
 		return r
 	}
-	if currency = cmp.Or(currency, derive.CorporateCurrency(rd.Schema())); def.Def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates
+	if first := def.Measures[0].Aggregate; first != nil && first.Fn.IsCount() {
+		return r
+	}
+	if currency = cmp.Or(currency, derive.CorporateCurrency(rd.Schema())); def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates
 		r.Currency = currency
 	}
 	return r

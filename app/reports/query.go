@@ -15,9 +15,11 @@ import (
 type Input struct {
 	Entity   string `query:"entity" required:"true" doc:"Entity to report on"`
 	Group    string `query:"group" doc:"Paths to group by, such as account.name,order_date:month"`
-	Measure  string `query:"measure" doc:"Aggregates, such as count,sum(amount) as total"`
+	Measure  string `query:"measure" doc:"Aggregates and formulas, such as count,median(amount),share(sum(amount)) as part"`
 	Filter   string `query:"filter" doc:"Condition on the records"`
 	Period   string `query:"period" doc:"A date field and a period, such as close_date:this_month"`
+	Having   string `query:"having" doc:"Condition on the columns of the result, such as count > 5"`
+	Top      int    `query:"top" minimum:"1" maximum:"10000" doc:"Keep this many values of the last group for each combination of the others, in sort order or by the first measure"`
 	Sort     string `query:"sort" doc:"Columns to sort by"`
 	Limit    int    `query:"limit" minimum:"1" maximum:"10000" doc:"Maximum number of rows"`
 	Expand   string `query:"expand" enum:"*" doc:"Return links with the title of their target"`
@@ -26,7 +28,7 @@ type Input struct {
 }
 
 func (in Input) reportQuery() api.ReportQuery {
-	return api.ReportQuery{Entity: in.Entity, Group: in.Group, Measure: in.Measure, Filter: in.Filter, Period: in.Period, Sort: in.Sort, Limit: in.Limit,
+	return api.ReportQuery{Entity: in.Entity, Group: in.Group, Measure: in.Measure, Filter: in.Filter, Period: in.Period, Having: in.Having, Top: in.Top, Sort: in.Sort, Limit: in.Limit,
 		Titles: in.Expand == "*", Currency: in.Currency, RateDate: in.RateDate}
 }
 
@@ -51,7 +53,7 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 	groups := result.Def.Groups
 	columns := make([]api.ReportColumn, 0, len(result.Columns))
 	for _, c := range result.Columns {
-		column := api.ReportColumn{Name: c.Name, Kind: c.Kind.String()}
+		column := api.ReportColumn{Name: c.Name, Kind: c.Kind.String(), Cycle: string(c.Cycle), Width: c.Width, Percent: c.Percent}
 		if c.Bucket != report.Exact {
 			column.Bucket = c.Bucket.String()
 		}
@@ -77,8 +79,8 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 	if result.Omitted > 0 {
 		dst = strconv.AppendInt(append(dst, `,"omitted":`...), int64(result.Omitted), 10)
 	}
-	if result.Filter != "" {
-		dst = app.AppendString(append(dst, `,"filter":`...), result.Filter)
+	if result.Def.Filter != "" {
+		dst = app.AppendString(append(dst, `,"filter":`...), result.Def.Filter)
 	}
 	if result.PreviousTotals != nil {
 		dst = appendRow(append(dst, `,"previous_totals":`...), result.PreviousTotals, groups, enc)
@@ -112,7 +114,7 @@ func appendRow(dst []byte, row []crm.Value, groups []report.Group, enc *app.Enco
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if i < len(groups) {
+		if i < len(groups) && groups[i].Field() != nil {
 			if f := groups[i].Path.Field; f.Kind == crm.Link {
 				enc.Reader.DiscloseIDString(f.Target, value.String())
 			}

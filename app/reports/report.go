@@ -10,7 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // MaxRows is the maximum number of rows in a report.
@@ -20,50 +19,40 @@ const MaxRows = 10_000
 type computedReport struct {
 	*report.Result
 	Def            *report.Report
-	Filter         string      // includes the period's condition
 	PreviousTotals []crm.Value // totals of the previous period, if there is one and the report is not grouped
 }
 
 // paramByOp maps the Op of a parse error from package report to the query parameter that caused it.
-var paramByOp = map[string]string{"parse groups": "group", "parse measures": "measure", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
+var paramByOp = map[string]string{"parse groups": "group", "parse measures": "measure", "parse filter": "filter", "parse having": "having", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
 
-// parse compiles a report query against the schema that the actor can see. previousFilter is the filter
-// for the previous period, or "" if the report is not compared with one. Periods are relative to now.
-func parse(rd *store.Reader, q api.ReportQuery, calendar report.Calendar, now time.Time) (out computedReport, previousFilter string, err error) {
-	if q.Entity == "" {
-		return out, "", app.Invalid("entity", "specify the entity to report on")
+// parse compiles a report query against the schema that the actor can see.
+func parse(schema *crm.Schema, q api.ReportQuery, opts report.Options) (*report.Report, error) {
+	switch {
+	case q.Entity == "":
+		return nil, app.Invalid("entity", "specify the entity to report on")
+	case q.RateDate != "" && q.Currency == "":
+		return nil, app.Invalid("rate_date", "rate_date requires a currency to convert amounts to")
+	case q.Top < 0 || q.Top > MaxRows:
+		return nil, app.Invalid("top", "the number of rows per group must be between 1 and %d", MaxRows)
 	}
-	if q.RateDate != "" && q.Currency == "" {
-		return out, "", app.Invalid("rate_date", "rate_date requires a currency to convert amounts to")
-	}
-	e, err := app.EntityOf(rd.Schema(), q.Entity)
+	e, err := app.EntityOf(schema, q.Entity)
 	if err != nil {
-		return out, "", err
+		return nil, err
 	}
-	if err := app.CheckFilter(rd.Schema(), e, q.Filter); err != nil {
-		return out, "", app.WithParam("filter", err) // parse it separately, so that the error position refers to the caller's filter
+	def, err := report.Compile(schema, e, report.Spec{Groups: q.Group, Measures: q.Measure, Filter: q.Filter, Period: q.Period,
+		Having: q.Having, Sort: q.Sort, Top: q.Top, Limit: cmp.Or(q.Limit, MaxRows)}, opts)
+	if err == nil && q.Currency != "" {
+		err = def.Convert(schema, q.Currency, q.RateDate)
 	}
-	period, err := report.ParsePeriod(rd.Schema(), e, q.Period, calendar, now)
 	if err != nil {
-		return out, "", withParam(err)
+		return nil, withParam(err)
 	}
-	out.Filter = report.AndFilters(q.Filter, period.Current)
-	if out.Def, err = report.Parse(rd.Schema(), e, q.Group, q.Measure, "", q.Sort, cmp.Or(q.Limit, MaxRows)); err != nil {
-		return out, "", withParam(err)
-	}
-	out.Def.Calendar = calendar
-	if out.Def.Where, err = query.ParseWith(rd.Schema(), e, out.Filter, app.FilterOptions(rd, calendar.Zone)); err != nil {
-		return out, "", err
-	}
-	if q.Currency != "" {
-		if err := out.Def.Convert(rd.Schema(), q.Currency, q.RateDate); err != nil {
-			return out, "", withParam(err)
-		}
-	}
-	if period.Previous == "" || len(out.Def.Groups) > 0 {
-		return out, "", nil
-	}
-	return out, report.AndFilters(q.Filter, period.Previous), nil
+	return def, nil
+}
+
+// validationOptions returns the options for a report that is parsed but not run.
+func validationOptions(now time.Time) report.Options {
+	return report.Options{Calendar: report.DefaultCalendar, Now: now, Filter: query.Options{Segments: query.AnySegment}}
 }
 
 // withParam prefixes the position in an error from package report with the name of the query parameter.
@@ -80,8 +69,8 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 	if err != nil {
 		return computedReport{}, err
 	}
-	out, previousFilter, err := parse(rd.Reader, q, calendar, s.app.Now())
-	if err != nil {
+	var out computedReport
+	if out.Def, err = parse(rd.Schema(), q, report.Options{Calendar: calendar, Now: s.app.Now(), Filter: app.FilterOptions(rd.Reader, calendar.Zone)}); err != nil {
 		return out, err
 	}
 	if out.Result, err = s.columnCache.Run(ctx, rd.Reader, out.Def); err != nil {
@@ -92,14 +81,11 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 	if q.Limit > 0 {
 		out.Omitted = 0 // rows beyond an explicit limit are not reported as omitted
 	}
-	if previousFilter == "" {
+	previous := out.Def.Previous()
+	if previous == nil {
 		return out, nil
 	}
-	previous := *out.Def
-	if previous.Where, err = query.ParseWith(rd.Schema(), previous.Entity, previousFilter, app.FilterOptions(rd.Reader, calendar.Zone)); err != nil {
-		return out, err
-	}
-	result, err := s.columnCache.Run(ctx, rd.Reader, &previous)
+	result, err := s.columnCache.Run(ctx, rd.Reader, previous)
 	if err != nil {
 		return out, err
 	}

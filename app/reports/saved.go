@@ -8,7 +8,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -16,7 +15,7 @@ import (
 func toSavedReport(e *crm.Entity, r *crm.Record) api.SavedReport {
 	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
 	return api.SavedReport{ID: r.ID.String(), Name: text("name"), Entity: text("entity"), Group: text("group"), Measure: text("measure"), Filter: text("filter"), Period: text("period"),
-		Sort: text("sort"), Limit: int(r.Value(e.Field("limit").ID).Int()), Currency: text("currency"), RateDate: text("rate_date"), Chart: text("chart"),
+		Having: text("having"), Top: int(r.Value(e.Field("top").ID).Int()), Sort: text("sort"), Limit: int(r.Value(e.Field("limit").ID).Int()), Currency: text("currency"), RateDate: text("rate_date"), Chart: text("chart"),
 		Shared: r.Value(e.Field("shared").ID).Bool(), Description: text("description"), Owner: r.Value(crm.FieldCreatedBy).Str()}
 }
 
@@ -43,7 +42,7 @@ func validateSavedReports(rd *store.Reader, req *crm.Request, now time.Time) err
 		if saved.Limit < 0 || saved.Limit > MaxRows {
 			return app.Invalid("limit", "the row limit must be between 1 and %d", MaxRows)
 		}
-		if _, _, err := parse(rd, saved.Query(), report.DefaultCalendar, now); err != nil {
+		if _, err := parse(rd.Schema(), saved.Query(), validationOptions(now)); err != nil {
 			return err
 		}
 	}

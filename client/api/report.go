@@ -16,6 +16,8 @@ type ReportQuery struct {
 	Currency string // convert amounts to this currency; "own" is the organization's, and "" converts nothing
 	RateDate string // path of the date field that selects the exchange rate; "" is the default
 	Period   string // reporting period, such as "close_date:this_month"; "" is all time
+	Having   string // condition on the columns of the result, such as "count > 5"
+	Top      int    // maximum number of rows that differ only in the last group; 0 is all
 }
 
 // A SavedReport is a stored report definition. Its strings have the same syntax as in a ReportQuery.
@@ -27,6 +29,8 @@ type SavedReport struct {
 	Measure     string `json:"measure,omitempty"`
 	Filter      string `json:"filter,omitempty"`
 	Period      string `json:"period,omitempty"`
+	Having      string `json:"having,omitempty"`
+	Top         int    `json:"top,omitempty"`
 	Sort        string `json:"sort,omitempty"`
 	Limit       int    `json:"limit,omitempty"`
 	Currency    string `json:"currency,omitempty"`
@@ -39,7 +43,7 @@ type SavedReport struct {
 
 // Query returns the query that runs the report, with link titles.
 func (r SavedReport) Query() ReportQuery {
-	return ReportQuery{Entity: r.Entity, Group: r.Group, Measure: r.Measure, Filter: r.Filter, Period: r.Period, Sort: r.Sort, Limit: r.Limit, Currency: r.Currency, RateDate: r.RateDate, Titles: true}
+	return ReportQuery{Entity: r.Entity, Group: r.Group, Measure: r.Measure, Filter: r.Filter, Period: r.Period, Having: r.Having, Top: r.Top, Sort: r.Sort, Limit: r.Limit, Currency: r.Currency, RateDate: r.RateDate, Titles: true}
 }
 
 // A ReportResult is the result of a report. Values have the same format as in records. A date bucket is
@@ -71,6 +75,10 @@ type ReportColumn struct {
 	Name   string `json:"name"`
 	Kind   string `json:"kind"`
 	Bucket string `json:"bucket,omitempty" enum:"day,week,month,quarter,year,fiscal_quarter,fiscal_year"`
+
+	Cycle   string `json:"cycle,omitempty" enum:"hour,weekday,month_of_year"` // values are 0 to 23, 1 (Monday) to 7, or 1 to 12
+	Width   int64  `json:"width,omitempty"`                                   // values are the lower bounds of ranges of this width
+	Percent bool   `json:"percent,omitempty"`                                 // values are percentages, in which 100 is the whole
 
 	FiscalYearStart int `json:"fiscal_year_start,omitempty"` // for a fiscal bucket: the first month of the fiscal year, from 1 to 12
 }

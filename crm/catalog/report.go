@@ -23,6 +23,8 @@ func savedReport() *crm.Entity {
 			choice(28, "chart", "Display as", defaultValue("table"), options("table", "pivot", "bars", "line", "funnel", "map", "number")),
 			yesNo(29, "shared", "Shared", alias("Public")),
 			text(30, "description", "Description", maxBytes(1000)),
+			text(31, "having", "Result filter", maxBytes(2000)),
+			integer(32, "top", "Top rows per group"),
 		}}
 }
 

@@ -97,6 +97,22 @@ func (c Calendar) start(b Bucket, day int64, n int) int64 {
 	return floorDiv(time.Date(y, m, 1, 0, 0, 0, 0, time.UTC).Unix(), 86400)
 }
 
+// ordinal numbers consecutive buckets consecutively, given their first days.
+func (b Bucket) ordinal(day int64) int64 {
+	y, m, _ := time.Unix(day*86400, 0).UTC().Date()
+	switch months := int64(y)*12 + int64(m); b {
+	case Week:
+		return floorDiv(day, 7)
+	case Month:
+		return months
+	case Quarter, FiscalQuarter:
+		return floorDiv(months, 3)
+	case Year, FiscalYear:
+		return int64(y)
+	}
+	return day
+}
+
 const millisPerDay = 86_400_000
 
 func floorDiv(a, b int64) int64 {

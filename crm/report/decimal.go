@@ -35,6 +35,18 @@ func add(a, b int64) (int64, bool) {
 	return c, (a^c)&(b^c) >= 0
 }
 
+// divHalfEven returns a/b, rounded half to even. b must not be 0, and a must not be math.MinInt64.
+func divHalfEven(a, b int64) int64 {
+	q, rest := a/b, magnitude(a%b)
+	if missing := magnitude(b) - rest; rest < missing || rest == missing && q%2 == 0 {
+		return q
+	}
+	if (a < 0) != (b < 0) {
+		return q - 1
+	}
+	return q + 1
+}
+
 func magnitude(n int64) uint64 {
 	if n < 0 {
 		return -uint64(n)

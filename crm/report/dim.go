@@ -14,6 +14,7 @@ type dim struct {
 	bucket      Bucket
 	calendar    Calendar
 	cardinality int
+	isPeriod    bool // the values are buckets, cycles or cohorts
 
 	lookup    []uint32 // for integers: codes indexed by lookupKey minus lookupMin; if nil, use codes
 	lookupMin int64
@@ -28,7 +29,7 @@ type dim struct {
 const lookupLimit = 1 << 17
 
 func newDim(c *column, b Bucket, calendar Calendar) *dim {
-	d := &dim{col: c, bucket: b, calendar: calendar}
+	d := &dim{col: c, bucket: b, calendar: calendar, isPeriod: b != Exact}
 	switch c.kind {
 	case dictEncoded:
 		d.codes, d.cardinality = c.codes, len(c.dict)

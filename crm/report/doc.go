@@ -1,6 +1,6 @@
 // Package report groups and aggregates records from in-memory columns.
 //
-// A [Report] defines what to compute, and [Parse] reads one from text:
+// A [Report] defines what to compute, and [Compile] reads one from text:
 //
 //	groups    account.billing_address.country, order_date:month
 //	measures  count, sum(quantity*unit_price*(1-discount/100)) as revenue
@@ -23,6 +23,30 @@
 // Dates and instants are grouped by the report's [Calendar]. Text is grouped as filters compare it, so
 // "Berlin" and "BERLIN" are one group, which is shown with its most common spelling.
 //
+// A group can also be computed:
+//
+//	created_at:hour                         a [Cycle]
+//	(today-due_date):30                     a number, optionally in ranges of a width
+//	first(order_date, account):month        the month of the account's first record that passes the filter
+//	since_first(order_date, account):month  the number of months from that one to the record's own
+//
+// # Measures
+//
+// A measure is a formula with +, -, *, / and percent(ratio) over aggregates and windows. The aggregates are
+// count, count_distinct(group), percentile(x, 0 to 100), and count, sum, avg, min, max and median of x, which
+// is a formula over fields, numbers, today, now and date("2026-12-31"). The arguments of each may end in
+// "where filter". A window computes a measure m over the records of other rows:
+//
+//	overall(m, groups...)  all rows, or those that have these groups in common with the row
+//	share(m, groups...)    m as a percentage of overall
+//	running(m)             the rows up to this one on the axis, or else in the sort order of the last group
+//	previous(m, n)         n periods earlier on the axis, or else before the report's period; n defaults to 1
+//	change(m, n)           the percentage by which m differs from previous
+//	retention(m)           m as a percentage of its value where since_first is 0
+//
+// The axis is the last group that has a [Bucket]. Windows are computed before Having, Top and Limit. A group or
+// measure may end in "as name". Otherwise its column is named after its text.
+//
 // # Arithmetic
 //
 // Sums and products are exact decimals: scales are added for * and aligned for + and -. Values that
@@ -30,6 +54,9 @@
 // Other results are rounded, half to even, only if a crm.Value cannot hold them: to 9 decimal places, or
 // fewer if the digits do not fit in 64 bits. It is an error if the integer part does not fit. A missing
 // value makes its expression null, and every measure ignores nulls.
+//
+// A quotient of fields is rounded half to even to 9 decimal places. A formula over aggregates is computed
+// exactly and rounded like an average; in it, a sum of no values is 0. Division by zero gives null.
 //
 // # Currencies
 //

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"math"
 	"math/big"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -14,6 +15,9 @@ type vec struct {
 	wide    []bool // marks values that overflow 64 bits and need term.exact; nil if none do
 }
 
+func (v *vec) isNull(i int) bool { return v.present != nil && !v.present[i] }
+func (v *vec) isWide(i int) bool { return v.wide != nil && v.wide[i] }
+
 // A term is an expression bound to columns. It belongs to one Run.
 type term struct {
 	op    byte // as in Expr
@@ -24,6 +28,7 @@ type term struct {
 	scale int
 
 	converter *termConverter // for a currency conversion
+	days      localDays      // for opDate
 
 	leftFactor, rightFactor int64 // multipliers that align the operands to scale; 0 means more than 10^18
 	v                       []int64
@@ -32,7 +37,7 @@ type term struct {
 }
 
 // bind compiles x for the rows of t.
-func (t *table) bind(x *Expr) *term {
+func (t *table) bind(x *Expr, c Calendar) *term {
 	n := &term{op: x.Op, leftFactor: 1, rightFactor: 1, v: make([]int64, blockSize), present: make([]bool, blockSize), wide: make([]bool, blockSize)}
 	switch {
 	case x.Path != nil:
@@ -41,25 +46,34 @@ func (t *table) bind(x *Expr) *term {
 		}
 		n.scale = int(n.col.scale)
 		if x.Kind == crm.Instant {
-			n.scale = 3 // milliseconds
+			n.scale = millisScale
 		}
 	case x.Op == 0:
-		n.num, n.scale = x.Value.Int(), int(x.Value.Scale())
+		n.num, n.scale = x.Value.Int(), x.constantScale()
 		for i := range n.v {
 			n.v[i] = n.num
 		}
+	case x.Op == opDate:
+		n.l, n.days = t.bind(x.L, c), localDays{c, map[int64]dayStarts{}}
 	default:
-		n.l, n.r = t.bind(x.L), t.bind(x.R)
+		n.l, n.r = t.bind(x.L, c), t.bind(x.R, c)
 		n.alignScales()
 	}
 	return n
 }
 
 // alignScales sets the scale of an operator's result. For *, it is the sum of the operands' scales. For +
-// and -, it is the larger one, and alignScales also sets the factors that bring each operand to it.
+// and -, it is the larger one, and alignScales also sets the factors that bring each operand to it. A quotient
+// has the largest scale of a Value.
 func (n *term) alignScales() {
 	if n.op == '*' {
 		n.scale = n.l.scale + n.r.scale
+		return
+	}
+	if n.op == '/' {
+		n.scale = crm.MaxScale
+		shift := n.scale + n.r.scale - n.l.scale
+		n.leftFactor, n.rightFactor = scaleFactor(max(shift, 0)), scaleFactor(max(-shift, 0))
 		return
 	}
 	n.scale = max(n.l.scale, n.r.scale)
@@ -85,6 +99,14 @@ func (n *term) evalBlock(rows []uint32) vec {
 		return n.load(rows)
 	case n.op == 0:
 		return vec{v: n.v[:size]}
+	case n.op == '/':
+		return n.divide(rows)
+	case n.op == opDate:
+		in := n.l.evalBlock(rows)
+		for i, millis := range in.v {
+			n.v[i] = n.days.dayOf(millis)
+		}
+		return vec{v: n.v[:size], present: in.present}
 	}
 	l, r := n.l.evalBlock(rows), n.r.evalBlock(rows)
 	out := vec{v: n.v[:size], present: n.bothPresent(l.present, r.present, size)}
@@ -94,6 +116,27 @@ func (n *term) evalBlock(rows []uint32) vec {
 	}
 	if overflow {
 		out.wide = n.wide[:size]
+	}
+	return out
+}
+
+// divide evaluates a quotient, rounded half to even. It is null if the divisor is zero.
+func (n *term) divide(rows []uint32) vec {
+	l, r := n.l.evalBlock(rows), n.r.evalBlock(rows)
+	out := vec{n.v[:len(rows)], n.present[:len(rows)], n.wide[:len(rows)]}
+	for i, row := range rows {
+		a, aFits := scaled(l.v[i], n.leftFactor)
+		b, bFits := scaled(r.v[i], n.rightFactor)
+		out.v[i], out.present[i], out.wide[i] = 0, false, false
+		switch {
+		case l.isNull(i) || r.isNull(i):
+		case !aFits || !bFits || a == math.MinInt64 || l.isWide(i) || r.isWide(i):
+			if q := n.exact(row); q != nil {
+				out.v[i], out.present[i], out.wide[i] = q.Int64(), true, !q.IsInt64()
+			}
+		case b != 0:
+			out.v[i], out.present[i] = divHalfEven(a, b), true
+		}
 	}
 	return out
 }
@@ -259,10 +302,18 @@ func (n *term) exact(row uint32) *big.Int {
 		return n.col.exact(row)
 	case n.op == 0:
 		return big.NewInt(n.num)
+	case n.op == opDate:
+		if millis := n.l.exact(row); millis != nil {
+			return big.NewInt(n.days.dayOf(millis.Int64()))
+		}
+		return nil
 	}
 	l, r := n.l.exact(row), n.r.exact(row)
-	if l == nil || r == nil {
+	if l == nil || r == nil || n.op == '/' && r.Sign() == 0 {
 		return nil
+	}
+	if n.op == '/' {
+		return roundRat(new(big.Rat).SetFrac(l.Mul(l, decimal.Pow10(n.r.scale)), r.Mul(r, decimal.Pow10(n.l.scale))), n.scale)
 	}
 	if n.op == '*' {
 		return l.Mul(l, r)

@@ -1,25 +1,56 @@
 package report
 
 import (
-	"cmp"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// An Expr is an arithmetic expression over the fields of a record: a binary operator, a field or a
-// constant.
+// An Expr is an arithmetic expression: an operator, a constant, or an operand. Operands are the fields of a record
+// inside an aggregate or a group, and aggregates and windows elsewhere.
 type Expr struct {
-	Op    byte        // '+', '-' or '*'; 0 for a field or constant
-	L, R  *Expr       // an operator's operands
-	Path  *query.Path // for a field
-	Value crm.Value   // for a constant; a Decimal
+	Op        byte        // '+', '-', '*', '/', opDate or opPercent; 0 for an operand or constant
+	L, R      *Expr       // an operator's operands; R is nil for opDate and opPercent
+	Path      *query.Path // for a field
+	Aggregate *Aggregate
+	Window    *Window
+	Value     crm.Value // for a constant: a Decimal, Date or Instant
+	text      string    // for a constant that is not a number
 
 	Kind   crm.Kind // kind of the result: Integer, Decimal, Date or Instant
 	Money  bool     // the result is an amount of money
 	Digits uint8    // minimum number of decimal places in the result
 }
+
+// The operators that are written as functions.
+const (
+	opDate    = 'd' // the local date of an instant
+	opPercent = '%' // times 100
+)
+
+// millisScale is the scale at which an instant is a number of seconds.
+const millisScale = 3
+
+func isTime(k crm.Kind) bool { return k == crm.Date || k == crm.Instant }
+
+func (x *Expr) constantScale() int {
+	switch x.Kind {
+	case crm.Date:
+		return 0
+	case crm.Instant:
+		return millisScale
+	}
+	return int(x.Value.Scale())
+}
+
+// contains reports whether f is true for a node of x. It does not look inside aggregates.
+func (x *Expr) contains(f func(*Expr) bool) bool {
+	return x != nil && (f(x) || x.L.contains(f) || x.R.contains(f) || x.Window != nil && x.Window.Arg.contains(f))
+}
+
+func (x *Expr) readsMoney() bool { return x.contains(func(y *Expr) bool { return y.Money }) }
 
 func (x *Expr) paths(out []*query.Path) []*query.Path {
 	switch {
@@ -27,25 +58,33 @@ func (x *Expr) paths(out []*query.Path) []*query.Path {
 		return out
 	case x.Path != nil:
 		return append(out, x.Path)
-	case x.Op != 0:
-		return x.R.paths(x.L.paths(out))
 	}
-	return out
+	return x.R.paths(x.L.paths(out))
 }
 
-// String returns the expression without spaces or redundant parentheses.
+// String returns the expression as Compile reads it, without redundant spaces or parentheses.
 func (x *Expr) String() string {
 	switch {
 	case x.Path != nil:
 		return x.Path.String()
+	case x.Aggregate != nil:
+		return x.Aggregate.String()
+	case x.Window != nil:
+		return x.Window.text
+	case x.text != "":
+		return x.text
 	case x.Op == 0:
 		return x.Value.Number()
+	case x.Op == opDate:
+		return "date(" + x.L.String() + ")"
+	case x.Op == opPercent:
+		return "percent(" + x.L.String() + ")"
 	}
 	l, r := x.L.String(), x.R.String()
-	if x.Op == '*' && x.L.additive() {
+	if !x.additive() && x.L.additive() {
 		l = "(" + l + ")"
 	}
-	if x.R.additive() || x.Op == '*' && x.R.Op == '*' {
+	if x.R.additive() || !x.additive() && x.R.R != nil {
 		r = "(" + r + ")"
 	}
 	return l + string(x.Op) + r
@@ -53,86 +92,53 @@ func (x *Expr) String() string {
 
 func (x *Expr) additive() bool { return x.Op == '+' || x.Op == '-' }
 
-// parseMeasures reads "count, sum(a*b) as revenue".
-func parseMeasures(schema *crm.Schema, e *crm.Entity, text string) ([]Measure, error) {
-	s := scanner{op: "parse measures", src: text}
-	if len(text) > maxLength {
-		return nil, s.errorf(0, "the text is %d bytes long; the limit is %d", len(text), maxLength)
-	}
-	var out []Measure
-	for p := range s.parts() {
-		m, err := s.measure(schema, e, p)
-		if err != nil {
-			return nil, err
-		}
-		if out = append(out, m); len(out) > MaxMeasures {
-			return nil, s.errorf(p.at, "at most %d measures", MaxMeasures)
-		}
-	}
-	return out, nil
-}
-
-func (s *scanner) measure(schema *crm.Schema, e *crm.Entity, p part) (Measure, error) {
-	p, name, err := s.cutAlias(p)
-	if err != nil {
-		return Measure{}, err
-	}
-	m := Measure{}
-	word, rest, hasArgs := strings.Cut(p.text, "(")
-	fn, ok := parseFn(strings.TrimSpace(word))
-	switch {
-	case !ok:
-		return m, s.errorf(p.at, "%q is not a measure; use count, sum(…), avg(…), min(…) or max(…)", strings.TrimSpace(word))
-	case !hasArgs && fn != Count:
-		return m, s.errorf(p.at+len(word), "missing argument; use %s(field)", fn)
-	}
-	m.Fn = fn
-	if hasArgs {
-		a := exprParser{scanner: s, schema: schema, entity: e, pos: p.at + len(word) + 1, end: p.at + len(word) + 1 + len(rest)}
-		if m.Expr, err = a.argument(fn); err != nil {
-			return m, err
-		}
-	}
-	m.Name = cmp.Or(name, m.String())
-	return m, nil
-}
-
-func parseFn(name string) (Fn, bool) {
-	for i, n := range fnNames {
-		if n == name {
-			return Fn(i), true
-		}
-	}
-	return 0, false
-}
-
-// An exprParser parses the arithmetic expression in src[pos:end].
+// An exprParser parses the group or measure in src[pos:end].
 type exprParser struct {
 	*scanner
-	schema   *crm.Schema
-	entity   *crm.Entity
-	pos, end int
-	terms    int
-	depth    int
+	*compiler
+	pos, end   int
+	terms      int
+	depth      int
+	overGroups bool // operands are aggregates and windows, not fields
 }
 
-// argument parses a measure's expression and its closing parenthesis, which must end the input.
-func (a *exprParser) argument(fn Fn) (*Expr, error) {
+func (c *compiler) parser(s *scanner, p part) *exprParser {
+	return &exprParser{scanner: s, compiler: c, pos: p.at, end: p.at + len(p.text)}
+}
+
+// word consumes a name, path or number, and returns it with its position.
+func (a *exprParser) word() (string, int) {
+	a.peek()
 	start := a.pos
-	x, err := a.sum()
-	if err != nil {
-		return nil, err
+	for a.pos < a.end && isWordByte(a.src[a.pos]) {
+		a.pos++
 	}
-	if a.peek() != ')' {
-		return nil, a.unexpected("+, -, * or )")
+	return a.src[start:a.pos], start
+}
+
+func isWordByte(c byte) bool { return isNameByte(c) || c == '.' || c >= 'A' && c <= 'Z' }
+
+// accept consumes c if it comes next.
+func (a *exprParser) accept(c byte) bool {
+	found := a.peek() == c
+	a.pos += oneIf(found)
+	return found
+}
+
+const operatorOrClose = "+, -, *, / or )"
+
+func (a *exprParser) expectClose(want string) error {
+	if !a.accept(')') {
+		return a.unexpected(want)
 	}
-	if a.pos++; a.peek() != 0 {
-		return nil, a.unexpected("a comma or the end")
+	return nil
+}
+
+func (a *exprParser) expectEnd() error {
+	if a.peek(); a.pos < a.end {
+		return a.unexpected("a comma or the end")
 	}
-	if (x.Kind == crm.Date || x.Kind == crm.Instant) && (fn == Sum || fn == Avg) {
-		return nil, a.errorf(start, "%s takes numbers; dates support only min, max and count", fn)
-	}
-	return x, nil
+	return nil
 }
 
 // peek skips blanks and returns the next byte, 0 at the end.
@@ -175,23 +181,25 @@ func (a *exprParser) product() (*Expr, error) {
 		op, pos := a.src[a.pos], a.pos
 		a.pos++
 		var y *Expr
-		if y, err = a.factor(); err == nil && op == '/' {
-			y, err = a.reciprocal(pos, y)
+		if y, err = a.factor(); err != nil {
+			break
 		}
-		if err == nil {
-			x, err = a.binaryExpr('*', pos, x, y)
+		if inverse := y.reciprocal(); op == '/' && inverse != nil && !a.overGroups {
+			op, y = '*', inverse
 		}
+		x, err = a.binaryExpr(op, pos, x, y)
 	}
 	return x, err
 }
 
-// reciprocal returns 1/y for a constant power of ten, such as the 100 in discount/100.
-func (a *exprParser) reciprocal(pos int, y *Expr) (*Expr, error) {
-	zeros, ok := strings.CutPrefix(y.Value.String(), "1")
-	if y.Op != 0 || y.Path != nil || !ok || strings.Trim(zeros, "0") != "" || len(zeros) > crm.MaxScale {
-		return nil, a.errorf(pos, "division is not supported, except by 10, 100 and so on, because it is inexact; multiply by a decimal instead")
+// reciprocal returns 1/x for a constant power of ten, such as the 100 in discount/100, and otherwise nil. Multiplying
+// by it is exact, and faster than dividing.
+func (x *Expr) reciprocal() *Expr {
+	zeros, ok := strings.CutPrefix(x.Value.String(), "1")
+	if !ok || strings.Trim(zeros, "0") != "" || len(zeros) > crm.MaxScale {
+		return nil
 	}
-	return numberExpr(crm.DecimalValue(1, uint8(len(zeros)), "")), nil
+	return numberExpr(crm.DecimalValue(1, uint8(len(zeros)), ""))
 }
 
 func (a *exprParser) factor() (*Expr, error) {
@@ -205,8 +213,8 @@ func (a *exprParser) factor() (*Expr, error) {
 	switch {
 	case c >= '0' && c <= '9':
 		return a.number()
-	case isNameByte(c):
-		return a.field()
+	case isWordByte(c):
+		return a.named()
 	}
 	return nil, a.unexpected("a field, a number or (")
 }
@@ -230,11 +238,7 @@ func (a *exprParser) nested(open byte) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.peek() != ')' {
-		return nil, a.unexpected("+, -, * or )")
-	}
-	a.pos++
-	return x, nil
+	return x, a.expectClose(operatorOrClose)
 }
 
 func numberExpr(v crm.Value) *Expr {
@@ -245,52 +249,109 @@ func numberExpr(v crm.Value) *Expr {
 }
 
 func (a *exprParser) number() (*Expr, error) {
-	start := a.pos
-	for a.pos < a.end && (isNameByte(a.src[a.pos]) || a.src[a.pos] == '.') {
-		a.pos++
-	}
-	v, ok := crm.ParseDecimal(a.src[start:a.pos])
+	word, at := a.word()
+	v, ok := crm.ParseDecimal(word)
 	if !ok {
-		return nil, a.errorf(start, "%q is not a number with at most %d decimals", a.src[start:a.pos], crm.MaxScale)
+		return nil, a.errorf(at, "%q is not a number with at most %d decimals", word, crm.MaxScale)
 	}
 	return numberExpr(v), nil
 }
 
-func (a *exprParser) field() (*Expr, error) {
-	start := a.pos
-	for a.pos < a.end && (isNameByte(a.src[a.pos]) || a.src[a.pos] == '.') {
-		a.pos++
+// named parses a field, a function call, today or now.
+func (a *exprParser) named() (*Expr, error) {
+	word, at := a.word()
+	isField := !a.overGroups && a.report.Entity.Field(word) != nil
+	switch {
+	case word == "today" && !isField:
+		return &Expr{Value: crm.DateDays(a.Calendar.dayOf(a.Now.UnixMilli())), Kind: crm.Date, text: word}, nil
+	case word == "now" && !isField:
+		return &Expr{Value: crm.InstantMillis(a.Now.UnixMilli()), Kind: crm.Instant, text: word}, nil
+	case word == "date" && a.accept('('):
+		return a.date(at)
+	case word == "percent" && a.overGroups && a.peek() == '(':
+		x, err := a.nested('(')
+		if err == nil && (x.Money || isTime(x.Kind)) {
+			return nil, a.errorf(at, "percent takes a ratio, not an amount or a date")
+		}
+		return &Expr{Op: opPercent, L: x, Kind: crm.Decimal}, err
+	case a.overGroups:
+		return a.call(word, at)
+	case a.peek() == '(':
+		return nil, a.errorf(at, "%s(…) cannot be used inside an aggregate or a group", word)
 	}
-	p, err := query.PathAt(a.schema, a.entity, a.src[start:a.pos], a.op, a.src, start)
+	p, err := query.PathAt(a.schema, a.report.Entity, word, a.op, a.src, at)
 	if err != nil {
 		return nil, err
 	}
-	switch k := p.Kind(); k {
-	case crm.Integer, crm.Date, crm.Instant:
-		return &Expr{Path: p, Kind: k}, nil
-	case crm.Decimal:
-		return &Expr{Path: p, Kind: k, Money: p.Field.Money, Digits: min(p.Field.Scale, crm.MaxScale)}, nil
+	if k := p.Kind(); k != crm.Integer && k != crm.Decimal && !isTime(k) {
+		return nil, a.errorf(at, "%s is not a number: its kind is %s", p, k)
 	}
-	return nil, a.errorf(start, "%s is not a number: its kind is %s", p, p.Kind())
+	return fieldExpr(p), nil
 }
 
-// binaryExpr type-checks and builds a binary operation. Dates support only subtraction, which yields days
-// for dates and seconds for instants. Amounts cannot be multiplied by amounts, and can be added only to
+func fieldExpr(p *query.Path) *Expr {
+	return &Expr{Path: p, Kind: p.Kind(), Money: p.Field.Money, Digits: min(p.Field.Scale, crm.MaxScale)}
+}
+
+// date parses the argument of date: a quoted date, or an instant.
+func (a *exprParser) date(at int) (*Expr, error) {
+	const usage = `date takes a date such as "2026-12-31", or a field with a date and time`
+	if c := a.peek(); c == '"' || c == '\'' {
+		n := tokenLength(a.src[a.pos:a.end])
+		t, err := time.Parse(time.DateOnly, strings.Trim(a.src[a.pos:][:n], string(c)))
+		if err != nil {
+			return nil, a.errorf(at, usage)
+		}
+		a.pos += n
+		v := crm.DateValue(t)
+		return &Expr{Value: v, Kind: crm.Date, text: query.Literal(v)}, a.expectClose(")")
+	}
+	x, err := a.sum()
+	if err != nil {
+		return nil, err
+	}
+	if !isTime(x.Kind) {
+		return nil, a.errorf(at, usage)
+	}
+	return x.asDate(), a.expectClose(")")
+}
+
+func (x *Expr) asDate() *Expr {
+	if x.Kind == crm.Instant {
+		return &Expr{Op: opDate, L: x, Kind: crm.Date}
+	}
+	return x
+}
+
+// binaryExpr type-checks and builds a binary operation. Dates support only subtraction, which yields seconds
+// for two instants and otherwise days. Amounts cannot be multiplied by amounts, and can be added only to
 // amounts. The constant 0 counts as an amount in any currency.
 func (a *exprParser) binaryExpr(op byte, pos int, l, r *Expr) (*Expr, error) {
+	if l.Kind == crm.Date || r.Kind == crm.Date {
+		l, r = l.asDate(), r.asDate()
+	}
 	x := &Expr{Op: op, L: l, R: r, Kind: crm.Decimal, Money: l.Money || r.Money, Digits: max(l.Digits, r.Digits)}
-	if op == '-' && l.Kind == r.Kind && (l.Kind == crm.Date || l.Kind == crm.Instant) {
+	if op == '-' && l.Kind == r.Kind && isTime(l.Kind) {
 		if l.Kind == crm.Date {
 			x.Kind = crm.Integer
 		}
 		return x, nil
 	}
 	for _, y := range []*Expr{l, r} {
-		if y.Kind == crm.Date || y.Kind == crm.Instant {
+		if isTime(y.Kind) {
 			return nil, a.errorf(pos, "%s is a date; dates can only be subtracted from each other, as in end - begin", y)
 		}
 	}
 	switch {
+	case op == '/' && r.isZero():
+		return nil, a.errorf(pos, "division by zero")
+	case op == '/' && r.Money && !l.Money:
+		return nil, a.errorf(pos, "a plain number cannot be divided by an amount of money")
+	case op == '/':
+		if r.Money {
+			x.Money, x.Digits = false, 0
+		}
+		return x, nil
 	case op == '*' && l.Money && r.Money:
 		return nil, a.errorf(pos, "two amounts of money cannot be multiplied")
 	case op != '*' && l.Money != r.Money && !l.isZero() && !r.isZero():
@@ -302,4 +363,4 @@ func (a *exprParser) binaryExpr(op byte, pos int, l, r *Expr) (*Expr, error) {
 	return x, nil
 }
 
-func (x *Expr) isZero() bool { return x.Op == 0 && x.Path == nil && x.Value.Int() == 0 }
+func (x *Expr) isZero() bool { return x.Value.Kind() == crm.Decimal && x.Value.Int() == 0 }

@@ -22,7 +22,7 @@ func Select(e *crm.Entity, where *query.Expr, s Selection) *Report {
 	r := &Report{Entity: e, Where: where, Calendar: DefaultCalendar, Selection: &s}
 	for _, p := range s.Paths {
 		if p.Field.Money { // as measures, amounts follow the currency rules of reports
-			r.Measures = append(r.Measures, Measure{Fn: Sum, Expr: &Expr{Path: p, Kind: crm.Decimal, Money: true}})
+			r.aggregates = append(r.aggregates, &Aggregate{Fn: Sum, Arg: fieldExpr(p)})
 		}
 	}
 	return r
@@ -71,7 +71,7 @@ func (r *run) frame() *Result {
 	copiers, amounts := make([]copier, len(f.Columns)), r.accumulators
 	for i, p := range r.def.Selection.Paths {
 		f.Columns[i].Path = p
-		c := copier{Vector: &f.Columns[i], term: r.primary.bind(&Expr{Path: p}), days: localDays{r.def.Calendar, map[int64]dayStarts{}}}
+		c := copier{Vector: &f.Columns[i], term: r.primary.bind(&Expr{Path: p}, r.def.Calendar), days: localDays{r.def.Calendar, map[int64]dayStarts{}}}
 		if col := c.term.col; p.Field.Money {
 			c.term, amounts = amounts[0].term, amounts[1:]
 		} else if col.kind == dictEncoded || col.kind == links {

@@ -12,9 +12,9 @@ import (
 )
 
 // runNaive is the reference implementation that the engine must agree with. It computes a report record by
-// record, with maps and big.Rat, and sorts the rows by their groups.
+// record, with maps and big.Rat, and sorts the rows by their groups. The totals come last.
 func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
-	groups := map[string]*naiveGroup{}
+	groups, model := map[string]*naiveGroup{}, &naiveModel{dataset: ds, def: def, first: map[string]map[string]crm.Value{}}
 	spellings := make([]map[string]int, len(def.Groups))
 	for i := range spellings {
 		spellings[i] = map[string]int{}
@@ -26,7 +26,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 		}
 		keys := make([]crm.Value, 0, len(def.Groups)+1)
 		for _, g := range def.Groups {
-			keys = append(keys, naiveBucketStart(def.Calendar, g.Bucket, get(g.Path)))
+			keys = append(keys, model.key(g, get))
 		}
 		convert := func(v *big.Rat) *big.Rat { return v }
 		if def.HasAmounts() {
@@ -53,10 +53,10 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 		key := strings.ToLower(fmt.Sprint(keys))
 		g := groups[key]
 		if g == nil {
-			g = &naiveGroup{keys: keys, values: make([][]*big.Rat, len(def.Measures))}
+			g = &naiveGroup{keys: keys}
 			groups[key] = g
 		}
-		g.add(def, get, convert)
+		g.records = append(g.records, naiveRecord{get, convert, keys})
 	}
 	for _, g := range groups {
 		for i, counts := range spellings {
@@ -64,7 +64,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 		}
 	}
 	if len(groups) == 0 && len(def.Groups) == 0 {
-		groups[""] = &naiveGroup{values: make([][]*big.Rat, len(def.Measures))}
+		groups[""] = &naiveGroup{}
 		if def.HasAmounts() {
 			groups[""].keys = make([]crm.Value, 1)
 			if def.Conversion != nil {
@@ -72,7 +72,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 			}
 		}
 	}
-	return naiveRows(def, groups), mixed, unrated
+	return model.rows(groups), mixed, unrated
 }
 
 // naiveRate returns a function that converts amounts between EUR and another currency, or nil if there is
@@ -100,31 +100,9 @@ func (ds *dataset) naiveRate(from, to string, day crm.Value) func(*big.Rat) *big
 	}
 }
 
-type naiveGroup struct {
-	keys   []crm.Value
-	n      int64
-	values [][]*big.Rat // by measure, without nulls
-}
-
-func (g *naiveGroup) add(def *Report, get func(*query.Path) crm.Value, convert func(*big.Rat) *big.Rat) {
-	g.n++
-	for i, m := range def.Measures {
-		if m.Expr == nil {
-			continue
-		}
-		v := ratOf(m.Expr, get)
-		if v != nil && m.isMoney() {
-			v = convert(v)
-		}
-		if v != nil {
-			g.values[i] = append(g.values[i], v)
-		}
-	}
-}
-
 func (ds *dataset) valueAt(p *query.Path, r *crm.Record) crm.Value {
 	if p.Link != nil {
-		return p.Value(ds.records[p.Entity.ID][r.Value(p.Link.From.Field.ID).Link()])
+		return p.Value(ds.records[p.Entity.ID][ds.valueAt(p.Link.From, r).Link()])
 	}
 	return p.Value(r)
 }
@@ -178,40 +156,13 @@ func naiveSpelling(v crm.Value, counts map[string]int) crm.Value {
 	return v
 }
 
-func ratOf(x *Expr, get func(*query.Path) crm.Value) *big.Rat {
-	switch {
-	case x.Path != nil:
-		v := get(x.Path)
-		if v.IsNull() {
-			return nil
-		}
-		if v.Kind() == crm.Date || v.Kind() == crm.Instant {
-			return new(big.Rat).SetInt64(v.Int())
-		}
-		return v.Rat()
-	case x.Op == 0:
-		return x.Value.Rat()
-	}
-	l, r := ratOf(x.L, get), ratOf(x.R, get)
-	if l == nil || r == nil {
-		return nil
-	}
-	switch x.Op {
-	case '+':
-		return l.Add(l, r)
-	case '-':
-		return l.Sub(l, r)
-	}
-	return l.Mul(l, r)
-}
-
 // currenciesOf returns the currencies of the amounts that the record has.
 func currenciesOf(def *Report, get func(*query.Path) crm.Value) (found []string) {
-	for _, m := range def.Measures {
-		if !m.isMoney() {
+	for _, m := range def.aggregates {
+		if !m.readsMoney() {
 			continue
 		}
-		for _, p := range m.Expr.paths(nil) {
+		for _, p := range m.Arg.paths(nil) {
 			if v := get(p); p.Field.Money && !v.IsNull() {
 				found = append(found, v.Currency())
 			}
@@ -219,50 +170,6 @@ func currenciesOf(def *Report, get func(*query.Path) crm.Value) (found []string)
 	}
 	slices.Sort(found)
 	return slices.Compact(found)
-}
-
-func naiveRows(def *Report, groups map[string]*naiveGroup) []string {
-	var list []*naiveGroup
-	for _, g := range groups {
-		list = append(list, g)
-	}
-	slices.SortFunc(list, func(a, b *naiveGroup) int { return slices.CompareFunc(a.keys, b.keys, crm.Compare) })
-	var rows []string
-	for _, g := range list {
-		var b strings.Builder
-		for _, k := range g.keys {
-			fmt.Fprintf(&b, "%s|", exactText(k))
-		}
-		for i, m := range def.Measures {
-			fmt.Fprintf(&b, "%s|", g.measure(i, m))
-		}
-		rows = append(rows, b.String())
-	}
-	return rows
-}
-
-func (g *naiveGroup) measure(i int, m Measure) string {
-	vals := g.values[i]
-	switch {
-	case m.Expr == nil:
-		return big.NewRat(g.n, 1).String()
-	case m.Fn == Count:
-		return big.NewRat(int64(len(vals)), 1).String()
-	case len(vals) == 0:
-		return "null"
-	case m.Fn == Min:
-		return slices.MinFunc(vals, (*big.Rat).Cmp).String()
-	case m.Fn == Max:
-		return slices.MaxFunc(vals, (*big.Rat).Cmp).String()
-	}
-	sum := new(big.Rat)
-	for _, v := range vals {
-		sum.Add(sum, v)
-	}
-	if m.Fn == Sum {
-		return sum.String()
-	}
-	return roundHalfEven(sum.Quo(sum, big.NewRat(int64(len(vals)), 1)), AvgScale).String()
 }
 
 // roundHalfEven rounds half to even, independently of the code under test, by comparing the distances to
@@ -291,18 +198,15 @@ func exactText(v crm.Value) string {
 
 // measureText is exactText for a measure, without the currency, which naive does not track.
 func measureText(v crm.Value) string {
-	switch {
-	case v.IsNull():
+	if v.IsNull() {
 		return "null"
-	case v.Rat() != nil:
-		return v.Rat().String()
 	}
-	return big.NewRat(v.Int(), 1).String()
+	return ratOf(v).String()
 }
 
 func (r *Result) exactRows(groups int) []string {
 	var out []string
-	for _, row := range r.Rows {
+	for _, row := range append(slices.Clip(r.Rows), r.Totals) {
 		var b strings.Builder
 		for i, v := range row {
 			if i < groups {

@@ -29,33 +29,31 @@ var spans = []span{
 // past is the name of the period that covers all time until now.
 const past = "past"
 
-// A Period holds the filter expressions that select a report's time range.
-type Period struct {
-	Current  string
-	Previous string // the preceding range of the same length; "" if there is none to compare with
+// A period is a report's time range. The zero value is all time.
+type period struct {
+	path     *query.Path
+	span     span // its unit is Exact for the past
+	calendar Calendar
+	now      time.Time
 }
 
-// ParsePeriod parses text such as "close_date:this_month": a path to a date or instant, and a span
+// parsePeriod parses text such as "close_date:this_month": a path to a date or instant, and a span
 // relative to now. Blank text means all time.
-func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, c Calendar, now time.Time) (Period, error) {
+func parsePeriod(schema *crm.Schema, e *crm.Entity, text string, c Calendar, now time.Time) (period, error) {
 	if strings.TrimSpace(text) == "" {
-		return Period{}, nil
+		return period{}, nil
 	}
 	const op = "parse period"
 	path, name, _ := strings.Cut(text, ":")
 	p, err := query.PathAt(schema, e, strings.TrimSpace(path), op, text, 0)
 	if err != nil {
-		return Period{}, err
+		return period{}, err
 	}
 	if k := p.Kind(); k != crm.Date && k != crm.Instant {
-		return Period{}, query.ErrorAt(op, text, 0, p.String()+" is not a date: its kind is "+k.String())
+		return period{}, query.ErrorAt(op, text, 0, p.String()+" is not a date: its kind is "+k.String())
 	}
-	name, today := strings.TrimSpace(name), c.dayOf(now.UnixMilli())
-	if name == past && p.Kind() == crm.Instant {
-		return Period{Current: p.String() + " < " + timestampLiteral(now)}, nil
-	}
-	if name == past {
-		return Period{Current: p.String() + " < " + c.literal(crm.Date, today)}, nil
+	if name = strings.TrimSpace(name); name == past {
+		return period{path: p, calendar: c, now: now}, nil
 	}
 	i := slices.IndexFunc(spans, func(s span) bool { return s.name == name })
 	if i < 0 {
@@ -63,16 +61,41 @@ func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, c Calendar, now
 		for _, s := range spans {
 			validNames = append(validNames, s.name)
 		}
-		return Period{}, query.ErrorAt(op, text, min(len(path)+1, len(text)), "the period must be one of "+strings.Join(validNames, ", ")+query.Suggest(name, validNames))
+		return period{}, query.ErrorAt(op, text, min(len(path)+1, len(text)), "the period must be one of "+strings.Join(validNames, ", ")+query.Suggest(name, validNames))
 	}
-	s := spans[i]
-	rangeFilter := func(from, to int) string {
-		return p.String() + " >= " + c.literal(p.Kind(), c.start(s.unit, today, from)) + " && " + p.String() + " < " + c.literal(p.Kind(), c.start(s.unit, today, to))
+	return period{p, spans[i], c, now}, nil
+}
+
+// hasPrevious reports whether p is compared with the preceding period by default. Future periods are not.
+func (p period) hasPrevious() bool { return p.span.unit != Exact && p.span.to <= 1 }
+
+// shifted returns the filter for the nth period of the same length before p, or "" for all time.
+func (p period) shifted(n int) string {
+	switch {
+	case p.path == nil:
+		return ""
+	case p.span.unit == Exact && p.path.Kind() == crm.Instant:
+		return p.path.String() + " < " + timestampLiteral(p.now)
+	case p.span.unit == Exact:
+		return p.path.String() + " < " + p.calendar.literal(crm.Date, p.day(0))
 	}
-	if s.from == 0 && s.to > 1 {
-		return Period{Current: rangeFilter(s.from, s.to)}, nil // future periods are not compared with past ones
-	}
-	return Period{Current: rangeFilter(s.from, s.to), Previous: rangeFilter(2*s.from-s.to, s.from)}, nil
+	shift := n * (p.span.to - p.span.from)
+	return p.between(p.day(p.span.from-shift), p.day(p.span.to-shift))
+}
+
+// extended returns the filter for p and the n buckets before the one in which it begins.
+func (p period) extended(b Bucket, n int) string {
+	return p.between(p.calendar.start(b, p.day(p.span.from), -n), p.day(p.span.to))
+}
+
+// day returns the first day of the nth unit after the one that contains today.
+func (p period) day(n int) int64 {
+	return p.calendar.start(p.span.unit, p.calendar.dayOf(p.now.UnixMilli()), n)
+}
+
+func (p period) between(from, to int64) string {
+	path, kind := p.path.String(), p.path.Kind()
+	return path + " >= " + p.calendar.literal(kind, from) + " && " + path + " < " + p.calendar.literal(kind, to)
 }
 
 // literal returns the start of a day as a filter literal of kind k.

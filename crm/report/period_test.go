@@ -8,6 +8,7 @@ import (
 )
 
 func TestParsePeriod(t *testing.T) {
+	type filters struct{ Current, Previous string }
 	schema := testSchema(t)
 	sydney, err := time.LoadLocation("Australia/Sydney")
 	if err != nil {
@@ -15,7 +16,7 @@ func TestParsePeriod(t *testing.T) {
 	}
 	now := time.Date(2026, 1, 1, 7, 30, 0, 0, sydney).UTC() // a Thursday; still the previous year in UTC
 	calendar := Calendar{Zone: sydney, FirstWeekday: time.Sunday, FiscalYearStart: time.May}
-	for text, want := range map[string]Period{
+	for text, want := range map[string]filters{
 		"":                               {},
 		"order_date:today":               {`order_date >= date("2026-01-01") && order_date < date("2026-01-02")`, `order_date >= date("2025-12-31") && order_date < date("2026-01-01")`},
 		"order_date:this_week":           {`order_date >= date("2025-12-28") && order_date < date("2026-01-04")`, `order_date >= date("2025-12-21") && order_date < date("2025-12-28")`},
@@ -28,7 +29,11 @@ func TestParsePeriod(t *testing.T) {
 		"placed_at:past":                 {Current: `placed_at < timestamp("2025-12-31T20:30:00Z")`},
 		"order_date:past":                {Current: `order_date < date("2026-01-01")`},
 	} {
-		got, err := ParsePeriod(schema, schema.Entity("order"), text, calendar, now)
+		p, err := parsePeriod(schema, schema.Entity("order"), text, calendar, now)
+		got := filters{Current: p.shifted(0)}
+		if p.hasPrevious() {
+			got.Previous = p.shifted(1)
+		}
 		if err != nil || got != want {
 			t.Errorf("%s:\n%+v, %v, want\n%+v", text, got, err, want)
 		}
@@ -39,7 +44,7 @@ func TestParsePeriod(t *testing.T) {
 		}
 	}
 	for text, item := range map[string]string{"order_date": "1:11", "order_date:this_moth": "1:12", "number:today": "1:1", "ordr_date:today": "1:1"} {
-		if _, err := ParsePeriod(schema, schema.Entity("order"), text, calendar, now); err == nil || crm.CodeOf(err) == "" || err.(*crm.Error).Item != item {
+		if _, err := parsePeriod(schema, schema.Entity("order"), text, calendar, now); err == nil || crm.CodeOf(err) == "" || err.(*crm.Error).Item != item {
 			t.Errorf("%s: %v, want an error at %s", text, err, item)
 		}
 	}

@@ -123,10 +123,27 @@ func TestParseErrors(t *testing.T) {
 		{measures: "sum", want: `1:4: missing argument; use sum(field)`},
 		{measures: "count, sum(cots)", want: `1:12: line has no field "cots"; did you mean "cost"?`},
 		{measures: "sum(note)", want: `1:5: note is not a number: its kind is text`},
-		{measures: "sum(cost/weight)", want: `1:9: division is not supported`},
-		{measures: "sum(cost/101)", want: `1:9: division is not supported`},
-		{measures: "sum(cost/2)", want: `1:9: division is not supported`},
-		{measures: "sum(cost", want: `1:9: want +, -, * or ), not the end`},
+		{measures: "sum(weight/cost)", want: `1:11: a plain number cannot be divided by an amount`},
+		{measures: "count/0", want: `1:6: division by zero`},
+		{measures: "sum(cost)+count", want: `1:10: an amount of money and a plain number`},
+		{measures: "sum(cost)/quantity", want: `1:11: "quantity" is not a measure`},
+		{measures: "1+1", want: `"1+1" is not a measure`},
+		{measures: "avg(sum(cost))", want: `1:5: sum(…) cannot be used inside an aggregate`},
+		{measures: "percentile(cost, 101)", want: `1:18: percentile requires a number from 0 to 100`},
+		{measures: "count, count(where nope)", want: `parse measures: 1:20: line has no field "nope"`},
+		{measures: "count(where )", want: `want a condition`},
+		{measures: `count(where note == "a, (as b) as c")`, want: ``},
+		{measures: "share(running(count))", want: `share cannot contain`},
+		{measures: "share(count, note)", want: `want one of the report's groups`},
+		{measures: "running(median(cost))", want: `running cannot contain a median`},
+		{measures: "previous(count)", want: `previous requires a group such as`},
+		{measures: "retention(count)", want: `retention requires a group such as`},
+		{groups: "order.order_date:year, order.order_date:month", measures: "change(count)", want: `also groups by order.order_date:year`},
+		{groups: "order.order_date:hour", want: `has no time of day`},
+		{groups: "first(order.order_date, note)", want: `first requires a period`},
+		{groups: "cost:10", want: `does not depend on a currency`},
+		{groups: "quantity:0", want: `a positive whole number`},
+		{measures: "sum(cost", want: `1:9: want +, -, *, / or ), not the end`},
 		{measures: "sum(cost))", want: `1:10: want a comma or the end, not ')'`},
 		{measures: "sum()", want: `1:5: want a field, a number or (, not ')'`},
 		{measures: "sum(cost é)", want: `not 'é'`},
@@ -317,7 +334,7 @@ func TestRandomReports(t *testing.T) {
 			ds.fill(ts, ts.Extend(def.Needs()))
 			res, err := ts.Run(def)
 			compareWithNaive(t, ds, def, res, err)
-			if want, _, _ := ds.runNaive(def); err == nil && !slices.ContainsFunc(want, mayBeRounded) {
+			if want, _, _ := ds.runNaive(def); err == nil && !slices.ContainsFunc(want[:len(want)-1], mayBeRounded) {
 				compared++
 			}
 		}
@@ -492,7 +509,7 @@ func FuzzParseMeasures(f *testing.F) {
 		ds.put(orderID, n, g.order())
 		ds.put(lineID, n, g.line())
 	}
-	for _, s := range []string{"count", "sum(quantity*unit_price*(1-discount)) as revenue, avg(cost)", "min(-(weight+1.5)*-2)", "max(order.order_date)", "sum(0-cost)", "count(price*price*price*price*price)", "sum((", "sum(1 as x"} {
+	for _, s := range []string{"count", "sum(quantity*unit_price*(1-discount)) as revenue, avg(cost)", "min(-(weight+1.5)*-2)", "max(order.order_date)", "sum(0-cost)", "count(price*price*price*price*price)", "sum((", `share(median(cost/weight where note == "x"), note)`, "running(count_distinct(order))/count", "sum(1 as x"} {
 		f.Add(s, "order.region, note")
 	}
 	f.Fuzz(func(t *testing.T, measures, groups string) {
@@ -504,7 +521,7 @@ func FuzzParseMeasures(f *testing.F) {
 			return
 		}
 		for _, m := range def.Measures {
-			reparsed, err := Parse(ds.schema, def.Entity, "", m.String()+" as again", "", "", 0)
+			reparsed, err := Parse(ds.schema, def.Entity, groups, m.String()+" as again", "", "", 0)
 			if err != nil || reparsed.Measures[0].String() != m.String() {
 				t.Fatalf("%q: canonical %q: %v", measures, m, err)
 			}

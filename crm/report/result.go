@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -11,9 +10,15 @@ import (
 // A Column describes a column of a result: the groups in their order, then the
 // currency if there is one, then the measures.
 type Column struct {
-	Name   string
-	Kind   crm.Kind // kind of its values, which may also be Null
-	Bucket Bucket   // for a group: how its dates are bucketed
+	Name    string
+	Kind    crm.Kind // kind of its values, which may also be Null
+	Bucket  Bucket   // for a group: how its dates are bucketed
+	Cycle   Cycle    // see Group
+	Width   int64    // see Group
+	Percent bool     // for a measure: 100 is the whole
+
+	money  bool
+	source string // the group or measure as the user wrote it
 }
 
 // A Result is the table a report yields.
@@ -22,7 +27,7 @@ type Result struct {
 
 	Columns         []Column
 	Rows            [][]crm.Value
-	Totals          []crm.Value // by column, over all groups regardless of Limit; Null for group columns and mixed currencies
+	Totals          []crm.Value // by column, over the groups that pass Spec.Having, regardless of Top and Limit; Null for group columns and mixed currencies
 	Omitted         int         // rows beyond Limit
 	Scanned         int         // live records scanned, before filtering; it can depend on hidden records, so never show it to the caller
 	MixedCurrencies int         // matching records excluded because they have amounts in several currencies
@@ -36,29 +41,15 @@ type Result struct {
 func (r *Report) columns() []Column {
 	var out []Column
 	for _, g := range r.Groups {
-		k := g.Path.Kind()
-		if g.Bucket != Exact {
-			k = crm.Date
-		}
-		out = append(out, Column{g.Name, k, g.Bucket})
+		out = append(out, g.column())
 	}
 	if r.HasAmounts() {
 		out = append(out, Column{Name: "currency", Kind: crm.Text})
 	}
 	for _, m := range r.Measures {
-		out = append(out, Column{Name: m.Name, Kind: m.kind()})
+		out = append(out, Column{Name: m.Name, Kind: m.Kind, Percent: m.IsPercent(), money: m.Money, source: m.source})
 	}
 	return out
-}
-
-func (m Measure) kind() crm.Kind {
-	switch m.Fn {
-	case Count:
-		return crm.Integer
-	case Avg:
-		return crm.Decimal
-	}
-	return m.Expr.Kind
 }
 
 // result turns the accumulated slots into rows.
@@ -69,42 +60,68 @@ func (r *run) result() (*Result, error) {
 		r.grow(1)
 		slots = []uint32{0}
 	}
-	r.copyRecordCounts()
-	all := r.sortSlots(slots)
-	selected := all
-	if limit := r.def.Limit; limit > 0 && limit < len(all) && len(r.def.Sort) == 0 {
-		selected = all[:limit]
+	if err := r.def.checkFormulaCost(len(slots)); err != nil {
+		return nil, err
 	}
-	rows, err := r.rows(selected)
+	for _, a := range r.accumulators {
+		a.finish(r.counts)
+	}
+	all := r.sortSlots(slots)
+	if err := r.computeBases(all); err != nil {
+		return nil, err
+	}
+	rows, values, err := r.passingRows(all)
 	if err != nil {
 		return nil, err
 	}
-	order := rowOrder(rows, r.def.Sort)
-	if limit := r.def.Limit; limit > 0 && limit < len(order) {
-		order = order[:limit]
+	if out.Totals, err = r.totals(rows, all); err != nil {
+		return nil, err
 	}
-	out.Rows = make([][]crm.Value, len(order))
-	for i, from := range order {
-		out.Rows[i] = rows[from]
+	rows = r.rank(rows, values)
+	shown := r.limit(rows)
+	out.Rows, out.Omitted = make([][]crm.Value, len(shown)), len(rows)-len(shown)
+	for i, row := range shown {
+		out.Rows[i] = values[row.index]
 		for _, s := range r.samples {
-			out.Identified = s.appendIdentified(out.Identified, selected[from])
+			out.Identified = s.appendIdentified(out.Identified, row)
 		}
 	}
-	out.Omitted = len(all) - len(out.Rows)
-	out.Totals, err = r.totals(all)
-	return out, err
+	return out, nil
 }
 
-// copyRecordCounts copies each slot's number of records to the measures that count records.
-func (r *run) copyRecordCounts() {
-	for _, a := range r.accumulators {
-		if a.term != nil {
-			continue
-		}
-		for slot, n := range r.counts {
-			a.cells[slot].n = n
-		}
+// passingRows returns the rows that are in the report's period and pass its having filter, and the values of those that
+// can be shown.
+func (r *run) passingRows(all []slotRow) (rows []slotRow, values [][]crm.Value, err error) {
+	rows = all
+	if count := r.def.inPeriod; count != nil {
+		rows = slices.DeleteFunc(slices.Clone(rows), func(s slotRow) bool { return r.accumulators[count.index].cells[s.slot].n == 0 })
 	}
+	needed, filtered := rows, r.def.having.filter != nil
+	if len(r.def.Sort) == 0 && !filtered {
+		needed = r.limit(rows)
+	}
+	if values, err = r.values(needed); err == nil && filtered {
+		rows = slices.DeleteFunc(slices.Clone(rows), func(s slotRow) bool { return !r.def.having.match(values[s.index]) })
+	}
+	return rows, values, err
+}
+
+// rank sorts rows and applies Report.Top, in place.
+func (r *run) rank(rows []slotRow, values [][]crm.Value) []slotRow {
+	if r.def.Top == 0 {
+		sortRows(rows, values, r.def.Sort)
+		return rows
+	}
+	out := rows[:0]
+	for _, part := range r.byOuterGroups(rows) {
+		sortRows(part, values, r.def.Sort)
+		out = append(out, part[:min(len(part), r.def.Top)]...)
+	}
+	return out
+}
+
+func (r *run) limit(rows []slotRow) []slotRow {
+	return rows[:min(len(rows), cmp.Or(r.def.Limit, len(rows)))]
 }
 
 // usedSlots returns the slots that have at least one record.
@@ -122,6 +139,7 @@ func (r *run) usedSlots() []uint32 {
 // into one number, most significant first.
 type slotRow struct {
 	slot    uint32
+	index   uint32 // position in group order
 	codes   []uint32
 	sortKey uint64
 }
@@ -151,6 +169,9 @@ func (r *run) sortSlots(slots []uint32) []slotRow {
 		}
 		return 0
 	})
+	for i := range rows {
+		rows[i].index = uint32(i)
+	}
 	return rows
 }
 
@@ -189,41 +210,39 @@ func (r *run) currencyOf(code uint32) string {
 	return r.ts.currencies[code]
 }
 
-// rows returns the values of slots, group values first.
-func (r *run) rows(slots []slotRow) ([][]crm.Value, error) {
-	width := len(r.def.columns())
-	out := make([][]crm.Value, len(slots))
-	backing := make([]crm.Value, 0, len(slots)*width)
-	for i, s := range slots {
-		start := len(backing)
-		var err error
-		if backing, err = r.appendRow(backing, s); err != nil {
-			return nil, err
+// values returns the columns of rows, by slotRow.index. rows must be in group order.
+func (r *run) values(rows []slotRow) ([][]crm.Value, error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	out, hasAmounts := make([][]crm.Value, rows[len(rows)-1].index+1), r.def.HasAmounts()
+	backing := make([]crm.Value, 0, len(rows)*len(r.def.columns()))
+	for i := range rows {
+		row, start := &rows[i], len(backing)
+		for j, d := range r.dims {
+			backing = append(backing, d.valueOf(row.codes[j]))
 		}
-		out[i] = backing[start:len(backing):len(backing)]
+		if hasAmounts {
+			backing = append(backing, crm.TextValue(r.currencyOf(row.currency())))
+		}
+		for j := range r.def.Measures {
+			v, err := r.measureValue(&r.def.Measures[j], row, row.currency(), func(w *Window) quantity { return r.bases[w][row.index] })
+			if err != nil {
+				return nil, err
+			}
+			backing = append(backing, v)
+		}
+		out[row.index] = slices.Clip(backing[start:])
 	}
 	return out, nil
 }
 
-func (r *run) appendRow(out []crm.Value, s slotRow) ([]crm.Value, error) {
-	for i, d := range r.dims {
-		out = append(out, d.valueOf(s.codes[i]))
-	}
-	currency := r.currencyOf(s.codes[len(r.dims)])
-	if r.def.HasAmounts() {
-		out = append(out, crm.TextValue(currency))
-	}
-	return r.appendMeasures(out, s.slot, currency)
-}
-
-// appendMeasures appends the value of each measure at slot.
-func (r *run) appendMeasures(out []crm.Value, slot uint32, currency string) ([]crm.Value, error) {
-	for _, a := range r.accumulators {
-		unit := ""
-		if a.measure.isMoney() {
-			unit = currency
-		}
-		v, err := a.checkedValue(slot, unit)
+// totals computes each measure over the records of rows, which are a subset of all.
+func (r *run) totals(rows, all []slotRow) ([]crm.Value, error) {
+	out := make([]crm.Value, len(r.dims)+oneIf(r.def.HasAmounts()))
+	totaled, whole := &union{rows: rows}, &union{rows: all}
+	for i := range r.def.Measures {
+		v, err := r.measureValue(&r.def.Measures[i], totaled, 0, func(w *Window) quantity { return r.totalBase(w, totaled, whole) })
 		if err != nil {
 			return nil, err
 		}
@@ -232,63 +251,14 @@ func (r *run) appendMeasures(out []crm.Value, slot uint32, currency string) ([]c
 	return out, nil
 }
 
-func (a *accumulator) checkedValue(slot uint32, currency string) (crm.Value, error) {
-	v, ok := a.value(slot, currency)
-	if !ok {
-		return v, &crm.Error{Code: crm.CodeTooLarge, Op: "run report", Item: a.measure.Name,
-			Message: fmt.Sprintf("a result exceeds ±%d; add a filter or use finer groups", int64(1<<63-1))}
+// sortRows sorts rows, which are in group order, by keys. Ties stay in that order.
+func sortRows(rows []slotRow, values [][]crm.Value, keys []SortKey) {
+	if len(keys) == 0 {
+		return
 	}
-	return v, nil
-}
-
-// totals computes each measure over all rows.
-func (r *run) totals(rows []slotRow) ([]crm.Value, error) {
-	out := make([]crm.Value, len(r.dims), len(r.dims)+1+len(r.accumulators))
-	if r.def.HasAmounts() {
-		out = append(out, crm.Value{})
-	}
-	for _, a := range r.accumulators {
-		currency, singleCurrency := "", true
-		if a.measure.isMoney() {
-			currency, singleCurrency = r.commonCurrency(a, rows)
-		}
-		v, err := a.total().checkedValue(0, currency)
-		switch {
-		case !singleCurrency:
-			v = crm.Value{}
-		case err != nil:
-			return nil, err
-		}
-		out = append(out, v)
-	}
-	return out, nil
-}
-
-// commonCurrency returns the currency that all values of a share, or false if they have several.
-func (r *run) commonCurrency(a *accumulator, rows []slotRow) (string, bool) {
-	found, hasValue := uint32(0), false
-	for _, row := range rows {
-		if a.cells[row.slot].n == 0 {
-			continue
-		}
-		code := row.codes[len(r.dims)]
-		if hasValue && code != found {
-			return "", false
-		}
-		found, hasValue = code, true
-	}
-	return r.currencyOf(found), true
-}
-
-// rowOrder returns the indexes of rows, sorted by keys. Ties stay in group order.
-func rowOrder(rows [][]crm.Value, keys []SortKey) []int {
-	order := make([]int, len(rows))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int {
+	slices.SortFunc(rows, func(a, b slotRow) int {
 		for _, k := range keys {
-			c := crm.Compare(withoutCurrency(rows[a][k.Column]), withoutCurrency(rows[b][k.Column]))
+			c := crm.Compare(withoutCurrency(values[a.index][k.Column]), withoutCurrency(values[b.index][k.Column]))
 			if k.Desc {
 				c = -c
 			}
@@ -296,9 +266,8 @@ func rowOrder(rows [][]crm.Value, keys []SortKey) []int {
 				return c
 			}
 		}
-		return cmp.Compare(a, b)
+		return cmp.Compare(a.index, b.index)
 	})
-	return order
 }
 
 // withoutCurrency strips the currency from an amount, so that it sorts numerically.

@@ -25,10 +25,13 @@ type run struct {
 	conv         *conversion // nil: amounts stay in their currencies
 	accumulators []*accumulator
 	samples      []*sample
+	err          error // from computing a group
 
 	counts             []int64 // records by slot
 	mixedCurrencyCount int
 	visited            int // rows of the primary table that the scan read
+
+	bases map[*Window][]quantity // by slotRow.index
 }
 
 // A side is one side of a join: the primary table or the target table of one link, with the filters and
@@ -62,7 +65,9 @@ func (ts *Tables) Run(def *Report) (*Result, error) {
 		}
 	}
 	r := &run{ts: ts, def: def, primary: ts.tables[def.Entity.ID]}
-	r.plan()
+	if r.plan(); r.err != nil {
+		return nil, r.err
+	}
 	if def.Selection != nil {
 		return r.frame(), nil
 	}
@@ -77,8 +82,8 @@ func (ts *Tables) Run(def *Report) (*Result, error) {
 func (r *run) plan() {
 	r.sides = []*side{{table: r.primary}}
 	for i, g := range r.def.Groups {
-		s := r.side(g.Path.Link)
-		d := newDim(s.table.column(g.Path.Field, g.Path.Part), g.Bucket, r.def.Calendar)
+		s := r.side(g.link())
+		d := r.dimOf(g, s.table)
 		r.dims = append(r.dims, d)
 		s.dims = append(s.dims, sideDim{d, i})
 	}
@@ -98,19 +103,8 @@ func (r *run) plan() {
 		currencies = len(r.ts.currencies)
 	}
 	r.space = newSpace(r.dims, currencies, len(r.primary.ids))
-	for i := range r.def.Measures {
-		m := &r.def.Measures[i]
-		a := &accumulator{measure: m}
-		if m.Expr != nil {
-			a.term = r.primary.bind(m.Expr)
-			if m.isMoney() {
-				r.moneyTerms = a.term.appendMoneyTerms(r.moneyTerms)
-			}
-			if m.isMoney() && r.conv != nil {
-				a.term = r.conv.convertTerm(a.term)
-			}
-		}
-		r.accumulators = append(r.accumulators, a)
+	for _, a := range r.def.aggregates {
+		r.accumulators = append(r.accumulators, r.newAccumulator(a))
 	}
 	r.samples = newSamples(r.sides)
 	for _, s := range r.sides[1:] {
@@ -138,7 +132,7 @@ func (r *run) side(link *query.Link) *side {
 // appendMoneyTerms appends the terms of the expression that read a money field, without duplicates.
 func (n *term) appendMoneyTerms(out []*term) []*term {
 	switch {
-	case n.op != 0:
+	case n.r != nil:
 		return n.r.appendMoneyTerms(n.l.appendMoneyTerms(out))
 	case n.col != nil && n.col.currency != nil:
 		for _, existing := range out {

@@ -3,9 +3,12 @@ package httpapi
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -56,5 +59,32 @@ func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
 		if r.Omitted != want {
 			t.Errorf("with limit %d it has %d rows and omits %d, want %d", limit, len(r.Rows), r.Omitted, want)
 		}
+	}
+}
+
+func TestReport_SavesAndExportsFormulas(t *testing.T) {
+	s := newTestServer(t, nil)
+	for name, days := range map[string][]string{"Acme": {"2026-01-05", "2026-03-02", "2026-03-09", "2026-03-10"}, "Bolt": {"2026-01-12", "2026-02-03"}} {
+		account := s.mustCreate(t, "account", api.Fields{"name": name}).Item.ID
+		for _, day := range days {
+			s.mustCreate(t, "order", api.Fields{"account": account, "number": day, "order_date": day})
+		}
+	}
+	saved := api.SavedReport{Name: "Busiest day", Entity: "order", Group: "since_first(order_date, account):month, order_date:weekday",
+		Measure: "count, retention(count_distinct(account))", Having: "nope > 1", Top: 1}
+	var wait client.Wait
+	if _, err := s.client.SaveReport(t.Context(), saved, wait); crm.CodeOf(err) != crm.CodeInvalid {
+		t.Fatalf("saving an invalid having filter: %v", err)
+	}
+	saved.Having = "since_first(order_date, account):month != 1"
+	_, err := s.client.SaveReport(t.Context(), saved, wait)
+	must(t, err)
+	list, err := s.client.SavedReports(t.Context())
+	must(t, err)
+	var file strings.Builder
+	must(t, s.client.ReportFile(t.Context(), list[slices.IndexFunc(list, func(r api.SavedReport) bool { return r.Name == saved.Name })], "csv", "en", &file))
+	const want = "Order date (periods since first),Order date,Count,Distinct count of Account (retention)\n0,Monday,2,100\n2,Monday,2,50\nTotal,,5,\n"
+	if got := strings.ReplaceAll(file.String(), "\r", ""); !strings.Contains(got, want) {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

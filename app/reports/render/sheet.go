@@ -38,7 +38,7 @@ func New(name string, def *report.Report, result *report.Result, texts *web.Text
 		s.Kinds = append(s.Kinds, c.Kind)
 		switch {
 		case i < len(def.Groups):
-			s.Headers = append(s.Headers, s.pathLabel(def.Groups[i].Path))
+			s.Headers = append(s.Headers, s.groupLabel(def.Groups[i]))
 		case i < firstMeasure:
 			s.Headers = append(s.Headers, texts.Say("Currency"))
 		default:
@@ -53,7 +53,7 @@ func New(name string, def *report.Report, result *report.Result, texts *web.Text
 			case i < len(def.Groups):
 				out[i].Text = s.formatGroup(def.Calendar, def.Groups[i], v, linkTitle)
 			default:
-				out[i] = s.formatNumber(v)
+				out[i] = s.formatMeasure(result.Columns[i], v)
 			}
 		}
 		return out
@@ -88,6 +88,12 @@ func omissionNote(result *report.Result, texts *web.Texts) string {
 
 func (s *Sheet) formatGroup(calendar report.Calendar, g report.Group, v crm.Value, linkTitle func(*crm.Field, crm.RecordID) string) string {
 	switch {
+	case g.Cycle != "":
+		return s.cycleLabel(g.Cycle, v.Int())
+	case g.Width > 0:
+		return report.RangeLabel(v.Int(), g.Width)
+	case g.Expr != nil:
+		return v.String()
 	case g.Bucket != report.Exact:
 		return calendar.Label(g.Bucket, v)
 	case v.Kind() == crm.Link:
@@ -127,22 +133,84 @@ func (s *Sheet) measureLabel(e *crm.Entity, m report.Measure) string {
 		words := strings.ReplaceAll(m.Name, "_", " ")
 		return s.texts.Say(strings.ToUpper(words[:1]) + words[1:])
 	}
-	if m.Expr == nil {
-		return s.texts.Say("Count")
+	return s.formulaLabel(m.Expr)
+}
+
+// functionLabels holds the label of each function that has one.
+var functionLabels = map[string]string{
+	"count": "Count of {field}", "sum": "{field}", "avg": "Average of {field}", "min": "Minimum of {field}", "max": "Maximum of {field}",
+	"count_distinct": "Distinct count of {field}", "median": "Median of {field}", "percentile": "Percentile {percent} of {field}",
+	"share": "{field} (% of total)", "running": "{field} (running total)", "previous": "{field} (previous period)",
+	"change": "{field} (% change)", "retention": "{field} (retention)",
+}
+
+func (s *Sheet) formulaLabel(x *report.Expr) string {
+	switch w := x.Window; {
+	case x.Path != nil:
+		return s.pathLabel(x.Path)
+	case x.Aggregate != nil && x.Aggregate.Where != nil:
+		return s.aggregateLabel(x.Aggregate) + " (" + x.Aggregate.Where.String() + ")"
+	case x.Aggregate != nil:
+		return s.aggregateLabel(x.Aggregate)
+	case w != nil && w.Fn != report.Overall && w.Lag <= 1 && len(w.Within) == 0:
+		return s.texts.Say(functionLabels[string(w.Fn)], "field", s.formulaLabel(w.Arg))
 	}
-	fieldLabel := m.Expr.String()
-	if m.Expr.Path != nil {
-		fieldLabel = s.pathLabel(m.Expr.Path)
+	return x.String()
+}
+
+func (s *Sheet) aggregateLabel(a *report.Aggregate) string {
+	switch pattern := functionLabels[a.Fn.String()]; {
+	case a.Distinct != nil:
+		return s.texts.Say(pattern, "field", s.groupLabel(*a.Distinct))
+	case a.Arg != nil:
+		return s.texts.Say(pattern, "percent", a.Percent.String(), "field", s.formulaLabel(a.Arg))
 	}
-	pattern := map[report.Fn]string{report.Count: "Count of {field}", report.Avg: "Average of {field}", report.Min: "Minimum of {field}", report.Max: "Maximum of {field}"}[m.Fn]
-	if pattern == "" {
-		return fieldLabel
+	return s.texts.Say("Count")
+}
+
+func (s *Sheet) groupLabel(g report.Group) string {
+	switch {
+	case g.Expr != nil:
+		return s.formulaLabel(g.Expr)
+	case g.Since:
+		return s.texts.Say("{field} (periods since first)", "field", s.pathLabel(g.Path))
+	case g.Cohort != nil:
+		return s.texts.Say("{field} (first)", "field", s.pathLabel(g.Path))
 	}
-	return s.texts.Say(pattern, "field", fieldLabel)
+	return s.pathLabel(g.Path)
+}
+
+// cycleNames holds the weekdays and months by language. The web app gets them from the browser, so its catalogs lack them.
+var cycleNames = map[report.Cycle]map[string]string{
+	report.Weekday: {
+		"fr": "lundi mardi mercredi jeudi vendredi samedi dimanche",
+		"es": "lunes martes miércoles jueves viernes sábado domingo",
+		"sk": "pondelok utorok streda štvrtok piatok sobota nedeľa",
+	},
+	report.MonthOfYear: {
+		"fr": "janvier février mars avril mai juin juillet août septembre octobre novembre décembre",
+		"es": "enero febrero marzo abril mayo junio julio agosto septiembre octubre noviembre diciembre",
+		"sk": "január február marec apríl máj jún júl august september október november december",
+	},
+}
+
+func (s *Sheet) cycleLabel(c report.Cycle, n int64) string {
+	if names := cycleNames[c][s.texts.Language]; names != "" {
+		return strings.Fields(names)[n-1]
+	}
+	return c.Label(n)
 }
 
 // separators holds the thousands and decimal separators for each language.
 var separators = map[string][2]string{"en": {",", "."}, "fr": {"\u00a0", ","}, "es": {".", ","}, "sk": {"\u00a0", ","}}
+
+func (s *Sheet) formatMeasure(c report.Column, v crm.Value) Cell {
+	cell := s.formatNumber(v)
+	if c.Percent {
+		cell.Text = s.formatNumber(report.Round(v, 1)).Text + "%"
+	}
+	return cell
+}
 
 func (s *Sheet) formatNumber(v crm.Value) Cell {
 	if v.Kind() != crm.Integer && v.Kind() != crm.Decimal {

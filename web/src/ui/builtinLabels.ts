@@ -407,6 +407,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Role", message: "Role" });
   i18n.t({ id: "label/Roles", message: "Roles" });
   i18n.t({ id: "label/Rollout", message: "Rollout" });
+  i18n.t({ id: "label/Result filter", message: "Result filter" });
+  i18n.t({ id: "label/Top rows per group", message: "Top rows per group" });
   i18n.t({ id: "label/Row limit", message: "Row limit" });
   i18n.t({ id: "label/Rule", message: "Rule" });
   i18n.t({ id: "label/Rule version", message: "Rule version" });

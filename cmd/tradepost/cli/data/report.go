@@ -27,12 +27,22 @@ func reportCommand(c *cli.Env) *cobra.Command {
 		Long: `Group the records of an entity and aggregate them.
 
 A group is a field of the entity or of a linked record. For dates, append :day, :week,
-:month, :quarter, :year, :fiscal_quarter or :fiscal_year. Days begin in the time zone of
---zone, and weeks on the first weekday of the user's locale. Text is grouped as filters
-compare it.
+:month, :quarter, :year, :fiscal_quarter, :fiscal_year, :hour, :weekday or :month_of_year.
+For ranges of a number, append their width, as in (today-due_date):30. For cohorts, use
+first(order_date, account):month and since_first(order_date, account):month. Days begin in
+the time zone of --zone, and weeks on the first weekday of the user's locale. Text is
+grouped as filters compare it.
 
-A measure is count, or the sum, avg, min or max of an expression of numeric fields.
-Subtracting two dates gives days, and subtracting two times gives seconds.
+A measure is a formula with +, -, * and / over these functions:
+
+  count, count_distinct(FIELD), sum(X), avg(X), min(X), max(X), median(X), percentile(X, 90)
+  share(M), overall(M), running(M), previous(M), change(M), retention(M), percent(M)
+
+X is a formula over fields, and M is a measure. The functions in the first line take a
+condition, as in sum(total where status == "invoiced"). Subtracting two dates gives days,
+and subtracting two times gives seconds. See docs/user-guide/report-formulas.md.
+
+The revision and time of the data are written to standard error.
 
 Table output uses thousands separators and rounds amounts to the currency's minor unit.
 Use -o json or -o yaml for exact numbers.
@@ -42,7 +52,9 @@ converted at the exchange rate on the date of its order, invoice or other record
 docs/user-guide/sales.md.`,
 		Example: `  tradepost report opportunity --group stage --measure 'count, sum(amount)'
   tradepost report order_line --measure 'sum(quantity*unit_price*(1-discount/100)) as revenue'
-  tradepost report invoice --group invoice_date:month,account.name --measure 'sum(total)' --currency EUR`,
+  tradepost report invoice --group invoice_date:month,account.name --measure 'sum(total)' --currency EUR
+  tradepost report order --group region,account --measure 'sum(total), median(total), count' --having 'count > 1' --top 3
+  tradepost report order --group order_date:month --measure 'sum(total), change(sum(total)), running(sum(total))'`,
 	}
 	addReportFlags(c, cmd, &reportQuery)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -67,6 +79,8 @@ func addReportFlags(c *cli.Env, cmd *cobra.Command, reportQuery *api.ReportQuery
 	f.StringVar(&reportQuery.Measure, "measure", "count", "aggregates to compute, such as 'count, sum(amount) as total'")
 	f.StringVar(&reportQuery.Filter, "filter", "", "filter expression")
 	f.StringVar(&reportQuery.Period, "period", "", "date range relative to today, such as close_date:this_month, order_date:last_12_months or due_date:past")
+	f.StringVar(&reportQuery.Having, "having", "", "filter on the columns of the result, such as 'count > 5'")
+	f.IntVar(&reportQuery.Top, "top", 0, "keep this many values of the last group within the other groups, by --sort or the first measure")
 	f.StringVar(&reportQuery.Sort, "sort", "", "columns to sort by; prefix a column with - for descending order")
 	f.IntVar(&reportQuery.Limit, "limit", 0, "maximum number of rows (default: the node's limit)")
 	f.StringVar(&reportQuery.Currency, "currency", "", `convert amounts to this currency, such as EUR, or "own" for the company currency`)
@@ -75,10 +89,11 @@ func addReportFlags(c *cli.Env, cmd *cobra.Command, reportQuery *api.ReportQuery
 }
 
 func showReport(ctx context.Context, c *cli.Env, cl *client.Client, reportQuery api.ReportQuery) error {
-	r, _, err := cl.Report(ctx, reportQuery)
+	r, freshness, err := cl.Report(ctx, reportQuery)
 	if err != nil {
 		return err
 	}
+	cli.NoteFreshness(c, freshness)
 	if r.Omitted > 0 {
 		c.Note("%d more rows are included only in the total; pass --filter or use fewer groups", r.Omitted)
 	}
@@ -109,7 +124,7 @@ func reportGrid(r api.ReportResult) *cli.Grid {
 	}
 	g := cli.NewGrid(names...)
 	for i, col := range r.Columns {
-		if isNumeric(col) {
+		if isNumeric(col) && col.Cycle == "" {
 			g.RightAligned = append(g.RightAligned, i)
 		}
 	}
@@ -154,7 +169,14 @@ func reportCell(col api.ReportColumn, raw json.RawMessage) string {
 	}
 	record := api.Record{Fields: map[string]json.RawMessage{"": raw}}
 	text := record.Text("")
-	if isNumeric(col) {
+	switch n, isNumber := crm.ParseDecimal(text); {
+	case isNumber && col.Cycle != "":
+		return report.Cycle(col.Cycle).Label(n.Int())
+	case isNumber && col.Width > 0:
+		return report.RangeLabel(n.Int(), col.Width)
+	case isNumber && col.Percent:
+		return cli.GroupDigits(n.Rat().FloatString(1)) + "%"
+	case isNumeric(col):
 		return cli.GroupDigits(text)
 	}
 	return formatBucket(col, text)

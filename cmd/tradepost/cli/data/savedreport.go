@@ -55,6 +55,7 @@ func reportSave(c *cli.Env) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Entity, r.Name = args[0], args[1]
 		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = reportQuery.Group, reportQuery.Measure, reportQuery.Filter, reportQuery.Period, reportQuery.Sort, reportQuery.Limit, reportQuery.Currency, reportQuery.RateDate
+		r.Having, r.Top = reportQuery.Having, reportQuery.Top
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.SaveReport(ctx, r, w)
 		})
