@@ -109,7 +109,7 @@ type Field struct {
 	// link must never lead back to its record.
 	AllowCycles bool `json:"allow_cycles,omitempty"`
 	IgnoreCase  bool `json:"ignore_case,omitempty"` // an identifier whose values are equal if they differ only in case; implied for an Email
-	Historical  bool `json:"historical,omitempty"`  // a ReadOnly Instant for which an import may give a new record a time in the past
+	Historical  bool `json:"historical,omitempty"`  // a ReadOnly field that an import may set on a new record; an Instant must be in the past
 }
 
 // An Option is one allowed value of a Choice or Choices field.

@@ -315,7 +315,7 @@ type change struct {
 }
 
 // changes returns the draft's values that differ from the record, sorted by field. If c is nil, it returns
-// all non-null values. An existing record keeps its historical times, such as created_at, and an empty cell
+// all non-null values. An existing record keeps its historical values, such as created_at, and an empty cell
 // does not clear a calculated value.
 func (d *draft) changes(c *existingRecord) ([]change, error) {
 	out := make([]change, 0, len(d.values)+len(d.address))

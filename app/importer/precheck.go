@@ -77,7 +77,7 @@ func (r *runner) checkModeAndRequired(it *item) *rowError {
 		return &rowError{line: d.row.line, code: crm.CodeRequired, subject: f.Name, text: f.Name + ": required for a new " + r.mapping.entity.Name}
 	}
 	for _, t := range r.mapping.targets {
-		if v := d.values[t.field]; t.field.Historical && !v.IsNull() && !r.file.UploadedAt.IsZero() && v.Time().After(r.file.UploadedAt) {
+		if v := d.values[t.field]; t.field.Historical && v.Kind() == crm.Instant && !r.file.UploadedAt.IsZero() && v.Time().After(r.file.UploadedAt) {
 			return r.mapping.targetError(d.row, t, &crm.Error{Code: crm.CodeInvalid, Message: v.String() + " is in the future; check the date and its time zone"})
 		}
 	}

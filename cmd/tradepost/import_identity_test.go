@@ -136,6 +136,16 @@ func TestImport_CreatedAt(t *testing.T) {
 	}
 }
 
+func TestImport_StageHistory(t *testing.T) {
+	d := newTestNode(t)
+	importCounting(t, d, api.JobCounts{Created: 1}, "opportunity", "external_id,name,stage\nD1,Deal,Closed Won\n")
+	const header = "external_id,opportunity,from_stage,to_stage,created_at,stayed_seconds\n"
+	importCounting(t, d, api.JobCounts{Created: 1}, "stage_change", header+"1,D1,Prospecting,Closed Won,2015-03-02T08:00:00Z,60\n")
+	importCounting(t, d, api.JobCounts{Unchanged: 1}, "stage_change", header+"1,D1,Prospecting,Closed Lost,2015-03-02T08:00:00Z,5\n")
+	wantExportedRows(t, d, "stage_change", "to_stage,created_at,stayed_seconds", `opportunity.name == "Deal"`, "Closed Won,2015-03-02T08:00:00.000Z,60")
+	wantContains(t, tradepost(t, d, "", "record", "create", "stage_change", "to_stage=Closed Won").stderr, "set by the system")
+}
+
 func TestImport_JoinedColumns(t *testing.T) {
 	d := newTestNode(t)
 	importCounting(t, d, api.JobCounts{Created: 2}, "account", "Id,First,Last,Line 1,Line 2,Zip+4,Town,Time,Day\n1,Ana,Silva,Main St 1,Floor 2,12345,Rome,21:30:00,14/03/2015\n2,,Berg,,Dock 4,,Oslo,,15/03/2015\n",

@@ -37,7 +37,7 @@ func stage() *crm.Entity {
 
 // stageChange is an entry in an opportunity's stage history. Package derive creates it in the same
 // transaction as the stage change, so created_at and created_by record when and by whom the stage was
-// changed, even offline.
+// changed, even offline. An import can add the history from another system.
 func stageChange() *crm.Entity {
 	return &crm.Entity{ID: StageChange, Name: "stage_change", Label: "Stage change", Plural: "Stage changes", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
 		Title:   []string{"from_stage", "to_stage"},
@@ -45,11 +45,11 @@ func stageChange() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
-			link(18, "opportunity", "Opportunity", "opportunity", derived),
-			text(19, "from_stage", "From stage", derived),
-			text(20, "to_stage", "To stage", indexed, derived),
-			integer(21, "stayed_seconds", "Time in previous stage (s)", derived),
-			money(22, "amount", "Amount", derived),
+			link(18, "opportunity", "Opportunity", "opportunity", historical),
+			text(19, "from_stage", "From stage", historical),
+			text(20, "to_stage", "To stage", indexed, historical),
+			integer(21, "stayed_seconds", "Time in previous stage (s)", historical),
+			money(22, "amount", "Amount", historical),
 		}}
 }
 

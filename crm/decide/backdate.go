@@ -6,7 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// assignHistorical applies the value v of a historical field, such as created_at. An op may create a record
+// assignHistorical applies the value v of a historical time, such as created_at. An op may create a record
 // with a time in the past, so that imported data keeps its dates. The cell's stamp still records when the
 // mutation was made. Package app accepts such values only from imports.
 func assignHistorical(d *decider, e *crm.Entity, r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value) error {
