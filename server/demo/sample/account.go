@@ -31,6 +31,8 @@ type profile struct {
 	contacts          int  // at most maxContacts
 	keyAccount        bool // a key account, with the gold service level
 	recentlyConverted bool // converted from a lead in the last few days
+	firstAge          int  // days since it began to order; 0 if it did before the history
+	lapsedAge         int  // days since it stopped ordering; 0 if it has not
 }
 
 // profiles has an odd length so that alternating owners get every profile.
@@ -39,12 +41,12 @@ var profiles = []profile{
 	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
 	{kind: "Prospect", rating: "warm", contacts: 1, recentlyConverted: true},
 	{kind: "Customer", rating: "warm", orders: 7, contacts: 3},
-	{kind: "Customer", rating: "cold", orders: 2, contacts: 1},
+	{kind: "Customer", rating: "cold", orders: 2, contacts: 1, lapsedAge: 420},
 	{kind: "Customer", rating: "hot", orders: 10, contacts: 3},
-	{kind: "Customer", rating: "warm", orders: 4, contacts: 2},
-	{kind: "Prospect", rating: "cold", contacts: 2},
+	{kind: "Customer", rating: "warm", orders: 4, contacts: 2, firstAge: 400},
+	{kind: "Customer", rating: "cold", orders: 8, contacts: 2, lapsedAge: 240},
 	{kind: "Customer", rating: "warm", orders: 6, contacts: 3},
-	{kind: "Customer", rating: "cold", orders: 3, contacts: 2},
+	{kind: "Customer", rating: "cold", orders: 1, contacts: 2, firstAge: 150},
 	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
 }
 
@@ -62,6 +64,7 @@ type accountGenerator struct {
 	id        crm.RecordID
 	owner     User
 	created   time.Time
+	employees int
 	termsDays int
 	discount  int64 // percent
 	contacts  []contact
@@ -89,8 +92,8 @@ func (a *accountGenerator) generate() {
 	switch {
 	case a.profile.recentlyConverted:
 		a.created = a.daysAgo(nextRoundRobin(a, "conversion", a.Name, []int{0, 4, 9}))
-	case a.profile.orders == 0:
-		a.created = a.daysAgo(a.between(100, 300))
+	case a.profile.firstAge > 0:
+		a.created = a.daysAgo(a.profile.firstAge + a.between(90, 150))
 	default:
 		a.created = a.daysAgo(historyDays + a.between(90, 1200))
 	}
@@ -148,7 +151,8 @@ func (a *accountGenerator) paymentTerms() cell {
 }
 
 func (a *accountGenerator) addAccount() {
-	b, employees := a.business, a.between(8, 30)*(2+a.profile.orders)
+	b := a.business
+	a.employees = a.between(8, 30) * (2 + a.profile.orders)
 	level, tags := "", []string(nil)
 	if a.profile.keyAccount {
 		level, tags = a.goldLevel(), []string{"key account"}
@@ -158,8 +162,8 @@ func (a *accountGenerator) addAccount() {
 	}
 	a.beginStep()
 	a.add(catalog.Account, a.id, a.created, link("owner", a.owner.ID), text("name", b.name), text("legal_name", b.name), text("account_number", "C"+strconv.Itoa(10001+a.index)),
-		choice("type", a.profile.kind), choice("industry", b.industry), choice("rating", a.profile.rating), integer("number_of_employees", employees),
-		cell{"annual_revenue", a.country.price(int64(employees) * int64(a.between(90, 220)) * 1000_00)},
+		choice("type", a.profile.kind), choice("industry", b.industry), choice("rating", a.profile.rating), integer("number_of_employees", a.employees),
+		cell{"annual_revenue", a.country.price(int64(a.employees) * int64(a.between(90, 220)) * 1000_00)},
 		a.landline(0), cell{"email", crm.EmailValue("info@" + b.domain)}, cell{"website", crm.URLValue("https://www." + b.domain)},
 		cell{"billing_address", b.address}, cell{"shipping_address", b.address}, cell{"tags", crm.ChoicesValue(tags...)},
 		text("territory", a.Territory), text("currency", a.country.currency), a.paymentTerms(), choice("service_level", level))

@@ -63,7 +63,7 @@ func (a *accountGenerator) addCases(orders []order) {
 			a.addCase(pick(a.random, caseTopics), caseScenario{status: "closed", priority: pick(a.random, []string{"low", "normal", "normal", "normal", "high"})}, o.id, a.weekdayAfter(o.delivered, 1, 2))
 		}
 	}
-	if len(orders) >= 6 {
+	if len(orders) >= 6 && a.profile.lapsedAge == 0 {
 		s := nextRoundRobin(a, "case", a.Name, currentCases)
 		a.addCase(nextRoundRobin(a, "topic", a.Name, caseTopics), s, orders[len(orders)-1].id, a.now.Add(-s.age).Truncate(time.Minute))
 	}

@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -30,32 +31,28 @@ var leadScenarios = []leadScenario{
 	{"recycled", "warm", 45, 300, "The current contract ends next year."},
 }
 
-// addLeads adds leads at other companies and, for a recent account, the lead that
-// it was converted from. Only recent accounts have one.
+// addLeads adds leads at other companies, and one that was converted: to the account if that is recent, and otherwise
+// to one of its contacts.
 func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
 	a.beginStep()
-	if a.profile.recentlyConverted {
-		c := a.contacts[0]
-		a.addLead(c.person, c.title, a.business, a.created.AddDate(0, 0, -a.between(7, 42)), link("owner", a.owner.ID), a.landline(1), choice("status", "converted"), choice("rating", "hot"),
-			link("converted_account", a.id), link("converted_contact", c.id), link("converted_opportunity", opportunity), instant("converted_at", a.created))
+	c, converted := a.contacts[len(a.contacts)-1], a.created
+	if !a.profile.recentlyConverted {
+		converted, opportunity = a.daysAgo(a.between(30, min(340, cmp.Or(a.profile.firstAge, historyDays)))), crm.RecordID{}
 	}
+	a.addLead(c.person, c.title, a.business, converted.AddDate(0, 0, -a.between(7, 42)), "converted", link("owner", a.owner.ID), a.landline(len(a.contacts)), choice("rating", "hot"),
+		integer("number_of_employees", a.employees), link("converted_account", a.id), link("converted_contact", c.id), link("converted_opportunity", opportunity), instant("converted_at", converted))
 	for i := range leadsPerAccount {
 		s, owner := nextRoundRobin(a, "lead", a.Name, leadScenarios), a.owner
 		if s.status == "new" {
 			owner = User{}
 		}
-		a.addLead(a.person(a.country), pick(a.random, jobs).title, a.newBusiness(1+i), a.daysAgo(a.between(s.minAge, s.maxAge)), link("owner", owner.ID), a.landline(1+maxContacts+i),
-			choice("status", s.status), choice("rating", s.rating), text("description", s.description), integer("number_of_employees", a.between(10, 250)))
+		a.addLead(a.person(a.country), pick(a.random, jobs).title, a.newBusiness(1+i), a.daysAgo(a.between(s.minAge, s.maxAge)), s.status, link("owner", owner.ID), a.landline(1+maxContacts+i),
+			choice("rating", s.rating), text("description", s.description), integer("number_of_employees", a.between(5, 25)*a.between(2, 9)))
 	}
 }
 
-func (a *accountGenerator) addLead(p person, title string, b business, created time.Time, cells ...cell) {
+func (a *accountGenerator) addLead(p person, title string, b business, created time.Time, status string, cells ...cell) {
 	a.add(catalog.Lead, a.newID(), created, append(cells, text("salutation", p.salutation(a.country)), text("first_name", p.first.native), text("last_name", p.last.native),
 		text("title", title), text("company", b.name), choice("industry", b.industry), cell{"email", crm.EmailValue(p.email(b.domain))},
-		cell{"website", crm.URLValue("https://www." + b.domain)}, cell{"address", b.address}, a.leadSource(), a.sourceCampaign(created), text("territory", a.Territory))...)
-}
-
-// leadSource returns a random lead source. Earlier entries of leadSources are more likely.
-func (a *accountGenerator) leadSource() cell {
-	return choice("lead_source", leadSources[min(a.rand.IntN(len(leadSources)), a.rand.IntN(len(leadSources)))])
+		cell{"website", crm.URLValue("https://www." + b.domain)}, cell{"address", b.address}, choice("status", status), a.leadSource(status), a.sourceCampaign(created), text("territory", a.Territory))...)
 }

@@ -1,6 +1,8 @@
 package sample
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +48,7 @@ func (a *accountGenerator) addOpportunities() crm.RecordID {
 		created = a.created
 	}
 	a.beginStep()
-	lines := a.newLines(2)
+	lines := a.newLines(2, created)
 	openID := a.addOpportunity(lines, s.stage, created, closeDate, text("next_step", s.nextStep))
 	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", openID), link("contact", a.contacts[0].id), choice("role", "decision_maker"), boolean("primary", true))
 	if s.quoted {
@@ -55,7 +57,8 @@ func (a *accountGenerator) addOpportunities() crm.RecordID {
 			text("strengths", "Lower list prices"), text("weaknesses", "No local warehouse"))
 	}
 	if a.profile.orders > 0 && nextRoundRobin(a, "lost", a.owner.Email, []bool{true, false}) {
-		closed, lines := a.daysAgo(a.between(10, historyDays-40)), a.newLines(2)
+		closed := a.daysAgo(a.between(10, cmp.Or(a.profile.firstAge, historyDays-40)))
+		lines := a.newLines(a.between(2, 3), closed)
 		lostID := a.addOpportunity(lines, "Closed Lost", closed.AddDate(0, 0, -a.between(35, 70)), closed, text("lost_reason", pick(a.random, lostReasons)))
 		if status := nextRoundRobin(a, "lost quote", a.Name, []string{"closed_lost", "closed_dead", ""}); status != "" {
 			a.addQuote(lines, lostID, status, closed.AddDate(0, 0, -21), closed.AddDate(0, 0, 9))
@@ -73,11 +76,54 @@ func (a *accountGenerator) addOpportunity(lines []line, stage string, created, c
 	}
 	topic := strings.ToLower(lines[0].product.family.name) + " " + pick(a.random, []string{"contract", "renewal", "for the new site", "bulk order", "tender"})
 	a.add(catalog.Opportunity, id, created, append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic), link("account", a.id), link("contact", a.contacts[0].id),
-		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(), a.sourceCampaign(created), text("pipeline", catalog.SalesPipeline))...)
+		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(stage), a.sourceCampaign(created), text("pipeline", catalog.SalesPipeline))...)
 	for i, l := range lines {
 		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link("opportunity", id))...)
 	}
+	a.addStageHistory(id, stage, created, a.clampToNow(closeDate))
 	return id
+}
+
+// A stageStep is an open stage with the relative time that opportunities spend in it.
+type stageStep struct {
+	name     string
+	duration int
+	optional bool // most opportunities skip it
+}
+
+var (
+	stageSteps = []stageStep{{"Prospecting", 2, false}, {"Qualification", 3, false}, {"Needs Analysis", 4, true}, {"Value Proposition", 2, true},
+		{"Id. Decision Makers", 2, true}, {"Perception Analysis", 2, true}, {"Proposal/Price Quote", 8, false}, {"Negotiation/Review", 3, false}}
+	lostStages = []string{"Proposal/Price Quote", "Proposal/Price Quote", "Qualification", "Negotiation/Review", "Proposal/Price Quote", "Prospecting",
+		"Proposal/Price Quote", "Proposal/Price Quote", "Needs Analysis"}
+)
+
+// addStageHistory adds the changes that led an opportunity to its stage between created and end.
+func (a *accountGenerator) addStageHistory(id crm.RecordID, stage string, created, end time.Time) {
+	lastOpen := stage
+	if stage == "Closed Lost" {
+		lastOpen = nextRoundRobin(a, "lost stage", a.Name, lostStages)
+	}
+	var path []stageStep
+	total := 0
+	for _, s := range stageSteps {
+		if !s.optional || s.name == lastOpen || a.chance(15) {
+			s.duration *= a.between(2, 4)
+			path, total = append(path, s), total+s.duration
+		}
+		if s.name == lastOpen {
+			break
+		}
+	}
+	if !slices.ContainsFunc(path, func(s stageStep) bool { return s.name == stage }) {
+		path = append(path, stageStep{name: stage})
+	}
+	at := created
+	for i, to := range path[1:] {
+		stayed := end.Sub(created) / time.Duration(total) * time.Duration(path[i].duration)
+		at = at.Add(stayed)
+		a.add(catalog.StageChange, id.Derive(to.name), at, link("opportunity", id), text("from_stage", path[i].name), text("to_stage", to.name), integer("stayed_seconds", int(stayed.Seconds())))
+	}
 }
 
 func (a *accountGenerator) addQuote(lines []line, opportunity crm.RecordID, status string, issuedOn, validUntil time.Time) crm.RecordID {

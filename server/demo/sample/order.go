@@ -1,7 +1,6 @@
 package sample
 
 import (
-	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -18,16 +17,13 @@ type line struct {
 	invoiceLine     crm.RecordID
 }
 
-// newLines returns one to three lines for distinct products. Each is worth about
-// scale times 1000 to 5000 euros.
-func (a *accountGenerator) newLines(scale int) []line {
-	products, lines := a.company.products, []line(nil)
-	for range a.between(1, 3) {
-		p := &products[min(a.rand.IntN(len(products)), a.rand.IntN(len(products)))]
-		if slices.ContainsFunc(lines, func(l line) bool { return l.product == p }) {
-			continue
-		}
-		l := line{product: p, quantity: max(2, scale*a.between(1000, 5000)*100/int(p.cents)), price: a.country.price(p.cents)}
+// newLines returns one to three lines for distinct products. Together they are worth about scale times 6000 euros,
+// and more when demand is high.
+func (a *accountGenerator) newLines(scale int, on time.Time) (lines []line) {
+	products := a.chooseProducts(on)
+	for _, p := range products {
+		euros := scale * a.between(4000, 8000) * season[on.Month()] / 100 / len(products)
+		l := line{product: p, quantity: max(2, euros*100/int(p.cents)), price: a.country.price(p.cents)}
 		if l.quantity > 20 {
 			l.quantity -= l.quantity % 10
 		}
@@ -104,21 +100,18 @@ type order struct {
 	ordered, shipped, delivered time.Time // zero if not yet
 }
 
-// addOrders adds the account's completed orders, spread evenly over the history,
-// and for larger customers a current one. It returns the completed orders, oldest
-// first.
+// addOrders adds the account's completed orders, and for larger active customers a current one. It returns the
+// completed orders, oldest first.
 func (a *accountGenerator) addOrders() []order {
-	const minAge = 20
 	var completed []order
-	for i := a.profile.orders - 1; i >= 0; i-- {
-		interval := (historyDays - minAge) / a.profile.orders
-		s := orderScenario{status: "invoiced", ageDays: minAge + i*interval + a.rand.IntN(interval), paidPercent: -1, fromWonOpportunity: a.chance(15)}
+	for _, age := range a.orderAges() {
+		s := orderScenario{status: "invoiced", ageDays: age, paidPercent: -1, fromWonOpportunity: a.chance(15)}
 		if s.ageDays > 40 && a.chance(4) {
 			s.returnStatus = "received"
 		}
 		completed = append(completed, a.addOrder(s))
 	}
-	if a.profile.orders >= 5 {
+	if a.profile.orders >= 5 && a.profile.lapsedAge == 0 {
 		a.addOrder(nextRoundRobin(a, "order", a.Name, currentOrders))
 	}
 	return completed
@@ -129,11 +122,11 @@ func (a *accountGenerator) addOrder(s orderScenario) order {
 	o := order{id: a.newID(), ordered: a.daysAgo(s.ageDays)}
 	var opportunity, quote crm.RecordID
 	if s.fromWonOpportunity {
-		o.lines = a.newLines(2)
+		o.lines = a.newLines(2, o.ordered)
 		opportunity = a.addOpportunity(o.lines, "Closed Won", o.ordered.AddDate(0, 0, -a.between(30, 75)), o.ordered)
 		quote = a.addQuote(o.lines, opportunity, "closed_accepted", o.ordered.AddDate(0, 0, -14), o.ordered.AddDate(0, 0, 16))
 	} else {
-		o.lines = a.newLines(1)
+		o.lines = a.newLines(1, o.ordered)
 	}
 	switch s.status {
 	case "shipped":
