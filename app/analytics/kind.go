@@ -15,6 +15,7 @@ func (s *Service) kinds() []Kind {
 	var kinds []Kind
 	kinds = append(kinds, s.customerKinds()...)
 	kinds = append(kinds, s.scoreKind())
+	kinds = append(kinds, s.suggestionsKind())
 	return kinds
 }
 

@@ -6,5 +6,6 @@ func (s *Server) analyticsRoutes() []route {
 	var routes []route
 	routes = append(routes, s.customerAnalysisRoutes()...)
 	routes = append(routes, s.modelRoutes()...)
+	routes = append(routes, s.basketRoutes()...)
 	return withTag("analytics", routes...)
 }

@@ -30,8 +30,8 @@ type Hits struct {
 //
 // byCustomer has a trial for each returning customer who bought something that is not in their recent orders. Any such
 // product must be suggested from those orders.
-func BackTest(ctx context.Context, earlier, later []Order, products []Product) (byOrder, byCustomer Hits, err error) {
-	m, err := Fit(ctx, earlier, products)
+func BackTest(ctx context.Context, earlier, later []Order, products []Product, limit int) (byOrder, byCustomer Hits, err error) {
+	m, err := Fit(ctx, earlier, products, limit)
 	if err != nil {
 		return Hits{}, Hits{}, err
 	}

@@ -98,7 +98,7 @@ func TestSuggest(t *testing.T) {
 		"different family": {slices.Concat(ordersOn(1, 10, pens), ordersOn(2, 6, pro)), []int32{pens}, nil},
 		"no orders":        {nil, []int32{paper}, nil},
 	} {
-		m, err := Fit(t.Context(), tt.orders, products)
+		m, err := Fit(t.Context(), tt.orders, products, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -114,7 +114,7 @@ func TestBackTest_LearnsOnlyFromEarlierOrders(t *testing.T) {
 		earlier = append(earlier, ordersOn(2, 20, p)...)
 	}
 	later := slices.Concat(ordersOn(3, 3, 10, 11), ordersOn(3, 2, 0, 1), ordersOn(3, 6, 12, 13), []Order{{50, 3, []int32{11}}})
-	byOrder, byCustomer, err := BackTest(t.Context(), earlier, later, make([]Product, 14))
+	byOrder, byCustomer, err := BackTest(t.Context(), earlier, later, make([]Product, 14), 100)
 	if err != nil || byOrder != (Hits{Trials: 11, Model: 3, Popular: 2}) || byCustomer != (Hits{Trials: 7, Model: 1}) {
 		t.Errorf("by order %+v, by customer %+v, error %v", byOrder, byCustomer, err)
 	}

@@ -3,6 +3,7 @@ package basket
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"math"
 	"slices"
 )
@@ -32,29 +33,54 @@ type Product struct {
 const (
 	// MinEvidence is the number of orders that a cross-sell needs, and the number of customers that an up-sell needs.
 	MinEvidence = 5
-	// MaxProducts is how many of the most often ordered products a Model covers.
-	MaxProducts = 2000
-	// The links that a Model keeps for each product. With MaxProducts they bound its size.
-	maxCrossSells, maxUpSells = 8, 2
+	// The links that a Model keeps for each product.
+	maxCrossSells, maxUpSells = 6, 2
 )
 
 // A Model holds the counts from which suggestions are made. It has nothing about any one order or customer.
 type Model struct {
-	Orders  int
-	Entries []Entry // by product
+	Orders  int     `json:"orders"`
+	Entries []Entry `json:"entries"` // by product
 }
 
 // An Entry is what a Model knows about one product.
 type Entry struct {
-	Orders, Customers int    // how many bought it
-	CrossSells        []Link // Count is the number of orders with both products
-	UpSells           []Link // Count is the number of customers who switched to the other product
+	Orders     int    `json:"orders"`
+	Customers  int    `json:"customers,omitempty"`   // set only with UpSells
+	CrossSells []Link `json:"cross_sells,omitempty"` // Count is the number of orders with both products
+	UpSells    []Link `json:"up_sells,omitempty"`    // Count is the number of customers who switched to the other product
 }
 
 // A Link leads from one product to another.
 type Link struct {
 	Product int32
 	Count   int
+}
+
+// MarshalJSON encodes l as [product, count], because links are most of a model's size.
+func (l Link) MarshalJSON() ([]byte, error) { return json.Marshal([]any{l.Product, l.Count}) }
+
+// UnmarshalJSON is the inverse of MarshalJSON.
+func (l *Link) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, &[]any{&l.Product, &l.Count}) }
+
+// Compact removes the products that the model is not about, and renumbers the others in order. It returns their
+// previous numbers.
+func (m *Model) Compact() (kept []int32) {
+	renumbered := make([]int32, len(m.Entries))
+	for p, e := range m.Entries {
+		if e.Orders > 0 {
+			renumbered[p], kept = int32(len(kept)), append(kept, int32(p))
+		}
+	}
+	m.Entries = slices.DeleteFunc(m.Entries, func(e Entry) bool { return e.Orders == 0 })
+	for _, e := range m.Entries {
+		for _, links := range [][]Link{e.CrossSells, e.UpSells} {
+			for i, l := range links {
+				links[i].Product = renumbered[l.Product]
+			}
+		}
+	}
+	return kept
 }
 
 // keepBest adds l to links, which are ordered by descending count, and keeps at most limit.
@@ -73,25 +99,23 @@ func aboveChance(successes, trials int, p float64) bool {
 	return p < 1 && float64(successes) >= expected+2*math.Sqrt(expected*(1-p))
 }
 
-// Fit learns from orders, which must be sorted by day. products must cover every product of the orders.
+// Fit learns from orders, which must be sorted by day. products must cover every product of the orders. The model
+// is about the most often ordered products, at most limit of them.
 //
 // A cross-sell is a rule of two products whose lift is above 1 by more than chance. An up-sell leads to a more
 // expensive product of the same family, if clearly most customers of both switched: they did not buy the cheaper
 // product on or after the day on which they first bought the other.
 //
 // The error is [ErrTooManyPatterns] or comes from ctx.
-func Fit(ctx context.Context, orders []Order, products []Product) (*Model, error) {
+func Fit(ctx context.Context, orders []Order, products []Product, limit int) (*Model, error) {
 	baskets := Baskets(orders)
-	counts, minCount := countProducts(baskets), MinEvidence
-	if popular := byPopularity(counts, minCount); len(popular) > MaxProducts {
-		minCount = counts[popular[MaxProducts]] + 1
-	}
+	counts := countProducts(baskets)
 	m := &Model{Orders: len(orders), Entries: make([]Entry, len(products))}
-	for _, p := range byPopularity(counts, minCount) {
+	for _, p := range first(byPopularity(counts, MinEvidence), limit) {
 		m.Entries[p].Orders = counts[p]
 	}
 	for i, b := range baskets {
-		baskets[i] = slices.DeleteFunc(slices.Clone(b), func(p int32) bool { return counts[p] < minCount })
+		baskets[i] = slices.DeleteFunc(slices.Clone(b), func(p int32) bool { return m.Entries[p].Orders == 0 })
 	}
 	link := func(from, to int32, count int) {
 		if e := &m.Entries[from]; aboveChance(count, e.Orders, ratio(counts[to], m.Orders)) {
@@ -150,10 +174,9 @@ func (m *Model) fitUpSells(ctx context.Context, orders []Order, products []Produ
 			}
 		}
 		e := &m.Entries[p]
-		e.Customers = len(buyers)
 		for to, n := range switched {
 			if n >= MinEvidence && aboveChance(n, both[to], 0.5) {
-				e.UpSells = keepBest(e.UpSells, Link{int32(to), n}, maxUpSells)
+				e.Customers, e.UpSells = len(buyers), keepBest(e.UpSells, Link{int32(to), n}, maxUpSells)
 			}
 		}
 	}

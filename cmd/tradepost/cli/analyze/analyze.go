@@ -13,6 +13,7 @@ func Command(c *cli.Env) *cobra.Command {
 		Long: "Analyze the records that you may read. Analyses run at any node, also while it is offline."},
 		rfmCommand(c), clustersCommand(c), segmentsCommand(c), customerValueCommand(c),
 		scoreCommand(c),
+		rulesCommand(c), suggestCommand(c),
 		modelCommand(c),
 	)
 }

@@ -13,6 +13,12 @@ export interface InsightTab {
 // The tabs, in order: sales, customers, products, then models.
 export const tabs: InsightTab[] = [
   {
+    id: "cross-sell",
+    label: () => i18n.t("Cross-sell"),
+    needs: ["order", "order_line", "product"],
+    Content: lazy(() => import("./CrossSellTab").then((m) => ({ default: m.CrossSellTab }))),
+  },
+  {
     id: "scoring",
     label: () => i18n.t("Scoring"),
     needs: ["opportunity"],

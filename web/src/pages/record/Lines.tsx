@@ -12,7 +12,7 @@ import {
   Title,
   VisuallyHidden,
 } from "@mantine/core";
-import { type KeyboardEvent, useEffect, useState } from "react";
+import { type KeyboardEvent, useEffect, useRef, useState } from "react";
 import { flushSync } from "react-dom";
 import { queryClient } from "../../api/hooks";
 import { mutate } from "../../api/records";
@@ -22,7 +22,8 @@ import { isLocked } from "../../ui/issued";
 import { Value } from "../../ui/Value";
 import { useChildren } from "./document";
 import css from "./lines.module.css";
-import { addLine, columnsOf, focusCell, Sheet } from "./Sheet";
+import { addLine, columnsOf, focusCell, Sheet, type SheetHandle } from "./Sheet";
+import { LineSuggestions } from "./Suggestions";
 import { LineAlerts, Totals } from "./Totals";
 import { type LinesState, useLines } from "./useLines";
 
@@ -42,6 +43,7 @@ export function Lines(props: Props) {
   return <LoadedLines {...props} items={data} />;
 }
 
+const linkID = (link: unknown) => (typeof link === "string" ? link : (link as { id: string } | null)?.id);
 const currencyOf = (value: unknown) => (value as Money | undefined)?.currency;
 
 function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: Props & { items: Item[] }) {
@@ -111,7 +113,14 @@ function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: 
         )}
       </Group>
       {open ? (
-        <LinesEditor document={document} id={item.id} lineEntity={lineEntity} currency={currency} editor={editor} />
+        <LinesEditor
+          document={document}
+          id={item.id}
+          account={item.account}
+          lineEntity={lineEntity}
+          currency={currency}
+          editor={editor}
+        />
       ) : (
         <LinesTable lineEntity={lineEntity} items={items} />
       )}
@@ -158,19 +167,23 @@ function TableHeader({ fields, open }: { fields: Field[]; open?: boolean }) {
 interface LinesEditorProps {
   document: Entity;
   id: string;
+  account: unknown; // the document's link
   lineEntity: Entity;
   currency: string;
   editor: LinesState;
 }
 
 // LinesEditor is the editable table of lines, with hints for its keyboard shortcuts.
-export function LinesEditor({ document, id, lineEntity, currency, editor }: LinesEditorProps) {
+export function LinesEditor({ document, id, account, lineEntity, currency, editor }: LinesEditorProps) {
+  const sheet = useRef<SheetHandle>(null);
+  const products = editor.sheet.rows.flatMap((row) => linkID({ ...row.item, ...row.typed }.product) ?? []);
   return (
     <>
       <ScrollArea type="auto" offsetScrollbars viewportProps={{ tabIndex: 0 }}>
         <Table fz="sm" horizontalSpacing={4} verticalSpacing={2} className={css.table}>
           <TableHeader fields={columnsOf(lineEntity)} open />
           <Sheet
+            ref={sheet}
             lineEntity={lineEntity}
             document={document.name}
             id={id}
@@ -191,6 +204,9 @@ export function LinesEditor({ document, id, lineEntity, currency, editor }: Line
           <Kbd size="xs">Ctrl Del</Kbd> {i18n.t("remove")} · {i18n.t("You can paste rows from a spreadsheet.")}
         </Text>
       </Group>
+      {["order", "quote", "opportunity"].includes(document.name) && (
+        <LineSuggestions account={linkID(account)} products={products} onAdd={(p) => sheet.current?.addProduct(p)} />
+      )}
     </>
   );
 }

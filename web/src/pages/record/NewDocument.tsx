@@ -177,6 +177,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
         <LinesEditor
           document={entity}
           id={id}
+          account={typed.account}
           lineEntity={lineEntity}
           currency={String(values.currency ?? "")}
           editor={editor}

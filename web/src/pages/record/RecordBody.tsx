@@ -16,6 +16,7 @@ import css from "./record.module.css";
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
 const PluginPanels = lazy(() => import("./PluginPanels").then((m) => ({ default: m.PluginPanels })));
 const ScorePanel = lazy(() => import("../insights/ScorePanel"));
+const AccountSuggestions = lazy(() => import("./Suggestions").then((m) => ({ default: m.AccountSuggestions })));
 const Thread = lazy(() => import("../email/Thread").then((m) => ({ default: m.Thread })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 const PortalMessages = lazy(() => import("./Portal").then((m) => ({ default: m.PortalMessages })));
@@ -111,6 +112,7 @@ export function RecordBody({
           )}
         </Suspense>
         {workflows}
+        <Suspense>{name === "account" && <AccountSuggestions account={item.id} />}</Suspense>
         {customer && <CustomerRelations {...customer} />}
         <Related entity={entity} id={item.id} title={title} exclude={shownElsewhere} />
         <Files entity={name} id={item.id} />

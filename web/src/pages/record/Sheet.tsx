@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { ActionIcon, Group, Table, Text, TextInput } from "@mantine/core";
-import { type ClipboardEvent, type KeyboardEvent, memo, useRef } from "react";
+import { type ClipboardEvent, type KeyboardEvent, memo, type Ref, useImperativeHandle, useRef } from "react";
 import { flushSync } from "react-dom";
 import { fetchPage, get } from "../../api/client";
 import { previewMutation } from "../../api/preview";
@@ -10,10 +10,15 @@ import { Icon, type IconName } from "../../ui/Icon";
 import { type InputValue, isEmpty, toInputValue } from "../../ui/inputValue";
 import { Value } from "../../ui/Value";
 import css from "./lines.module.css";
-import { ProductCell } from "./ProductCell";
+import { type Product, ProductCell } from "./ProductCell";
 import { cellValue, isBlank, numericFields, parsePastedRows, type Row, type Sheet as Rows } from "./rows";
 
+export interface SheetHandle {
+  addProduct: (product: Product) => void; // fills the first blank line, or a new one
+}
+
 interface Props {
+  ref: Ref<SheetHandle>;
   lineEntity: Entity;
   document: string;
   id: string;
@@ -52,7 +57,7 @@ export function addLine(sheet: Rows, lineEntity: Entity) {
 }
 
 // Sheet renders the editable rows of a document's lines, with keyboard navigation.
-export function Sheet({ lineEntity, document: name, id, currency, documentOps, sheet, preview, errors }: Props) {
+export function Sheet({ ref, lineEntity, document: name, id, currency, documentOps, sheet, preview, errors }: Props) {
   const fields = columnsOf(lineEntity);
   const sheetRef = useRef(sheet);
   sheetRef.current = sheet;
@@ -80,6 +85,14 @@ export function Sheet({ lineEntity, document: name, id, currency, documentOps, s
     const cell = findCellInput(row.key, "unit_price");
     if (cell === document.activeElement) cell?.select(); // the next keystroke replaces the price
   };
+
+  useImperativeHandle(ref, () => ({
+    addProduct: (product) => {
+      if (!sheet.rows.some(isBlank)) addLine(sheet, lineEntity);
+      const row = sheetRef.current.rows.find(isBlank);
+      if (row) applyProduct(row, product);
+    },
+  }));
 
   const paste = async (row: Row, event: ClipboardEvent) => {
     const rows = parsePastedRows(event.clipboardData.getData("text/plain"));

@@ -1,0 +1,156 @@
+import { i18n } from "@lingui/core";
+import { NativeSelect, Text } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { get } from "../../api/client";
+import type { Api } from "../../api/types";
+import { EmptyState, Panel } from "../../ui/Panel";
+import { DrillDownLink } from "../../ui/report/ReportTable";
+import { Analysis, AnalysisError, Columns, Settings } from "./Analysis";
+import { Backtest } from "./Backtest";
+import { DataTable } from "./DataTable";
+import { DrillChart } from "./DrillChart";
+import { formatNumber, formatPercent } from "./format";
+import { useAnalysis, useSetting } from "./useAnalysis";
+
+const percentages = (...values: number[]) => values.map((v) => ({ value: String(v), label: formatPercent(v, 1) }));
+const leftSide = (rule: Api["AssociationRule"]) => rule.if.map((product) => product.title).join(" + ");
+
+// CrossSellTab shows which products are bought together, and how good the suggestions are.
+export function CrossSellTab() {
+  const [support, setSupport] = useSetting("support");
+  const [confidence, setConfidence] = useSetting("confidence", "0.25");
+  const [maxItems, setMaxItems] = useSetting("max_items", "2");
+  const [sort, setSort] = useSetting("sort", "support");
+  const rules = useAnalysis("analytics/rules", { support, confidence, sort, max_items: maxItems, lift: 1 });
+  return (
+    <>
+      <Settings>
+        <NativeSelect
+          label={i18n.t("Minimum support")}
+          data={[{ value: "", label: i18n.t("Automatic") }, ...percentages(0.001, 0.005, 0.01, 0.02, 0.05, 0.1)]}
+          value={support}
+          onChange={(e) => setSupport(e.currentTarget.value)}
+        />
+        <NativeSelect
+          label={i18n.t("Minimum confidence")}
+          data={percentages(0.1, 0.25, 0.5, 0.75, 0.9)}
+          value={confidence}
+          onChange={(e) => setConfidence(e.currentTarget.value)}
+        />
+        <NativeSelect
+          label={i18n.t("Maximum products per rule")}
+          data={["2", "3", "4", "10"]}
+          value={maxItems}
+          onChange={(e) => setMaxItems(e.currentTarget.value)}
+        />
+        <NativeSelect
+          label={i18n.t("Sort by")}
+          data={[
+            { value: "support", label: i18n.t("Orders") },
+            { value: "confidence", label: i18n.t("Confidence") },
+            { value: "lift", label: i18n.t("Lift") },
+          ]}
+          value={sort}
+          onChange={(e) => setSort(e.currentTarget.value)}
+        />
+      </Settings>
+      <Analysis query={rules}>{(result) => <Rules result={result} />}</Analysis>
+    </>
+  );
+}
+
+function Rules({ result: { items, total, orders } }: { result: Api["AssociationRules"] }) {
+  if (total === 0)
+    return (
+      <EmptyState icon="trend" title={i18n.t("No results")} hint={i18n.t("Lower the minimum support or confidence.")} />
+    );
+  // A rule and its reverse are about the same orders.
+  const titles = (rule: Api["AssociationRule"]) => [...rule.if, rule.then].map((product) => product.title).sort();
+  const top = [...new Map(items.map((rule) => [titles(rule).join(" + "), rule]))].slice(0, 8);
+  const rows = top.map(([, rule]) => rule);
+  const series = [{ name: i18n.t("Orders"), values: rows.map((rule) => rule.orders), rows }];
+  return (
+    <>
+      <Columns>
+        <Panel title={i18n.t("Bought together")} note={i18n.t("Orders")}>
+          <DrillChart
+            kind="bars"
+            entity="order"
+            chart={{ labels: top.map(([label]) => label), series, timeSeries: false }}
+          />
+        </Panel>
+        <SuggestionQuality />
+      </Columns>
+      <Panel
+        title={i18n.t("Association rules")}
+        note={i18n.t("{shown} of {total}, from {orders} orders", {
+          shown: items.length,
+          total: formatNumber(total),
+          orders: formatNumber(orders),
+        })}
+      >
+        <Text size="sm" c="dimmed">
+          {i18n.t(
+            "Support is the share of all orders. Confidence is how often the rule holds. Lift is how many times more often that is than by chance.",
+          )}
+        </Text>
+        <DataTable
+          label={i18n.t("Association rules")}
+          rows={items}
+          columns={[
+            { label: i18n.t("Orders with"), cell: leftSide },
+            { label: i18n.t("Also include"), cell: (r) => r.then.title, text: true },
+            {
+              label: i18n.t("Orders"),
+              cell: (r) => (
+                <DrillDownLink entity="order" filter={r.filter}>
+                  {formatNumber(r.orders)}
+                </DrillDownLink>
+              ),
+            },
+            { label: i18n.t("Support"), cell: (r) => formatPercent(r.support, 1) },
+            { label: i18n.t("Confidence"), cell: (r) => formatPercent(r.confidence) },
+            { label: i18n.t("Lift"), cell: (r) => formatNumber(r.lift, 1) },
+          ]}
+        />
+      </Panel>
+    </>
+  );
+}
+
+// SuggestionQuality tests on a quarter, because a month has too few orders at many branches.
+function SuggestionQuality() {
+  const { data, error } = useAnalysis("analytics/suggestions/on-demand", { test_days: 90 });
+  const saved = useQuery({ queryKey: ["suggestions"], queryFn: () => get("analytics/suggestions"), staleTime: 0 }).data;
+  const { backtest, account_backtest: byAccount, note } = data?.data ?? {};
+  const details = [
+    byAccount &&
+      i18n.t("Accounts that went on to buy a suggested product: {model}, against {baseline} for the baseline.", {
+        model: formatPercent(byAccount.model),
+        baseline: formatPercent(byAccount.baseline),
+      }),
+    note,
+    saved &&
+      !saved.model &&
+      i18n.t("To see suggestions on accounts and orders, ask an administrator to add a suggestions model."),
+  ].map(
+    (text) =>
+      text && (
+        <Text key={text} size="sm" mt="xs">
+          {text}
+        </Text>
+      ),
+  );
+  if (error) return <AnalysisError error={error} />;
+  if (!backtest) return <Panel title={i18n.t("Back-test")}>{details}</Panel>;
+  return (
+    <Backtest
+      test={backtest}
+      metric={i18n.t("How often a product that was hidden from an order was among five suggestions")}
+      baseline={i18n.t("most popular products")}
+      format={formatPercent}
+    >
+      {details}
+    </Backtest>
+  );
+}
