@@ -56,6 +56,10 @@ func (s *Schema) Filter(keep func(*Entity, *Field) bool) *Schema {
 		filtered := e.filterFields(func(f *Field) bool {
 			return keep(e, f) && (f.Target == "" || out.byName[f.Target] != nil)
 		})
+		if e.Reference != nil {
+			filtered = new(*filtered)
+			filtered.Reference = e.Reference.filter(s, keep)
+		}
 		out.Entities, out.byName[e.Name], out.byID[wideID(e.ID)] = append(out.Entities, filtered), filtered, filtered
 	}
 	return out

@@ -35,7 +35,7 @@ func (r *Reader) List(q query.List) (Page, error) {
 		return Page{}, err
 	}
 	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize()}
-	l.evaluator = query.Evaluator{View: r, Related: r.readable()}
+	l.evaluator = r.evaluatorFor(q.Where)
 	p := l.choosePlan()
 	l.filter = q.Where.Residual(p.fixedFields)
 	l.showsAll = r.ShowsAll(q.Entity.ID)

@@ -2,8 +2,10 @@ package store
 
 import (
 	"context"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 // A SegmentResolver returns the membership test for the named segment of the records of e, as rd sees them. The
@@ -51,4 +53,13 @@ func (r *Reader) Segment(e *crm.Entity, name string) (func(crm.RecordID) bool, e
 		c.known[key] = s
 	}
 	return s.contains, s.err
+}
+
+// evaluatorFor returns the Evaluator for a filter. A match on an encrypted field discloses its value, so the linked
+// record that has it must also allow the Reader's action.
+func (r *Reader) evaluatorFor(x *query.Expr) query.Evaluator {
+	if slices.ContainsFunc(x.Paths(), func(p *query.Path) bool { return p.Link != nil && p.Kind() == crm.Encrypted }) {
+		return query.Evaluator{View: r, Related: r.readable()}
+	}
+	return query.Evaluator{View: r.readable()}
 }

@@ -49,7 +49,7 @@ func (r *Reader) ForAction(a access.Action) (*Reader, error) {
 	return scoped, err
 }
 
-// readable returns the Reader without the restriction of ForAction. Predicates use it, so that a filter selects the
+// readable returns the Reader without the restriction of ForAction. Filters use it, so that they select the
 // same records in an export as in a list.
 func (r *Reader) readable() *Reader { return cmp.Or(r.beforeAction, r) }
 

@@ -99,7 +99,9 @@ func resolvePath(schema *crm.Schema, e *crm.Entity, names []string) (*Path, *par
 	var link *Link
 	for i := 0; ; i++ {
 		last := i == len(names)-1
-		if f := e.Field(names[i]); f != nil && (f.Kind != crm.Link || last) {
+		if f := e.Field(names[i]); f != nil && f.Retired && e.Reference != nil { // its values are from an earlier import
+			return nil, &parseError{crm.CodeUnknownField, e.Name + " no longer has the column " + f.Name, i}
+		} else if f != nil && (f.Kind != crm.Link || last) {
 			return resolvePart(&Path{Link: link, Entity: e, Field: f}, names, i+1)
 		}
 		var perr *parseError

@@ -1,6 +1,7 @@
 package schemadiff
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -43,7 +44,39 @@ func check(oldSchema, newSchema *crm.Schema) error {
 			}
 		}
 	}
-	return checkRetiredUnused(newSchema)
+	return cmp.Or(checkReferences(newSchema), checkRetiredUnused(newSchema))
+}
+
+// checkReferences validates the reference tables that are in use.
+func checkReferences(s *crm.Schema) error {
+	taken := map[[2]string]bool{}
+	for _, e := range s.Entities {
+		if e.Reference == nil || e.Retired {
+			continue
+		}
+		if key := e.Field(e.Reference.Key); key == nil || key.Kind != crm.Text || !key.Unique || key.Retired {
+			return invalid(e.Name, "reference: the key must be an active, unique text field")
+		}
+		if e.ID < crm.FirstCustomEntity || e.Home != crm.HomeShared {
+			return invalid(e.Name, "reference: a reference table must be a custom entity whose home is shared")
+		}
+		for _, j := range e.Reference.Joins {
+			l, err := query.ResolveJoin(s, e, j)
+			name := [2]string{j.Entity, j.Name}
+			switch {
+			case err != nil:
+				return prefixItem(e.Name, err)
+			case !namePattern.MatchString(j.Name) || query.Reserved(j.Name):
+				return invalid(e.Name, "%.60q is not a valid name for a join; start with a letter, and use lower-case letters, digits and _", j.Name)
+			case taken[name] || l.From.Entity.Field(j.Name) != nil:
+				return invalid(e.Name, "%s would have two fields or joins named %s; give the join another name, as in other_name=%s.%s", j.Entity, j.Name, j.Entity, j.Field)
+			case l.From.Field.Retired:
+				return invalid(e.Name, "the table is joined to %s.%s, which must not be retired; change the join first", j.Entity, j.Field)
+			}
+			taken[name] = true
+		}
+	}
+	return nil
 }
 
 func checkEntity(old, e *crm.Entity) error {

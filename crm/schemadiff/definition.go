@@ -68,6 +68,7 @@ func decode(m Members, into any) error {
 var memberFormats = map[string]string{
 	"label": "a string", "plural": "a string", "home": "root, shared or headoffice", "scope": "territory, site or company", "parent": "the name of a link field", "owned": "true or false",
 	"delete": "review, edit-wins or delete-wins", "title": "a list of fields", "retired": "true or false",
+	"reference":    `{"key": "zip", "joins": [{"entity": "account", "field": "billing_address.postal_code", "name": "area"}]}`,
 	"translations": `{"fr": {"Site visit": "Visite"}}`,
 	"layout":       `{"list": [fields], "card": [fields], "header": [fields], "create": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,
 	"kind":         "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "ignore_case": "true or false", "indexed": "true or false",

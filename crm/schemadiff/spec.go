@@ -22,7 +22,7 @@ type Spec struct {
 // An Entity is the desired state of one entity. In JSON it is a single flat object.
 type Entity struct {
 	Name   string
-	Want   Members // label, plural, home, scope, parent, owned, delete, title, layout, translations, retired: see crm.Entity
+	Want   Members // label, plural, home, scope, parent, owned, delete, title, layout, translations, reference, retired: see crm.Entity
 	Fields []Field // unlisted fields are left unchanged
 }
 
@@ -48,7 +48,7 @@ func (m Members) Set(name string, v any) {
 // The members that a spec may set. IDs are assigned automatically, and indexes are derived from the
 // fields.
 var (
-	EntityMembers = []string{"label", "plural", "home", "scope", "parent", "owned", "delete", "title", "layout", "translations", "retired"}
+	EntityMembers = []string{"label", "plural", "home", "scope", "parent", "owned", "delete", "title", "layout", "translations", "reference", "retired"}
 	FieldMembers  = []string{"label", "kind", "target", "required", "unique", "ignore_case", "indexed", "search", "default", "options", "moves", "series",
 		"scale", "money", "percent", "max", "policy", "immutable", "read_only", "allow_cycles", "aliases", "retired"}
 )

@@ -7,5 +7,6 @@ func (s *Server) analyticsRoutes() []route {
 	routes = append(routes, s.customerAnalysisRoutes()...)
 	routes = append(routes, s.modelRoutes()...)
 	routes = append(routes, s.basketRoutes()...)
+	routes = append(routes, s.referenceRoutes()...)
 	return withTag("analytics", routes...)
 }

@@ -15,6 +15,7 @@ func Command(c *cli.Env) *cobra.Command {
 		scoreCommand(c),
 		rulesCommand(c), suggestCommand(c),
 		modelCommand(c),
+		referenceCommand(c),
 	)
 }
 

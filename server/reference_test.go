@@ -1,0 +1,156 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/xuri/excelize/v2"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+const areaJoin = "account.billing_address.postal_code"
+
+func (c *campaignTest) importAreas(n *testNode, file string, opts api.ReferenceOptions) (api.ReferenceImport, error) {
+	return n.api.Analytics().ImportReferenceTable(c.Context(), "area", strings.NewReader(file), opts)
+}
+
+func accountInArea(code string) api.Fields {
+	return api.Fields{"name": "In " + code, "territory": "iberia", "billing_address": map[string]string{"postal_code": code}}
+}
+
+func (c *campaignTest) wantReport(cl *client.Client, q api.ReportQuery, want string) {
+	c.Helper()
+	r, _, err := cl.Report(c.Context(), q)
+	must(c, err)
+	c.want(fmt.Sprintf("%s", r.Rows), want)
+}
+
+func (c *campaignTest) wantFailure(text string) func(any, error) {
+	return func(_ any, err error) {
+		c.Helper()
+		if err == nil || !strings.Contains(err.Error(), text) {
+			c.Errorf("got the error %v, want %q", err, text)
+		}
+	}
+}
+
+func TestReferenceTable_JoinsByValueAndIsReplaced(t *testing.T) {
+	runCampaignTest(t, func(c *campaignTest) {
+		for _, code := range []string{"01234", "1234", "sw1a", ""} {
+			c.create("contact", api.Fields{"last_name": "X", "account": c.create("account", accountInArea(code))})
+		}
+		r, err := c.importAreas(c.hq, "ZIP;Median income;Type;County\n01234;1000,5;city;007\nSW1A;N/A;city;008\n99999;5;rural;009\n99999;5;rural;009\n", api.ReferenceOptions{Join: areaJoin})
+		must(c, err)
+		c.want(r, "{{area zip [{median_income decimal} {type text} {county text}] 3 [{{account billing_address.postal_code area} 5 2 2 [1234]}]} 3 0 0 1 [99999] []}")
+		c.wantReport(c.hq.api, api.ReportQuery{Entity: "contact", Group: "account.area.county"}, `[[null 2] ["007" 1] ["008" 1]]`)
+
+		book := excelize.NewFile()
+		for i, row := range [][]any{{"Median income", "ZIP", "Type"}, {2000, 1234, "city"}, {5, "99999", "rural"}, {7, "1234", "rural"}} {
+			must(c, book.SetSheetRow("Sheet1", fmt.Sprint("A", i+1), &row))
+		}
+		padded, err := book.NewStyle(&excelize.Style{CustomNumFmt: new("00000")})
+		must(c, err)
+		must(c, book.SetCellStyle("Sheet1", "B2", "B2", padded))
+		file, err := book.WriteToBuffer()
+		must(c, err)
+		for _, want := range []string{"[1 1 1]", "[0 0 0]"} {
+			r, err = c.importAreas(c.hq, file.String(), api.ReferenceOptions{})
+			must(c, err)
+			c.want([]int{r.Created, r.Updated, r.Deleted}, want)
+		}
+		_, _, err = c.hq.api.Page(c.Context(), "account", client.Query{Filter: `area.county == "007"`})
+		c.wantFailure("no longer has the column county")(nil, err)
+
+		catchUp(c.T, c.branch)
+		c.hq.stop()
+		c.ok(c.branch.api.Create(c.Context(), "account", accountInArea("99999"), 0))
+		wantCount(c.T, c.branch, "account", `area.type == "rural"`, 2)
+		c.wantReport(c.branch.api, api.ReportQuery{Entity: "account", Group: "area.type", Measure: "sum(area.median_income)", Filter: "has(area)"}, `[["city" "2000.0"] ["rural" "12.0"]]`)
+	})
+}
+
+func TestReferenceTable_RefusesBadInput(t *testing.T) {
+	runSlowCampaignTest(t, func(c *campaignTest) {
+		const good = "zip,n\n1,2\n"
+		for _, bad := range []struct{ file, join, want string }{
+			{"zip,n\n", areaJoin, "no rows"},
+			{"zip,n\na,1\nA,2\n", areaJoin, `"A" in lines 2 and 3`},
+			{"zip,n\n,1\n", areaJoin, "line 2"},
+			{"zip,n\n1,2,3\n", areaJoin, "3 cells"},
+			{"zip,a b,a-b\n1,2,3\n", areaJoin, "named a_b"},
+			{"zip,n\n1,1.234\n", areaJoin, "decimal separator"},
+			{good, "", "fields that hold the key"},
+			{good, "acount.name", `did you mean "account"`},
+			{good, "account.billing_address", "part of an address"},
+			{good, "owner=account.name", "another name"},
+			{good, areaJoin + ",account.name", "another name"},
+		} {
+			c.wantFailure(bad.want)(c.importAreas(c.hq, bad.file, api.ReferenceOptions{Join: bad.join}))
+		}
+		c.wantFailure("master")(c.importAreas(c.branch, good, api.ReferenceOptions{Join: areaJoin}))
+		c.wantFailure("not a reference table")(c.hq.api.Analytics().ImportReferenceTable(c.Context(), "product", strings.NewReader(good), api.ReferenceOptions{Join: areaJoin}))
+		tables, _, err := c.hq.api.Analytics().ReferenceTables(c.Context())
+		must(c, err)
+		c.want(tables, "[]")
+
+		c.ok(c.importAreas(c.hq, good+"1,3\n", api.ReferenceOptions{Join: areaJoin, KeepFirst: true}))
+		c.wantFailure("line 3")(c.importAreas(c.hq, "zip,n\n1,9\n2,many\n", api.ReferenceOptions{}))
+		wantCount(c.T, c.hq, "area", "n == 2", 1)
+		for _, text := range []string{"area.n > 1", "exists(order)", `segment("a")`, "has(parent.parent.name)"} {
+			c.wantFailure("a rule cannot use")(c.hq.api.Create(c.Context(), "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": text, "message": "No"}, 0))
+		}
+	})
+}
+
+func TestReferenceTable_RespectsPermissions(t *testing.T) {
+	runSlowCampaignTest(t, func(c *campaignTest) {
+		_, billing := c.hq.userWithRole(c.T, "billing")
+		_, service := c.hq.userWithRole(c.T, "service")
+		_, shipping := c.hq.userWithRole(c.T, "shipping")
+		account := accountInArea("1")
+		account["number_of_employees"] = 1
+		id := c.create("account", account)
+		c.create("case", api.Fields{"subject": "Broken", "account": id})
+		c.ok(c.importAreas(c.hq, "zip,n\n1,2\n", api.ReferenceOptions{Join: areaJoin + ",terms=account.payment_terms,staff=account.number_of_employees"}))
+		c.wantReport(billing, api.ReportQuery{Entity: "account", Filter: "staff.n == 2 && staff.n == area.n && terms == null"}, "[[1]]")
+
+		var file strings.Builder // the role may read cases and areas, but not export them
+		must(c, billing.Export(c.Context(), "account", client.Export{Query: client.Query{Filter: "staff.n == 2 && exists(case)"}}, &file))
+		c.want(strings.Contains(file.String(), id), "true")
+		for cl, filter := range map[*client.Client]string{service: "terms.n == 2", shipping: "area.n == 2"} {
+			_, _, err := cl.Page(c.Context(), "account", client.Query{Filter: filter})
+			wantCode(c.T, err, crm.CodeUnknownField)
+		}
+		tables, _, err := service.Analytics().ReferenceTables(c.Context())
+		must(c, err)
+		c.want(len(tables[0].Joins), "2")
+		_, err = billing.Analytics().ImportReferenceTable(c.Context(), "area", strings.NewReader("zip,n\n1,3\n"), api.ReferenceOptions{})
+		wantCode(c.T, err, crm.CodeForbidden)
+	})
+}
+
+func TestPaths_SelectCampaignMembersAndStartWorkflows(t *testing.T) {
+	runSlowCampaignTest(t, func(c *campaignTest) {
+		const filter = `account.area.n == 2 && !account.exists(case, subject == "Broken")`
+		c.ok(c.importAreas(c.hq, "zip,n\n1,2\n", api.ReferenceOptions{Join: areaJoin}))
+		c.ok(c.hq.api.Workflows().Save(c.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{YAML: `
+name: rate
+entity: contact
+trigger: {type: created, condition: '` + filter + `'}
+steps: [{type: update, set: {title: "Zone {{account.area.n}}"}}]`}}))
+		for i, code := range []string{"1", "1", "2"} {
+			id := c.create("account", accountInArea(code))
+			c.create("case", api.Fields{"subject": []string{"Broken", "Thanks", "Thanks"}[i], "account": id})
+			c.subscriber("contact", fmt.Sprint("p", i), api.Fields{"account": id})
+		}
+		c.send(c.draft(api.Fields{"filter": filter}))
+		_, subjects := c.received()
+		c.want(subjects, "[Hello p1]")
+		wantCount(c.T, c.hq, "contact", `has(title)`, 1)
+		wantCount(c.T, c.hq, "contact", `title == "Zone 2" && last_name == "p1"`, 1)
+	})
+}
