@@ -10,7 +10,7 @@ export interface InsightTab {
   Content: ComponentType; // loaded with lazy
 }
 
-// The tabs, in order: sales, customers, products, then models.
+// The tabs, in order: sales, customers, products, models, then reference tables.
 export const tabs: InsightTab[] = [
   {
     id: "cross-sell",
@@ -25,4 +25,10 @@ export const tabs: InsightTab[] = [
     Content: lazy(() => import("./ScoringTab")),
   },
   { id: "models", label: () => i18n.t("Models"), needs: ["account"], Content: lazy(() => import("./ModelsTab")) },
+  {
+    id: "reference-tables",
+    label: () => i18n.t("Reference tables"),
+    needs: ["account"],
+    Content: lazy(() => import("./ReferenceTables").then((m) => ({ default: m.ReferenceTables }))),
+  },
 ];

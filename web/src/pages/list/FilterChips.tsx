@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
 import { CloseButton } from "@mantine/core";
-import type { Field } from "../../api/types";
+import { useFilterPaths } from "../../ui/filter/allPaths";
 import { FilterPhrase } from "../../ui/filter/FilterPhrase";
 import { type Condition, formatFilter, type Group, parseFilter } from "../../ui/filter/filter";
 import classes from "./list.module.css";
 
 interface Props {
-  fields: Field[];
+  entity: string;
   filter: string;
   onChange: (filter: string) => void;
   onEdit: () => void;
@@ -14,7 +14,8 @@ interface Props {
 
 // FilterChips shows each condition of a filter as a chip that can be removed. A filter that the builder cannot
 // represent is one chip.
-export function FilterChips({ fields, filter, onChange, onEdit }: Props) {
+export function FilterChips({ entity, filter, onChange, onEdit }: Props) {
+  const fields = useFilterPaths(entity);
   const fieldOf = (name: string) => fields.find((f) => f.name === name);
   const kindOf = (name: string) => fieldOf(name)?.kind;
   const parsed = parseFilter(filter, kindOf);

@@ -173,7 +173,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
         {params.filter && (
           <Suspense>
             <FilterChips
-              fields={pathsOf(schema, entity)}
+              entity={entity.name}
               filter={params.filter}
               onChange={(filter) => updateParams({ filter })}
               onEdit={filterPanel.open}

@@ -15,9 +15,9 @@ import { useRef, useState } from "react";
 import { flushSync } from "react-dom";
 import { useSchema } from "../../api/hooks";
 import type { Entity } from "../../api/types";
+import { useFilterPaths } from "../../ui/filter/allPaths";
 import { FilterGroup } from "../../ui/filter/FilterGroup";
 import { type Group as Conditions, formatFilter, isComplete, isGroup, parseFilter } from "../../ui/filter/filter";
-import { pathsOf } from "../../ui/filter/paths";
 import { ExpressionInput } from "../design/ExpressionInput";
 import { including, parseDuration, toChoice, unitFormat, units, useReadableFields, useRecipients } from "./choices";
 
@@ -35,7 +35,7 @@ const allComplete = (group: Conditions): boolean =>
 // ConditionInput edits a condition with the filter builder, or as an expression.
 export function ConditionInput({ entity, label, value = "", onChange }: WithEntity<string>) {
   const schema = useSchema().data;
-  const fields = schema ? pathsOf(schema, entity).filter((f) => f.kind !== "encrypted") : [];
+  const fields = useFilterPaths(entity.name).filter((f) => f.kind !== "encrypted");
   const kindOf = (name: string) => fields.find((f) => f.name === name)?.kind;
   const parsed = parseFilter(value, kindOf);
   const [group, setGroup] = useState(parsed); // also holds incomplete conditions

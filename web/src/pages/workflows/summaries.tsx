@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { useEntity, useSchema } from "../../api/hooks";
+import { useEntity } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
 import type { Step, Trigger } from "../../api/workflows";
+import { useFilterPaths } from "../../ui/filter/allPaths";
 import { FilterPhrase } from "../../ui/filter/FilterPhrase";
 import { parseFilter } from "../../ui/filter/filter";
-import { fieldsOf, pathsOf } from "../../ui/filter/paths";
+import { fieldsOf } from "../../ui/filter/paths";
 import { choiceLabel } from "../../ui/labels";
 import { isDateField } from "../../ui/Rows";
 import { useValueText } from "../../ui/useValueText";
@@ -94,8 +95,7 @@ function ValueSummary({ field, value }: { field: Field; value: string }) {
 }
 
 function ConditionSummary({ entity, condition }: { entity: Entity; condition: string }) {
-  const schema = useSchema().data;
-  const fields = schema ? pathsOf(schema, entity) : [];
+  const fields = useFilterPaths(entity.name);
   const parsed = parseFilter(condition, (name) => fields.find((f) => f.name === name)?.kind);
   return parsed ? (
     <span>

@@ -4,12 +4,13 @@ import { useDebouncedCallback } from "@mantine/hooks";
 import { useRef, useState } from "react";
 import type { Field } from "../../api/types";
 import { useUrlSync } from "../useUrlSync";
+import { useFilterPaths } from "./allPaths";
 import { FilterGroup } from "./FilterGroup";
 import { type Group as Conditions, formatFilter, parseFilter } from "./filter";
 
 interface Props {
   entity: string;
-  fields: Field[];
+  fields: Field[]; // offered first; a search also finds the other paths
   filter: string;
   error?: string; // the server's error for this filter
   label?: string;
@@ -18,7 +19,16 @@ interface Props {
 }
 
 // FilterPanel shows the filter builder next to the filter expression and keeps the two in sync.
-export function FilterPanel({ entity, fields, filter, error, label = i18n.t("Filter"), delay = 350, onChange }: Props) {
+export function FilterPanel({
+  entity,
+  fields: listed,
+  filter,
+  error,
+  label = i18n.t("Filter"),
+  delay = 350,
+  onChange,
+}: Props) {
+  const fields = useFilterPaths(entity, listed);
   const kindOf = (name: string) => fields.find((f) => f.name === name)?.kind;
   const [group, setGroup] = useState<Conditions | undefined>(() => withStarterRow(parseFilter(filter, kindOf), fields));
   const [text, setText] = useState(filter);

@@ -12,6 +12,8 @@ const kinds: Record<string, Kind> = {
   created_at: "instant",
   active: "bool",
   owner: "link",
+  "exists(order)": "bool",
+  "account.segment()": "bool",
 };
 const kindOf = (field: string) => kinds[field];
 
@@ -23,6 +25,9 @@ test.each([
   'close_date >= date("2026-01-31") && created_at < timestamp("2026-01-31T10:00:00Z")',
   "active == true && active != true && owner == null && name != null",
   'amount >= "1000 EUR" && amount < -12.50',
+  "close_date < created_at && name != account.name",
+  'exists(order) && !exists(order, (total > 5 || note == ")") && exists(order_line))',
+  'account.segment("At risk") || !account.segment("New")',
 ])("%s round-trips through the builder", (text) => {
   const group = parseFilter(text, kindOf);
   expect(group && formatFilter(group, kindOf)).toBe(text);
@@ -34,10 +39,15 @@ test("normalizes alternative syntax", () => {
   expect(normalize("((name == 'x'))")).toBe('name == "x"');
 });
 
-test.each(["name ==", "unknown == 1", '!(name == "a" && name == "b")', "name == 'a' 'b'", "stage + 1"])(
-  "%s cannot be shown in the builder",
-  (text) => expect(parseFilter(text, kindOf)).toBeUndefined(),
-);
+test.each([
+  "name ==",
+  "unknown == 1",
+  '!(name == "a" && name == "b")',
+  "name == 'a' 'b'",
+  "stage + 1",
+  "exists(order, (a",
+  "exists(lead)",
+])("%s cannot be shown in the builder", (text) => expect(parseFilter(text, kindOf)).toBeUndefined());
 
 test("omits incomplete conditions", () => {
   const group = {

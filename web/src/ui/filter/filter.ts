@@ -1,11 +1,13 @@
 import type { Kind } from "../../api/types";
 import { quoted } from "./text";
 
-// A Condition is one row of the filter builder. Its field is a path, such as account.name.
+// A Condition is one row of the filter builder. Its field is a path, such as account.name, or a predicate
+// without its last argument, such as exists(order) or account.segment(). That argument is then the value.
 export interface Condition {
   field: string;
   operator: Operator;
   value: string[]; // several for "in" and "not in", none for unary operators, otherwise one
+  toField?: boolean; // the value is the path of another field
 }
 
 export interface Group {
@@ -27,7 +29,11 @@ export type Operator =
   | "yes"
   | "no"
   | "empty"
-  | "filled";
+  | "filled"
+  | "exists"
+  | "not exists"
+  | "member"
+  | "not member";
 
 const textOperators: Operator[] = ["contains", "lacks", "startsWith", "endsWith", "==", "!=", "empty", "filled"];
 const numericOperators: Operator[] = ["==", "!=", "<", "<=", ">", ">=", "empty", "filled"];
@@ -58,7 +64,10 @@ export function operatorsFor(kind: Kind): Operator[] {
   }
 }
 
-export const needsValue = (operator: Operator) => !["yes", "no", "empty", "filled"].includes(operator);
+export const isComparison = (operator: Operator) => comparisons.some((c) => c === operator);
+
+export const needsValue = (operator: Operator) =>
+  !["yes", "no", "empty", "filled", "exists", "not exists"].includes(operator);
 
 export const isComplete = (c: Condition) =>
   c.field !== "" && (!needsValue(c.operator) || c.value.some((v) => v.trim() !== ""));
@@ -76,9 +85,16 @@ export function formatFilter(group: Group, kindOf: (field: string) => Kind | und
   return parts.join(` ${group.join} `);
 }
 
-function formatCondition({ field, operator, value }: Condition, kind?: Kind): string {
-  const firstLiteral = literal(value[0] ?? "", kind);
+function formatCondition({ field, operator, value, toField }: Condition, kind?: Kind): string {
+  const firstLiteral = toField ? value[0] : literal(value[0] ?? "", kind);
+  const call = (operator.startsWith("not") ? "!" : "") + field.slice(0, -1);
   switch (operator) {
+    case "exists":
+    case "not exists":
+      return value[0] ? `${call}, ${value[0]})` : `${call})`;
+    case "member":
+    case "not member":
+      return `${call}${firstLiteral})`;
     case "empty":
       return `${field} == null`;
     case "filled":
@@ -145,6 +161,7 @@ class ParseError extends Error {}
 interface Token {
   kind: "name" | "number" | "text" | "symbol" | "end";
   text: string;
+  end: number; // offset in the expression
 }
 
 const tokenPattern =
@@ -158,9 +175,9 @@ function tokens(text: string): Token[] {
     const groups = tokenPattern.exec(text)?.groups;
     if (!groups) throw new ParseError();
     const [kind, found] = Object.entries(groups).find(([, t]) => t !== undefined) as [Token["kind"], string];
-    out.push({ kind, text: kind === "text" ? unquote(found) : found });
+    out.push({ kind, text: kind === "text" ? unquote(found) : found, end: tokenPattern.lastIndex });
   }
-  return [...out, { kind: "end", text: "" }];
+  return [...out, { kind: "end", text: "", end }];
 }
 
 const unquote = (quotedText: string) =>
@@ -176,12 +193,14 @@ const negatedOperators: Partial<Record<Operator, Operator>> = {
   filled: "empty",
   empty: "filled",
   yes: "no",
+  exists: "not exists",
+  member: "not member",
 };
 
 class Parser {
   private readonly tokens: Token[];
   constructor(
-    text: string,
+    private readonly text: string,
     private readonly kindOf: (field: string) => Kind | undefined,
   ) {
     this.tokens = tokens(text);
@@ -241,6 +260,7 @@ class Parser {
       return { field, operator: "filled", value: [] };
     }
     const path = this.consume("name");
+    if (/(^|\.)(exists|segment)$/.test(path) && this.consumeIf("(")) return this.parsePredicate(path);
     const method = methods.find((m) => path.endsWith(`.${m}`));
     if (method && this.consumeIf("(")) {
       const value = [this.consume("text")];
@@ -257,6 +277,26 @@ class Parser {
     return this.parseComparison(field, operator);
   }
 
+  private parsePredicate(call: string): Condition {
+    const condition: Condition = call.endsWith("segment")
+      ? { field: `${call}()`, operator: "member", value: [this.consume("text")] }
+      : { field: `${call}(${this.consume("name")})`, operator: "exists", value: this.lastArgument() };
+    this.consume("symbol", ")");
+    this.requireField(condition.field);
+    return condition;
+  }
+
+  // lastArgument returns the unparsed text after a comma, because its fields belong to another entity.
+  private lastArgument(): string[] {
+    const start = this.tokens[0]?.end;
+    if (!this.consumeIf(",")) return [];
+    let end = start;
+    for (let depth = 0; this.tokens.length > 0 && (depth > 0 || !this.peekIs(")")); end = this.tokens.shift()?.end) {
+      depth += Number(this.peekIs("(")) - Number(this.peekIs(")"));
+    }
+    return [this.text.slice(start, end).trim()];
+  }
+
   private field = () => this.requireField(this.consume("name"));
 
   private requireField(field: string): string {
@@ -270,6 +310,8 @@ class Parser {
       if (this.consumeIf("null")) return { field, operator: isEquals ? "empty" : "filled", value: [] };
       if (this.consumeIf("true")) return { field, operator: isEquals ? "yes" : "no", value: [] };
     }
+    if (this.tokens[0]?.kind === "name" && this.tokens[1]?.text !== "(")
+      return { field, operator, value: [this.field()], toField: true };
     const value = [this.literal()];
     if (this.kindOf(field) !== "choice") return { field, operator, value };
     if (!isEquals && operator !== "!=") throw new ParseError();

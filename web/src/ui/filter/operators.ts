@@ -23,5 +23,9 @@ export function operatorLabels(field?: Field): Record<Operator, string> {
     no: i18n.t("is not checked"),
     empty: i18n.t("is empty"),
     filled: i18n.t("is not empty"),
+    exists: i18n.t("at least one"),
+    "not exists": i18n.t("none"),
+    member: i18n.t("is"),
+    "not member": i18n.t("is not"),
   };
 }

@@ -27,23 +27,36 @@ const addressParts = () => ({
   street: i18n.t("Street"),
 });
 
-// pathsOf returns the fields that a filter can use: the entity's own fields, the parts of its addresses,
-// and the title and choice fields of linked entities.
+// partsOf returns the parts of an address field, or nothing for another field.
+export const partsOf = (f: Field): Field[] =>
+  f.kind === "address"
+    ? Object.entries(addressParts()).map(([name, label]) => nestedField(f, { ...f, name, label, kind: "text" }))
+    : [];
+
+// referenceColumns returns the columns of the reference tables that are joined to an entity.
+export const referenceColumns = (schema: Schema, entity: Entity): Field[] =>
+  schema.entities.flatMap((table) =>
+    (table.reference?.joins ?? [])
+      .filter((join) => join.entity === entity.name && !table.retired)
+      .flatMap(({ name }) =>
+        table.fields
+          .filter((f) => !f.retired)
+          .map((f) => nestedField({ name, label: name === table.name ? table.label : name }, f)),
+      ),
+  );
+
+// pathsOf returns the most common paths: the entity's own fields, the parts of its addresses, the title and
+// choice fields of linked entities, and the columns of reference tables.
 export function pathsOf(schema: Schema, entity: Entity): Field[] {
-  return fieldsOf(entity).flatMap((f) => {
-    if (f.kind === "address") {
-      const fields = Object.entries(addressParts()).map(([name, label]) =>
-        nestedField(f, { ...f, name, label, kind: "text" }),
-      );
-      return [...fields, f];
-    }
+  const paths = fieldsOf(entity).flatMap((f) => {
     const target = f.kind === "link" && schema.entities.find((e) => e.name === f.target);
-    if (!target) return [f];
-    const linkedFields = target.fields.filter(
-      (t) => !t.retired && (target.title.includes(t.name) || t.kind === "choice" || t.kind === "choices"),
-    );
-    return [f, ...linkedFields.map((t) => nestedField(f, { ...t, label: labelOf(t) }))];
+    if (!target) return [...partsOf(f), f];
+    const linkedFields = target.fields
+      .filter((t) => !t.retired && (target.title.includes(t.name) || t.kind === "choice" || t.kind === "choices"))
+      .map((t) => ({ ...t, label: labelOf(t) }));
+    return [f, ...[...linkedFields, ...referenceColumns(schema, target)].map((t) => nestedField(f, t))];
   });
+  return [...paths, ...referenceColumns(schema, entity)];
 }
 
 export const nestedField = (outer: Pick<Field, "name" | "label">, inner: Field): Field => ({
