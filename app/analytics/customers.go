@@ -3,7 +3,6 @@ package analytics
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"strconv"
 	"strings"
 
@@ -37,7 +36,8 @@ func (s *Service) CustomerValue(ctx context.Context, c *app.Call, in api.Custome
 	if err != nil {
 		return api.CustomerValue{}, err
 	}
-	out := api.CustomerValue{CustomerAnalysis: r.CustomerAnalysis, Horizon: r.spec.horizonDays(), AtRisk: r.summaries()[0], OtherBacktests: r.otherBacktests}
+	out := api.CustomerValue{CustomerAnalysis: r.CustomerAnalysis, Horizon: r.spec.horizonDays(), AtRisk: r.summaries()[0], OtherBacktests: r.otherBacktests,
+		BGNBD: api.BGNBDParameters(r.params.Value.Purchases), GammaGamma: api.GammaGammaParameters(r.params.Value.Spend)}
 	for _, p := range r.predictions {
 		out.Purchases, out.Value = out.Purchases+p.Purchases, out.Value+p.Value
 	}
@@ -91,9 +91,6 @@ func (r *customerResult) compute(ctx context.Context, d customerData) (err error
 		return err
 	}
 	r.CustomerAnalysis = api.CustomerAnalysis{AsOf: crm.DateDays(int64(d.asOf)).String(), Currency: d.Currency, Customers: len(r.customers), Items: []api.Customer{}}
-	if r.Parameters, err = json.Marshal(r.params); err != nil {
-		return err
-	}
 	if fit := r.spec.savedFit; fit != nil {
 		r.Backtest, r.Note = fit.Backtest, fit.Note
 		return nil

@@ -27,14 +27,13 @@ type CustomerValueQuery struct {
 
 // A CustomerAnalysis is the part that the results of these analyses share.
 type CustomerAnalysis struct {
-	AsOf       string          `json:"as_of"`
-	Currency   string          `json:"currency"`
-	Customers  int             `json:"customers" doc:"Number of accounts with a purchase"`
-	Parameters Opaque          `json:"parameters"`
-	Backtest   *Backtest       `json:"backtest,omitempty"`
-	Outcomes   []BacktestGroup `json:"outcomes,omitempty" doc:"Details of the back-test: buyers by segment, or purchases by number of earlier repeat purchases"`
-	Note       string          `json:"note,omitempty" doc:"A warning, or the reason why there is no back-test"`
-	Items      []Customer      `json:"items" doc:"The customers with the highest revenue, or the highest predicted value"`
+	AsOf      string          `json:"as_of"`
+	Currency  string          `json:"currency"`
+	Customers int             `json:"customers" doc:"Number of accounts with a purchase"`
+	Backtest  *Backtest       `json:"backtest,omitempty"`
+	Outcomes  []BacktestGroup `json:"outcomes,omitempty" doc:"Details of the back-test: buyers by segment, or purchases by number of earlier repeat purchases"`
+	Note      string          `json:"note,omitempty" doc:"A warning, or the reason why there is no back-test"`
+	Items     []Customer      `json:"items" doc:"The customers with the highest revenue, or the highest predicted value"`
 }
 
 // A BacktestGroup compares the predicted and the actual total of a group of customers.
@@ -98,12 +97,31 @@ type SegmentSummary struct {
 // CustomerValue predicts the purchases of existing customers.
 type CustomerValue struct {
 	CustomerAnalysis
-	Horizon   int            `json:"horizon" doc:"In days"`
-	Purchases float64        `json:"purchases"`
-	Value     float64        `json:"value"`
-	AtRisk    SegmentSummary `json:"at_risk"`
+	Horizon    int                  `json:"horizon" doc:"In days"`
+	Purchases  float64              `json:"purchases"`
+	Value      float64              `json:"value"`
+	AtRisk     SegmentSummary       `json:"at_risk"`
+	BGNBD      BGNBDParameters      `json:"bg_nbd"`
+	GammaGamma GammaGammaParameters `json:"gamma_gamma"`
 	// OtherBacktests is set when a back-test is run on demand.
 	OtherBacktests []Backtest `json:"other_backtests,omitempty" doc:"The back-tests of value and of churn risk"`
+}
+
+// BGNBDParameters describe how often customers buy and when they stop, with time in weeks.
+type BGNBDParameters struct {
+	R             float64 `json:"r"`
+	Alpha         float64 `json:"alpha"`
+	A             float64 `json:"a"`
+	B             float64 `json:"b"`
+	LogLikelihood float64 `json:"log_likelihood"`
+}
+
+// GammaGammaParameters describe the value of a purchase.
+type GammaGammaParameters struct {
+	P             float64 `json:"p"`
+	Q             float64 `json:"q"`
+	Gamma         float64 `json:"gamma"`
+	LogLikelihood float64 `json:"log_likelihood"`
 }
 
 // A CustomerScore is the result of one model for one account.

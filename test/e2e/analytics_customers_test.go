@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm/analytics/clv"
 )
 
 func TestCustomerValue_MatchesPublishedCDNOWResults(t *testing.T) {
@@ -20,10 +19,8 @@ func TestCustomerValue_MatchesPublishedCDNOWResults(t *testing.T) {
 		--map customer_id=account.external_id --map customer_id=account.name --map date=order_date --map amount=total --map cds=`)...)...)
 
 	var out struct{ Item api.CustomerValue }
-	var params struct{ Value clv.Model }
 	n.cliJSON(&out, "analyze", "customer-value", "--as-of", "1997-09-30")
-	must(t, json.Unmarshal([]byte(out.Item.Parameters), &params))
-	b, g := params.Value.Purchases, params.Value.Spend
+	b, g := out.Item.BGNBD, out.Item.GammaGamma
 	t.Logf("%d customers: %+v, %+v", out.Item.Customers, b, g)
 	for _, p := range [][2]float64{{b.R, 0.243}, {b.Alpha, 4.414}, {b.A, 0.793}, {b.B, 2.426}, {b.LogLikelihood, -9582.4}, {g.P, 6.25}, {g.Q, 3.74}, {g.Gamma, 15.44}, {g.LogLikelihood, -4055.9}} {
 		if math.Abs(p[0]/p[1]-1) > 0.01 {

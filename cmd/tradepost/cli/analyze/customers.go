@@ -75,6 +75,8 @@ func customerValueCommand(c *cli.Env) *cobra.Command {
 				fmt.Fprintf(w, "%s as of %s\nExpected in the next %s: %.0f purchases, %s\nAt risk: %s with past revenue of %s\n",
 					cli.FormatCount(r.Customers, "customer"), r.AsOf, cli.FormatCount(r.Horizon, "day"), r.Purchases, wholeAmount(r.Value, r.Currency),
 					cli.FormatCount(r.AtRisk.Customers, "valuable customer"), wholeAmount(r.AtRisk.Revenue, r.Currency))
+				b, g := r.BGNBD, r.GammaGamma
+				fmt.Fprintf(w, "BG/NBD: r %.4g, alpha %.4g, a %.4g, b %.4g. Gamma-Gamma: p %.4g, q %.4g, gamma %.4g\n", b.R, b.Alpha, b.A, b.B, g.P, g.Q, g.Gamma)
 				writeCustomers(w, r.CustomerAnalysis)
 				writeOutcomes(w, r.CustomerAnalysis, "earlier repeat purchases", "purchases", r.OtherBacktests...)
 			})
