@@ -13,6 +13,7 @@ import (
 // kinds returns the kinds of models.
 func (s *Service) kinds() []Kind {
 	var kinds []Kind
+	kinds = append(kinds, s.forecastKind())
 	kinds = append(kinds, s.customerKinds()...)
 	kinds = append(kinds, s.scoreKind())
 	kinds = append(kinds, s.suggestionsKind())

@@ -17,6 +17,11 @@ type Calendar struct {
 // DefaultCalendar has days in UTC, weeks from Monday as in ISO 8601, and fiscal years from January.
 var DefaultCalendar = Calendar{Zone: time.UTC, FirstWeekday: time.Monday, FiscalYearStart: time.January}
 
+// Days returns the first and last day of the nth bucket after the one that contains day. Days count from 1970-01-01.
+func (c Calendar) Days(b Bucket, day int64, n int) (first, last int64) {
+	return c.start(b, day, n), c.start(b, day, n+1) - 1
+}
+
 // dayOf returns the local day of an instant in Unix milliseconds. It is too slow to call for every row; see
 // dayStarts.
 func (c Calendar) dayOf(millis int64) int64 {

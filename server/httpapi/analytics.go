@@ -4,6 +4,7 @@ package httpapi
 // "report", so that the concurrency limit of reports applies.
 func (s *Server) analyticsRoutes() []route {
 	var routes []route
+	routes = append(routes, s.salesAnalysisRoutes()...)
 	routes = append(routes, s.customerAnalysisRoutes()...)
 	routes = append(routes, s.modelRoutes()...)
 	routes = append(routes, s.basketRoutes()...)
