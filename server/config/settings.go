@@ -52,6 +52,7 @@ type Settings struct {
 	ReadQuota      anomaly.Policy `yaml:"read_quota"`      // number of distinct records that a user may read per hour
 	RateLimit      int            `yaml:"rate_limit"`      // records that one user, service account or address may scan per second, averaged over a minute; 0 means no limit
 	MCPWriters     []string       `yaml:"mcp_writers"`     // names of the service accounts that may create and update records through MCP at this node; all others can only read
+	SQL            SQL            `yaml:"sql"`             // read-only access for BI tools over the PostgreSQL protocol
 	FileMB         int            `yaml:"file_mb"`         // maximum size in MB of an attachment uploaded at this node
 	PDFFonts       []string       `yaml:"pdf_fonts"`       // TrueType or OpenType files for scripts that the built-in font of PDF files lacks, in order of preference
 	Scrub          Scrub          `yaml:"scrub"`           // background verification of the node's files
@@ -86,6 +87,7 @@ func Default() Settings {
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
 		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 10, ReadQuota: anomaly.DefaultPolicy(),
 		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, Company: Company{Name: "Tradepost"}, WAN: probe.Settings{Every: probe.DefaultEvery},
+		SQL: SQL{Timeout: 30 * time.Second, MaxConnections: 20, MemoryMB: 1024},
 	}
 }
 
@@ -211,7 +213,7 @@ func (s *Settings) Validate() error {
 			return Invalid("mcp_writers", "%q is not the name of a service account; use lower-case letters, digits and dashes, such as assistant", name)
 		}
 	}
-	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateMail, s.validateBackup} {
+	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateSQL, s.validateMail, s.validateBackup} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -238,7 +240,7 @@ func (s *Settings) validateAddresses() error {
 		return Invalid("listen.http", "an HTTP address is required, such as 127.0.0.1:8400")
 	}
 	for name, a := range map[string]string{
-		"listen.sync": s.Listen.Sync, "listen.raft": s.Listen.Raft, "listen.http": s.Listen.HTTP, "listen.gossip": s.Listen.Gossip,
+		"listen.sync": s.Listen.Sync, "listen.raft": s.Listen.Raft, "listen.http": s.Listen.HTTP, "listen.gossip": s.Listen.Gossip, "sql.listen": s.SQL.Listen,
 		"advertise.sync": s.Advertise.Sync, "advertise.raft": s.Advertise.Raft, "advertise.http": s.Advertise.HTTP, "advertise.gossip": s.Advertise.Gossip,
 	} {
 		_, port, err := net.SplitHostPort(a)

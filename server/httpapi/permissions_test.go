@@ -331,13 +331,18 @@ func (m *permissionMatrix) compare(role, channel string, v *markedField, got, wa
 	}
 }
 
+// actor returns the user or the service account that has the role.
+func (m *permissionMatrix) actor(role string) string {
+	if m.asServiceAccount {
+		return "service_account:" + strings.ReplaceAll(role, "_", "-")
+	}
+	return role + "@example.com"
+}
+
 // probe sends a request as the role, and records a mismatch for every marker in the response whose field
 // the role may not read.
 func (m *permissionMatrix) probe(role, channel, method, path, body string) (int, string) {
-	actor := role + "@example.com"
-	if m.asServiceAccount {
-		actor = "service_account:" + strings.ReplaceAll(role, "_", "-")
-	}
+	actor := m.actor(role)
 	if slices.Contains(m.leakyChannels, channel) {
 		actor = "system"
 	}
@@ -386,6 +391,9 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 				if level := m.accessLevel(role, e, crm.PermissionExport); channel == "export" && (status == http.StatusOK) != (level != "" && level != "none" && m.accessLevel(role, e, crm.PermissionRead) != "none") {
 					m.mismatches = append(m.mismatches, fmt.Sprintf("export of %s by %s: %d", e.Name, role, status))
 				}
+			}
+			if m.portal == nil {
+				responses["export parquet"], responses["export sql"] = m.exportParquet(m.actor(role), e), m.selectAll(m.actor(role), e)
 			}
 			i := slices.IndexFunc(visibleSchema.Entities, func(t api.EntitySchema) bool { return t.Name == e.Name })
 			for _, v := range m.fields {
