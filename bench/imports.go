@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	opImport       = "import of a flat CSV file of order lines at an offline branch"
-	opImportMemory = "increase in node memory during the import"
-	opExport       = "export of the order lines as CSV over HTTP"
+	opImport        = "import of a flat CSV file of order lines at an offline branch"
+	opImportMemory  = "increase in node memory during the import"
+	opExport        = "export of the order lines as CSV over HTTP"
+	opExportParquet = "export of the order lines as Parquet over HTTP"
 )
 
 // importing measures CSV import and export on a replica that runs in a child process.
-var importing = section{name: "import", title: "Import and export", operations: []string{opImport, opImportMemory, opExport}, measure: (*bench).measureImport}
+var importing = section{name: "import", title: "Import and export", operations: []string{opImport, opImportMemory, opExport, opExportParquet}, measure: (*bench).measureImport}
 
 // flatSpec is the import spec for the file that writeFlatCSV writes. It maps each row to an account, a
 // product, an order and an order line.
@@ -136,15 +137,17 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 	if b.selected(opImportMemory) {
 		b.add(row{operation: opImportMemory, ours: fmt.Sprintf("%d MiB peak, excluding mapped files", peak-memoryBefore), budget: "≤ 100 MiB", met: peak-memoryBefore <= 100})
 	}
-	if !b.selected(opExport) {
-		return nil
+	for _, export := range []struct{ operation, format string }{{opExport, "csv"}, {opExportParquet, "parquet"}} {
+		if !b.selected(export.operation) {
+			continue
+		}
+		began := time.Now()
+		if err := cl.Export(ctx, "order_line", client.Export{Format: export.format}, io.Discard); err != nil {
+			return err
+		}
+		took := time.Since(began)
+		rate = float64(b.importRows) / took.Seconds()
+		b.add(row{operation: export.operation, clients: 1, ours: fmt.Sprintf("%s rows in %s: %s rows/s", formatThousands(float64(b.importRows)), formatDuration(took), formatThousands(rate)), budget: "≥ 50,000 rows/s", met: rate >= 50_000})
 	}
-	began := time.Now()
-	if err := cl.Export(ctx, "order_line", client.Export{}, io.Discard); err != nil {
-		return err
-	}
-	took := time.Since(began)
-	rate = float64(b.importRows) / took.Seconds()
-	b.add(row{operation: opExport, clients: 1, ours: fmt.Sprintf("%s rows in %s: %s rows/s", formatThousands(float64(b.importRows)), formatDuration(took), formatThousands(rate)), budget: "≥ 50,000 rows/s", met: rate >= 50_000})
 	return nil
 }

@@ -64,6 +64,14 @@ test("End moves to the last row of a list, and an export includes record titles"
     await cluster.run("sydney", "record", "list", "activity", "--filter", filter, "--limit", "1", "-o", "json"),
   );
   expect(lines.join()).toContain(first.items[0].subject);
+
+  await page.getByRole("button", { name: "Export" }).click();
+  const [parquet] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("menuitem", { name: "Parquet" }).click(),
+  ]);
+  expect(parquet.suggestedFilename()).toMatch(/\.parquet$/);
+  expect(await readFile(await parquet.path(), "latin1")).toMatch(/^PAR1.*subject.*PAR1$/s);
 });
 
 test("a user switches the app to another language", async ({ open }) => {
