@@ -71,6 +71,9 @@ func TestModels_BranchScoresOfflineWithoutForeignRows(t *testing.T) {
 		if m := hq.saveModel(t, dealModel); m.Error != "" || m.Fit.Records != 96 || !m.Fit.Backtest.BeatsBaseline() {
 			t.Fatalf("got %+v", m)
 		}
+		if got, _, err := hq.api.Analytics().Scores(ctx, api.ScoreQuery{Entity: "opportunity", Filter: `type == "New"`}); got.Evaluation.Records != 84 {
+			t.Errorf("with a filter: got %+v, %v, want 84 records", got, err)
+		}
 		token, err := branch.api.CreateUserToken(ctx, "user", addSalesUser(t, hq, branch, "sam@example.com"))
 		must(t, err)
 		sales := &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -154,7 +153,7 @@ func toScoreEvaluation(d scoring.Data, r scoring.Result, leaks []string, datePat
 	}
 	var notes []string
 	if b := r.Backtest; b != nil {
-		format := func(day int32) string { return time.Unix(0, 0).UTC().AddDate(0, 0, int(day)).Format(time.DateOnly) }
+		format := func(day int32) string { return crm.DateDays(int64(day)).String() }
 		out.Backtest = &api.Backtest{Metric: "brier_score", Model: b.Brier, Baseline: b.Baseline, BaselineName: "average_rate", From: format(b.From), To: format(b.To), Cases: b.Records}
 	} else {
 		notes = append(notes, fmt.Sprintf("No back-test: it needs %[1]d records with the outcome and %[1]d without, and then %[1]d more whose %s is on a later day.", scoring.MinPerOutcome, datePath))

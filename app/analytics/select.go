@@ -87,7 +87,7 @@ func (sel Selection) parse(rd *app.Reader) (*report.Report, error) {
 	}
 	where, err := rd.ParseFilter(e, sel.Filter, nil) // separately, so that an error position refers to the caller's text
 	if err == nil && sel.Where != "" {
-		where, err = rd.ParseFilter(e, report.AndFilters(sel.Filter, sel.Where), nil)
+		where, err = rd.ParseFilter(e, report.AndFilters(sel.Filter, "("+sel.Where+")"), nil)
 	}
 	if err != nil {
 		return nil, err
