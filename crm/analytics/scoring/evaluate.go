@@ -3,12 +3,13 @@ package scoring
 import (
 	"cmp"
 	"context"
+	"iter"
+	"math/rand/v2"
 	"slices"
 )
 
 const (
 	folds         = 5
-	maxBins       = 10
 	minBinRecords = 20
 )
 
@@ -42,11 +43,13 @@ func (d Data) predict(ctx context.Context, train, test []int) ([]prediction, err
 // crossValidate uses stratified folds. It averages their AUCs, because the AUC of pooled predictions is biased (Forman
 // and Scholz, "Apples-to-Apples in Cross-Validation Studies", 2010).
 func (d Data) crossValidate(ctx context.Context) (meanAUC float64, _ []Bin, _ error) {
-	var all []prediction
+	rows := slices.Clone(d.Rows)
+	rand.New(rand.NewPCG(1, 1)).Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+	var ranked deciles
 	for fold := range folds {
 		var train, test []int
 		seen := map[bool]int{}
-		for _, row := range d.Rows {
+		for _, row := range rows {
 			if seen[d.Outcomes[row]]++; seen[d.Outcomes[row]]%folds == fold {
 				test = append(test, row)
 			} else {
@@ -57,39 +60,64 @@ func (d Data) crossValidate(ctx context.Context) (meanAUC float64, _ []Bin, _ er
 		if err != nil {
 			return 0, nil, err
 		}
-		all = append(all, predictions...)
+		ranked.add(predictions)
 		meanAUC += auc(predictions) / folds
 	}
-	return meanAUC, calibration(all), nil
+	return meanAUC, ranked.bins(), nil
 }
 
-func byProbability(a, b prediction) int { return cmp.Compare(a.probability, b.probability) }
+// ties sorts list by probability, and yields each run of equal probabilities with its mean rank, counted from 0.5.
+func ties(list []prediction) iter.Seq2[float64, []prediction] {
+	slices.SortFunc(list, func(a, b prediction) int { return cmp.Compare(a.probability, b.probability) })
+	return func(yield func(float64, []prediction) bool) {
+		for from, to := 0, 1; to <= len(list); to++ {
+			if to == len(list) || list[to].probability != list[from].probability {
+				if !yield(float64(from+to)/2, list[from:to]) {
+					return
+				}
+				from = to
+			}
+		}
+	}
+}
 
 // auc returns the probability that a record with the outcome scores higher than one without, with ties counted as half
 // (Hanley and McNeil, Radiology 143, 1982). It sorts list, which must have both outcomes.
 func auc(list []prediction) float64 {
-	slices.SortFunc(list, byProbability)
-	var pairs, positives, negatives float64
-	for i := 0; i < len(list); {
-		var with, without float64
-		for tied := list[i].probability; i < len(list) && list[i].probability == tied; i++ {
-			with, without = with+list[i].outcome, without+1-list[i].outcome
+	var ranks, positives float64
+	for rank, run := range ties(list) {
+		for _, p := range run {
+			ranks, positives = ranks+rank*p.outcome, positives+p.outcome
 		}
-		pairs += with * (negatives + without/2)
-		positives, negatives = positives+with, negatives+without
 	}
-	return pairs / (positives * negatives)
+	return (ranks - positives*positives/2) / (positives * (float64(len(list)) - positives))
 }
 
-// calibration returns bins of equal size, from the lowest scores to the highest. It sorts list.
-func calibration(list []prediction) []Bin {
-	slices.SortStableFunc(list, byProbability)
-	bins := make([]Bin, min(maxBins, len(list)/minBinRecords))
-	for i, p := range list {
-		b := &bins[i*len(bins)/len(list)]
-		b.Records++
-		b.Predicted += (p.probability - b.Predicted) / float64(b.Records)
-		b.Actual += (p.outcome - b.Actual) / float64(b.Records)
+// deciles groups predictions by their rank within their fold. Ranking across folds would separate identical records,
+// and give the lowest scores to the fold that has most of their successes.
+type deciles [10][]prediction
+
+func (d *deciles) add(fold []prediction) {
+	for rank, run := range ties(fold) {
+		i := int(rank * float64(len(d)) / float64(len(fold)))
+		d[i] = append(d[i], run...)
+	}
+}
+
+// bins merges adjacent deciles until each bin has minBinRecords.
+func (d *deciles) bins() []Bin {
+	bins, remaining := []Bin{{}}, len(slices.Concat(d[:]...))
+	for _, decile := range d {
+		if min(bins[len(bins)-1].Records, remaining) >= minBinRecords {
+			bins = append(bins, Bin{})
+		}
+		b := &bins[len(bins)-1]
+		for _, p := range decile {
+			b.Records++
+			b.Predicted += (p.probability - b.Predicted) / float64(b.Records)
+			b.Actual += (p.outcome - b.Actual) / float64(b.Records)
+		}
+		remaining -= len(decile)
 	}
 	return bins
 }

@@ -67,7 +67,7 @@ func TestTrain_RecoversProbabilities(t *testing.T) {
 	if got, want := s.Effect(1, 0), logistic(-0.5)-logistic(-1.25); math.Abs(got-want) > 0.02 {
 		t.Errorf("effect of a referral: got %.3f, want %.3f", got, want)
 	}
-	if len(r.Calibration) != 10 || slices.ContainsFunc(r.Calibration, func(b Bin) bool { return b.Records != 800 || math.Abs(b.Predicted-b.Actual) > 0.05 }) {
+	if len(r.Calibration) != 10 || slices.ContainsFunc(r.Calibration, func(b Bin) bool { return b.Records < 795 || math.Abs(b.Predicted-b.Actual) > 0.05 }) {
 		t.Errorf("calibration: %v", r.Calibration)
 	}
 	if b := r.Backtest; b.From != 6000 || b.Records != 2000 || b.Brier > 0.85*b.Baseline {
@@ -89,6 +89,14 @@ func TestTrain_EvaluatesOnUnseenRecords(t *testing.T) {
 	}
 	if got := mustTrain(t, d); got.AUC > 0.6 || got.Backtest != nil {
 		t.Errorf("noise from a single day has AUC %.2f and back-test %v", got.AUC, got.Backtest)
+	}
+}
+
+func TestTrain_CalibrationKeepsIdenticalRecordsTogether(t *testing.T) {
+	d := sample(1000)
+	d.Columns = d.Columns[1:]
+	if bins := mustTrain(t, d).Calibration; len(bins) != 2 || bins[0].Records != 500 {
+		t.Errorf("got %v, want one bin for each source", bins)
 	}
 }
 
