@@ -14,7 +14,7 @@ import (
 var localOperations = section{
 	name:  "local",
 	title: "Reads, reports and writes at a replica",
-	operations: []string{opPoint, opPointView, opPointHTTP, opAuditPoint, opAuditList, opAuditBytes, opListIndexed, opListUnindexed, opList, opPage, opSearchName, opSearchShort, opSearchTypo, opSearchPhone, opOverview, opSegment, opRevenue, opMonth, opPipeline,
+	operations: []string{opPoint, opPointView, opPointHTTP, opAuditPoint, opAuditList, opAuditBytes, opListIndexed, opListUnindexed, opList, opPage, opSearchName, opSearchShort, opSearchTypo, opSearchPhone, opOverview, opSegment, opRevenue, opMonth, opPipeline, opMedian, opCohorts,
 		opRevenueCold, opMonthCold, opMonthAfterWarmUp, opPipelineCold, opRevenueChanged, opCommit},
 	measure: (*bench).measureLocalOperations,
 }

@@ -86,6 +86,9 @@ func (k *fixture) measureReports(ctx context.Context, want expectedTotals) error
 		return err
 	}
 	k.note("report columns hold %d MiB", columns.Stats().Bytes>>20)
+	if err := k.measureFormulas(ctx); err != nil {
+		return err
+	}
 	return k.measureAfterEdit(ctx, reportCases(want)[0], columns)
 }
 
