@@ -72,3 +72,39 @@ test("a user builds a report, drills down, saves it and adds it to a dashboard",
   await page.getByRole("button", { name: "Add schedule" }).click();
   await page.getByText(/^Every Monday at .* to ana@example.com$/).waitFor();
 });
+
+test("a user builds cohorts and conditional metrics, and drills down into a weekday", async ({ open }) => {
+  const page = await open("sydney");
+  const choose = async (name: string, option: string) => {
+    await page.getByRole("combobox", { name, exact: true }).click();
+    await page.getByRole("option", { name: option, exact: true }).click();
+  };
+  const filter = encodeURIComponent(`created_at < timestamp("${new Date().toISOString()}")`); // concurrent tests add orders
+  await page.goto(`/app/reports/new?entity=order&group=order_date:month&measure=count&chart=table&filter=${filter}`);
+  await choose("Date interval", "Day of week");
+  await page.getByRole("button", { name: "Only if…" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("textbox", { name: "Filter expression" }).fill("total > 500");
+  await dialog.getByRole("button", { name: "Apply" }).click();
+  await page.getByRole("columnheader", { name: "Count (total > 500)" }).waitFor();
+  await page.getByRole("button", { name: "Add metric" }).click();
+  await choose("Function for metric 2", "Median of");
+  await page.getByRole("textbox", { name: "Result filter" }).fill("count(where total > 500) > 0");
+  await Promise.all([page.waitForResponse(/having=/), page.keyboard.press("Enter")]);
+  await page.getByRole("columnheader", { name: /^Median of/ }).waitFor();
+  const cell = page
+    .getByRole("row", { name: /^\w+day/ })
+    .getByRole("button", { name: /^[1-9]/ })
+    .first();
+  const count = await cell.textContent();
+  await cell.click();
+  await dialog.getByText(`Count: ${count}`, { exact: true }).waitFor();
+  await dialog.getByRole("link").first().waitFor();
+  await page.keyboard.press("Escape");
+
+  await page.getByRole("button", { name: "Cohorts" }).click();
+  await page.getByRole("columnheader", { name: "Order date (first)" }).waitFor();
+  await page.getByRole("button", { name: "100.0%" }).first().click();
+  await dialog.getByRole("link").first().click();
+  await page.waitForURL(/\/order\/[0-9a-f-]{36}/);
+});

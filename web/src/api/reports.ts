@@ -23,6 +23,8 @@ export interface ReportParams {
   measure?: string;
   filter?: string;
   period?: string; // a date field and a range, such as "close_date:this_month"
+  having?: string; // a filter on the columns of the result
+  top?: number;
   sort?: string;
   limit?: number;
   currency?: string;
@@ -90,6 +92,8 @@ export const reportProperties = [
   "measure",
   "filter",
   "period",
+  "having",
+  "top",
   "sort",
   "limit",
   "currency",

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Group, Input, Select } from "@mantine/core";
 import type { Field } from "../../api/types";
+import { pathOptions } from "../../ui/filter/allPaths";
 import { isDateOrInstant } from "./GroupByInput";
 
 interface Props {
@@ -30,10 +31,9 @@ export function PeriodInput({ paths, period = "", error, onChange }: Props) {
         {range && (
           <Select
             aria-label={i18n.t("Date field")}
-            data={dateFields.map((f) => ({ value: f.name, label: f.label }))}
+            {...pathOptions(dateFields)}
             value={path}
             allowDeselect={false}
-            searchable
             onChange={(selection) => onChange(`${selection}:${range}`)}
           />
         )}

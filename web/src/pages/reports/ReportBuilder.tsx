@@ -6,15 +6,15 @@ import type { SavedReport } from "../../api/reports";
 import type { Entity, Schema } from "../../api/types";
 import { pathsOf } from "../../ui/filter/paths";
 import { pluralOf } from "../../ui/labels";
-import { lazy } from "../../ui/lazy";
-import { formatMeasures, parseGroups, parseMeasures } from "../../ui/report/measures";
-import { groupablePaths, measureLabel } from "../../ui/report/shape";
+import { formatGroups, formatMeasures, parseGroups, parseMeasures, splitTopLevel } from "../../ui/report/measures";
+import { groupablePaths, groupingLabel, measureLabel } from "../../ui/report/shape";
+import { FilterPanel } from "./ConditionButton";
+import { cohortReport } from "./cohorts";
 import type { UpdateDraft } from "./draft";
+import { FormulaInput } from "./FormulaInput";
 import { GroupByInput } from "./GroupByInput";
 import { MeasuresInput } from "./MeasuresInput";
 import { PeriodInput } from "./PeriodInput";
-
-const FilterPanel = lazy(() => import("../../ui/filter/FilterPanel").then((m) => ({ default: m.FilterPanel })));
 
 interface Props {
   schema: Schema;
@@ -24,7 +24,18 @@ interface Props {
   onChange: UpdateDraft;
 }
 
-const reportParams = ["group", "measure", "filter", "period", "sort", "limit", "currency", "rate_date"];
+const reportParams = [
+  "group",
+  "measure",
+  "filter",
+  "period",
+  "having",
+  "top",
+  "sort",
+  "limit",
+  "currency",
+  "rate_date",
+];
 
 // ReportBuilder edits a report's definition. A server error is shown next to the setting that it refers
 // to.
@@ -36,15 +47,16 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
   const paths = entity ? groupablePaths(schema, entity) : [];
   const columns = [
     ...parseGroups(report.group).map((g) => ({
-      value: g.bucket ? `${g.path}:${g.bucket}` : g.path,
-      label: paths.find((f) => f.name === g.path)?.label ?? g.path,
+      value: g.name || formatGroups([g]),
+      label: groupingLabel(g, paths),
     })),
     ...parseMeasures(report.measure).map((m) => ({
       value: m.name || formatMeasures([m]),
       label: measureLabel(m, paths),
     })),
-  ];
-  const [sortKey] = (report.sort ?? "").split(",");
+  ].filter((c, i, all) => all.findIndex((other) => other.value === c.value) === i);
+  const [sortKey] = splitTopLevel(report.sort ?? "");
+  const cohorts = cohortReport(paths);
   return (
     <Paper withBorder p="md" component="section" aria-label={i18n.t("Report settings")}>
       <Grid gap="md">
@@ -60,7 +72,15 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
               allowDeselect={false}
               onChange={(entityName) =>
                 entityName &&
-                onChange({ entity: entityName, group: "", measure: "count", filter: "", period: "", sort: "" })
+                onChange({
+                  entity: entityName,
+                  group: "",
+                  measure: "count",
+                  filter: "",
+                  period: "",
+                  having: "",
+                  sort: "",
+                })
               }
             />
             {entity && (
@@ -79,10 +99,12 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
             text={report.group}
             error={errorOf("group")}
             onChange={(group) => onChange({ group, sort: "" })}
+            onCohorts={cohorts && (() => onChange(cohorts))}
           />
         </Grid.Col>
         <Grid.Col span={{ base: 12, lg: 5 }}>
           <MeasuresInput
+            entity={report.entity}
             paths={paths}
             text={report.measure}
             error={errorOf("measure")}
@@ -103,7 +125,16 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
             </Suspense>
           )}
         </Grid.Col>
-        <Grid.Col span={{ base: 12, xs: 6, lg: 4 }}>
+        <Grid.Col span={{ base: 12, xs: 6, lg: 3 }}>
+          <FormulaInput
+            label={i18n.t("Result filter")}
+            placeholder={`${columns.at(-1)?.value} > 10`}
+            error={errorOf("having")}
+            value={report.having ?? ""}
+            onChange={(having) => onChange({ having })}
+          />
+        </Grid.Col>
+        <Grid.Col span={{ base: 12, xs: 6, lg: 3 }}>
           <Select
             label={i18n.t("Sort by")}
             placeholder={i18n.t("Default (by group)")}
@@ -117,7 +148,18 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
             onChange={(sort) => onChange({ sort: sort ?? "" })}
           />
         </Grid.Col>
-        <Grid.Col span={{ base: 6, xs: 3, lg: 2 }}>
+        <Grid.Col span={{ base: 6, xs: 4, lg: 2 }}>
+          <NumberInput
+            label={i18n.t("Top rows per group")}
+            min={1}
+            max={10_000}
+            allowDecimal={false}
+            error={errorOf("top")}
+            value={report.top ?? ""}
+            onChange={(top) => onChange({ top: Number(top) || undefined })}
+          />
+        </Grid.Col>
+        <Grid.Col span={{ base: 6, xs: 4, lg: 2 }}>
           <NumberInput
             label={i18n.t("Row limit")}
             min={1}
@@ -128,7 +170,7 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
             onChange={(limit) => onChange({ limit: Number(limit) || undefined })}
           />
         </Grid.Col>
-        <Grid.Col span={{ base: 6, xs: 3, lg: 2 }}>
+        <Grid.Col span={{ base: 6, xs: 4, lg: 2 }}>
           <TextInput
             label={i18n.t("Convert to currency")}
             placeholder="EUR"

@@ -45,10 +45,10 @@ export function ReportPage() {
 
 function Report({ schema, saved }: { schema: Schema; saved: SavedReport }) {
   const [draft, updateDraft, changed] = useReportDraft(saved);
-  const { entity, group, measure, filter, period, sort, limit, currency, rate_date } = draft;
+  const { entity, group, measure, filter, period, having, top, sort, limit, currency, rate_date } = draft;
   const definition = useMemo(
-    () => ({ entity, group, measure, filter, period, sort, limit, currency, rate_date }),
-    [entity, group, measure, filter, period, sort, limit, currency, rate_date],
+    () => ({ entity, group, measure, filter, period, having, top, sort, limit, currency, rate_date }),
+    [entity, group, measure, filter, period, having, top, sort, limit, currency, rate_date],
   );
   const [query] = useDebouncedValue(definition, 250);
   const result = useReportResult(query);

@@ -36,5 +36,5 @@ function applyChanges(saved: SavedReport, params: DraftParams): SavedReport {
     reportProperties.filter((f) => f in params).map((f) => [f, String(params[f] ?? "")]),
   );
   const out = { ...saved, ...overrides } as SavedReport;
-  return { ...out, limit: Number(out.limit) || undefined };
+  return { ...out, limit: Number(out.limit) || undefined, top: Number(out.top) || undefined };
 }

@@ -1,8 +1,10 @@
+import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
+import { allOf } from "../filter/text";
 import { comparisonText, formatRounded } from "./chart";
 import { DrillDownLink } from "./ReportTable";
 import classes from "./report.module.css";
-import { firstMeasureOf, type Shape } from "./shape";
+import { firstMeasureOf, formatPercent, type Shape } from "./shape";
 
 // BigNumber shows the first measure in large text, once per currency, with the other measures in small
 // text below it.
@@ -12,16 +14,18 @@ export function BigNumber({ entity, shape }: { entity: string; shape: Shape }) {
   const totalOf = (i: number) =>
     shape.totals[i] === null && shape.currency
       ? perCurrency(shape, i).join(", ") || "–"
-      : formatRounded(shape.totals[i]);
+      : formatMeasure(shape, i, shape.totals[i]);
   const comparison =
     shape.previousTotals &&
     headline.length <= 1 &&
-    comparisonText(shape.totals[0], shape.previousTotals[0], shape.measures[0]?.adds);
+    (shape.measures[0]?.percent
+      ? i18n.t("Previous period: {before}", { before: formatPercent(shape.previousTotals[0]) })
+      : comparisonText(shape.totals[0], shape.previousTotals[0], shape.measures[0]?.adds));
   const otherMeasures = shape.measures.slice(1).map((m, i) => `${m.label}: ${totalOf(i + 1)}`);
   return (
     <div>
       <div className={classes.big} data-lines={headline.length > 1 || undefined}>
-        <DrillDownLink entity={entity} filter={shape.filter}>
+        <DrillDownLink entity={entity} filter={allOf(shape.filter, shape.measures[0]?.condition ?? "")}>
           {headline.join("\n") || (shape.measures[0]?.adds ? "0" : "–")}
         </DrillDownLink>
       </div>
@@ -35,6 +39,9 @@ export function BigNumber({ entity, shape }: { entity: string; shape: Shape }) {
   );
 }
 
+const formatMeasure = (shape: Shape, measure: number, value: unknown) =>
+  shape.measures[measure]?.percent ? formatPercent(value) : formatRounded(value);
+
 // perCurrency formats a measure of a report without groups, once for each currency.
 const perCurrency = (shape: Shape, measure: number): string[] =>
-  shape.rows.filter((r) => !shape.currency || r.currency).map((r) => formatRounded(r.values[measure]));
+  shape.rows.filter((r) => !shape.currency || r.currency).map((r) => formatMeasure(shape, measure, r.values[measure]));

@@ -5,6 +5,7 @@ import { type ECharts, init, use } from "echarts/core";
 import { CanvasRenderer } from "echarts/renderers";
 import { useEffect, useRef } from "react";
 import { type Chart, type ChartKind, formatCompact, formatRounded } from "./chart";
+import { formatPercent } from "./shape";
 
 use([BarChart, LineChart, GridComponent, LegendComponent, TooltipComponent, CanvasRenderer]);
 
@@ -88,7 +89,10 @@ function chartOptions(kind: ChartKind, chart: Chart<unknown>, scheme: "light" | 
   const values = {
     type: "value",
     splitNumber: 4,
-    axisLabel: { ...text, formatter: (n: number) => formatCompact(n, chart.currency) },
+    axisLabel: {
+      ...text,
+      formatter: (n: number) => (chart.percent ? formatPercent(n) : formatCompact(n, chart.currency)),
+    },
     splitLine: { lineStyle: { color: scheme === "dark" ? "#36383d" : "#e3e6ea" } },
   };
   if (kind === "funnel")
@@ -98,7 +102,7 @@ function chartOptions(kind: ChartKind, chart: Chart<unknown>, scheme: "light" | 
     tooltip: {
       ...common.tooltip,
       trigger: "axis",
-      valueFormatter: formatRounded,
+      valueFormatter: chart.percent ? formatPercent : formatRounded,
       axisPointer: { type: kind === "line" ? "line" : "shadow" },
     },
     grid: { left: 4, right: 16, top: 10, bottom: chart.series.length > 1 ? 30 : 4, containLabel: true },

@@ -1,13 +1,17 @@
 import { Table } from "@mantine/core";
 import { crosstabOf } from "./crosstab";
 import { DrillDownLink } from "./ReportTable";
-import { formatValue, type Header, type Shape } from "./shape";
+import { drillDownOf, formatValue, type Header, type Shape } from "./shape";
 
 interface Props {
   entity: string;
   shape: Shape;
   label: string;
 }
+
+// shadeOf returns a background for a percentage. It is light enough to keep links readable.
+const shadeOf = (percent: number) =>
+  `color-mix(in srgb, var(--mantine-primary-color-filled) ${Math.min(Math.max(percent, 0), 100) * 0.16}%, transparent)`;
 
 // Pivot shows the first group as rows, the second as columns, and the first measure in the cells.
 export function Pivot({ entity, shape, label }: Props) {
@@ -30,15 +34,19 @@ export function Pivot({ entity, shape, label }: Props) {
         <Table.Tbody>
           {lines.map((line) => (
             <Table.Tr key={line.key}>
-              <Table.Th scope="row" fw={500}>
+              <Table.Th scope="row" fw={500} style={{ whiteSpace: "nowrap" }}>
                 {line.name}
               </Table.Th>
               {columns.map((c, i) => {
                 const row = line.cells[i];
                 return (
-                  <Table.Td key={c.key} ta="right">
+                  <Table.Td
+                    key={c.key}
+                    ta="right"
+                    bg={measure.percent && row ? shadeOf(Number(row.values[0])) : undefined}
+                  >
                     {row && (
-                      <DrillDownLink entity={entity} filter={row.filter}>
+                      <DrillDownLink entity={entity} {...drillDownOf(shape, row, measure)}>
                         {formatValue(measure, row.values[0])}
                       </DrillDownLink>
                     )}

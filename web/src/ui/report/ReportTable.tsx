@@ -1,7 +1,9 @@
 import { i18n } from "@lingui/core";
 import { Anchor, Table } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
-import { formatValue, groupLabel, type Shape } from "./shape";
+import { type ReactNode, useState } from "react";
+import { RecordsDialog } from "./RecordsDialog";
+import { type DrillDown, drillDownOf, formatValue, groupLabel, type Shape } from "./shape";
 
 interface Props {
   entity: string;
@@ -19,7 +21,7 @@ export function ReportTable({ entity, shape, label }: Props) {
         <Table.Thead>
           <Table.Tr>
             {headers.map((h) => (
-              <Table.Th key={h.field.name}>{h.label}</Table.Th>
+              <Table.Th key={h.name ?? h.field.name}>{h.label}</Table.Th>
             ))}
             {shape.measures.map((m) => (
               <Table.Th key={m.field.name} ta="right">
@@ -32,9 +34,9 @@ export function ReportTable({ entity, shape, label }: Props) {
           {shape.rows.map((row) => (
             <Table.Tr key={JSON.stringify([row.groups, row.currency])}>
               {shape.groups.map((h, i) => (
-                <Table.Td key={h.field.name}>
+                <Table.Td key={h.name ?? h.field.name}>
                   {i === 0 ? (
-                    <DrillDownLink entity={entity} filter={row.filter}>
+                    <DrillDownLink entity={entity} {...drillDownOf(shape, row)}>
                       {groupLabel(h, row.groups[0])}
                     </DrillDownLink>
                   ) : (
@@ -45,8 +47,8 @@ export function ReportTable({ entity, shape, label }: Props) {
               {shape.currency && <Table.Td>{row.currency}</Table.Td>}
               {shape.measures.map((m, i) => (
                 <Table.Td key={m.field.name} ta="right" style={{ fontVariantNumeric: "tabular-nums" }}>
-                  {i === 0 && headers.length === (shape.currency ? 1 : 0) ? (
-                    <DrillDownLink entity={entity} filter={row.filter}>
+                  {m.condition || (i === 0 && shape.groups.length === 0) ? (
+                    <DrillDownLink entity={entity} {...drillDownOf(shape, row, m)}>
                       {formatValue(m, row.values[i]) || "–"}
                     </DrillDownLink>
                   ) : (
@@ -74,17 +76,32 @@ export function ReportTable({ entity, shape, label }: Props) {
   );
 }
 
-// DrillDownLink links to the list of the records behind a value.
-export function DrillDownLink(props: { entity: string; filter: string; children: React.ReactNode; inherit?: boolean }) {
+// DrillDownLink opens the records behind a value.
+export function DrillDownLink({
+  entity,
+  filter,
+  lookup,
+  children,
+}: DrillDown & { entity: string; children: ReactNode }) {
+  const [opened, setOpened] = useState(false);
+  if (lookup)
+    return (
+      <>
+        <Anchor component="button" inherit onClick={() => setOpened(true)}>
+          {children}
+        </Anchor>
+        {opened && <RecordsDialog lookup={lookup} onClose={() => setOpened(false)} />}
+      </>
+    );
   return (
     <Anchor
       component={Link}
       to="/$entity"
-      params={{ entity: props.entity } as never}
-      search={(props.filter ? { filter: props.filter } : {}) as never}
+      params={{ entity } as never}
+      search={(filter ? { filter } : {}) as never}
       inherit
     >
-      {props.children}
+      {children}
     </Anchor>
   );
 }

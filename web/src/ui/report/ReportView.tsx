@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Skeleton, Text } from "@mantine/core";
 import { useNavigate } from "@tanstack/react-router";
-import { Suspense, useMemo } from "react";
+import { Suspense, useMemo, useState } from "react";
 import { useSchema } from "../../api/hooks";
 import type { ChartType, ReportParams, ReportResult } from "../../api/reports";
 import { lazy } from "../lazy";
@@ -9,9 +9,10 @@ import { EmptyState } from "../Panel";
 import { BigNumber } from "./BigNumber";
 import { chartOf } from "./chart";
 import { Pivot } from "./Pivot";
+import { RecordsDialog } from "./RecordsDialog";
 import { ReportTable } from "./ReportTable";
 import classes from "./report.module.css";
-import { firstMeasureOf, type Row, type Shape, shapeOf } from "./shape";
+import { drillDownOf, firstMeasureOf, type Row, type Shape, shapeOf } from "./shape";
 
 // Charts are loaded on demand, because most pages have none.
 const ChartCanvas = lazy(() => import("./ChartCanvas"));
@@ -66,8 +67,12 @@ function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType;
   const { shape, entity, chartType, name, height } = props;
   const navigate = useNavigate();
   const chart = useMemo(() => (shape.groups.length > 0 ? chartOf(shape) : undefined), [shape]);
-  const openRecords = (row: Pick<Row, "filter">) =>
-    navigate({ to: `/${entity}`, search: { filter: row.filter } as never });
+  const [lookup, setLookup] = useState<ReportParams>();
+  const openRecords = (row: Row) => {
+    const target = drillDownOf(shape, row, shape.measures[0]);
+    if (target.lookup) setLookup(target.lookup);
+    else navigate({ to: `/${entity}`, search: { filter: target.filter } as never });
+  };
   if (chartType === "number") return <BigNumber entity={entity} shape={shape} />;
   if (chartType === "pivot") return <Pivot entity={entity} shape={shape} label={name} />;
   const table = <ReportTable entity={entity} shape={shape} label={name} />;
@@ -80,13 +85,14 @@ function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType;
         {kind === "map" ? (
           <CountryMap shape={firstMeasureOf(shape)} onOpen={openRecords} />
         ) : (
-          <ChartCanvas kind={kind} chart={chart} height={height} onOpen={openRecords} />
+          <ChartCanvas kind={kind} chart={chart} height={height} onOpen={(row) => openRecords(row as Row)} />
         )}
       </Suspense>
       <details className={classes.numbers}>
         <summary aria-label={`${i18n.t("Show data")}: ${name}`}>{i18n.t("Show data")}</summary>
         {table}
       </details>
+      {lookup && <RecordsDialog lookup={lookup} onClose={() => setLookup(undefined)} />}
     </>
   );
 }

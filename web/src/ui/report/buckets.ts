@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import type { Bucket } from "../../api/reports";
+import type { Bucket, ReportColumn } from "../../api/reports";
 import { dateFormat } from "../format";
 
 // nextBucket returns the first day of the bucket (a day, week, month, quarter or year) after the one that
@@ -35,6 +35,13 @@ export function bucketLabel(bucket: Bucket, day: string, fiscalYearStart = 1): s
     case "day":
       return formatDate({});
   }
+}
+
+// cycleLabel returns the label of an hour (from 0), a weekday (from 1 for Monday) or a month (from 1).
+export function cycleLabel(cycle: ReportColumn["cycle"], n: number): string {
+  if (cycle === "hour") return dateFormat({ timeZone: "UTC", timeStyle: "short" }).format(Date.UTC(2024, 0, 1, n));
+  if (cycle === "weekday") return dateFormat({ timeZone: "UTC", weekday: "long" }).format(Date.UTC(2024, 0, n)); // 2024 began on a Monday
+  return dateFormat({ timeZone: "UTC", month: "long" }).format(Date.UTC(2024, n - 1));
 }
 
 // fiscalPeriodOf returns the fiscal year and quarter of a date. A year that spans two calendar years is named

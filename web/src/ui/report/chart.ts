@@ -20,6 +20,7 @@ export interface Chart<R = Row> {
   series: Series<R>[];
   bands?: ([low: number, high: number] | null)[][]; // shaded ranges around the last line
   currency?: string; // of the values, if all series have the same
+  percent?: boolean; // the values are percentages
   timeSeries: boolean; // the labels are dates, laid out from left to right
 }
 
@@ -27,7 +28,8 @@ export interface Chart<R = Row> {
 // the values.
 export function chartOf(report: Shape): Chart {
   const shape = firstMeasureOf(report);
-  const missingValue = shape.groups[0]?.bucket && shape.measures[0]?.adds ? 0 : null; // an empty period has no average
+  const { having, top } = shape.query; // these remove rows that do have records
+  const missingValue = shape.groups[0]?.bucket && shape.measures[0]?.adds && !having && !top ? 0 : null; // an empty period has no average
   const [firstGroup, secondGroup] = shape.groups as [Header, Header?];
   const key = (row: Row) => JSON.stringify(row.groups[0] ?? null);
   const keys = firstGroup.bucket
@@ -57,7 +59,8 @@ export function chartOf(report: Shape): Chart {
     labels: keys.map((k) => groupLabel(firstGroup, JSON.parse(k))),
     series: [...series.values()],
     currency: currencies.size === 1 ? [...currencies][0] : undefined,
-    timeSeries: firstGroup.bucket !== undefined,
+    percent: shape.measures[0]?.percent,
+    timeSeries: (firstGroup.bucket ?? firstGroup.cycle ?? firstGroup.width) !== undefined || shape.computed,
   };
 }
 

@@ -11,8 +11,12 @@ export function crosstabOf(shape: Shape): Crosstab {
   const [rowHeader, columnHeader] = shape.groups as [Header, Header];
   const keyOf = (row: Row) => JSON.stringify(row.groups[1] ?? null);
   const optionIndex = (value: unknown) => columnHeader.field.options?.findIndex((o) => o.value === value) ?? 0;
-  const compare = (a: unknown, b: unknown) =>
-    columnHeader.bucket ? String(a).localeCompare(String(b)) : optionIndex(a) - optionIndex(b);
+  const compare = (a: unknown, b: unknown) => {
+    if (columnHeader.bucket) return String(a).localeCompare(String(b));
+    return columnHeader.field.kind === "integer"
+      ? Number(a ?? Number.MAX_VALUE) - Number(b ?? Number.MAX_VALUE)
+      : optionIndex(a) - optionIndex(b);
+  };
   const columns = [...new Map(shape.rows.map((row) => [keyOf(row), row.groups[1]]))]
     .sort(([, a], [, b]) => compare(a, b))
     .map(([key, value]) => ({ key, name: groupLabel(columnHeader, value) }));

@@ -1,11 +1,21 @@
 import { i18n } from "@lingui/core";
 import type { Bucket, ReportColumn, ReportParams, ReportResult } from "../../api/reports";
 import type { Entity, Field, Money, Schema } from "../../api/types";
-import { pathsOf } from "../filter/paths";
+import { allPathsOf } from "../filter/allPaths";
 import { allOf, quoted } from "../filter/text";
+import { numberFormat } from "../format";
 import { textOf } from "../Value";
-import { bucketLabel, nextBucket } from "./buckets";
-import { type Measure, parseGroups, parseMeasures } from "./measures";
+import { bucketLabel, cycleLabel, nextBucket } from "./buckets";
+import {
+  formatGroups,
+  formulaOf,
+  type Group,
+  isPath,
+  type Measure,
+  parseGroups,
+  parseMeasures,
+  summedFields,
+} from "./measures";
 
 // A Shape is a report result prepared for display, with localized labels.
 export interface Shape {
@@ -16,13 +26,21 @@ export interface Shape {
   totals: unknown[]; // one per measure
   previousTotals?: unknown[];
   filter: string;
+  query: ReportParams;
+  amounts: string[]; // the money fields that determine the currency of a row
+  computed: boolean; // no filter can select the records of a group, as with a weekday or a cohort
 }
 
 export interface Header {
+  name?: string; // of the column, for a group
   label: string;
   field: Field; // used to format values
   bucket?: Bucket;
   fiscalYearStart?: number; // for a fiscal bucket: the first month, from 1 to 12
+  cycle?: ReportColumn["cycle"];
+  width?: number; // the values are the lower bounds of ranges
+  percent?: boolean;
+  condition?: string; // the filter of a conditional measure
   adds?: boolean; // the values can be summed
   counts?: boolean; // the values are numbers of records
 }
@@ -44,14 +62,25 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
   const paths = groupablePaths(schema, entity);
   const headers = groups.map((g, i): Header => {
     const column = result.columns[i] as ReportColumn;
-    const field = paths.find((f) => f.name === g.path) ?? syntheticField(g.path, column);
-    return { label: field.label, field, bucket: column.bucket, fiscalYearStart: column.fiscal_year_start };
+    const source = g.cohort || column.cycle ? undefined : paths.find((f) => f.name === g.path);
+    const field = source ?? syntheticField(g.path, column);
+    return {
+      name: column.name,
+      label: groupingLabel(g, paths),
+      field,
+      cycle: column.cycle,
+      width: column.width,
+      bucket: column.bucket,
+      fiscalYearStart: column.fiscal_year_start,
+    };
   });
   const filter = result.filter ?? "";
   const currencyOf = (row: unknown[]) => (firstMeasureIndex > groups.length ? String(row[groups.length] ?? "") : "");
+  const amounts = moneyFieldsOf(measures, paths);
   const filterForCurrency = currencyFilter(
-    query.currency ? [] : moneyFieldsOf(measures, paths),
+    query.currency ? [] : amounts,
     result.rows.map(currencyOf),
+    Boolean(query.having || query.limit),
   );
   const shape: Shape = {
     groups: headers,
@@ -64,8 +93,10 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
       return {
         label: measureLabel(m, paths),
         field: syntheticField(column.name, column),
-        adds: m.fn === "count" || m.fn === "sum",
-        counts: m.fn === "count",
+        percent: column.percent,
+        condition: m.where,
+        adds: !m.window && (m.fn === "count" || m.fn === "sum"),
+        counts: !m.window && m.fn === "count",
       };
     }),
     rows: result.rows.map((row) => {
@@ -81,9 +112,46 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
     totals: result.totals.slice(firstMeasureIndex),
     previousTotals: result.previous_totals?.slice(firstMeasureIndex),
     filter,
+    query,
+    amounts,
+    computed: groups.some((g, i) => g.cohort || headers[i]?.cycle || !isPath(g.path)),
   };
-  if (!query.sort) sortByOptions(shape);
+  if (!query.sort && !query.top && !/\brunning\s*\(/.test(query.measure ?? "")) sortByOptions(shape);
   return shape;
+}
+
+// A DrillDown selects the records behind a value: with a filter, or if there is none, with a report whose first
+// column has their IDs, and whose column n counts them.
+export interface DrillDown {
+  filter?: string;
+  lookup?: ReportParams;
+}
+
+// drillDownOf returns the records of a row, or those of them that a measure includes.
+export function drillDownOf(shape: Shape, row: Row, measure?: Header): DrillDown {
+  const condition = measure?.condition ?? "";
+  if (!shape.computed) return { filter: allOf(row.filter, condition) };
+  const { entity, filter, period, currency, rate_date } = shape.query;
+  const groups = parseGroups(shape.query.group).map((g, i) => ({ ...g, name: `g${i}` }));
+  const having = shape.groups.map((h, i) => equalsFilter(h.bucket ? "date" : h.field.kind, `g${i}`, row.groups[i]));
+  if (row.filter !== row.groupFilter || row.currency) having.push(equalsFilter("text", "currency", row.currency));
+  const measures = [
+    condition ? `count(where ${condition}) as n` : "count as n",
+    ...shape.amounts.map((a) => `sum(${a})`),
+  ];
+  return {
+    lookup: {
+      entity,
+      filter,
+      period,
+      currency,
+      rate_date,
+      group: `id, ${formatGroups(groups)}`,
+      measure: measures.join(", "),
+      having: allOf(...having, "n > 0"),
+      limit: 300, // each ID counts toward the user's read quota
+    },
+  };
 }
 
 // firstMeasureOf returns the shape for a view that shows only the first measure. If that is a count, and another
@@ -101,20 +169,26 @@ export function firstMeasureOf(shape: Shape): Shape {
 
 // moneyFieldsOf returns the money fields that the measures use.
 function moneyFieldsOf(measures: Measure[], paths: Field[]): string[] {
-  const words = measures.flatMap((m) => (m.fn === "count" ? [] : m.expression.split(/[^\w.]+/)));
+  const words = measures.flatMap((m) => summedFields(formulaOf(m)));
   return paths.filter((f) => f.money && words.includes(f.name)).map((f) => f.name);
 }
 
 // currencyFilter returns a function that maps a currency to the filter for the records in that currency.
-// For the currency "", the filter selects the records in none of the report's currencies.
-function currencyFilter(moneyFields: string[], rowCurrencies: string[]): (currency: string) => string {
+// For the currency "", the filter selects the records in none of the report's currencies. partial says that rows
+// in other currencies may have been removed.
+function currencyFilter(
+  moneyFields: string[],
+  rowCurrencies: string[],
+  partial: boolean,
+): (currency: string) => string {
   const currencies = [...new Set(rowCurrencies)];
   // A comparison matches only amounts in the same currency, so ">= 0 or < 0" matches every amount in that
   // currency.
   const matchCurrency = (currency: string) =>
     moneyFields.map((a) => `${a} >= "0 ${currency}" || ${a} < "0 ${currency}"`).join(" || ");
   return (currency) => {
-    if (moneyFields.length === 0 || currencies.length < 2) return "";
+    if (moneyFields.length === 0 || (currencies.length < 2 && !partial)) return "";
+    if (partial && !currency) return moneyFields.map((a) => `${a} == null`).join(" && ");
     return currency ? matchCurrency(currency) : `!(${currencies.filter(Boolean).map(matchCurrency).join(" || ")})`;
   };
 }
@@ -135,7 +209,7 @@ function sortByOptions(shape: Shape) {
 
 // groupablePaths returns the fields that an entity's records can be grouped by.
 export const groupablePaths = (schema: Schema, entity: Entity): Field[] =>
-  pathsOf(schema, entity).filter((f) => !["choices", "address", "encrypted"].includes(f.kind));
+  allPathsOf(schema, entity).filter((f) => !["choices", "address", "encrypted"].includes(f.kind));
 
 const syntheticField = (name: string, column: ReportColumn): Field => ({ id: 0, name, label: name, kind: column.kind });
 
@@ -150,9 +224,40 @@ const aliasLabels = (): Record<string, string> => ({
 export function measureLabel(m: Measure, paths: Field[]): string {
   const fieldLabel = (name: string) => paths.find((f) => f.name === name)?.label;
   if (m.name) return aliasLabels()[m.name] ?? fieldLabel(m.name) ?? m.name.replaceAll("_", " ");
+  const field = aggregateLabel(m, fieldLabel(m.expression) ?? m.expression) + (m.where ? ` (${m.where})` : "");
+  switch (m.window) {
+    case "share":
+      return i18n.t("{field} (% of total)", { field });
+    case "running":
+      return i18n.t("{field} (running total)", { field });
+    case "previous":
+      return i18n.t("{field} (previous period)", { field });
+    case "change":
+      return i18n.t("{field} (% change)", { field });
+    case "retention":
+      return i18n.t("{field} (retention)", { field });
+    default:
+      return field;
+  }
+}
+
+export function groupingLabel(g: Group, paths: Field[]): string {
+  const field = paths.find((f) => f.name === g.path)?.label ?? g.name?.replaceAll("_", " ") ?? g.path;
+  if (!g.cohort) return field;
+  return g.cohort.fn === "first"
+    ? i18n.t("{field} (first)", { field })
+    : i18n.t("{field} (periods since first)", { field });
+}
+
+function aggregateLabel(m: Measure, label: string): string {
   if (!m.expression) return i18n.t("Count");
-  const label = fieldLabel(m.expression) ?? m.expression;
   switch (m.fn) {
+    case "count_distinct":
+      return i18n.t("Distinct count of {field}", { field: label });
+    case "median":
+      return i18n.t("Median of {field}", { field: label });
+    case "percentile":
+      return i18n.t("Percentile {percent} of {field}", { percent: m.percent, field: label });
     case "count":
       return i18n.t("Count of {field}", { field: label });
     case "avg":
@@ -169,10 +274,19 @@ export function measureLabel(m: Measure, paths: Field[]): string {
 // formatValue formats a value in the user's locale.
 export function formatValue(header: Header, value: unknown): string {
   if (value === null || value === undefined || value === "") return "";
+  if (header.cycle) return cycleLabel(header.cycle, Number(value));
+  if (header.percent) return formatPercent(value);
+  if (header.width) return [0, header.width].map((n) => numberFormat({}).format(Number(value) + n)).join(" – <");
   return header.bucket
     ? bucketLabel(header.bucket, String(value), header.fiscalYearStart)
     : textOf(header.field, value);
 }
+
+// formatPercent formats a number in which 100 is the whole.
+export const formatPercent = (value: unknown) =>
+  value === null || value === undefined
+    ? "–"
+    : numberFormat({ style: "percent", minimumFractionDigits: 1 }).format(Number(value) / 100);
 
 // groupLabel is formatValue with a label for the group of records that have no value.
 export const groupLabel = (header: Header, value: unknown) => formatValue(header, value) || i18n.t("(empty)");
@@ -180,16 +294,21 @@ export const groupLabel = (header: Header, value: unknown) => formatValue(header
 export const numberOf = (value: unknown): number =>
   value && typeof value === "object" ? Number((value as Money).amount) : Number(value ?? 0);
 
-function groupFilter({ field, bucket }: Header, path: string, value: unknown): string {
-  if (value === null || value === undefined || value === "") return `${path} == null`;
-  if (bucket) {
+function groupFilter({ field, bucket, width }: Header, path: string, value: unknown): string {
+  if (width && value !== null) return `${path} >= ${value} && ${path} < ${Number(value) + width}`;
+  if (bucket && value) {
     // The node groups instants by the days of the browser's time zone.
     const literal = (day: string) =>
       field.kind === "instant" ? `timestamp("${new Date(`${day}T00:00:00`).toISOString()}")` : `date("${day}")`;
     const day = String(value);
     return `${path} >= ${literal(day)} && ${path} < ${literal(nextBucket(bucket, day))}`;
   }
-  switch (field.kind) {
+  return equalsFilter(field.kind, path, value);
+}
+
+function equalsFilter(kind: string, path: string, value: unknown): string {
+  if (value === null || value === undefined || value === "") return `${path} == null`;
+  switch (kind) {
     case "link":
       return `${path} == ${quoted(typeof value === "object" ? (value as { id: string }).id : String(value))}`;
     case "bool":
