@@ -281,8 +281,19 @@ func (m *naiveModel) text(g *naiveGroup, row int) (text string) {
 		if n := m.measure(x.Expr, g.records, row, emptySum); n == nil {
 			text += "null|"
 		} else {
-			text += roundHalfEven(n, digits).String() + "|"
+			text += roundToFit(roundHalfEven(n, digits)).String() + "|"
 		}
 	}
 	return text
+}
+
+// roundToFit drops decimals until the digits of n fit in 64 bits.
+func roundToFit(n *big.Rat) *big.Rat {
+	for digits := crm.MaxScale; digits >= 0; digits-- {
+		rounded := roundHalfEven(n, digits)
+		if naiveOp('*', rounded, big.NewRat(pow10[digits], 1)).Num().IsInt64() {
+			return rounded
+		}
+	}
+	return n
 }
