@@ -185,6 +185,10 @@ func TestReportHasTotals(t *testing.T) {
 	runImport(t, d, cli.ExitOK, "order", tempCSV(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n2,2026-01-31,2.50 EUR,A\n3,2026-02-01,1 EUR,B\n"))
 	out := mustRun(t, d, "report", "order", "--group", "order_date:month,account.name", "--measure", "count, sum(freight) as freight")
 	wantContains(t, out, "2026-01", "12.50 EUR", "Acme", "total", "13.50 EUR")
+
+	r := tradepost(t, d, "", "report", "order", "--group", "order_date:weekday", "--measure", "share(sum(freight)) as part", "--having", "part > 10")
+	wantContains(t, r.stdout, "Monday", "74.1%", "Saturday", "18.5%", "92.6%")
+	wantContains(t, r.stderr, "data at revision", "current as of")
 }
 
 // TestReportNamesLinks checks that a table shows the titles of linked records, and JSON shows their IDs.
