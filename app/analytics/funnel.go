@@ -124,7 +124,7 @@ func (in *funnelInput) deals() []funnel.Deal {
 	stays, positions := make(map[crm.RecordID][]funnel.Stay, len(c[0].Links)), in.positions(c[1])
 	for row, code := range c[0].Codes {
 		id := c[0].Links[code]
-		stays[id] = append(stays[id], funnel.Stay{Stage: positions[c[1].Codes[row]], End: c[2].Numbers[row] / 1000, Duration: c[3].Numbers[row]})
+		stays[id] = append(stays[id], funnel.Stay{Stage: positions[c[1].Codes[row]], End: c[2].Numbers[row] / 1000, Duration: c[3].Numbers[row], Untimed: c[3].IsNull(row)})
 	}
 	deals, positions := make([]funnel.Deal, in.opportunities.Len), in.positions(o[0])
 	for row, id := range in.opportunities.IDs {

@@ -30,6 +30,7 @@ type Deal struct {
 type Stay struct {
 	Stage         Position
 	End, Duration float64
+	Untimed       bool // Duration is missing, as it can be in an imported history
 }
 
 // A Stage holds the counts of an open stage. Reached is Advanced + Open + Lost.
@@ -127,7 +128,7 @@ func (d Deal) timeIn(p Position) (total float64, visited, known bool) {
 	for _, s := range d.Stays {
 		if s.Stage == p {
 			total, visited = total+s.Duration, true
-			known = known && (s.End > firstEnd || s.End-s.Duration < d.Created+importDelay)
+			known = known && !s.Untimed && (s.End > firstEnd || s.End-s.Duration < d.Created+importDelay)
 		}
 	}
 	return total, visited, known

@@ -9,7 +9,7 @@ import (
 func dealThrough(created float64, path ...Position) Deal {
 	d := Deal{Created: created, Stage: path[len(path)-1]}
 	for i, p := range path[:len(path)-1] {
-		d.Stays = append(d.Stays, Stay{p, float64(10 * (i + 1)), 10})
+		d.Stays = append(d.Stays, Stay{p, float64(10 * (i + 1)), 10, false})
 	}
 	return d
 }
@@ -25,6 +25,7 @@ func TestCount(t *testing.T) {
 		"moved back":            {dealThrough(0, 0, 1, 0, Lost), "{[{1 1 0 0 0 [20]} {1 0 0 1 0 [10]}] 0 1 0 0}"},
 		"reopened":              {dealThrough(0, 0, Won, 0), "{[{1 0 1 0 0 []} " + unreached + "] 0 0 0 0}"},
 		"imported open":         {dealThrough(-1e6, 0, 1, Won), "{[{1 1 0 0 0 []} {1 1 0 0 0 [10]}] 1 0 0 0}"},
+		"imported untimed":      {Deal{Stage: Lost, Stays: []Stay{{Untimed: true}}}, "{[{1 0 0 1 0 []} " + unreached + "] 0 1 0 0}"},
 		"imported closed":       {dealThrough(0, Won), "{[" + unreached + " " + unreached + "] 1 0 0 1}"},
 		"from another pipeline": {dealThrough(0, Foreign, 1), "{[{1 1 0 0 1 []} {1 0 1 0 0 []}] 0 0 0 0}"},
 		"in a removed stage":    {dealThrough(0, 0, Foreign), "{[" + unreached + " " + unreached + "] 0 0 1 0}"},
