@@ -4,11 +4,19 @@ import { createCompiledCatalog, getCatalogs } from "@lingui/cli/api";
 import { getConfig } from "@lingui/conf";
 import type { Plugin } from "vite";
 
+// The parts of the shell and of the list and record pages that load only when the user opens them.
+const onDemand = [
+  /^src\/shell\/(guides|destinations|Palette|ShortcutsDialog|Help|Demo)/,
+  /^src\/pages\/list\/(Mass|map\/)/,
+  /^src\/pages\/record\/(\w+Dialog|ConvertLead|History|Portal)/,
+  /^src\/ui\/(RichTextEditor|report\/)/,
+];
+
 // bundlesOwnMessages reports whether a file's translations are bundled with its code instead of the main
 // catalog. List and record pages use the main catalog, because every user opens them. So does the print
 // view, which may use a language other than the app's.
 const bundlesOwnMessages = (file: string) =>
-  /^src\/(pages\/(?!list\/|record\/|print\/)|shell\/guides|ui\/RichTextEditor)/.test(file);
+  /^src\/pages\/(?!list\/|record\/|print\/)/.test(file) || onDemand.some((pattern) => pattern.test(file));
 
 // The schema's labels are looked up by their English text at run time, so they keep their IDs.
 const isSchemaLabel = (id: string) => /^(label|choice)\//.test(id);

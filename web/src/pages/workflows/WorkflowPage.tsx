@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Group, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useBlocker, useNavigate, useParams, useSearch } from "@tanstack/react-router";
-import { useState } from "react";
+import { Suspense, useState } from "react";
 import { Problem } from "../../api/client";
 import { useEntity, useSchema } from "../../api/hooks";
 import { refreshPolled } from "../../api/queue";
@@ -10,16 +10,18 @@ import { useUserName } from "../../api/records";
 import { type Definition, saveWorkflow, useTemplates, useWorkflows, type Workflow } from "../../api/workflows";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { useIsMaster } from "../../ui/HeadOffice";
+import { lazy } from "../../ui/lazy";
 import { PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
 import { MasterOnly } from "../jobs/MasterOnly";
-import { DryRun } from "./DryRun";
 import { EnabledSwitch } from "./EnabledSwitch";
 import { Flow } from "./Flow";
 import { FlowEditor } from "./FlowEditor";
-import { Runs } from "./Runs";
 import { cardOf, nameFor } from "./steps";
 import { localizeTemplate, newWorkflow } from "./templates";
-import { Versions } from "./Versions";
+
+const DryRun = lazy(() => import("./DryRun").then((m) => ({ default: m.DryRun })));
+const Runs = lazy(() => import("./Runs").then((m) => ({ default: m.Runs })));
+const Versions = lazy(() => import("./Versions").then((m) => ({ default: m.Versions })));
 
 // WorkflowPage edits a workflow at a master, and shows it at a branch.
 export function WorkflowPage() {
@@ -177,21 +179,23 @@ function Editor({ saved, initial }: { saved?: Workflow; initial: Definition }) {
           )}
         </Stack>
       )}
-      {tab === "runs" && <Runs name={initial.name} />}
-      {tab === "versions" && saved && (
-        <Versions workflow={saved} onLoad={(old) => (!draft || confirmDiscard()) && edit(old)} />
-      )}
-      {isTesting && entity && (
-        <DryRun
-          entity={entity}
-          definition={definition}
-          onClose={(failure) => {
-            setTesting(false);
-            if (failure) setTab("editor");
-            setError(failure);
-          }}
-        />
-      )}
+      <Suspense>
+        {tab === "runs" && <Runs name={initial.name} />}
+        {tab === "versions" && saved && (
+          <Versions workflow={saved} onLoad={(old) => (!draft || confirmDiscard()) && edit(old)} />
+        )}
+        {isTesting && entity && (
+          <DryRun
+            entity={entity}
+            definition={definition}
+            onClose={(failure) => {
+              setTesting(false);
+              if (failure) setTab("editor");
+              setError(failure);
+            }}
+          />
+        )}
+      </Suspense>
     </>
   );
 }
