@@ -15,7 +15,8 @@ export function InsightsPage() {
   const [asOf, setAsOf] = useSetting("as_of");
   const entities = useSchema().data?.entities;
   if (!entities) return <RowsSkeleton />;
-  const visible = tabs.filter((t) => t.needs.every((name) => entities.some((e) => e.name === name)));
+  const readable = new Set(entities.flatMap((e) => [e.name, ...e.fields.map((f) => `${e.name}.${f.name}`)]));
+  const visible = tabs.filter((t) => t.needs.every((name) => readable.has(name)));
   const current = visible.find((t) => t.id === tab) ?? visible[0];
   const open = (id: string) => navigate({ to: `/insights/${id}`, search: (asOf ? { as_of: asOf } : {}) as never });
   return (

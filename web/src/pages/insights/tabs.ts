@@ -6,12 +6,20 @@ import { lazy } from "../../ui/lazy";
 export interface InsightTab {
   id: string;
   label: () => string;
-  needs: string[]; // the entities that the user must be able to read
+  needs: string[]; // the entities, or fields such as "order.total", that the user must be able to read
   Content: ComponentType; // loaded with lazy
 }
 
 // The tabs, in order: sales, customers, products, models, then reference tables.
 export const tabs: InsightTab[] = [
+  { id: "forecast", label: () => i18n.t("Forecast"), needs: ["order"], Content: lazy(() => import("./ForecastTab")) },
+  {
+    id: "funnel",
+    label: () => i18n.t("Funnel"),
+    needs: ["opportunity", "stage_change", "pipeline", "stage"],
+    Content: lazy(() => import("./FunnelTab")),
+  },
+  { id: "trends", label: () => i18n.t("Trends"), needs: ["order.total"], Content: lazy(() => import("./TrendsTab")) },
   {
     id: "cross-sell",
     label: () => i18n.t("Cross-sell"),

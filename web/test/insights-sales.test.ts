@@ -1,0 +1,43 @@
+import { expect } from "vitest";
+import { test } from "./browser";
+
+// The as-of date excludes the records that concurrent tests create.
+const asOf = new Date(Date.now() - 3 * 86_400_000).toISOString().slice(0, 10);
+
+test("the forecast, funnel and trends drill down to the records that they count", async ({ open }) => {
+  const page = await open("sydney");
+  await page.goto("/app/");
+  await page.getByRole("link", { name: "Insights" }).click();
+  await page.getByLabel("As of").fill("2001-01-01");
+  await page.getByText("Not enough data", { exact: true }).waitFor();
+  await page.getByLabel("As of").fill(asOf);
+  await page.getByLabel("Metric").selectOption("orders");
+  await page.getByRole("region", { name: "Back-test" }).getByText("than the baseline").waitFor();
+  await page.getByRole("region", { name: "Orders" }).getByText("Show data").click();
+  const drillDown = async (table: string) => {
+    const link = page
+      .getByRole("table", { name: table })
+      .getByRole("link", { name: /^([2-9]|\d\d+)$/ })
+      .first();
+    const count = await link.textContent();
+    await link.click();
+    await page.getByText(new RegExp(`^${count} records`)).waitFor();
+    await page.goBack();
+    return count;
+  };
+  await drillDown("Actual");
+  expect(await page.getByLabel("Metric").inputValue()).toBe("orders");
+
+  await page.getByRole("button", { name: "Funnel" }).click();
+  const entered = await drillDown("Stages");
+  await page.locator("canvas").click({ position: { x: 500, y: 18 } });
+  await page.getByText(new RegExp(`^${entered} records`)).waitFor();
+  await page.goBack();
+
+  await page.getByRole("button", { name: "Trends" }).click();
+  const row = page.getByRole("table", { name: "Largest increases" }).getByRole("row").nth(1);
+  const product = String(await row.getByRole("cell").first().textContent());
+  await row.getByRole("link").last().click();
+  await page.getByRole("heading", { name: "Order lines" }).waitFor();
+  await page.getByRole("row").getByText(product).first().waitFor();
+});
