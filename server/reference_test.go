@@ -154,3 +154,22 @@ steps: [{type: update, set: {title: "Zone {{account.area.n}}"}}]`}}))
 		wantCount(c.T, c.hq, "contact", `title == "Zone 2" && last_name == "p1"`, 1)
 	})
 }
+
+func TestReferenceTable_FeedsScoresAndSegments(t *testing.T) {
+	runSlowCampaignTest(t, func(base *campaignTest) {
+		c := &segmentTest{campaignTest: base}
+		c.addCustomers()
+		c.ok(c.importAreas(c.hq, "country,income\nPT,10\nES,90\nFR,30\n", api.ReferenceOptions{Join: "account.billing_address.country"}))
+		c.saveModel("types", "clusters", map[string]string{"clusters": "3", "currency": "EUR", "fields": "area.income"})
+		segments, _, err := c.hq.api.Analytics().Clusters(c.Context(), api.ClusterQuery{Fields: "area.income"})
+		must(c, err)
+		c.want(strings.Contains(fmt.Sprint(segments.Segments), "area.income"), "true")
+
+		c.saveModel("large", "score", map[string]string{"entity": "order", "outcome": "total > 908 || total < 23", "date": "order_date", "fields": "account.area.income"})
+		m, err := c.hq.api.Analytics().Models().Await(c.Context(), "large")
+		must(c, err)
+		if b := m.Fit.Backtest; (b.Model > b.Baseline) != b.HigherIsBetter {
+			c.Errorf("the income does not predict the size of an order: %+v", b)
+		}
+	})
+}
