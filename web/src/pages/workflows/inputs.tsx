@@ -11,13 +11,13 @@ import {
   TextInput,
   useCombobox,
 } from "@mantine/core";
-import { useRef, useState } from "react";
+import { Suspense, useRef, useState } from "react";
 import { flushSync } from "react-dom";
 import { useSchema } from "../../api/hooks";
 import type { Entity } from "../../api/types";
 import { useFilterPaths } from "../../ui/filter/allPaths";
-import { FilterGroup } from "../../ui/filter/FilterGroup";
 import { type Group as Conditions, formatFilter, isComplete, isGroup, parseFilter } from "../../ui/filter/filter";
+import { lazy } from "../../ui/lazy";
 import { ExpressionInput } from "../design/ExpressionInput";
 import { including, parseDuration, toChoice, unitFormat, units, useReadableFields, useRecipients } from "./choices";
 
@@ -28,6 +28,8 @@ interface Props<T> {
 }
 
 type WithEntity<T> = Props<T> & { entity: Entity };
+
+const FilterGroup = lazy(() => import("../../ui/filter/FilterGroup").then((m) => ({ default: m.FilterGroup })));
 
 const allComplete = (group: Conditions): boolean =>
   group.parts.every((p) => (isGroup(p) ? allComplete(p) : isComplete(p)));
@@ -46,7 +48,9 @@ export function ConditionInput({ entity, label, value = "", onChange }: WithEnti
   return (
     <Fieldset legend={label} p="sm">
       {group ? (
-        <FilterGroup entity={entity.name} fields={fields} group={group} onChange={onGroupChange} />
+        <Suspense>
+          <FilterGroup entity={entity.name} fields={fields} group={group} onChange={onGroupChange} />
+        </Suspense>
       ) : (
         <ExpressionInput entity={entity} entities={schema?.entities ?? []} text={value} onChange={onChange} />
       )}
