@@ -31,6 +31,9 @@ type duckDBShell struct {
 func startDuckDB(ctx context.Context, dir string, d *data) (_ *duckDBShell, err error) {
 	s := &duckDBShell{cmd: exec.CommandContext(ctx, "duckdb", "-init", os.DevNull, "-batch", "-bail", "-list", "-noheader"),
 		prepared: map[string]string{revenueSQL: "revenue", monthSQL: "one_month", pipelineSQL: "pipeline"}}
+	for i, rc := range formulaCases {
+		s.prepared[rc.sql] = "formula_" + strconv.Itoa(i)
+	}
 	s.cmd.Dir, s.cmd.Stderr = dir, os.Stderr
 	if s.in, err = s.cmd.StdinPipe(); err != nil {
 		return nil, err
