@@ -21,6 +21,18 @@ export const tabs: InsightTab[] = [
   },
   { id: "trends", label: () => i18n.t("Trends"), needs: ["order.total"], Content: lazy(() => import("./TrendsTab")) },
   {
+    id: "segments",
+    label: () => i18n.t("Segments"),
+    needs: ["account", "order"],
+    Content: lazy(() => import("./SegmentsTab")),
+  },
+  {
+    id: "customer-value",
+    label: () => i18n.t("Customer value"),
+    needs: ["account", "order"],
+    Content: lazy(() => import("./CustomerValueTab")),
+  },
+  {
     id: "cross-sell",
     label: () => i18n.t("Cross-sell"),
     needs: ["order", "order_line", "product"],

@@ -15,6 +15,7 @@ import css from "./record.module.css";
 // Loaded lazily, because many record pages never show them.
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
 const PluginPanels = lazy(() => import("./PluginPanels").then((m) => ({ default: m.PluginPanels })));
+const CustomerPanel = lazy(() => import("../insights/CustomerPanel"));
 const ScorePanel = lazy(() => import("../insights/ScorePanel"));
 const AccountSuggestions = lazy(() => import("./Suggestions").then((m) => ({ default: m.AccountSuggestions })));
 const Thread = lazy(() => import("../email/Thread").then((m) => ({ default: m.Thread })));
@@ -105,6 +106,7 @@ export function RecordBody({
       </div>
       {focus !== "details" && <div className={css.details}>{details}</div>}
       <div className={css.related}>
+        <Suspense>{name === "account" && <CustomerPanel id={item.id} />}</Suspense>
         <Suspense>{(name === "lead" || name === "opportunity") && <ScorePanel entity={name} item={item} />}</Suspense>
         <Suspense>
           {plugins.length > 0 && (

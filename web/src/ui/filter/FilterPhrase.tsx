@@ -1,10 +1,11 @@
 import type { Field } from "../../api/types";
 import { useValueText } from "../useValueText";
 import { textOf } from "../Value";
-import { isPredicate, useFilterPaths } from "./allPaths";
+import { isPredicate, isSegment, useFilterPaths } from "./allPaths";
 import { type Condition, type Group, needsValue, parseFilter } from "./filter";
 import { operatorLabels } from "./operators";
 import { phraseOf } from "./phrase";
+import { segmentLabel } from "./segments";
 
 // FilterPhrase shows a parsed filter, or a part of one, in words.
 export function FilterPhrase({ fields, part }: { fields: Field[]; part: Condition | Group }) {
@@ -25,6 +26,7 @@ function ConditionText({
   const linkTitle = useValueText(field, isRecord ? value[0] : undefined);
   const textFor = (v: string) => {
     if (toField) return fields.find((f) => f.name === v)?.label;
+    if (isSegment(field)) return segmentLabel(v);
     const isDate = (field.kind === "date" && v.length === 10) || field.kind === "instant";
     if (isDate && !Number.isNaN(Date.parse(v))) return textOf(field, v);
     return field.kind === "choice" || field.kind === "choices" ? textOf({ ...field, kind: "choice" }, v) : v;

@@ -7,7 +7,9 @@ import { InputLink } from "../InputLink";
 import { maxDates, toDateTimeLocal } from "../inputValue";
 import { choiceLabel } from "../labels";
 import { titleOf } from "../title";
+import { isSegment } from "./allPaths";
 import type { Condition } from "./filter";
+import { SegmentValue } from "./SegmentValue";
 
 interface Props {
   entity: string;
@@ -20,6 +22,7 @@ interface Props {
 export function FilterValue({ entity, field, condition, onChange }: Props) {
   const [value = ""] = condition.value;
   const label = i18n.t("Value for {field}", { field: field.label });
+  if (isSegment(field)) return <SegmentValue label={label} value={value} onChange={onChange} />;
   switch (field.kind) {
     case "choice":
     case "choices":

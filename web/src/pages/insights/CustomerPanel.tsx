@@ -1,0 +1,65 @@
+import { i18n } from "@lingui/core";
+import { Stack, Text } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { get } from "../../api/client";
+import { segmentLabel } from "../../ui/filter/segments";
+import { Panel } from "../../ui/Panel";
+import { DrillDownLink } from "../../ui/report/ReportTable";
+import { Figures } from "./Analysis";
+import { describeSegment } from "./describeSegment";
+import { formatAmount, formatDay, formatPercent } from "./format";
+import { backtestWarning } from "./models";
+import { usePaths } from "./ScoreReasons";
+
+// CustomerPanel shows an account's segments, predicted value and churn risk. It is empty if no model applies.
+export default function CustomerPanel({ id }: { id: string }) {
+  const paths = usePaths("account");
+  const { data } = useQuery({
+    queryKey: ["customer scores", id],
+    queryFn: ({ signal }) => get(`analytics/customers/${id}/scores`, {}, signal),
+    staleTime: 0,
+    meta: { dependsOn: ["account", "order"] },
+  });
+  if (!data?.items.length) return null;
+  return (
+    <Panel title={i18n.t("Customer insights")}>
+      <Stack gap="xs">
+        {data.items.map(({ model, segment, customer, currency, horizon, as_of, backtest, error }) => (
+          <div key={model}>
+            <Text size="xs" c="dimmed">
+              {[
+                model,
+                customer?.rfm && `RFM ${customer.rfm}`,
+                as_of && formatDay(as_of),
+                horizon && i18n.t("Next {days} days", { days: horizon }),
+              ]
+                .filter(Boolean)
+                .join(" · ")}
+            </Text>
+            {customer?.prediction && (
+              <Figures
+                items={[
+                  [i18n.t("Predicted value"), formatAmount(customer.prediction.value, currency)],
+                  [i18n.t("Churn risk"), formatPercent(customer.prediction.risk)],
+                ]}
+              />
+            )}
+            {segment?.filter && (
+              <>
+                <Text size="sm" fw={600}>
+                  <DrillDownLink entity="account" filter={segment.filter}>
+                    {segmentLabel(segment.name)}
+                  </DrillDownLink>
+                </Text>
+                <Text size="xs">{describeSegment(segment, paths)}</Text>
+              </>
+            )}
+            <Text size="xs" c="var(--app-warning)">
+              {error ?? (customer?.prediction && backtestWarning(backtest))}
+            </Text>
+          </div>
+        ))}
+      </Stack>
+    </Panel>
+  );
+}
