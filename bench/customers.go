@@ -38,7 +38,7 @@ func (b *bench) measureCustomerAnalyses(ctx context.Context) (err error) {
 		return err
 	}
 	d := makeData(42, b.scale, 0)
-	c := &cluster{dir: filepath.Join(b.dir, "customers")}
+	c := &cluster{dir: filepath.Join(b.dir, "customers"), serveHTTP: true}
 	defer func() { err = errors.Join(err, c.close()) }()
 	branch, err := c.startBranchWithOrders(ctx, d)
 	if err != nil {
