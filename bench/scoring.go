@@ -19,7 +19,7 @@ const (
 var dealScoring = section{name: "scoring", title: "Scoring", operations: []string{opScoreFit, opRecordScore}, measure: (*bench).measureScoring}
 
 func (b *bench) measureScoring(ctx context.Context) (err error) {
-	node := &sampleNode{cluster: cluster{dir: filepath.Join(b.dir, "scoring")}, records: b.nodeRecords}
+	node := &sampleNode{cluster: cluster{dir: filepath.Join(b.dir, "scoring")}, records: max(b.nodeRecords, 15_000)}
 	defer func() { err = errors.Join(err, node.close()) }()
 	if err := node.open(ctx); err != nil {
 		return err
@@ -28,8 +28,9 @@ func (b *bench) measureScoring(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	const fields = "type,lead_source,product,account.industry,account.number_of_employees,account.billing_address.country" // the node has no base currency for amounts
 	a, start := admin.Analytics(), time.Now()
-	ranked, _, err := a.Scores(ctx, api.ScoreQuery{Entity: "opportunity", Limit: 200})
+	ranked, _, err := a.Scores(ctx, api.ScoreQuery{Entity: "opportunity", Fields: fields, Limit: 200})
 	if err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func (b *bench) measureScoring(ctx context.Context) (err error) {
 	b.note("a single master with %d closed and %d open deals", ranked.Evaluation.Records, ranked.Total)
 	b.add(atMost(row{operation: opScoreFit, clients: 1, ours: formatDuration(took)}, took, 2*time.Second, time.Second, formatDuration))
 
-	if _, err := a.Models().Save(ctx, api.ModelDefinition{Name: "deal-score", Kind: "score", Settings: map[string]string{"entity": "opportunity"}}); err != nil {
+	if _, err := a.Models().Save(ctx, api.ModelDefinition{Name: "deal-score", Kind: "score", Settings: map[string]string{"entity": "opportunity", "fields": fields}}); err != nil {
 		return err
 	}
 	if _, err := a.Models().Await(ctx, "deal-score"); err != nil {
