@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -38,21 +40,29 @@ func (c *Cluster) bootstrap(ctx context.Context, nodeLayout layout) error {
 	if err := c.seed(ctx, nodeLayout.branches); err != nil {
 		return fmt.Errorf("load sample data: %w", err)
 	}
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.Go(func() error { return c.fitModels(groupCtx) })
+	group.Go(func() error { return c.finishSetup(groupCtx, len(nodeLayout.masters), nodeLayout.branches) })
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return c.Converge(ctx)
+}
+
+// finishSetup connects the mailboxes, waits for the voters and starts the branches.
+func (c *Cluster) finishSetup(ctx context.Context, masters int, branches []wan.Site) error {
 	if err := c.withMailboxes(ctx, c.connectMailboxes); err != nil {
 		return fmt.Errorf("load sample email: %w", err)
 	}
 	// The leader promotes the other masters to voters in steps, one per second. Waiting only now lets that
 	// overlap with loading the data.
-	if err := c.await(ctx, "the masters to become voters", func() error { return c.checkVoters(ctx, len(nodeLayout.masters)) }); err != nil {
+	if err := c.await(ctx, "the masters to become voters", func() error { return c.checkVoters(ctx, masters) }); err != nil {
 		return err
 	}
-	if err := c.startBranches(ctx, nodeLayout.branches); err != nil {
+	if err := c.startBranches(ctx, branches); err != nil {
 		return err
 	}
-	if err := c.withMailboxes(ctx, c.awaitMailboxes); err != nil {
-		return err
-	}
-	return c.Converge(ctx)
+	return c.withMailboxes(ctx, c.awaitMailboxes)
 }
 
 func (c *Cluster) startMasters(ctx context.Context, locations []wan.Site) error {

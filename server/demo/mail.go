@@ -29,6 +29,10 @@ func (c *Cluster) withMailboxes(ctx context.Context, fn func(context.Context, *c
 	if c.mail == nil || c.opts.Accounts == 0 {
 		return nil
 	}
+	return c.withLeaderClient(ctx, fn)
+}
+
+func (c *Cluster) withLeaderClient(ctx context.Context, fn func(context.Context, *client.Client) error) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
 		return err
