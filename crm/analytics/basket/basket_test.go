@@ -96,6 +96,7 @@ func TestSuggest(t *testing.T) {
 		"switched back":    {slices.Concat(switched, ordersOn(3, 3, basic)), []int32{basic}, nil},
 		"switched down":    {slices.Concat(ordersOn(1, 10, pro), ordersOn(2, 6, basic)), []int32{pro}, nil},
 		"different family": {slices.Concat(ordersOn(1, 10, pens), ordersOn(2, 6, pro)), []int32{pens}, nil},
+		"no downgrade":     {slices.Concat(ordersOn(1, 10, basic, paper), ordersOn(2, 10, pro)), []int32{pro, paper}, nil},
 		"no orders":        {nil, []int32{paper}, nil},
 	} {
 		m, err := Fit(t.Context(), tt.orders, products, 100)

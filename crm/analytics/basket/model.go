@@ -208,6 +208,9 @@ func (m *Model) Suggest(have []int32) (out []Suggestion) {
 		return cmp.Or(b.Count*a.Of-a.Count*b.Of, b.Count-a.Count, int(a.Product-b.Product), int(a.Because-b.Because))
 	}
 	offer := func(s Suggestion) {
+		if slices.ContainsFunc(m.Entries[s.Product].UpSells, func(l Link) bool { return position[l.Product] == excluded }) {
+			return // it would be a downgrade
+		}
 		if i, ok := position[s.Product]; !ok {
 			position[s.Product], out = len(out), append(out, s)
 		} else if i != excluded && better(s, out[i]) < 0 {
