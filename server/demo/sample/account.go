@@ -41,10 +41,10 @@ var profiles = []profile{
 	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
 	{kind: "Prospect", rating: "warm", contacts: 1, recentlyConverted: true},
 	{kind: "Customer", rating: "warm", orders: 7, contacts: 3},
-	{kind: "Customer", rating: "cold", orders: 2, contacts: 1, lapsedAge: 420},
+	{kind: "Customer", rating: "cold", orders: 2, contacts: 1, lapsedAge: 750},
 	{kind: "Customer", rating: "hot", orders: 10, contacts: 3},
-	{kind: "Customer", rating: "warm", orders: 4, contacts: 2, firstAge: 400},
-	{kind: "Customer", rating: "cold", orders: 8, contacts: 2, lapsedAge: 240},
+	{kind: "Customer", rating: "warm", orders: 4, contacts: 2, firstAge: 550},
+	{kind: "Customer", rating: "cold", orders: 12, contacts: 2, lapsedAge: 480},
 	{kind: "Customer", rating: "warm", orders: 6, contacts: 3},
 	{kind: "Customer", rating: "cold", orders: 1, contacts: 2, firstAge: 150},
 	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
@@ -56,6 +56,7 @@ type accountGenerator struct {
 	*branch
 	company           *Company
 	numbers           documentNumbers
+	sales             *monthlySales
 	rotationPositions map[rotation]int
 	index             int // among all accounts
 

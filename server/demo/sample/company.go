@@ -16,11 +16,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// historyDays is how far back a Company's orders go. It exceeds two years so that
-// reports can compare the last 12 months with the 12 before.
-const historyDays = 750
+// historyDays is how far back a Company's orders go. A forecast needs two years to learn the season, and its
+// back-test needs six more months.
+const historyDays = 1000
 
-// A Company is the demo data set: a wholesaler with two years of history and work
+// A Company is the demo data set: a wholesaler with almost three years of history and work
 // in progress in every state. The number of records is proportional to the number
 // of accounts. With 30 accounts per site, every site has records in every state.
 //
@@ -85,18 +85,19 @@ func NewCompany(seed uint64, accounts int, sites []Site, headOffice string, now 
 // can be applied concurrently.
 func (c *Company) Accounts() iter.Seq[[]crm.Request] {
 	return func(yield func([]crm.Request) bool) {
-		// Documents are numbered in date order, so a first pass counts them by day.
-		numbers := documentNumbers{}
-		c.generate(numbers, func(*accountGenerator) bool { return true })
+		// Documents are numbered in date order, so a first pass counts them by day. It also sums the orders by month.
+		numbers, sales := documentNumbers{}, &monthlySales{euros: map[siteMonth]int{}}
+		c.generate(numbers, sales, func(*accountGenerator) bool { return true })
 		numbers.accumulate()
-		c.generate(numbers, func(a *accountGenerator) bool { return yield(a.requests()) })
+		sales.complete = true
+		c.generate(numbers, sales, func(a *accountGenerator) bool { return yield(a.requests()) })
 	}
 }
 
-func (c *Company) generate(numbers documentNumbers, yield func(*accountGenerator) bool) {
+func (c *Company) generate(numbers documentNumbers, sales *monthlySales, yield func(*accountGenerator) bool) {
 	turns := map[rotation]int{}
 	for i := range c.accounts {
-		a := &accountGenerator{random: newRandom(c.seed, uint64(i)), branch: c.branches[i%len(c.branches)], company: c, numbers: numbers, rotationPositions: turns, index: i}
+		a := &accountGenerator{random: newRandom(c.seed, uint64(i)), branch: c.branches[i%len(c.branches)], company: c, numbers: numbers, sales: sales, rotationPositions: turns, index: i}
 		a.generate()
 		if !yield(a) {
 			return

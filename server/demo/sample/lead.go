@@ -37,7 +37,7 @@ func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
 	a.beginStep()
 	c, converted := a.contacts[len(a.contacts)-1], a.created
 	if !a.profile.recentlyConverted {
-		converted, opportunity = a.daysAgo(a.between(30, min(340, cmp.Or(a.profile.firstAge, historyDays)))), crm.RecordID{}
+		converted, opportunity = a.daysAgo(a.between(60, min(340, cmp.Or(a.profile.firstAge, historyDays)))), crm.RecordID{}
 	}
 	a.addLead(c.person, c.title, a.business, converted.AddDate(0, 0, -a.between(7, 42)), "converted", link("owner", a.owner.ID), a.landline(len(a.contacts)), choice("rating", "hot"),
 		integer("number_of_employees", a.employees), link("converted_account", a.id), link("converted_contact", c.id), link("converted_opportunity", opportunity), instant("converted_at", converted))

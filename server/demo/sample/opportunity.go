@@ -48,7 +48,7 @@ func (a *accountGenerator) addOpportunities() crm.RecordID {
 		created = a.created
 	}
 	a.beginStep()
-	lines := a.newLines(2, created)
+	lines := a.newLines(a.between(6000, 20_000), created)
 	openID := a.addOpportunity(lines, s.stage, created, closeDate, text("next_step", s.nextStep))
 	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", openID), link("contact", a.contacts[0].id), choice("role", "decision_maker"), boolean("primary", true))
 	if s.quoted {
@@ -58,7 +58,7 @@ func (a *accountGenerator) addOpportunities() crm.RecordID {
 	}
 	if a.profile.orders > 0 && nextRoundRobin(a, "lost", a.owner.Email, []bool{true, false}) {
 		closed := a.daysAgo(a.between(10, cmp.Or(a.profile.firstAge, historyDays-40)))
-		lines := a.newLines(a.between(2, 3), closed)
+		lines := a.newLines(a.between(8000, 26_000), closed)
 		lostID := a.addOpportunity(lines, "Closed Lost", closed.AddDate(0, 0, -a.between(35, 70)), closed, text("lost_reason", pick(a.random, lostReasons)))
 		if status := nextRoundRobin(a, "lost quote", a.Name, []string{"closed_lost", "closed_dead", ""}); status != "" {
 			a.addQuote(lines, lostID, status, closed.AddDate(0, 0, -21), closed.AddDate(0, 0, 9))

@@ -17,13 +17,11 @@ type line struct {
 	invoiceLine     crm.RecordID
 }
 
-// newLines returns one to three lines for distinct products. Together they are worth about scale times 6000 euros,
-// and more when demand is high.
-func (a *accountGenerator) newLines(scale int, on time.Time) (lines []line) {
+// newLines returns one to three lines for distinct products. Together they are worth about the given amount.
+func (a *accountGenerator) newLines(euros int, on time.Time) (lines []line) {
 	products := a.chooseProducts(on)
 	for _, p := range products {
-		euros := scale * a.between(4000, 8000) * season[on.Month()] / 100 / len(products)
-		l := line{product: p, quantity: max(2, euros*100/int(p.cents)), price: a.country.price(p.cents)}
+		l := line{product: p, quantity: max(2, euros*100/len(products)/int(p.cents)), price: a.country.price(p.cents)}
 		if l.quantity > 20 {
 			l.quantity -= l.quantity % 10
 		}
@@ -120,13 +118,11 @@ func (a *accountGenerator) addOrders() []order {
 func (a *accountGenerator) addOrder(s orderScenario) order {
 	a.beginStep()
 	o := order{id: a.newID(), ordered: a.daysAgo(s.ageDays)}
+	o.lines = a.newLines(a.orderValue(s, o.ordered), o.ordered)
 	var opportunity, quote crm.RecordID
 	if s.fromWonOpportunity {
-		o.lines = a.newLines(2, o.ordered)
 		opportunity = a.addOpportunity(o.lines, "Closed Won", o.ordered.AddDate(0, 0, -a.between(30, 75)), o.ordered)
 		quote = a.addQuote(o.lines, opportunity, "closed_accepted", o.ordered.AddDate(0, 0, -14), o.ordered.AddDate(0, 0, 16))
-	} else {
-		o.lines = a.newLines(1, o.ordered)
 	}
 	switch s.status {
 	case "shipped":

@@ -9,8 +9,8 @@ import (
 
 // This file has the patterns that Insights finds in a Company.
 
-// season is the demand in each month, in percent of the average. It affects both the number and the size of orders.
-var season = [...]int{time.January: 80, 90, 105, 100, 95, 90, 75, 75, 110, 130, 145, 105}
+// season is the demand in each month, in percent of the average.
+var season = [...]int{time.January: 70, 85, 105, 100, 90, 80, 60, 60, 110, 145, 175, 120}
 
 // yearlyGrowth is the factor by which active customers order more often than a year before.
 const yearlyGrowth = 1.25
@@ -36,6 +36,33 @@ func (a *accountGenerator) orderAges() []int {
 	return ages
 }
 
+// monthlySales sums the unscaled values of the orders.
+type monthlySales struct {
+	euros    map[siteMonth]int
+	complete bool // every order has been added
+}
+
+type siteMonth struct{ site, month string }
+
+// orderValue returns the value of an order in euros. A site has too few orders for a season to show by itself, so the
+// orders of each month are scaled to a revenue that follows the season and grows by 8% a year.
+func (a *accountGenerator) orderValue(s orderScenario, on time.Time) int {
+	const monthlyEurosPerAccount = 1600
+	euros, key := a.between(4000, 8000), siteMonth{a.Name, on.Format("2006-01")}
+	if s.fromWonOpportunity {
+		euros *= 2
+	}
+	switch {
+	case s.status == "draft" || s.status == "cancelled":
+		return euros
+	case !a.sales.complete:
+		a.sales.euros[key] += euros
+		return euros
+	}
+	target := float64(monthlyEurosPerAccount*a.company.accounts/len(a.company.branches)*season[on.Month()]/100) * math.Pow(1.08, -float64(s.ageDays)/365)
+	return int(float64(euros) * min(4, max(0.2, target/float64(a.sales.euros[key]))))
+}
+
 // Two of three customers switch from the medium to the large boxes.
 const mediumBoxes, largeBoxes = "Cardboard boxes M", "Cardboard boxes L"
 
@@ -47,6 +74,9 @@ var (
 	kits      = [][]string{boxKit, boxKit, boxKit, paperKit, paperKit, paperKit, {"Hand soap", "Paper towels"}, {"Floor cleaner", "Mop set"},
 		{"Desk 160 cm", "Office chair"}, {"Cordless drill", "Screwdriver set"}}
 )
+
+// boughtElsewhere lists what key accounts do not order, so that they get suggestions.
+var boughtElsewhere = []string{"Toner black", "Bubble wrap", "Paper towels", "Work gloves"}
 
 // chooseProducts returns one to three distinct products for a document of the given date. Over time, safety equipment
 // takes the place of paper.
@@ -67,12 +97,12 @@ func (a *accountGenerator) chooseProducts(on time.Time) (out []*product) {
 		kit = safetyKit
 	}
 	for i, name := range kit {
-		if a.chance([]int{100, 60, 30}[i]) {
+		if a.chance([]int{100, 60, 30}[i]) && !(a.profile.keyAccount && slices.Contains(boughtElsewhere, name)) {
 			add(name)
 		}
 	}
-	if a.chance(35) {
-		add(pick(a.random, products).name)
+	if extra := pick(a.random, products).name; a.chance(35) && !slices.Contains(boughtElsewhere, extra) {
+		add(extra)
 	}
 	return out
 }
@@ -81,7 +111,7 @@ func (a *accountGenerator) chooseProducts(on time.Time) (out []*product) {
 // succeed, and purchased lists to fail.
 func (a *accountGenerator) leadSource(state string) cell {
 	sources := leadSources
-	if a.chance(55) {
+	if a.chance(65) {
 		switch state {
 		case "converted", "Closed Won":
 			sources = []string{"Partner Referral", "Partner Referral", "Word of mouth"}

@@ -85,7 +85,7 @@ func (c *Company) priceOps() []crm.Op {
 // rateOps creates an exchange rate for every other month of the history. Each is
 // within 2% of the rate that the prices are based on.
 func (c *Company) rateOps(r *random) []crm.Op {
-	const months = 30
+	const months = 38
 	var ops []crm.Op
 	year, month, _ := c.now.UTC().Date()
 	for _, currencyCountry := range c.currencies() {
