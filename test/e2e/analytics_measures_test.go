@@ -4,6 +4,7 @@ import (
 	"encoding/csv"
 	"encoding/json"
 	"math/big"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -18,8 +19,8 @@ func TestReports_MatchDuckDBOnOnlineRetail(t *testing.T) {
 		t.Skip("duckdb is not installed")
 	}
 	n, dir := newRetailNode(t), t.TempDir()
-	n.cli("export", "order", filepath.Join(dir, "orders.parquet"))
-	n.cli("export", "order_line", filepath.Join(dir, "lines.parquet"))
+	must(t, os.WriteFile(filepath.Join(dir, "orders.parquet"), []byte(n.cli("export", "order", "--format", "parquet")), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "lines.parquet"), []byte(n.cli("export", "order_line", "--format", "parquet")), 0o600))
 	// DuckDB keeps the scale of its input in quantile_cont, so amounts get spare decimals.
 	const views = `CREATE VIEW o AS SELECT * REPLACE (total::DECIMAL(18,8) AS total), date_trunc('month', order_date)::DATE AS m FROM 'orders.parquet';
 		CREATE VIEW l AS SELECT m, region, product, quantity, unit_price::DECIMAL(18,8) AS price FROM 'lines.parquet' x JOIN o ON x."order" = o.id;`
