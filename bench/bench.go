@@ -78,7 +78,7 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls, customerAnalyses, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
+var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls, customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
 
 func sectionNames() string {
 	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")
