@@ -47,7 +47,10 @@ export function menuFor(roles: string[], entities: Entity[]): { main: MenuItem[]
   const names = (roles.length > 0 ? roles : ["manager"]).flatMap((role) =>
     (pagesByRole[role] ?? pagesByRole.manager)?.split(" "),
   );
-  const mainNames = new Set([...names, ...listed.filter((e) => e.id >= firstCustomId).map((e) => e.name)]);
+  const mainNames = new Set([
+    ...names,
+    ...listed.filter((e) => e.id >= firstCustomId && !e.reference).map((e) => e.name),
+  ]);
   const main = [...mainNames].flatMap((name) => items.filter((item) => item.to === `/${name}`));
   return { main, more: items.filter((item) => !main.includes(item)) };
 }
