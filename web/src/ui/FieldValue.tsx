@@ -23,7 +23,7 @@ export function FieldValue({ field, item }: { field: Field; item: Item }) {
     case "choice":
       return field.options?.length ? <ChoiceTag field={field} value={String(value)} /> : String(value);
     case "choices":
-      return (value as string[]).map((v) => <ChoiceTag key={v} field={field} value={v} />);
+      return (value as string[]).flatMap((v, i) => [i > 0 && " ", <ChoiceTag key={v} field={field} value={v} />]);
     case "encrypted":
       return i18n.t("Encrypted");
     case "date":
