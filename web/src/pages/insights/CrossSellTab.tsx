@@ -66,7 +66,7 @@ function Rules({ result: { items, total, orders } }: { result: Api["AssociationR
     );
   // A rule and its reverse are about the same orders.
   const titles = (rule: Api["AssociationRule"]) => [...rule.if, rule.then].map((product) => product.title).sort();
-  const top = [...new Map(items.map((rule) => [titles(rule).join(" + "), rule]))].slice(0, 8);
+  const top = [...new Map(items.map((rule) => [titles(rule).join(" + ").replace(" + ", "\n+ "), rule]))].slice(0, 6);
   const rows = top.map(([, rule]) => rule);
   const series = [{ name: i18n.t("Orders"), values: rows.map((rule) => rule.orders), rows }];
   return (

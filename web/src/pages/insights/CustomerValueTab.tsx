@@ -5,12 +5,14 @@ import { Analysis, Figures, Settings } from "./Analysis";
 import { Backtest } from "./Backtest";
 import { CustomerList, Outcomes, SaveAsModel, useCustomerLimit } from "./Customers";
 import { formatAmount, formatNumber } from "./format";
-import { modelTerm } from "./models";
+import { modelTerm, useModels } from "./models";
 import { Choice, FilterSetting, ModelChoice } from "./settings";
 import { useAnalysis, useSetting } from "./useAnalysis";
 
 export default function CustomerValueTab() {
-  const [model, setModel] = useSetting("model");
+  // A branch often has too few customers for a fit of its own.
+  const saved = useModels().data?.items.find((m) => m.fit && m.kind === "customer-value");
+  const [model, setModel] = useSetting("model", saved?.name);
   const [horizon, setHorizon] = useSetting("horizon", "365");
   const [show, setShow] = useSetting("show", "risk");
   const [filter, setFilter] = useSetting("filter");
