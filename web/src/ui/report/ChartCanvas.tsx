@@ -84,7 +84,7 @@ function chartOptions(kind: ChartKind, chart: Chart<unknown>, scheme: "light" | 
     data: chart.labels,
     inverse: !chart.timeSeries,
     axisTick: { show: false },
-    axisLabel: { ...text, ...(chart.timeSeries ? {} : { width: 140, overflow: "truncate" }) },
+    axisLabel: { ...text, ...(chart.timeSeries ? {} : { width: 140, lineHeight: 14, overflow: "truncate" }) },
   };
   const values = {
     type: "value",
