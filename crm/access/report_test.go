@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -48,9 +47,8 @@ func compareIndexedReports(c *store.Columns, rd *store.Reader) error {
 		if err != nil {
 			return err
 		}
-		needed, empty := &report.Report{Entity: def.Entity, Groups: def.Groups, Measures: def.Measures}, store.NewColumns(0)
-		needed.Groups = append(slices.Clip(needed.Groups), report.Group{Name: "day", Path: def.Where.Paths()[0]})
-		_, loadErr := c.Run(context.Background(), rd, needed)
+		empty := store.NewColumns(0)
+		_, loadErr := runReport(c, rd, "order", "account,account.name,order_date", "count")
 		want, cachedErr := c.Run(context.Background(), rd, def)
 		got, err := empty.Run(context.Background(), rd, def)
 		if err := errors.Join(loadErr, cachedErr, err); err != nil {
