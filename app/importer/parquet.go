@@ -24,7 +24,7 @@ const rowGroupBytes = 16 << 20
 
 // A parquetWriter writes records as an Apache Parquet file, one row group at a time.
 type parquetWriter struct {
-	w        *parquet.Writer
+	w        *parquet.GenericWriter[any]
 	columns  []flat.Column
 	row      parquet.Row
 	buffered int // approximate size of the current row group, in bytes
@@ -38,7 +38,7 @@ func newParquetWriter(w io.Writer, e *crm.Entity, fields []*crm.Field) *parquetW
 		root.fields = append(root.fields, parquet.Group{c.Name: root.Group[c.Name]}.Fields()...)
 	}
 	// More readers support Snappy and version 1 pages than any alternative.
-	return &parquetWriter{columns: columns, w: parquet.NewWriter(w, parquet.NewSchema(e.Name, root),
+	return &parquetWriter{columns: columns, w: parquet.NewGenericWriter[any](w, parquet.NewSchema(e.Name, root),
 		parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.DefaultEncoding(&parquet.Plain), parquet.PageBufferSize(64<<10))}
 }
 
