@@ -73,6 +73,7 @@ type decider struct {
 	reviewBytes    int                                       // total bytes of their values
 	reviewSubjects []*crm.Record                             // the record that each review item is about; nil: none
 	redirectMerge  *crm.Record                               // the merge record through which the current op was redirected; nil: not redirected
+	unseenMerges   []crm.Rev                                 // for the current op; see unseenMerges
 	autoMerged     bool                                      // whether matchDuplicates has merged a new record
 	numbers        map[string]int64                          // see Decision.Numbers
 	violation      *crm.Error                                // see Decision.Violation
@@ -322,6 +323,9 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 		return err
 	}
 	if err := d.checkScope(e, r); err != nil {
+		return err
+	}
+	if d.unseenMerges, err = unseenMerges(d, r, op); err != nil {
 		return err
 	}
 	if d.isReencryption() {

@@ -11,6 +11,41 @@ func knownRev(d *decider) crm.Rev {
 	return d.env.Lineage.Clamp(crm.Version{Rev: d.m.KnownRev}, d.m.Timeline).Rev
 }
 
+// baseVersion returns the record version that op's author saw, clamped to the current timeline. Its Seq is ignored
+// unless it is lower than this mutation's, because an author cannot have seen the node's later edits.
+func baseVersion(d *decider, op *crm.Op) crm.Version {
+	v := d.env.Lineage.Clamp(op.BaseVersion, d.m.Timeline)
+	if v.Seq >= d.m.Seq {
+		v.Seq = 0
+	}
+	return v
+}
+
+// unseenMerges returns the revisions at which a merge or unmerge that op's author had not seen put values into r.
+// Such a value keeps the node and sequence number of its original edit, so the version's Seq may cover it although
+// the author never saw it in r. Only the masters check this, because it needs committed revisions.
+func unseenMerges(d *decider, r *crm.Record, op *crm.Op) (revs []crm.Rev, err error) {
+	version := baseVersion(d, op)
+	if r == nil || version.Seq == 0 || r.Stamp.Rev <= version.Rev || d.env.Rev == crm.Pending {
+		return nil, nil
+	}
+	for m, err := range crm.MergesInto(d.View, r.Ref()) {
+		if err != nil {
+			return nil, err
+		}
+		created, status := m.Cell(crm.FieldCreatedAt), m.Cell(crm.MergeStatus)
+		if created == nil || status == nil {
+			continue
+		}
+		// An author who missed both a merge and its undoing saw the values that r has again.
+		missedBoth := status.Value.Str() == crm.StatusUndone && !created.Stamp.SeenBy(d.m.Node, version)
+		if !status.Stamp.SeenBy(d.m.Node, version) && !missedBoth {
+			revs = append(revs, status.Stamp.Rev)
+		}
+	}
+	return revs, nil
+}
+
 // nodeHad reports whether the author's node had received the edit with stamp s. An op's record version covers
 // only its own record, so for other records this is the best evidence of what the author knew.
 func nodeHad(d *decider, s crm.Stamp) bool {

@@ -94,9 +94,7 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 func isMonotonic(e *crm.Entity, f *crm.Field) bool { return f.Name == "signed_out" && e.Name == "user" }
 
 // authorSaw reports whether op's author had seen the value stamped s, or this mutation set it. Derived
-// values always count as seen. A version from another timeline is first clamped to the current one. The
-// version's Seq is ignored unless it is lower than this mutation's, because an author cannot have seen the
-// node's later edits.
+// values always count as seen.
 func (d *decider) authorSaw(s crm.Stamp, op *crm.Op) bool {
 	if s.Derived() {
 		return true
@@ -104,11 +102,7 @@ func (d *decider) authorSaw(s crm.Stamp, op *crm.Op) bool {
 	if d.redirectMerge != nil {
 		s = originalStamp(d.redirectMerge, s)
 	}
-	t := d.env.Lineage.Clamp(op.BaseVersion, d.m.Timeline)
-	if t.Seq >= d.m.Seq {
-		t.Seq = 0
-	}
-	return s.SeenBy(d.m.Node, t) || s.Node == d.m.Node && s.Seq == d.m.Seq
+	return s.SeenBy(d.m.Node, baseVersion(d, op)) && !slices.Contains(d.unseenMerges, s.Rev) || s.Node == d.m.Node && s.Seq == d.m.Seq
 }
 
 func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Input) error {

@@ -1,6 +1,10 @@
 package decide
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"math"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // survivor returns the record that id was merged into, or nil if it was not merged. It is [crm.Survivor]
 // applied to this decision's working copies.
@@ -127,7 +131,8 @@ func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, 
 }
 
 // originalStamp returns the stamp that a value had in the merged record, if it came from there. Otherwise it
-// returns a stamp that no author can have seen.
+// returns a stamp that no author can have seen, except for an edit by the author's node after the merge, which may
+// have been redirected too.
 func originalStamp(merge *crm.Record, s crm.Stamp) crm.Stamp {
 	isCopy := s.Rev >= merge.Cell(crm.FieldCreatedAt).Stamp.Rev // one edit, such as an import, may have written both records
 	for i := range merge.Cells {
@@ -145,6 +150,9 @@ func originalStamp(merge *crm.Record, s crm.Stamp) crm.Stamp {
 		}
 	}
 	s.Rev = crm.Pending
+	if !isCopy {
+		s.Seq = math.MaxUint64
+	}
 	return s
 }
 
