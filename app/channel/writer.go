@@ -37,7 +37,7 @@ func (w *Writer) Write(ctx context.Context, a *app.App, c app.Caller, key crm.Re
 			case len(req.Ops) == 0:
 				return errNoChange
 			case a.Env().Master: // at a branch, a guard could reject an edit that is already acknowledged
-				return guardPatches(rd, req)
+				return addGuards(rd, req)
 			}
 			return nil
 		})
@@ -51,8 +51,11 @@ func (w *Writer) Write(ctx context.Context, a *app.App, c app.Caller, key crm.Re
 	return err
 }
 
-func guardPatches(rd *store.Reader, req *crm.Request) error {
+func addGuards(rd *store.Reader, req *crm.Request) error {
 	for _, op := range req.Ops {
+		if op.Kind == crm.OpCreate { // concurrent creates of one ID would be combined, and the first values would win
+			req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: op.Entity, Record: op.Record})
+		}
 		if op.Kind != crm.OpPatch {
 			continue
 		}
