@@ -3,6 +3,7 @@ package analytics
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics/clv"
+	"github.com/tradepost-crm/tradepost/crm/analytics/purchase"
 	"github.com/tradepost-crm/tradepost/crm/analytics/segment"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
@@ -80,7 +82,40 @@ func (s *Service) fitCustomerModel(ctx context.Context, c *app.Call, kind string
 	}
 	spec.Backtest, spec.previous = true, previous
 	r, err := s.analyzeCustomers(ctx, c, spec)
-	return Fit{Parameters: r.params, Records: r.Customers, Backtest: r.Backtest, Note: r.Note}, err
+	if err != nil {
+		return Fit{}, err
+	}
+	r.params.roundRevenueLimits(r.customers)
+	return Fit{Parameters: r.params, Records: r.Customers, Backtest: r.Backtest, Note: r.Note}, nil
+}
+
+// roundRevenueLimits rounds the quintiles, because each is the exact revenue of one customer. No score changes.
+func (p *customerParams) roundRevenueLimits(customers []purchase.Customer) {
+	if p.RFM != nil {
+		for i, limit := range p.RFM.Monetary {
+			p.RFM.Monetary[i] = roundLimit(limit, 1, customers)
+		}
+	}
+	if p.Value != nil {
+		p.Value.Valuable = roundLimit(p.Value.Valuable, -1, customers)
+	}
+}
+
+// roundLimit rounds limit up (sign 1) or down (sign -1) to the fewest significant digits, at least two, at which it
+// does not reach the revenue of another customer.
+func roundLimit(limit, sign float64, customers []purchase.Customer) float64 {
+	from, next := sign*limit, math.Inf(1)
+	for _, c := range customers {
+		if v := sign * c.Revenue; v > from {
+			next = min(next, v)
+		}
+	}
+	for step := math.Pow(10, math.Floor(math.Log10(math.Abs(limit)))-1); step >= 1; step /= 10 {
+		if rounded := math.Ceil(from/step) * step; rounded < next {
+			return sign * rounded
+		}
+	}
+	return limit
 }
 
 func parseCustomerSettings(kind string, settings Settings) (spec customerSpec, err error) {

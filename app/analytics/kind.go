@@ -39,7 +39,8 @@ type Kind struct {
 }
 
 // A Fit is the result of fitting a model. It is sent to every branch and shown to users who can read only some of the
-// records, so it must hold no rows, no totals and nothing that identifies a customer.
+// records, so it may hold company-wide counts, rates, averages and quantiles, but no rows, no sums of amounts and nothing
+// that identifies a customer. docs/user-guide/insights/models.md lists what each kind holds.
 type Fit struct {
 	Parameters any // stored as compressed JSON of at most crm.MaxModelParameters bytes
 	Records    int // number of observations
