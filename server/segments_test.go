@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,6 +83,7 @@ func TestSegments(t *testing.T) {
 		c.saveModel("types", "clusters", map[string]string{"clusters": "3", "currency": "EUR", "fields": "billing_address.country,annual_revenue"})
 		c.saveModel("value", "customer-value", nil)
 		c.checkDrillDown()
+		c.checkTrendsOutsideSegments()
 		c.checkReportCampaignAndWorkflow()
 		c.checkBadInput()
 		c.checkPermissions()
@@ -102,6 +104,17 @@ func (c *segmentTest) checkDrillDown() {
 	must(c, err)
 	once := scores[0].Customer // of its other orders, only the return counts, and only as revenue
 	c.want([]any{once.Recency, once.Orders, once.Revenue}, "[752 1 22]")
+}
+
+// No customer at risk has a recent order, so the whole change is outside the model's only segment.
+func (c *segmentTest) checkTrendsOutsideSegments() {
+	r, _, err := c.hq.api.Analytics().Trends(c.Context(), api.TrendsQuery{By: "segment", Model: "value"})
+	must(c, err)
+	groups := slices.Concat(r.Grew, r.Shrank)
+	if len(groups) != 1 || groups[0].Name != "" || groups[0].Change != r.Total.Change {
+		c.Fatalf("got %+v, want one group without a name that changed by %v", groups, r.Total.Change)
+	}
+	c.want(len(c.list(c.hq, "order", groups[0].Current.Filter)), fmt.Sprint(len(c.list(c.hq, "order", r.Total.Current.Filter))))
 }
 
 func (c *segmentTest) checkReportCampaignAndWorkflow() {

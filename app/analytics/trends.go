@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -168,17 +169,22 @@ func (in trendsInput) groups() (total trendGroup, groups []trendGroup) {
 	return total, groups
 }
 
-// bySegment adds up the groups of accounts.
+// bySegment adds up the groups of accounts. Those in no segment form a group without a name.
 func (in trendsInput) bySegment(accounts []trendGroup) (groups []trendGroup) {
+	var conditions []string
 	for _, s := range in.members.Segments {
+		conditions = append(conditions, "account."+s.Filter)
 		groups = append(groups, trendGroup{key: crm.TextValue(s.Name), condition: "account." + s.Filter})
 	}
+	others := trendGroup{condition: "!(" + strings.Join(conditions, " || ") + ")"}
 	for _, account := range accounts {
 		if i, ok := in.members.ByAccount[account.key.Link()]; ok {
 			groups[i].add(account)
+		} else {
+			others.add(account)
 		}
 	}
-	return groups
+	return append(groups, others)
 }
 
 func (in trendsInput) trend(g trendGroup) api.Trend {
