@@ -91,6 +91,9 @@ func (s *Service) fitSuggestions(ctx context.Context, c *app.Call, in api.OnDema
 		fit.Note = fmt.Sprintf("A back-test needs %d orders with several products in the last %d days and %d orders before them, and found %d and %d.",
 			minSuggestionTrials, to-from+1, minBaskets, byOrder.Trials, split)
 	}
+	if b := model.AccountBacktest; b != nil && !b.BeatsBaseline() {
+		fit.Note = strings.TrimSpace(fit.Note + " For accounts, the suggestions did no better than the most popular products.")
+	}
 	if len(ids) > limit {
 		fit.Note = strings.TrimSpace(fmt.Sprintf("%s Covers the %d most often ordered of %d products.", fit.Note, len(model.Products), len(ids)))
 	}
