@@ -409,6 +409,7 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 					m.compare(role, channel, v, strings.Contains(response, v.marker), canRead && (!strings.HasPrefix(channel, "export") || m.isAllowed(role, v, crm.PermissionExport)))
 				}
 				m.checkField(role, v, canRead)
+				m.checkAnalyses(role, v)
 			}
 		}
 	}
@@ -451,6 +452,37 @@ func (m *permissionMatrix) checkField(role string, v *markedField, canRead bool)
 	}
 }
 
+// analysesByEntity lists the analyses whose filter applies to an entity.
+var analysesByEntity = map[string][]string{
+	"order":       {"rfm", "clusters", "customer-value", "forecast"},
+	"order_line":  {"rules", "suggestions/on-demand", "trends"},
+	"opportunity": {"funnel"},
+}
+
+// checkAnalyses checks that analyses treat a hidden field as unknown. One record is too few for most results, so any
+// other error about the request means that the field was found.
+func (m *permissionMatrix) checkAnalyses(role string, v *markedField) {
+	accepts := func(analysis string, q url.Values) bool {
+		status, response := m.probe(role, analysis, "GET", "/api/v1/analytics/"+analysis+"?"+q.Encode(), "")
+		if m.portal != nil && status == http.StatusBadRequest { // the portal has no such route, and reads the path as a record
+			return false
+		}
+		return slices.Contains([]int{200, 400, 422}, status) && !strings.Contains(response, `"code":"unknown_`)
+	}
+	entity, field, visible := v.entity.Name, v.field.Name, m.inSchema(role, v)
+	m.compare(role, "scores", v, accepts("scores", url.Values{"entity": {entity}, "fields": {field}, "outcome": {"has(created_at)"}}), visible)
+	check := func(analysis, parameter, value string) { // the role must also see the fixed inputs of the analysis
+		m.compare(role, analysis, v, accepts(analysis, url.Values{parameter: {value}}), visible && accepts(analysis, nil))
+	}
+	for _, analysis := range analysesByEntity[entity] {
+		check(analysis, "filter", "has("+field+")")
+	}
+	if entity == "account" {
+		check("clusters", "fields", field)
+		check("rfm", "filter", "has(account."+field+")")
+	}
+}
+
 func mustMarshal(v any) json.RawMessage {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -483,12 +515,12 @@ func TestPermissions_EnforcedOnEveryChannel(t *testing.T) {
 		t.Error("the matrix covers too few fields or cells")
 	}
 
-	// The matrix detects a simulated leak in two channels, and reports no others.
-	m.leakyChannels = []string{"history", "sum"}
+	// The matrix detects a simulated leak in three channels, and reports no others.
+	m.leakyChannels = []string{"history", "sum", "scores"}
 	m.checkRoles("shipping")
 	t.Logf("with a leak in %v: %v", m.leakyChannels, m.mismatchesByChannel)
-	if m.mismatchesByChannel["history"] == 0 || m.mismatchesByChannel["sum"] == 0 || len(m.mismatchesByChannel) != 2 {
-		t.Errorf("got leaks %v, want only history and sum", m.mismatchesByChannel)
+	if m.mismatchesByChannel["history"] == 0 || m.mismatchesByChannel["sum"] == 0 || m.mismatchesByChannel["scores"] == 0 || len(m.mismatchesByChannel) != 3 {
+		t.Errorf("got leaks %v, want only history, sum and scores", m.mismatchesByChannel)
 	}
 }
 
@@ -542,7 +574,7 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 			accounts[key] = create("account", fmt.Sprintf(`{"name":"%s for %s","owner":%q,"territory":%q,"number_of_employees":1,"tags":["%s%s"],"phone":"+351 21 555 0199"}`, word, level, owner, territory, word, level))
 			accountID := accounts[key]
 			person := create("contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q,"external_id":"%s %s"}`, word, level, accountID, word, level))
-			order := create("order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","description":"%s for %s"}`, accountID, word, level))
+			order := create("order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","status":"open","description":"%s for %s"}`, accountID, word, level))
 			create("order_line", fmt.Sprintf(`{"order":%q,"quantity":"1","description":"%s for %s"}`, order, word, level))
 			create("activity", fmt.Sprintf(`{"kind":"task","subject":"%s for %s","contact":%q,"at":"2026-11-20T10:00:00Z","due_date":"2026-11-22"}`, word, level, person))
 			create("favorite", fmt.Sprintf(`{"entity":"account","record":%q,"user":"%s@example.com","owner":%q}`, accountID, level, userByLevel[level]))
@@ -581,6 +613,7 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 		}
 		for path, want := range map[string]string{
 			"/api/v1/reports?entity=account&measure=count,sum(number_of_employees)&filter=" + url.QueryEscape(`name.contains("for `+level+`")`): fmt.Sprintf(`"totals":[%d,%d]`, i+1, i+1),
+			"/api/v1/analytics/rfm?as_of=2026-11-20&filter=" + url.QueryEscape(`description.contains("for `+level+`")`):                         fmt.Sprintf(`and found %d"`, i+1),
 			"/api/v1/account?filter=" + url.QueryEscape(`name.contains("for `+level+`")`):                                                       fmt.Sprintf(`"count":%d`, i+1),
 		} {
 			if _, response := m.request(level+"@example.com", "GET", path, ""); !strings.Contains(response, want) {
