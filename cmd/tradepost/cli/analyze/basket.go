@@ -30,27 +30,26 @@ func rulesCommand(c *cli.Env) *cobra.Command {
 	f.StringVar(&q.Sort, "sort", "lift", "measure to sort by: lift, confidence or support")
 	f.IntVar(&q.Limit, "limit", 50, "number of rules to show, up to 10000")
 	cli.CompleteFlagChoices(cmd, "sort", "lift", "confidence", "support")
-	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-		rules, freshness, err := cl.Analytics().Rules(ctx, q)
-		if err != nil {
-			return err
-		}
-		defer cli.NoteFreshness(c, freshness)
-		return c.Print(cli.NewDetail(rules), func(w io.Writer) {
-			g := cli.NewGrid("if", "then", "orders", "support", "confidence", "lift")
-			g.NoTruncate = true
-			for _, r := range rules.Items {
-				var left []string
-				for _, p := range r.If {
-					left = append(left, p.Title)
-				}
-				g.Add(strings.Join(left, " + "), r.Then.Title, r.Orders, fmt.Sprintf("%.4f", r.Support), fmt.Sprintf("%.3f", r.Confidence), fmt.Sprintf("%.2f", r.Lift))
-			}
-			g.Render(w)
-			fmt.Fprintf(w, "Showing %d of %s, from %s with %s.\n", len(rules.Items), cli.FormatCount(rules.Total, "rule"), cli.FormatCount(rules.Orders, "order"), cli.FormatCount(rules.Products, "product"))
-		})
-	})
+	analysis[api.AssociationQuery, api.AssociationRules]{request: client.Analytics.Rules, write: writeRules, rows: ruleRows}.bind(c, cmd, &q)
 	return cmd
+}
+
+func writeRules(w io.Writer, rules api.AssociationRules) {
+	g := cli.NewGrid("if", "then", "orders", "support", "confidence", "lift")
+	g.NoTruncate = true
+	for _, r := range rules.Items {
+		g.Add(leftSide(r), r.Then.Title, r.Orders, fmt.Sprintf("%.4f", r.Support), fmt.Sprintf("%.3f", r.Confidence), fmt.Sprintf("%.2f", r.Lift))
+	}
+	g.Render(w)
+	fmt.Fprintf(w, "Showing %d of %s, from %s with %s.\n", len(rules.Items), cli.FormatCount(rules.Total, "rule"), cli.FormatCount(rules.Orders, "order"), cli.FormatCount(rules.Products, "product"))
+}
+
+func leftSide(r api.AssociationRule) string {
+	var titles []string
+	for _, p := range r.If {
+		titles = append(titles, p.Title)
+	}
+	return strings.Join(titles, " + ")
 }
 
 func suggestCommand(c *cli.Env) *cobra.Command {

@@ -30,15 +30,8 @@ func addCustomerFlags(cmd *cobra.Command, q *api.CustomerQuery) {
 func rfmCommand(c *cli.Env) *cobra.Command {
 	var q api.CustomerQuery
 	cmd := &cobra.Command{Use: "rfm", Short: "Group customers by recency, frequency and monetary value", Args: cli.WantArgs(),
-		Example: "  tradepost analyze rfm\n  tradepost analyze rfm --segment Lapsing --limit 50",
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			result, freshness, err := cl.Analytics().RFM(ctx, q)
-			if err != nil {
-				return err
-			}
-			defer cli.NoteFreshness(c, freshness)
-			return printSegmentation(c, result)
-		})}
+		Example: "  tradepost analyze rfm\n  tradepost analyze rfm --segment Lapsing --limit 50"}
+	analysis[api.CustomerQuery, api.Segmentation]{kind: "rfm", request: client.Analytics.RFM, write: writeSegmentation, rows: segmentationRows}.bind(c, cmd, &q)
 	addCustomerFlags(cmd, &q)
 	return cmd
 }
@@ -46,15 +39,8 @@ func rfmCommand(c *cli.Env) *cobra.Command {
 func clustersCommand(c *cli.Env) *cobra.Command {
 	var q api.ClusterQuery
 	cmd := &cobra.Command{Use: "clusters", Short: "Find groups of similar customers with k-means", Args: cli.WantArgs(),
-		Example: "  tradepost analyze clusters --clusters 5 --fields industry,billing_address.country",
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			result, freshness, err := cl.Analytics().Clusters(ctx, q)
-			if err != nil {
-				return err
-			}
-			defer cli.NoteFreshness(c, freshness)
-			return printSegmentation(c, result)
-		})}
+		Example: "  tradepost analyze clusters --clusters 5 --fields industry,billing_address.country"}
+	analysis[api.ClusterQuery, api.Segmentation]{kind: "clusters", request: client.Analytics.Clusters, write: writeSegmentation, rows: segmentationRows}.bind(c, cmd, &q)
 	addCustomerFlags(cmd, &q.CustomerQuery)
 	cmd.Flags().IntVar(&q.Clusters, "clusters", 0, "`number` of clusters, from 2 to 10 (default 4)")
 	cmd.Flags().StringVar(&q.Fields, "fields", "", "`paths` from the account to use besides recency, frequency and monetary value")
@@ -64,23 +50,8 @@ func clustersCommand(c *cli.Env) *cobra.Command {
 func customerValueCommand(c *cli.Env) *cobra.Command {
 	var q api.CustomerValueQuery
 	cmd := &cobra.Command{Use: "customer-value", Short: "Predict the purchases, revenue and churn risk of customers", Args: cli.WantArgs(),
-		Example: "  tradepost analyze customer-value --horizon 180\n  tradepost analyze customer-value --segment \"At risk\"",
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			r, freshness, err := cl.Analytics().CustomerValue(ctx, q)
-			if err != nil {
-				return err
-			}
-			defer cli.NoteFreshness(c, freshness)
-			return c.Print(cli.NewDetail(r), func(w io.Writer) {
-				fmt.Fprintf(w, "%s as of %s\nExpected in the next %s: %.0f purchases, %s\nAt risk: %s with past revenue of %s\n",
-					cli.FormatCount(r.Customers, "customer"), r.AsOf, cli.FormatCount(r.Horizon, "day"), r.Purchases, wholeAmount(r.Value, r.Currency),
-					cli.FormatCount(r.AtRisk.Customers, "valuable customer"), wholeAmount(r.AtRisk.Revenue, r.Currency))
-				b, g := r.BGNBD, r.GammaGamma
-				fmt.Fprintf(w, "BG/NBD: r %.4g, alpha %.4g, a %.4g, b %.4g. Gamma-Gamma: p %.4g, q %.4g, gamma %.4g\n", b.R, b.Alpha, b.A, b.B, g.P, g.Q, g.Gamma)
-				writeCustomers(w, r.CustomerAnalysis)
-				writeOutcomes(w, r.CustomerAnalysis, "earlier repeat purchases", "purchases", r.OtherBacktests...)
-			})
-		})}
+		Example: "  tradepost analyze customer-value --horizon 180\n  tradepost analyze customer-value --segment \"At risk\""}
+	analysis[api.CustomerValueQuery, api.CustomerValue]{kind: "customer-value", request: client.Analytics.CustomerValue, write: writeCustomerValue, rows: customerValueRows}.bind(c, cmd, &q)
 	addCustomerFlags(cmd, &q.CustomerQuery)
 	cmd.Flags().IntVar(&q.Horizon, "horizon", 0, "`days` to predict (default 365)")
 	return cmd
@@ -103,18 +74,26 @@ func segmentsCommand(c *cli.Env) *cobra.Command {
 		})}
 }
 
-func printSegmentation(c *cli.Env, r api.Segmentation) error {
-	return c.Print(cli.NewDetail(r), func(w io.Writer) {
-		fmt.Fprintf(w, "%s as of %s\n\n", cli.FormatCount(r.Customers, "customer"), r.AsOf)
-		g := cli.NewGrid("segment", "customers", "revenue", "description")
-		g.NoTruncate, g.RightAligned = true, []int{1, 2}
-		for _, s := range r.Segments {
-			g.Add(s.Name, s.Customers, wholeAmount(s.Revenue, r.Currency), s.Description)
-		}
-		g.Render(w)
-		writeCustomers(w, r.CustomerAnalysis)
-		writeOutcomes(w, r.CustomerAnalysis, "segment", "buyers")
-	})
+func writeCustomerValue(w io.Writer, r api.CustomerValue) {
+	fmt.Fprintf(w, "%s as of %s\nExpected in the next %s: %.0f purchases, %s\nAt risk: %s with past revenue of %s\n",
+		cli.FormatCount(r.Customers, "customer"), r.AsOf, cli.FormatCount(r.Horizon, "day"), r.Purchases, wholeAmount(r.Value, r.Currency),
+		cli.FormatCount(r.AtRisk.Customers, "valuable customer"), wholeAmount(r.AtRisk.Revenue, r.Currency))
+	b, g := r.BGNBD, r.GammaGamma
+	fmt.Fprintf(w, "BG/NBD: r %.4g, alpha %.4g, a %.4g, b %.4g. Gamma-Gamma: p %.4g, q %.4g, gamma %.4g\n", b.R, b.Alpha, b.A, b.B, g.P, g.Q, g.Gamma)
+	writeCustomers(w, r.CustomerAnalysis)
+	writeOutcomes(w, r.CustomerAnalysis, "earlier repeat purchases", "purchases", r.OtherBacktests...)
+}
+
+func writeSegmentation(w io.Writer, r api.Segmentation) {
+	fmt.Fprintf(w, "%s as of %s\n\n", cli.FormatCount(r.Customers, "customer"), r.AsOf)
+	g := cli.NewGrid("segment", "customers", "revenue", "description")
+	g.NoTruncate, g.RightAligned = true, []int{1, 2}
+	for _, s := range r.Segments {
+		g.Add(s.Name, s.Customers, wholeAmount(s.Revenue, r.Currency), s.Description)
+	}
+	g.Render(w)
+	writeCustomers(w, r.CustomerAnalysis)
+	writeOutcomes(w, r.CustomerAnalysis, "segment", "buyers")
 }
 
 func writeCustomers(w io.Writer, r api.CustomerAnalysis) {

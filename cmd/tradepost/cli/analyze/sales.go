@@ -2,7 +2,6 @@ package analyze
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -12,27 +11,14 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm"
 )
-
-// requestAndPrint returns the RunE of a command whose flags fill in q.
-func requestAndPrint[Q, R any](c *cli.Env, q *Q, request func(client.Analytics, context.Context, Q) (R, crm.Freshness, error), write func(io.Writer, R)) func(*cobra.Command, []string) error {
-	return cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-		r, freshness, err := request(cl.Analytics(), ctx, *q)
-		if err != nil {
-			return err
-		}
-		defer cli.NoteFreshness(c, freshness)
-		return c.Print(cli.NewDetail(r), func(w io.Writer) { write(w, r) })
-	})
-}
 
 func forecastCommand(c *cli.Env) *cobra.Command {
 	var q api.ForecastQuery
 	cmd := &cobra.Command{Use: "forecast", Short: "Forecast revenue or the number of orders", Args: cli.WantArgs(),
 		Long:    "Forecast placed orders by exponential smoothing, with prediction intervals. A back-test compares\nthe method with repeating the last week or year.",
-		Example: "  tradepost analyze forecast --period week --horizon 8",
-		RunE:    requestAndPrint(c, &q, client.Analytics.Forecast, writeForecast)}
+		Example: "  tradepost analyze forecast --period week --horizon 8"}
+	analysis[api.ForecastQuery, api.Forecast]{request: client.Analytics.Forecast, write: writeForecast, rows: forecastRows}.bind(c, cmd, &q)
 	f := cmd.Flags()
 	f.StringVar(&q.Measure, "measure", "", "what to forecast: revenue or orders (default revenue)")
 	f.StringVar(&q.Period, "period", "", "day, week or month (default month)")
@@ -78,8 +64,8 @@ func funnelCommand(c *cli.Env) *cobra.Command {
 	var q api.FunnelQuery
 	cmd := &cobra.Command{Use: "funnel", Short: "Show the conversion and time in each stage of a pipeline", Args: cli.WantArgs(),
 		Long:    "Follow the opportunities that were created in a period through their stages, up to now. An\nopportunity reaches every stage up to the furthest one that it was ever in.",
-		Example: "  tradepost analyze funnel --pipeline Sales --from 2026-01-01",
-		RunE:    requestAndPrint(c, &q, client.Analytics.Funnel, writeFunnel)}
+		Example: "  tradepost analyze funnel --pipeline Sales --from 2026-01-01"}
+	analysis[api.FunnelQuery, api.Funnel]{request: client.Analytics.Funnel, write: writeFunnel, rows: funnelRows}.bind(c, cmd, &q)
 	f := cmd.Flags()
 	f.StringVar(&q.Pipeline, "pipeline", "", "`name` of the pipeline (default Sales)")
 	f.StringVar(&q.From, "from", "", "first creation `date`")
@@ -108,8 +94,8 @@ func writeFunnel(w io.Writer, r api.Funnel) {
 func trendsCommand(c *cli.Env) *cobra.Command {
 	var q api.TrendsQuery
 	cmd := &cobra.Command{Use: "trends", Short: "Show what grew and shrank by product, region or segment", Args: cli.WantArgs(),
-		Example: "  tradepost analyze trends --by region --days 30 --compare year",
-		RunE:    requestAndPrint(c, &q, client.Analytics.Trends, writeTrends)}
+		Example: "  tradepost analyze trends --by region --days 30 --compare year"}
+	analysis[api.TrendsQuery, api.Trends]{request: client.Analytics.Trends, write: writeTrends, rows: trendsRows}.bind(c, cmd, &q)
 	f := cmd.Flags()
 	f.StringVar(&q.By, "by", "", "product, family, segment, or a `field` of orders such as region (default product)")
 	f.StringVar(&q.Model, "model", "", "`name` of the saved model that defines the segments (default: the RFM groups)")

@@ -2,7 +2,6 @@ package analyze
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -32,25 +31,20 @@ func scoreCommand(c *cli.Env) *cobra.Command {
 	f.StringVar(&q.Currency, "currency", "", "currency to convert amounts to")
 	f.StringVar(&q.AsOf, "as-of", "", "learn only from records up to this `date`")
 	f.IntVar(&q.Limit, "limit", 20, "maximum number of records")
-	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		q.Entity = cmp.Or(args...)
-		scores, freshness, err := cl.Analytics().Scores(ctx, q)
-		if err != nil {
-			return err
-		}
-		defer cli.NoteFreshness(c, freshness)
-		return c.Print(cli.NewDetail(scores), func(w io.Writer) {
-			writeScoreEvaluation(w, scores.Evaluation)
-			fmt.Fprintf(w, "\nTop %d of %s:\n", len(scores.Items), cli.FormatCount(scores.Total, "open record"))
-			g := cli.NewGrid("id", "name", "score", "reasons (percentage points)")
-			g.NoTruncate = true
-			for _, item := range scores.Items {
-				g.Add(item.ID, item.Title, fmt.Sprintf("%.0f%%", 100*item.Score), formatScoreReasons(item.Reasons))
-			}
-			g.Render(w)
-		})
-	})
+	cmd.PreRun = func(_ *cobra.Command, args []string) { q.Entity = cmp.Or(args...) }
+	analysis[api.ScoreQuery, api.Scores]{kind: "score", request: client.Analytics.Scores, write: writeScores, rows: scoreRows}.bind(c, cmd, &q)
 	return cmd
+}
+
+func writeScores(w io.Writer, scores api.Scores) {
+	writeScoreEvaluation(w, scores.Evaluation)
+	fmt.Fprintf(w, "\nTop %d of %s:\n", len(scores.Items), cli.FormatCount(scores.Total, "open record"))
+	g := cli.NewGrid("id", "name", "score", "reasons (percentage points)")
+	g.NoTruncate = true
+	for _, item := range scores.Items {
+		g.Add(item.ID, item.Title, fmt.Sprintf("%.0f%%", 100*item.Score), formatScoreReasons(item.Reasons))
+	}
+	g.Render(w)
 }
 
 func formatScoreReasons(reasons []api.ScoreReason) string {
