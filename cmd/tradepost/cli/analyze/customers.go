@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"strconv"
 	"strings"
 
@@ -136,6 +137,7 @@ func writeOutcomes(w io.Writer, r api.CustomerAnalysis, group, unit string, othe
 	g.Render(w)
 }
 
+// wholeAmount rounds halves away from zero, as the web app does, and avoids "-0".
 func wholeAmount(amount float64, currency string) string {
-	return strings.TrimSpace(cli.GroupDigits(fmt.Sprintf("%.0f", amount)) + " " + currency)
+	return strings.TrimSpace(cli.GroupDigits(fmt.Sprintf("%.0f", cmp.Or(math.Round(amount), 0))) + " " + currency)
 }

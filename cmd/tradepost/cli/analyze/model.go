@@ -168,6 +168,12 @@ func formatBacktest(b *api.Backtest) string {
 	if b.BeatsBaseline() {
 		verdict = "better than"
 	}
-	return strings.ReplaceAll(fmt.Sprintf("Back-test on %s from %s to %s: %s %.4g, %s %.4g for the baseline (%s).",
-		cli.FormatCount(b.Cases, "prediction"), b.From, b.To, b.Metric, b.Model, verdict, b.Baseline, b.BaselineName), "_", " ")
+	format := func(x float64) string { return fmt.Sprintf("%.4g", x) }
+	if b.Metric == "wape" || b.Metric == "hit_rate" {
+		format = func(x float64) string { return fmt.Sprintf("%.1f%%", 100*x) }
+	}
+	return strings.ReplaceAll(fmt.Sprintf("Back-test on %s from %s to %s: %s %s, %s %s for the baseline (%s).",
+		cli.FormatCount(b.Cases, "prediction"), b.From, b.To, cmp.Or(metricNames[b.Metric], b.Metric), format(b.Model), verdict, format(b.Baseline), b.BaselineName), "_", " ")
 }
+
+var metricNames = map[string]string{"wape": "relative error", "brier_score": "Brier score"}

@@ -20,3 +20,15 @@ Toner,2,0,-2,-1,EUR
 		t.Errorf("got %q, %v, want %q", got.String(), err, want)
 	}
 }
+
+func TestNumbersMatchTheWebApp(t *testing.T) {
+	for amount, want := range map[float64]string{6222.5: "6,223", -6222.5: "-6,223", -0.2: "0"} {
+		if got := wholeAmount(amount, ""); got != want {
+			t.Errorf("%v: got %s, want %s", amount, got, want)
+		}
+	}
+	const want = "relative error 5.8%, better than 7.8%"
+	if got := formatBacktest(&api.Backtest{Metric: "wape", Model: 0.058, Baseline: 0.078}); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
