@@ -127,7 +127,7 @@ func (c *compiler) planAggregates(filter string) (err error) {
 	}
 	widened := len(scanned) > 1
 	if !slices.Contains(scanned, "") {
-		if r.Where, err = c.filter(AndFilters(filter, orFilters(scanned))); err != nil {
+		if r.Where, err = c.filter(AndFilters(filter, strings.Join(scanned, " || "))); err != nil {
 			return err
 		}
 	}
@@ -154,13 +154,6 @@ func (c *compiler) planAggregates(filter string) (err error) {
 		}
 	}
 	return r.checkAggregates()
-}
-
-func orFilters(filters []string) string {
-	if len(filters) == 1 {
-		return filters[0]
-	}
-	return "(" + strings.Join(filters, " || ") + ")"
 }
 
 // register returns a copy of x whose aggregates are listed in r.aggregates and are limited to period, if it is not

@@ -115,5 +115,8 @@ func AndFilters(a, b string) string {
 	if strings.TrimSpace(a) == "" || strings.TrimSpace(b) == "" {
 		return cmp.Or(strings.TrimSpace(a), strings.TrimSpace(b))
 	}
+	if strings.Contains(b, "||") { // the only operator with a lower precedence
+		b = "(" + b + ")"
+	}
 	return "(" + a + ") && " + b
 }

@@ -72,3 +72,9 @@ func TestRun_TimeBetween(t *testing.T) {
 		t.Errorf("got differences %v, want 3, 4.5 and 0", row)
 	}
 }
+
+func TestAndFilters_KeepsAlternativesTogether(t *testing.T) {
+	if got, want := AndFilters("a || b", "c || d"), "(a || b) && (c || d)"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
