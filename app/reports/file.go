@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -183,8 +184,36 @@ func (s *Service) sheet(ctx context.Context, rd *app.Reader, part documentPart, 
 		return nil, err
 	}
 	v := &app.Encoder{Reader: rd}
-	sheet := render.New(part.title, result.Def, result.Result, texts, v.Title)
-	return sheet, v.Err
+	identified := slices.Clone(result.Result.Identified)
+	sheet := render.New(part.title, result.Def, result.Result, texts, func(link *crm.Field, id crm.RecordID) string {
+		if target := rd.Schema().Entity(link.Target); target != nil {
+			identified = append(identified, target.Ref(id))
+		}
+		return v.Title(link, id)
+	})
+	return sheet, cmp.Or(v.Err, checkLinkedExportable(exportable, result.Def, identified))
+}
+
+// checkLinkedExportable rejects a report that identifies a linked record that the user cannot export, and shows more
+// of it than its name. Territories and shared records, such as products and the rows of reference tables, are categories.
+func checkLinkedExportable(exportable *store.Reader, def *report.Report, identified []crm.RecordRef) error {
+	shown := map[crm.EntityID]*query.Path{}
+	for _, p := range def.ValuePaths() {
+		if p.Link != nil && p.Predicate == nil && p.Entity.Home != crm.HomeShared && p.Field.Name != "territory" && !slices.Contains(p.Entity.Title, p.Field.Name) {
+			shown[p.Entity.ID] = p
+		}
+	}
+	for _, ref := range identified {
+		p := shown[ref.Entity]
+		if p == nil {
+			continue
+		}
+		if allowed, err := exportable.Record(ref.Entity, ref.ID); allowed == nil {
+			return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: p.Entity.Name + "." + p.Field.Name,
+				Message: "the report shows this field of linked records that you do not have permission to export; remove it, or contact an administrator"}))
+		}
+	}
+	return nil
 }
 
 // checkExportable rejects a report that includes a record that the user can read but cannot export.

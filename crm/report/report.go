@@ -96,7 +96,18 @@ func (r *Report) RatesEntity() *crm.Entity {
 
 // Paths returns the paths that the report reads. The list may contain duplicates.
 func (r *Report) Paths() []*query.Path {
-	paths := slices.Clone(r.Where.Paths())
+	paths := slices.Concat(r.Where.Paths(), r.ValuePaths())
+	for _, a := range r.aggregates {
+		paths = append(append(paths, a.Where.Paths()...), a.period.Paths()...)
+	}
+	if r.Conversion != nil {
+		paths = append(paths, r.Conversion.Date)
+	}
+	return paths
+}
+
+// ValuePaths returns those of [Report.Paths] whose values the result shows or aggregates.
+func (r *Report) ValuePaths() (paths []*query.Path) {
 	if r.Selection != nil {
 		paths = append(paths, r.Selection.Paths...)
 	}
@@ -104,13 +115,10 @@ func (r *Report) Paths() []*query.Path {
 		paths = g.paths(paths)
 	}
 	for _, a := range r.aggregates {
-		paths = append(append(a.Arg.paths(paths), a.Where.Paths()...), a.period.Paths()...)
+		paths = a.Arg.paths(paths)
 		if a.Distinct != nil {
 			paths = a.Distinct.paths(paths)
 		}
-	}
-	if r.Conversion != nil {
-		paths = append(paths, r.Conversion.Date)
 	}
 	return paths
 }

@@ -57,4 +57,16 @@ func TestReportFile_RequiresExportPermission(t *testing.T) {
 	if got := m.do(t, sam, "GET", file+"&filter=owner=='"+id+"'", "", 200); !strings.Contains(got, "Owned,1") {
 		t.Errorf("unexpected export of the user's own leads:\n%s", got)
 	}
+
+	account := m.create(t, "system", "account", `{"name":"Acme","territory":"lis","phone":"+351210000000","number_of_employees":7}`)
+	m.create(t, "system", "contact", `{"last_name":"Costa","account":%q,"owner":%q}`, account, id)
+	const contacts = "/api/v1/reports/file?format=csv&entity=contact&group="
+	for group, status := range map[string]int{
+		"account": 200, "account.name&filter=has(account.phone)": 200, "account.billing_address.country": 200, "account.territory": 200,
+		"account.phone": 403, "account&measure=max(account.number_of_employees)": 403,
+	} {
+		m.do(t, sam, "GET", contacts+group, "", status)
+	}
+	m.do(t, "system", "PATCH", "/api/v1/user/"+id, `{"roles":["manager"]}`, 200)
+	m.do(t, sam, "GET", contacts+"account.phone", "", 200)
 }
