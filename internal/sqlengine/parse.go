@@ -88,6 +88,7 @@ type parser struct {
 func Parse(text string) (statements []Statement, err error) {
 	defer catch(&err)
 	p := &parser{tokenStream: tokenStream{lex(text)}}
+	refuseSystemCatalog(p.tokenStream)
 	for len(p.tokens) > 0 {
 		if p.accept(";") {
 			continue
@@ -97,6 +98,16 @@ func Parse(text string) (statements []Statement, err error) {
 		}
 	}
 	return statements, nil
+}
+
+// refuseSystemCatalog fails if the text reads from pg_catalog. It runs before the parser, because the catalog queries
+// of clients also use unsupported syntax, and an error about that would not help the user.
+func refuseSystemCatalog(s tokenStream) {
+	for ; len(s.tokens) > 3; s.tokens = s.tokens[1:] {
+		if strings.HasPrefix(s.tokens[3].text, "pg_") && (s.at("from pg_catalog .") || s.at("join pg_catalog .")) {
+			fail(StateUnsupported, `pg_catalog is not supported, so commands such as \d do not work; query information_schema.tables and information_schema.columns instead`)
+		}
+	}
 }
 
 // commaList reads one or more items that are separated by commas.
@@ -273,9 +284,6 @@ func (p *parser) table() (t tableRef) {
 		if t.schema == Database && p.accept(".") {
 			t.schema, t.name = t.name, p.label()
 		}
-	}
-	if t.schema == "pg_catalog" {
-		fail(StateUnsupported, "pg_catalog is not supported; query information_schema.tables and information_schema.columns instead")
 	}
 	if p.at("(") {
 		unsupported("a function in FROM")

@@ -85,6 +85,13 @@ func TestAnalytics_BIClients(t *testing.T) {
 		})
 	}
 	client("psql", 1, func(t *testing.T) string { // before version 16, psql substitutes parameters itself
+		run(t, "", "psql", "--version") // skips the test if psql is missing
+		for _, command := range []string{`\dt`, `\d account`, `\l`, `\dn`, `\du`} {
+			out, err := exec.CommandContext(t.Context(), "psql", "-Xc", command, url+"&password="+key).CombinedOutput()
+			if err == nil || !strings.Contains(string(out), "query information_schema.tables") {
+				t.Errorf("%s: got %s, want an error that names the alternative", command, out)
+			}
+		}
 		return run(t, tables+";"+columns+";"+param.ReplaceAllString(join, ":'p$1'"), "psql", "-XAt", "-vp1=A%", "-vp2=0.05", "-vp3=2026-01-01", "-vp4=2020-01-01", "-vp5=true", "-vp6=10", url)
 	})
 	client("JDBC", 8, func(t *testing.T) string {
