@@ -189,6 +189,9 @@ func TestSQL_Limits(t *testing.T) {
 	}
 	q.want(c, "[[1]]", "select 1 from account limit 1")
 	q.want(c, "53400", "select string_agg(name, ',') from account")
+	if _, err := c.Exec(t.Context(), "select name from account"); !strings.Contains(fmt.Sprint(err), "raise read_quota.service_accounts") {
+		t.Errorf("got %v, want an error that names the setting", err)
+	}
 }
 
 func TestSQL_AtOfflineBranch(t *testing.T) {

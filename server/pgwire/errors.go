@@ -44,7 +44,9 @@ func (c *session) errorResponse(severity string, err error) *pgproto3.ErrorRespo
 	out.Code, out.Message, out.Detail = cmp.Or(statesByCode[p.Code], stateUnavailable), p.Detail, "Error code "+string(p.Code)+", request "+c.requestID()+"."
 	switch {
 	case p.Code == app.CodeStepUp || p.Code == app.CodeReadQuotaExceeded:
-		out.Hint = "Every record that a query examines counts against the node's read_quota.service_accounts setting."
+		// The usual message suggests signing in again, which a service account cannot do.
+		out.Message = "the service account has exceeded its hourly export quota; raise read_quota.service_accounts in the node's configuration file, or wait for the next hour"
+		out.Hint = "Every distinct record that a query examines counts, even if the query returns only a total."
 	case p.Code == crm.CodeInternal && !errors.Is(err, context.Canceled):
 		c.server.cfg.App.Env().Logger.Error("SQL statement failed", "request_id", c.requestID(), "error", err)
 	}
