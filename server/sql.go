@@ -18,7 +18,7 @@ type sqlEndpoint struct {
 }
 
 func (e *sqlEndpoint) open(n *Node, checkUnlocked func() error) error {
-	s := n.settings.SQL
+	s, metrics := n.settings.SQL, pgwire.NewMetrics(n.registry)
 	if s.Listen == "" {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (e *sqlEndpoint) open(n *Node, checkUnlocked func() error) error {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: s.Listen, Message: "cannot listen on the SQL address; choose another in sql.listen", Err: err}
 	}
 	e.listener, e.server = lis, pgwire.New(pgwire.Config{
-		App: n.app, Accounts: n.accounts, CheckUnlocked: checkUnlocked,
+		App: n.app, Accounts: n.accounts, CheckUnlocked: checkUnlocked, Metrics: metrics,
 		TLS:     &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: cert.getCertificate},
 		Timeout: s.Timeout, MaxConnections: s.MaxConnections, MemoryBytes: int64(s.MemoryMB) << 20, RateLimit: n.settings.RateLimit,
 	})

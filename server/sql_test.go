@@ -159,9 +159,22 @@ func TestSQL_Limits(t *testing.T) {
 	}
 	q.want(other, "[]", "set statement_timeout = 20")
 	q.want(other, "57014", endlessQuery)
+	families, err := q.registry.Gather()
+	must(t, err)
+	totals := map[string]float64{}
+	for _, f := range families {
+		if name, ok := strings.CutPrefix(f.GetName(), "tradepost_sql_"); ok {
+			for _, m := range f.Metric {
+				totals[name] += m.GetGauge().GetValue() + m.GetCounter().GetValue() + float64(m.GetHistogram().GetSampleCount())
+			}
+		}
+	}
+	if got, want := fmt.Sprint(totals), "map[connections:2 errors_total:2 query_duration_seconds:1]"; got != want {
+		t.Errorf("got the metrics %s, want %s", got, want)
+	}
 
 	// A Bind message with a negative length ends only its own connection.
-	_, err := other.PgConn().Conn().Write([]byte("B\x00\x00\x00\x10\x00\x00\x00\x00\x00\x01\xff\xff\xff\xfe\x00\x00"))
+	_, err = other.PgConn().Conn().Write([]byte("B\x00\x00\x00\x10\x00\x00\x00\x00\x00\x01\xff\xff\xff\xfe\x00\x00"))
 	must(t, err)
 	io.Copy(io.Discard, other.PgConn().Conn())
 

@@ -33,9 +33,10 @@ var statesByCode = map[crm.Code]string{
 	app.CodeReadQuotaExceeded: stateLimitExceeded, app.CodeStepUp: stateLimitExceeded, api.CodeRateLimited: stateLimitExceeded,
 }
 
-// errorResponse describes err for the client, and logs it if it is internal.
+// errorResponse describes err for the client, counts it, and logs it if it is internal.
 func (c *session) errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	out := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity}
+	defer func() { c.server.cfg.Metrics.errors.WithLabelValues(out.Code).Inc() }()
 	if e, ok := errors.AsType[*sqlengine.Error](err); ok {
 		out.Code, out.Message = e.State, e.Message
 		return out

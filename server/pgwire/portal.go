@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/sqlquery"
@@ -106,6 +107,7 @@ func (p *portal) runQuery(ctx context.Context, call *app.Call) error {
 	if err := server.admit(call); err != nil {
 		return err
 	}
+	defer prometheus.NewTimer(server.cfg.Metrics.duration).ObserveDuration()
 	timeout := min(server.cfg.Timeout, cmp.Or(c.settings.timeout, server.cfg.Timeout))
 	ctx, stop := context.WithTimeoutCause(ctx, timeout, sqlengine.Errorf(stateCanceled, "the query did not finish within %v; simplify it, or raise the timeout", timeout))
 	defer stop()

@@ -31,6 +31,7 @@ import (
 type Config struct {
 	App           *app.App
 	Accounts      *accounts.Service
+	Metrics       Metrics
 	TLS           *tls.Config
 	CheckUnlocked func() error // returns an error while the node may not show records; may be nil
 
@@ -121,6 +122,7 @@ func (s *Server) register(c *session) error {
 	}
 	s.lastID++
 	c.key.ProcessID, s.sessions[s.lastID] = s.lastID, c
+	s.cfg.Metrics.connections.Set(float64(len(s.sessions)))
 	return nil
 }
 
@@ -128,6 +130,7 @@ func (s *Server) unregister(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.sessions, c.key.ProcessID)
+	s.cfg.Metrics.connections.Set(float64(len(s.sessions)))
 }
 
 func (s *Server) cancel(req *pgproto3.CancelRequest) {
