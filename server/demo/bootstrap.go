@@ -41,7 +41,7 @@ func (c *Cluster) bootstrap(ctx context.Context, nodeLayout layout) error {
 		return fmt.Errorf("load sample data: %w", err)
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return c.fitModels(groupCtx) })
+	group.Go(func() error { return c.setUpInsights(groupCtx) })
 	group.Go(func() error { return c.finishSetup(groupCtx, len(nodeLayout.masters), nodeLayout.branches) })
 	if err := group.Wait(); err != nil {
 		return err

@@ -3,11 +3,13 @@ package demo
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
 // sampleModels has a model of each kind.
@@ -21,13 +23,17 @@ var sampleModels = []api.ModelDefinition{
 	{Name: "revenue", Kind: "forecast"},
 }
 
-// fitModels saves the sample models and waits for their fits, unless the company is too small for them. A fit that
-// fails does not stop the demo: the model shows the reason.
-func (c *Cluster) fitModels(ctx context.Context) error {
+// setUpInsights imports a reference table, saves the sample models and waits for their fits, unless the company is
+// too small for them. A fit that fails does not stop the demo: the model shows the reason.
+func (c *Cluster) setUpInsights(ctx context.Context) error {
 	if c.opts.Accounts < DefaultAccounts {
 		return nil
 	}
 	return c.withLeaderClient(ctx, func(ctx context.Context, cl *client.Client) error {
+		opts := api.ReferenceOptions{Join: "account.billing_address.country"}
+		if _, err := cl.Analytics().ImportReferenceTable(ctx, "market", strings.NewReader(sample.Markets()), opts); err != nil {
+			return fmt.Errorf("import the sample reference table: %w", err)
+		}
 		var group errgroup.Group
 		for _, def := range sampleModels {
 			group.Go(func() error {

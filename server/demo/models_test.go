@@ -20,6 +20,11 @@ func TestModels_EveryKindIsReadyAtABranch(t *testing.T) {
 	defer w.Close()
 	cl, err := w.Client(c.Branches()[0])
 	noError(t, err)
+	tables, _, err := cl.Analytics().ReferenceTables(t.Context())
+	noError(t, err)
+	if len(tables) != 1 || tables[0].Joins[0].Matched == 0 || len(tables[0].Joins[0].Unmatched) > 0 {
+		t.Errorf("got the reference tables %+v, want one with the country of every account", tables)
+	}
 	models, err := cl.Analytics().Models().List(t.Context())
 	noError(t, err)
 	for _, kind := range models.Kinds {
