@@ -1,8 +1,10 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/xuri/excelize/v2"
@@ -103,6 +105,37 @@ func TestReferenceTable_RefusesBadInput(t *testing.T) {
 		for _, text := range []string{"area.n > 1", "exists(order)", `segment("a")`, "has(parent.parent.name)"} {
 			c.wantFailure("a rule cannot use")(c.hq.api.Create(c.Context(), "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": text, "message": "No"}, 0))
 		}
+	})
+}
+
+func TestReferenceTable_ImportContinuesAfterDisconnect(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: imports thousands of rows")
+	}
+	t.Parallel()
+	hq, _ := newPair(t)
+	const rows = 8 * crm.MaxOps
+	var file strings.Builder
+	file.WriteString("zip,n\n")
+	for i := range rows {
+		fmt.Fprintf(&file, "%d,1\n", i)
+	}
+	ctx, disconnect := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer disconnect()
+	wg.Go(func() {
+		_, _ = hq.api.Analytics().ImportReferenceTable(ctx, "area", strings.NewReader(file.String()), api.ReferenceOptions{Join: areaJoin}) // canceled below
+	})
+	eventually(t, func() error {
+		tables, _, err := hq.api.Analytics().ReferenceTables(t.Context())
+		must(t, err)
+		if len(tables) == 1 {
+			if disconnect(); tables[0].Rows == rows {
+				return nil
+			}
+		}
+		return fmt.Errorf("got %v, want a table with %d rows", tables, rows)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -23,6 +24,9 @@ import (
 
 // maxExamples is the number of duplicate keys or unmatched values that are listed.
 const maxExamples = 5
+
+// commitTimeout bounds the edits of one import.
+const commitTimeout = 10 * time.Minute
 
 // A Service imports and describes reference tables. It is safe for concurrent use.
 type Service struct {
@@ -43,7 +47,7 @@ type ImportInput struct {
 }
 
 // Import makes a table equal to a CSV or XLSX file. It changes nothing if the file is invalid. A large table takes
-// several edits; if the import is interrupted, repeating it commits the rest.
+// several edits, which continue if ctx is canceled. If one of them fails, repeating the import commits the rest.
 func (s *Service) Import(ctx context.Context, c *app.Call, in ImportInput) (none api.ReferenceImport, err error) {
 	content, err := io.ReadAll(io.LimitReader(in.Body, api.MaxReferenceBytes+1))
 	if err != nil {
@@ -78,6 +82,8 @@ func (s *Service) Import(ctx context.Context, c *app.Call, in ImportInput) (none
 }
 
 func (f *file) commit(ctx context.Context, c *app.Call) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout) // a client that disconnects must not leave half a table
+	defer cancel()
 	if _, err := records.ApplySchema(ctx, c, records.ApplySchemaInput{Body: f.spec()}); err != nil {
 		return err
 	}
@@ -85,12 +91,9 @@ func (f *file) commit(ctx context.Context, c *app.Call) error {
 	if err != nil {
 		return err
 	}
-	for i, edit := range crm.PackEdits(slices.Collect(slices.Chunk(ops, 1))) {
+	for _, edit := range crm.PackEdits(slices.Collect(slices.Chunk(ops, 1))) {
 		if _, err := c.Commit(ctx, crm.Request{Intent: "reference.replace", Ops: edit}); err != nil {
-			if i > 0 {
-				err = &crm.Error{Code: crm.CodeOf(err), Item: f.name, Message: "only some rows were imported; import the file again: " + err.Error()}
-			}
-			return err
+			return &crm.Error{Code: crm.CodeOf(err), Item: f.name, Message: "the table may be only partly updated; import the file again: " + err.Error()}
 		}
 	}
 	return nil
