@@ -31,14 +31,19 @@ export const test = base.extend<Fixtures>({
     },
     { scope: "file" },
   ],
-  open: async ({ cluster, browser }, use) => {
+  open: async ({ cluster, browser, task }, use) => {
     const pages: Page[] = [];
     await use(async (nodeName, options) => {
       const page = await signIn(browser, cluster.at(nodeName), "ana@example.com", options);
       pages.push(page);
       return page;
     });
-    for (const page of pages) await page.context().close();
+    for (const page of pages) {
+      if (task.result?.state === "fail" && !page.isClosed()) {
+        console.error(`${page.url()} shows:\n${(await page.locator("body").innerText()).slice(0, 2000)}`);
+      }
+      await page.context().close();
+    }
   },
 });
 
