@@ -24,6 +24,7 @@ test("a customer tracks an order, opens a support request and gets a reply", asy
     `account=${account}`,
     "order_date=2026-11-20",
     "status=open",
+    "currency=AUD",
     "description=pays late",
   );
   await create(cluster, "order_line", `order=${order}`, "quantity=2", "unit_price=12.50", "description=Blue ink");
