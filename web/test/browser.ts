@@ -40,7 +40,7 @@ export const test = base.extend<Fixtures>({
     });
     for (const page of pages) {
       if (task.result?.state === "fail" && !page.isClosed()) {
-        console.error(`${page.url()} shows:\n${(await page.locator("body").innerText()).slice(0, 2000)}`);
+        console.error(`${page.url()} shows:\n${(await page.locator("body").ariaSnapshot()).slice(0, 6000)}`);
       }
       await page.context().close();
     }
