@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
@@ -151,14 +152,25 @@ func (b *bench) measureWritesDuringAnalyses(ctx context.Context, branch *client.
 	if err != nil {
 		return err
 	}
-	var analyst sync.WaitGroup
-	var analysisErr error
-	analyst.Go(func() { _, analysisErr = runClosedLoop(ctx, analyze, 1, duration) })
-	busy, err := runClosedLoop(ctx, write, 1, duration)
-	if analyst.Wait(); err != nil || analysisErr != nil {
-		return errors.Join(err, analysisErr)
+	beside := func(other engine) (measurement, error) {
+		var wg sync.WaitGroup
+		var otherErr error
+		wg.Go(func() { _, otherErr = runClosedLoop(ctx, other, 1, duration) })
+		result, err := runClosedLoop(ctx, write, 1, duration)
+		wg.Wait()
+		return result, errors.Join(err, otherErr)
 	}
-	r := row{operation: opAnalysisWrite, clients: 1, ours: busy.String(), peers: []string{"no analysis: " + idle.String()}}
+	// Hashing takes no lock, so it shows how much of a delay comes from sharing the cores.
+	data := make([]byte, 16<<20)
+	control, controlErr := beside(engine{ours, func(context.Context, int) error {
+		_, err := fnv.New64().Write(data)
+		return err
+	}})
+	busy, err := beside(analyze)
+	if err := errors.Join(err, controlErr); err != nil {
+		return err
+	}
+	r := row{operation: opAnalysisWrite, clients: 1, ours: busy.String(), peers: []string{"no analysis: " + idle.String(), "one core busy with hashing: " + control.String()}}
 	b.add(atMost(r, busy.p99, 50*time.Millisecond, 10*time.Millisecond, func(d time.Duration) string { return formatDuration(d) + " at p99" }))
 	return nil
 }
