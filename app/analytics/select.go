@@ -50,7 +50,7 @@ func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Fr
 	currencies := result.Frame.Currencies
 	switch {
 	case result.MixedCurrencies > 0:
-		return Frame{}, app.Invalid("currency", "%d records have amounts in more than one currency; correct them, or exclude them with a filter", result.MixedCurrencies)
+		return Frame{}, app.Invalid("currency", "the amounts have more than one currency in %d of the records; correct them, or exclude them with a filter", result.MixedCurrencies)
 	case len(result.Unrated) > 0:
 		return Frame{}, missingRate(result.Unrated[0], def.Conversion.Currency)
 	case len(currencies) <= 1:
@@ -65,9 +65,9 @@ func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Fr
 
 func missingRate(u report.Unrated, target string) error {
 	if u.Currency == "" {
-		return app.Invalid("currency", "cannot convert %d records to %s, because their amounts have no currency; set it, or exclude them with a filter", u.Records, target)
+		return app.Invalid("currency", "cannot convert %d of the records to %s, because their amounts have no currency; set it, or exclude them with a filter", u.Records, target)
 	}
-	return app.Invalid("currency", "cannot convert %d records from %s to %s, because there is no exchange rate for %s; add the rate, or exclude them with a filter",
+	return app.Invalid("currency", "cannot convert %d of the records from %s to %s, because there is no exchange rate for %s; add the rate, or exclude them with a filter",
 		u.Records, u.Currency, target, cmp.Or(u.First.String(), "a record without a date"))
 }
 

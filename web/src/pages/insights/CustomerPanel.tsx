@@ -27,12 +27,7 @@ export default function CustomerPanel({ id }: { id: string }) {
         {data.items.map(({ model, segment, customer, currency, horizon, as_of, backtest, error }) => (
           <div key={model}>
             <Text size="xs" c="dimmed">
-              {[
-                model,
-                customer?.rfm && `RFM ${customer.rfm}`,
-                as_of && formatDay(as_of),
-                horizon && i18n.t("Next {days} days", { days: horizon }),
-              ]
+              {[model, as_of && formatDay(as_of), horizon && i18n.t("Next {days} days", { days: horizon })]
                 .filter(Boolean)
                 .join(" · ")}
             </Text>
