@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"strconv"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -76,6 +77,12 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 	}
 	dst = appendRow(append(dst, `],"totals":`...), result.Totals, groups, enc)
 	dst = strconv.AppendInt(append(dst, `,"mixed":`...), int64(result.MixedCurrencies), 10)
+	if result.Unsplit {
+		dst = append(dst, `,"unsplit":true`...)
+	}
+	if sums := result.Def.LinkedSums(); sums != nil {
+		dst = app.AppendString(append(dst, `,"linked_sums":`...), strings.Join(sums, ", "))
+	}
 	if result.Omitted > 0 {
 		dst = strconv.AppendInt(append(dst, `,"omitted":`...), int64(result.Omitted), 10)
 	}

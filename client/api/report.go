@@ -53,6 +53,8 @@ type ReportResult struct {
 	Rows           [][]json.RawMessage `json:"rows"`
 	Totals         []json.RawMessage   `json:"totals"`                    // one per column; null for the columns that the report groups by
 	Mixed          int                 `json:"mixed"`                     // records excluded because their amounts are in different currencies
+	Unsplit        bool                `json:"unsplit,omitempty"`         // all amounts have one currency, and its rows include records without an amount
+	LinkedSums     string              `json:"linked_sums,omitempty"`     // the sums and averages that count a linked record once for every record that links to it, separated by commas
 	Omitted        int                 `json:"omitted,omitempty"`         // rows beyond the server's maximum when no limit was given; the totals include them
 	Filter         string              `json:"filter,omitempty"`          // the effective filter, including the period
 	PreviousTotals []json.RawMessage   `json:"previous_totals,omitempty"` // totals of the previous period, if the report has a period and no grouping

@@ -61,7 +61,8 @@
 // # Currencies
 //
 // Amounts in different currencies are never added. A report with a money measure gets a "currency" column
-// after its groups, and records without an amount fall in the group with no currency. A record with
+// after its groups, and records without an amount count under the currency of the others. If there are several
+// currencies, they get rows with no currency. A record with
 // amounts in several currencies is excluded and counted in [Result.MixedCurrencies].
 //
 // # Concurrency

@@ -19,6 +19,13 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 	for i := range spellings {
 		spellings[i] = map[string]int{}
 	}
+	var currencies []string
+	for _, r := range ds.records[def.Entity.ID] {
+		get := func(p *query.Path) crm.Value { return ds.valueAt(p, r) }
+		if found := currenciesOf(def, get); len(found) == 1 && def.Where.Match(get) {
+			currencies = slices.Compact(append(currencies, found[0]))
+		}
+	}
 	for _, r := range ds.records[def.Entity.ID] {
 		get := func(p *query.Path) crm.Value { return ds.valueAt(p, r) }
 		if !def.Where.Match(get) {
@@ -44,6 +51,8 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 					}
 				}
 				currency = def.Conversion.Currency
+			} else if len(currencies) == 1 {
+				currency = currencies[0]
 			}
 			keys = append(keys, crm.TextValue(currency))
 		}

@@ -69,6 +69,20 @@ func (r *Report) HasCohorts() bool {
 // HasAmounts reports whether a measure is computed from amounts. The result is then split by currency.
 func (r *Report) HasAmounts() bool { return slices.ContainsFunc(r.aggregates, (*Aggregate).readsMoney) }
 
+// LinkedSums returns the sums and averages that read only linked records. Each counts a linked record once for
+// every record that links to it.
+func (r *Report) LinkedSums() (out []string) {
+	for _, a := range r.aggregates {
+		if a.Fn != Sum && a.Fn != Avg || slices.Contains(out, a.String()) {
+			continue
+		}
+		if paths := a.Arg.paths(nil); len(paths) > 0 && !slices.ContainsFunc(paths, func(p *query.Path) bool { return p.Link == nil }) {
+			out = append(out, a.String())
+		}
+	}
+	return out
+}
+
 // A Need is a column that a report reads: a field of an entity, or one part of an address field. If Field
 // is nil, the report needs only the set of records.
 type Need struct {

@@ -95,6 +95,30 @@ func TestRun(t *testing.T) {
 	}
 }
 
+func TestRecordsWithoutAnAmount(t *testing.T) {
+	for other, want := range map[string][]string{
+		"EUR": {"EUR 3 9.00 EUR", "- 3 9.00 EUR"},
+		"USD": {"- 1 -", "EUR 1 7.00 EUR", "USD 1 2.00 USD", "- 3 -"},
+		"":    {"- 2 2.00", "EUR 1 7.00 EUR", "- 3 -"},
+	} {
+		ds := newDataset(t)
+		ds.put(orderID, 1, map[string]crm.Value{"freight": eur("7")})
+		ds.put(orderID, 2, map[string]crm.Value{"freight": crm.DecimalValue(2, 0, other)})
+		ds.put(orderID, 3, nil)
+		res := ds.run(t, ds.parse(t, "order", "", "count, sum(freight)", "", "", 0))
+		if got := res.text(); !slices.Equal(got, want) || res.Unsplit != (other == "EUR") {
+			t.Errorf("with an amount in %q: got %q (unsplit %v), want %q", other, got, res.Unsplit, want)
+		}
+	}
+}
+
+func TestLinkedSums(t *testing.T) {
+	def := newDataset(t).parse(t, "line", "", "sum(order.freight), max(order.freight), sum(quantity*order.freight), count", "", "", 0)
+	if got := def.LinkedSums(); !slices.Equal(got, []string{"sum(order.freight)"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestMixedCurrencies(t *testing.T) {
 	ds := newDataset(t)
 	ds.put(orderID, 1, map[string]crm.Value{"freight": eur("7")})

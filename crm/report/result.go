@@ -31,6 +31,7 @@ type Result struct {
 	Omitted         int         // rows beyond Limit
 	Scanned         int         // live records scanned, before filtering; it can depend on hidden records, so never show it to the caller
 	MixedCurrencies int         // matching records excluded because they have amounts in several currencies
+	Unsplit         bool        // all amounts have one currency, and its rows include records without an amount
 	Unrated         []Unrated   // matching records excluded because no exchange rate was found, by currency
 
 	// Identified lists the records that Rows identify by a group value, such as a name or an email address. It
@@ -54,7 +55,7 @@ func (r *Report) columns() []Column {
 
 // result turns the accumulated slots into rows.
 func (r *run) result() (*Result, error) {
-	out := &Result{Columns: r.def.columns(), Scanned: r.primary.liveCount, MixedCurrencies: r.mixedCurrencyCount, Unrated: r.unrated()}
+	out := &Result{Columns: r.def.columns(), Scanned: r.primary.liveCount, MixedCurrencies: r.mixedCurrencyCount, Unsplit: r.defaultCurrency != 0, Unrated: r.unrated()}
 	slots := r.usedSlots()
 	if len(slots) == 0 && len(r.def.Groups) == 0 {
 		r.grow(1)

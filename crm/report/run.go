@@ -27,6 +27,9 @@ type run struct {
 	samples      []*sample
 	err          error // from computing a group
 
+	defaultCurrency uint16 // the code for records without an amount
+	hasPlainAmounts bool   // an amount has no currency; reliable only if defaultCurrency is set
+
 	counts             []int64 // records by slot
 	mixedCurrencyCount int
 	visited            int // rows of the primary table that the scan read
@@ -72,10 +75,36 @@ func (ts *Tables) Run(def *Report) (*Result, error) {
 		return r.frame(), nil
 	}
 	r.scan()
-	for _, s := range r.sides[1:] {
-		s.releaseSlotOffsets()
+	if code := r.onlyCurrency(); code != 0 {
+		unsplit := &run{ts: ts, def: def, primary: r.primary, defaultCurrency: code}
+		unsplit.plan()
+		if unsplit.scan(); !unsplit.hasPlainAmounts {
+			r = unsplit
+		}
 	}
 	return r.result()
+}
+
+// onlyCurrency returns the code of the records' currency if some have none and all others have the same, or else 0.
+func (r *run) onlyCurrency() uint16 {
+	if len(r.moneyTerms) == 0 || r.conv != nil {
+		return 0
+	}
+	row, only, hasNone := slotRow{codes: make([]uint32, len(r.dims)+1)}, uint32(0), false
+	for _, slot := range r.usedSlots() {
+		switch r.space.decode(slot, row.codes); {
+		case row.currency() == 0:
+			hasNone = true
+		case only != 0 && only != row.currency():
+			return 0
+		default:
+			only = row.currency()
+		}
+	}
+	if !hasNone {
+		return 0
+	}
+	return uint16(only)
 }
 
 // plan assigns groups and the filter to sides and lays out the slots.
@@ -247,6 +276,9 @@ func (r *run) scan() {
 			d.spellings.choose()
 		}
 	}
+	for _, s := range r.sides[1:] {
+		s.releaseSlotOffsets()
+	}
 }
 
 // blocks returns the rows of the primary table that may pass the filter.
@@ -294,7 +326,7 @@ func (t *table) liveRows(rows []uint32) []uint32 {
 // addCurrency adds each row's currency code to its slot, and removes the rows that have several currencies,
 // in place. The currency is the last dim, so its stride is 1.
 func (r *run) addCurrency(buf *scratch, rows, slots []uint32) (_, _ []uint32) {
-	if single := r.moneyTerms[0]; len(r.moneyTerms) == 1 && single.link == nil && r.space.dense {
+	if single := r.moneyTerms[0]; len(r.moneyTerms) == 1 && single.link == nil && r.space.dense && r.defaultCurrency == 0 {
 		currency := single.col.currency
 		for i, row := range rows {
 			slots[i] += uint32(currency[row])
@@ -303,10 +335,13 @@ func (r *run) addCurrency(buf *scratch, rows, slots []uint32) (_, _ []uint32) {
 	}
 	codes, k := buf.byDim[len(r.dims)], 0
 	for i, row := range rows {
-		code, _, mixed := r.rowCurrency(row)
+		code, hasAmount, mixed := r.rowCurrency(row)
 		if mixed {
 			r.mixedCurrencyCount++
 			continue
+		}
+		if code == 0 {
+			code, r.hasPlainAmounts = r.defaultCurrency, r.hasPlainAmounts || hasAmount
 		}
 		rows[k], slots[k], codes[k] = row, slots[i], uint32(code)
 		if r.space.dense {

@@ -97,6 +97,9 @@ func showReport(ctx context.Context, c *cli.Env, cl *client.Client, reportQuery 
 	if r.Omitted > 0 {
 		c.Note("%d more rows are included only in the total; pass --filter or use fewer groups", r.Omitted)
 	}
+	if r.LinkedSums != "" {
+		c.Note("%s: a linked record counts once for every record that links to it; to count it once, report on its entity", r.LinkedSums)
+	}
 	if r.Mixed > 0 {
 		c.Note("%d records were excluded: their amounts are in different currencies", r.Mixed)
 	}

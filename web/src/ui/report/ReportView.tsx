@@ -105,6 +105,9 @@ function ExclusionNotes({ result, statedCurrency }: { result: ReportResult; stat
     [i18n.t("Records excluded because of mixed currencies"), result.mixed],
   ];
   const warnings = counts.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(i18n.locale)}.`] : []));
+  if (result.linked_sums) {
+    warnings.push(`${i18n.t("A linked record counts once for every record that links to it")}: ${result.linked_sums}.`);
+  }
   if (missingRates.length > 0) {
     const list = missingRates.map((m) => `${m.records.toLocaleString(i18n.locale)} (${m.currency || "–"})`).join(", ");
     warnings.push(`${i18n.t("Records excluded because of a missing exchange rate")}: ${list}.`);

@@ -78,7 +78,7 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
   const currencyOf = (row: unknown[]) => (firstMeasureIndex > groups.length ? String(row[groups.length] ?? "") : "");
   const amounts = moneyFieldsOf(measures, paths);
   const filterForCurrency = currencyFilter(
-    query.currency ? [] : amounts,
+    query.currency || result.unsplit ? [] : amounts,
     result.rows.map(currencyOf),
     Boolean(query.having || query.limit),
   );
