@@ -93,6 +93,9 @@ Give the service account a dedicated role with only the permissions that it need
 		if _, err := cl.Create(cmd.Context(), "service_account", fields, 0); err != nil {
 			return err
 		}
+		if site == "" {
+			c.Note(`without --site, permissions at the "territory" level, which most built-in roles use, cover no territory`)
+		}
 		return printAPIKey(c, args[0], token)
 	}
 	return cmd
