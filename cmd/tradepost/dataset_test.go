@@ -112,6 +112,7 @@ func TestNorthwind(t *testing.T) {
 		t.Errorf("unexpected revenue: %s", got)
 	}
 	wantContains(t, mustRun(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount/100)) as revenue", "-o", "json"), `"1265793.0395`)
+	wantContains(t, mustRun(t, d, "analyze", "rfm", "--as-of", "1998-05-06"), "89 customers")
 	for _, args := range commands { // a second import must not create duplicates
 		var reimport data.ImportOutput
 		must(t, json.Unmarshal([]byte(mustRun(t, d, append(args, "-o", "json")...)), &reimport))
@@ -142,6 +143,8 @@ func TestMaven(t *testing.T) {
 			t.Errorf("report does not contain %s:\n%s", want, out)
 		}
 	}
+	wantContains(t, mustRun(t, d, "report", "opportunity", "--group", "product", "--measure", "count,sum(amount)", "--having", "count>1450"), "1,866", "1,651", "1,480")
+	wantContains(t, reportRow(t, d, "report", "opportunity", "--filter", `created_at < timestamp("2018-01-01T00:00:00Z")`), "8,300")
 	if got := reportRow(t, d, "report", "opportunity", "--filter", "account == null"); got != "1,425" {
 		t.Errorf("got %s opportunities without an account, want 1,425", got)
 	}
