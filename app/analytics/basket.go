@@ -61,7 +61,7 @@ func (l basketLines) group() (orders []basket.Order, products []crm.RecordID, _ 
 	}
 	orders = slices.DeleteFunc(orders, func(o basket.Order) bool { return o.Products == nil })
 	if len(orders) < minBaskets {
-		return nil, nil, analytics.InsufficientData("orders with products", len(orders), minBaskets)
+		return nil, nil, analytics.InsufficientOrders("orders with products", len(orders), minBaskets)
 	}
 	for i, o := range orders {
 		slices.Sort(o.Products)

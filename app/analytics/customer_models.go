@@ -86,8 +86,16 @@ func (s *Service) fitCustomerModel(ctx context.Context, c *app.Call, kind string
 		return Fit{}, err
 	}
 	r.params.roundRevenueLimits(r.customers)
+	for _, b := range r.otherBacktests {
+		if !b.BeatsBaseline() {
+			r.Note = strings.TrimSpace(r.Note + " The " + otherPredictions[b.Metric] + " was no more accurate than the baseline.")
+		}
+	}
 	return Fit{Parameters: r.params, Records: r.Customers, Backtest: r.Backtest, Note: r.Note}, nil
 }
+
+// otherPredictions names, by metric, what the back-tests that a saved model does not keep are about.
+var otherPredictions = map[string]string{"revenue_error": "predicted value", "brier_score": "churn risk"}
 
 // roundRevenueLimits rounds the quintiles, because each is the exact revenue of one customer. No score changes.
 func (p *customerParams) roundRevenueLimits(customers []purchase.Customer) {

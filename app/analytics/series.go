@@ -107,7 +107,7 @@ func (t timeline) series(days []int32, amounts []float64) (complete []float64, p
 		first, count = first+1, count-1
 	}
 	if count < forecast.MinPeriods {
-		return nil, 0, analytics.InsufficientData(fmt.Sprintf("complete %ss with sales", t.bucket), count, forecast.MinPeriods)
+		return nil, 0, analytics.InsufficientOrders(fmt.Sprintf("complete %ss with sales", t.bucket), count, forecast.MinPeriods)
 	}
 	return totals[first:t.maxHistory], totals[t.maxHistory], nil
 }

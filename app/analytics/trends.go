@@ -117,7 +117,7 @@ func (in trendsInput) check() error {
 	case len(in.orderDays) > 0 && int64(slices.Max(in.orderDays)) < in.previous.first:
 		return ordersEnded(int64(slices.Max(in.orderDays)))
 	case len(in.orderDays) == 0 || in.sales.Len == 0 || int64(slices.Min(in.sales.Columns[1].Days)) > in.previous.last:
-		return analytics.InsufficientData(fmt.Sprintf("sale from %s to %s to compare with", in.previous.from(), in.previous.to()), 0, 1)
+		return analytics.InsufficientOrders(fmt.Sprintf("sale from %s to %s to compare with", in.previous.from(), in.previous.to()), 0, 1)
 	}
 	return nil
 }

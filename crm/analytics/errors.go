@@ -21,6 +21,11 @@ func InsufficientData(what string, have, need int) error {
 	return &crm.Error{Code: CodeInsufficientData, Message: fmt.Sprintf("not enough data: this analysis needs at least %d %s, and found %d", need, what, have)}
 }
 
+// InsufficientOrders is [InsufficientData] for something that is counted in orders.
+func InsufficientOrders(what string, have, need int) error {
+	return InsufficientData(what+" (not counting draft or canceled orders)", have, need)
+}
+
 // NotConverged returns a [CodeNotConverged] error for the named method. advice says what the user can change.
 func NotConverged(method, advice string) error {
 	return &crm.Error{Code: CodeNotConverged, Message: fmt.Sprintf("the %s fit did not converge; %s", method, advice)}

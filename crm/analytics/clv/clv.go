@@ -72,7 +72,7 @@ type Model struct {
 // [analytics.CodeNotConverged].
 func Fit(ctx context.Context, histories []History) (m Model, err error) {
 	if len(histories) < MinCustomers {
-		return m, analytics.InsufficientData("customers with a purchase", len(histories), MinCustomers)
+		return m, analytics.InsufficientOrders("customers with a purchase", len(histories), MinCustomers)
 	}
 	if m.Purchases, err = FitBGNBD(ctx, histories); err != nil {
 		return m, err

@@ -30,7 +30,7 @@ type Clusters struct {
 // order of the customers. The error comes from ctx, or has [analytics.CodeInsufficientData].
 func FitClusters(ctx context.Context, p Population, k int, previous *Clusters) (_ *Clusters, err error) {
 	if need := max(MinCustomers, k*customersPerCluster); len(p.Customers) < need {
-		return nil, analytics.InsufficientData(customersWithPurchase, len(p.Customers), need)
+		return nil, analytics.InsufficientOrders(customersWithPurchase, len(p.Customers), need)
 	}
 	var before, start []int
 	if previous != nil {

@@ -25,7 +25,7 @@ type RFM struct {
 // FitRFM computes the quintiles on the day asOf. The error has [analytics.CodeInsufficientData].
 func FitRFM(customers []purchase.Customer, asOf int32) (*RFM, error) {
 	if len(customers) < MinCustomers {
-		return nil, analytics.InsufficientData(customersWithPurchase, len(customers), MinCustomers)
+		return nil, analytics.InsufficientOrders(customersWithPurchase, len(customers), MinCustomers)
 	}
 	m, values := new(RFM), make([]float64, len(customers))
 	for j, limits := range []*[4]float64{&m.Recency, &m.Frequency, &m.Monetary} {

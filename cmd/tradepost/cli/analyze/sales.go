@@ -120,7 +120,7 @@ func writeTrends(w io.Writer, r api.Trends) {
 	}
 	g.Render(w)
 	if r.Omitted > 0 {
-		fmt.Fprintf(w, "\nThe total includes %s with a smaller change; raise --limit to list more.\n", cli.FormatCount(r.Omitted, "group"))
+		fmt.Fprintf(w, "\nThe total includes %s not listed here; raise --limit to list more.\n", cli.FormatCount(r.Omitted, "group"))
 	}
 	if r.FirstOrder != "" {
 		fmt.Fprintf(w, "\nThe first order is dated %s, so the earlier period may be incomplete.\n", r.FirstOrder)
