@@ -102,8 +102,9 @@ func (p *packer) addDownstreamOutcomes(n crm.NodeID, r *Membership) error {
 		return nil
 	}
 	_, stateSent := p.downstream.sentStates[n]
+	since := r.mayServeSince(p.node, n)
 	known := p.cursor // the relay already has this node's outcomes up to this revision
-	if stateSent || p.downstream.sentOutcomeSeqs[n] > 0 || r.mayServeSince(p.node, n) > p.cursor {
+	if stateSent || p.downstream.sentOutcomeSeqs[n] > 0 || since > p.cursor {
 		known = 0
 	}
 	for o, err := range p.tx.Outcomes(n, p.downstream.sentOutcomeSeqs[n]) {
@@ -112,6 +113,9 @@ func (p *packer) addDownstreamOutcomes(n crm.NodeID, r *Membership) error {
 		}
 		if o.Rev <= known || o.Rev > p.batch.To {
 			continue
+		}
+		if o.Rev < since {
+			o.Message = "" // it may name a record of a territory that only the node had then
 		}
 		if !p.addOutcome(o) {
 			return nil
