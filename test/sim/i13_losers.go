@@ -52,11 +52,22 @@ func (c fieldChange) checkRemovedElements(h *History) error {
 		_, shown := c.screen.Elems[c.field.ID][elem]
 		adder := h.editOf(stamp)
 		readded := shown && adder != nil && adder.Node == c.edit.Node && adder.Disk == c.edit.Disk && adder.At <= c.screen.At
-		if !slices.Contains(current, elem) && !c.screen.ShowsElem(c.field.ID, elem, stamp) && !c.seenSuperseded(stamp) && !readded {
+		if !slices.Contains(current, elem) && !c.screen.ShowsElem(c.field.ID, elem, stamp) && !c.seenSuperseded(stamp) && !c.seenRemovedBeforeResend(h, stamp) && !readded {
 			return fmt.Errorf("edit %d removed %q from %s.%s at rev %d without having seen it", c.edit.ID, elem, c.key, c.field.Name, c.decision.Rev)
 		}
 	}
 	return nil
+}
+
+// seenRemovedBeforeResend is like seenSuperseded for a set element that the author's own node added after the backup,
+// and sent again after the restore.
+func (c fieldChange) seenRemovedBeforeResend(h *History, stamp crm.Stamp) bool {
+	seen := c.screen.Version
+	earlier := h.Timeline(uint64(seen.Timeline))
+	if earlier == nil || earlier == c.timeline || stamp.Node != c.edit.Node {
+		return false
+	}
+	return slices.ContainsFunc(earlier.States[c.key], func(r *crm.Record) bool { return r.Stamp.Rev < seen.Rev && sameAuthor(r.Stamp, stamp) })
 }
 
 // preservesValue reports whether a review item of the decision holds the value, either as the losing or
