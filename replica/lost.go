@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -265,9 +266,5 @@ func (l *lossReport) write(dir string) (path string, err error) {
 	if err := os.Rename(path+".new", path); err != nil {
 		return path, err
 	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return path, err
-	}
-	return path, errors.Join(d.Sync(), d.Close())
+	return path, atomicfile.SyncDir(dir)
 }

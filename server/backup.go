@@ -9,10 +9,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -71,7 +71,7 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 func checkBackupSpace(dir string, databaseBytes int64) error {
 	const headroom = 128 << 20 // for edits committed during the backup
 	requiredBytes := 2*databaseBytes + headroom
-	if free, err := jobs.FreeBytes(dir); err != nil || free >= requiredBytes {
+	if free, err := platform.FreeBytes(dir); err != nil || free >= requiredBytes {
 		return err
 	}
 	return &crm.Error{Code: crm.CodeDiskFull, Op: "back up", Item: dir,

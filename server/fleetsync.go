@@ -17,10 +17,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -289,7 +289,7 @@ func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
 		}
 	}
 	health.Requests = n.prober.RequestRate()
-	if health.DiskFree, err = jobs.FreeBytes(n.settings.Dir); err != nil {
+	if health.DiskFree, err = platform.FreeBytes(n.settings.Dir); err != nil {
 		return health, err
 	}
 	err = filepath.WalkDir(n.settings.Dir, func(_ string, d fs.DirEntry, err error) error {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -92,7 +92,7 @@ func (m nodeMetrics) recordGauge(name, help string, count func(*store.Reader) (m
 }
 
 func (m nodeMetrics) reportDiskFree(report meter.ReportFunc) {
-	if free, err := jobs.FreeBytes(m.n.settings.Dir); err == nil {
+	if free, err := platform.FreeBytes(m.n.settings.Dir); err == nil {
 		report(float64(free))
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 // The files of a job.
@@ -235,7 +236,7 @@ func (j *Jobs) makeDir(path string) error {
 
 // checkFreeSpace returns a crm.CodeDiskFull error unless n more bytes leave Config.MinFreeBytes free.
 func (j *Jobs) checkFreeSpace(n int64) error {
-	if free, err := FreeBytes(j.cfg.Dir); err != nil || free < j.cfg.MinFreeBytes+n {
+	if free, err := platform.FreeBytes(j.cfg.Dir); err != nil || free < j.cfg.MinFreeBytes+n {
 		return errors.Join(err, &crm.Error{Code: crm.CodeDiskFull, Message: fmt.Sprintf("the node's disk has %d MiB free, and an upload must leave %d MiB free", free>>20, j.cfg.MinFreeBytes>>20)})
 	}
 	return nil
@@ -280,7 +281,7 @@ func diskError(op string, err error) error {
 		return err
 	}
 	code := crm.CodeInternal
-	if isFull(err) {
+	if platform.IsDiskFull(err) {
 		code = crm.CodeDiskFull
 	}
 	return &crm.Error{Code: code, Op: op, Message: "cannot read or write the job's files", Err: err}

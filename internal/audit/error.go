@@ -1,10 +1,8 @@
 package audit
 
 import (
-	"errors"
-	"syscall"
-
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 // CodeUnavailable means that the log cannot accept entries, so the request was not served. If the cause is
@@ -14,7 +12,7 @@ const CodeUnavailable crm.Code = "audit_unavailable"
 
 func unavailableError(err error) error {
 	code := CodeUnavailable
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if platform.IsDiskFull(err) {
 		code = crm.CodeDiskFull
 	}
 	return &crm.Error{Code: code, Op: "write audit log", Message: "the request could not be audited, so no data was returned or changed; free disk space on this node or check its logs", Err: err}

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // A directory stores objects as files. It is never created here: if a network share is not mounted,
@@ -46,11 +48,7 @@ func (d directory) write(name string, r io.Reader) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	dir, err := os.Open(string(d))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return atomicfile.SyncDir(string(d))
 }
 
 func (d directory) get(ctx context.Context, name string) (io.ReadCloser, error) {

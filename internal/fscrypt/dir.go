@@ -9,9 +9,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 const (
@@ -130,11 +131,7 @@ func (staging *Staging) Activate(keyID KeyID, k Key) (*Dir, error) {
 	if err := os.Rename(staging.Path, filepath.Join(d.nodeDir, dataDirName)); err != nil {
 		return nil, err
 	}
-	parent, err := os.Open(d.nodeDir)
-	if err != nil {
-		return nil, err
-	}
-	return d, errors.Join(parent.Sync(), parent.Close())
+	return d, atomicfile.SyncDir(d.nodeDir)
 }
 
 // associatedData binds the wrapped key to its purpose.
@@ -215,7 +212,7 @@ func CheckOwner(dir string) error {
 	if err != nil {
 		return fmt.Errorf("check owner of node directory: %w", err)
 	}
-	if uid := int(info.Sys().(*syscall.Stat_t).Uid); uid != os.Geteuid() {
+	if uid, _ := platform.Owner(info); uid != os.Geteuid() {
 		return &crm.Error{Code: crm.CodeForbidden, Item: dir, Message: fmt.Sprintf("run this as the user that owns the node's directory, with sudo -u '#%d'", uid)}
 	}
 	return nil

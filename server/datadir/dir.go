@@ -70,6 +70,9 @@ func HasNode(dir string) bool { return !Missing(filepath.Join(dir, "node.json"))
 
 // Prepare creates the data directory. It fails if the directory already contains a node.
 func Prepare(op, dir string) error {
+	if err := checkPlatform(op); err != nil {
+		return err
+	}
 	if _, err := os.Stat(filepath.Join(dir, "node.json")); err == nil {
 		return Errorf(op, dir, "the directory already contains a node; start it with `tradepost serve --dir %s`, or choose another directory", dir)
 	}
@@ -113,6 +116,9 @@ func WriteIdentity(dir string, id Identity) error {
 // ReadIdentity reads a directory's node.json.
 func ReadIdentity(dir string) (Identity, error) {
 	const op = "open node"
+	if err := checkPlatform(op); err != nil {
+		return Identity{}, err
+	}
 	path := filepath.Join(dir, "node.json")
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

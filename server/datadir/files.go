@@ -5,9 +5,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
+	"runtime"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -33,12 +34,12 @@ func ChownToDirOwner(s config.Settings, name string) error {
 	if err != nil {
 		return err
 	}
-	owner := dir.Sys().(*syscall.Stat_t)
+	uid, gid := platform.Owner(dir)
 	return filepath.WalkDir(s.Path(name), func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		return os.Lchown(path, int(owner.Uid), int(owner.Gid))
+		return os.Lchown(path, uid, gid)
 	})
 }
 
@@ -52,14 +53,25 @@ func ChownExisting(dir string, names ...string) (err error) {
 	return err
 }
 
+// checkPlatform returns an error with code invalid if nodes cannot run on this operating system.
+func checkPlatform(op string) error {
+	if platform.RunsNodes {
+		return nil
+	}
+	return Errorf(op, runtime.GOOS, "nodes do not run on this operating system; run the node on Linux, and connect to it with `tradepost context`")
+}
+
 // Lock prevents other processes from opening, restoring or promoting the node until release is called. The
 // error has code locked if another process holds the lock.
 func Lock(op, dir string) (release func(), err error) {
+	if err := checkPlatform(op); err != nil {
+		return nil, err
+	}
 	d, err := os.Open(dir)
 	if err != nil {
 		return nil, Errorf(op, dir, "%v", err)
 	}
-	if err := syscall.Flock(int(d.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := platform.TryLock(d); err != nil {
 		return nil, errors.Join(&crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: "the node is being started, restored or promoted by another process; wait for it to finish", Err: err}, d.Close())
 	}
 	return func() { d.Close() }, nil
@@ -68,7 +80,7 @@ func Lock(op, dir string) (release func(), err error) {
 // WrapDiskFull converts an out-of-space or quota error to an error with code disk_full. It returns any
 // other error unchanged.
 func WrapDiskFull(op, path string, err error) error {
-	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+	if !platform.IsDiskFull(err) {
 		return err
 	}
 	return &crm.Error{Code: crm.CodeDiskFull, Op: op, Item: path, Message: "not enough disk space for the file; it was discarded, and no backup was recorded", Err: err}

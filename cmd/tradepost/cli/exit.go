@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
@@ -93,7 +93,7 @@ func toCRMError(err error) *crm.Error {
 // classifySystemError converts an operating system or network error to a [crm.Error] with a matching code.
 // Any other error becomes an internal error.
 func classifySystemError(err error) *crm.Error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if platform.IsDiskFull(err) {
 		return &crm.Error{Code: crm.CodeDiskFull, Message: err.Error()}
 	}
 	if e, ok := errors.AsType[*fs.PathError](err); ok { // check first: an errno also implements net.Error

@@ -1,0 +1,21 @@
+//go:build !linux && !darwin
+
+package platform
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+)
+
+// RunsNodes is true if a node can store its data safely on this operating system.
+const RunsNodes = false
+
+// TryLock is not supported on this operating system.
+func TryLock(*os.File) error { return errors.ErrUnsupported }
+
+// Owner returns -1 for both IDs, as os.Geteuid does on Windows.
+func Owner(fs.FileInfo) (uid, gid int) { return -1, -1 }
+
+// FreeBytes is not supported on this operating system.
+func FreeBytes(string) (int64, error) { return 0, errors.ErrUnsupported }

@@ -1,0 +1,31 @@
+//go:build linux || darwin
+
+package platform
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+)
+
+// RunsNodes is true if a node can store its data safely on this operating system.
+const RunsNodes = true
+
+// TryLock takes an exclusive advisory lock on a file or directory until f is closed. It fails at once if the lock
+// is held. bbolt takes the same lock on its files.
+func TryLock(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
+
+// Owner returns the user and group that own a file. info must come from package os.
+func Owner(info fs.FileInfo) (uid, gid int) {
+	s := info.Sys().(*syscall.Stat_t)
+	return int(s.Uid), int(s.Gid)
+}
+
+// FreeBytes returns the space available to unprivileged users on the file system of dir.
+func FreeBytes(dir string) (int64, error) {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(dir, &s); err != nil {
+		return 0, err
+	}
+	return int64(s.Bavail) * int64(s.Bsize), nil
+}
