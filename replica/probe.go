@@ -44,9 +44,9 @@ func (r *Replica) shouldLeaveIsolated(ageMillis uint32, now time.Time) bool {
 	return leave && r.pos.stagedRev == 0
 }
 
-// candidates returns the upstream addresses without duplicates: the configured ones, then those from the
+// Upstreams returns the upstream addresses without duplicates: the configured ones, then those from the
 // last Welcome, then those in the membership records.
-func (r *Replica) candidates() []string {
+func (r *Replica) Upstreams() []string {
 	r.mu.Lock()
 	fromWelcome := r.link.masters
 	r.mu.Unlock()
@@ -72,7 +72,7 @@ func (r *Replica) candidates() []string {
 
 // withSelector refreshes the selector's candidates and calls edit with it, holding r.mu.
 func (r *Replica) withSelector(edit func(*selector)) {
-	addrs := r.candidates()
+	addrs := r.Upstreams()
 	r.mu.Lock()
 	c := &r.link.selector
 	c.setCandidates(addrs)
@@ -165,8 +165,8 @@ type Candidate struct {
 	Down    bool          `json:"down,omitempty"` // the last probe failed
 }
 
-// candidates returns the status of each candidate, in the order given to setCandidates.
-func (c *selector) candidates() []Candidate {
+// Upstreams returns the status of each candidate, in the order given to setCandidates.
+func (c *selector) Upstreams() []Candidate {
 	var out []Candidate
 	for _, k := range c.list {
 		out = append(out, Candidate{k.addr, k.rtt, k.addr == c.current, k.down})

@@ -65,7 +65,7 @@ func (r *Replica) Status() Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l, p := &r.link, r.pos
-	s := Status{Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, Ready: ready, Connected: l.state != nil, Master: l.addr, Candidates: l.selector.candidates(), UpstreamChanges: l.upstreamSwitches, Relay: relay, RTT: l.rtt, ClockOffset: l.clockOffset,
+	s := Status{Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, Ready: ready, Connected: l.state != nil, Master: l.addr, Candidates: l.selector.Upstreams(), UpstreamChanges: l.upstreamSwitches, Relay: relay, RTT: l.rtt, ClockOffset: l.clockOffset,
 		Protocol: l.protocolVersion, Timeline: p.timeline, Cursor: p.rev, SwitchingTimeline: p.isSwitching(), Revision: max(l.head, p.rev), AsOf: l.asOf, Seq: p.lastSeq, CommittedSeq: p.decidedSeq,
 		VerifiedRev: l.verifiedRev, RepairedTerritories: l.repairedTerritories, RepairedRecords: l.repairedRecords, DiscardedCorruptRecords: l.discardedCorruptRecords, AbandonedEdits: l.abandonedEdits, Corruption: cmp.Or(r.journalCorruptionCause, r.baseCorruptionCause), StagedRev: p.stagedRev, TargetRev: p.targetRev}
 	for _, repair := range r.pendingRepairs {

@@ -28,7 +28,11 @@ type certRenewer struct {
 }
 
 func (n *Node) certRenewer() *certRenewer {
-	return &certRenewer{cert: n.cert, ca: n.ca, dir: n.settings.Dir, masterAddrs: n.masterAddrs, env: n.env}
+	r := &certRenewer{cert: n.cert, ca: n.ca, dir: n.settings.Dir, masterAddrs: n.masterAddrs, env: n.env}
+	if n.replica != nil { // the masters may have moved since the node joined
+		r.masterAddrs = n.replica.Upstreams
+	}
+	return r
 }
 
 // Run renews the node's certificate whenever it is due, until ctx ends.
