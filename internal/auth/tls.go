@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/hex"
 	"time"
 )
 
@@ -61,7 +62,7 @@ func serverTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, clientAu
 // ClientTLS returns the TLS configuration for connecting to a node of n's cluster whose identity satisfies
 // expect. A nil expect accepts any node of the cluster. The server must negotiate alpn.
 func ClientTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, expect func(Identity) error, alpn string) *tls.Config {
-	config := baseClientTLS(now, alpn, func(state tls.ConnectionState) error {
+	config := baseClientTLS(Pin(ca), now, alpn, func(state tls.ConnectionState) error {
 		leaf := state.PeerCertificates[0]
 		if err := verifyChain("the server's certificate", leaf, ca, now(), x509.ExtKeyUsageServerAuth); err != nil {
 			return err
@@ -82,7 +83,7 @@ func ClientTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, expect f
 // It trusts only a chain whose CA key has the SHA-256 pin (see [Pin]). [PinnedCA] returns that CA after
 // the handshake.
 func PinnedTLS(pin [sha256.Size]byte, now func() time.Time, alpn string) *tls.Config {
-	return baseClientTLS(now, alpn, func(state tls.ConnectionState) error {
+	return baseClientTLS(pin, now, alpn, func(state tls.ConnectionState) error {
 		ca, err := PinnedCA(state, pin)
 		if err != nil {
 			return err
@@ -116,13 +117,20 @@ func PinnedCA(state tls.ConnectionState, pin [sha256.Size]byte) (*x509.Certifica
 	return ca, nil
 }
 
+// ClusterServerName returns the TLS server name (SNI) that nodes send to the cluster whose CA has the pin. A host routes
+// connections by it. It is never resolved, and proves nothing.
+func ClusterServerName(pin [sha256.Size]byte) string {
+	return hex.EncodeToString(pin[:16]) + ".tradepost.invalid"
+}
+
 // baseClientTLS returns the base client configuration. It disables the standard verification, which needs the
 // server's name in advance: a client knows at most an address, any master is acceptable, and a node keeps its
 // name when it moves. The verify callback replaces the standard verification and must check the whole chain.
 // crypto/tls calls verify in every handshake, with at least one server certificate.
-func baseClientTLS(now func() time.Time, alpn string, verify func(tls.ConnectionState) error) *tls.Config {
+func baseClientTLS(pin [sha256.Size]byte, now func() time.Time, alpn string, verify func(tls.ConnectionState) error) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
+		ServerName:         ClusterServerName(pin),
 		NextProtos:         []string{alpn},
 		Time:               now,
 		InsecureSkipVerify: true,
