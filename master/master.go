@@ -69,6 +69,10 @@ type Config struct {
 	// ServeFleet handles a node's health report or WAN probe. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
+	// OnDemand suits a master that is closed while it is idle: it keeps its files small, at some cost in write
+	// throughput, and skips the election timeout if it is the only master.
+	OnDemand bool
+
 	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.DeletedRetention
 
 	Now     func() time.Time      // default time.Now
@@ -216,6 +220,9 @@ func (m *Master) raftNodeConfig() raftNodeConfig {
 		Fatal: m.fatal, RunOperation: m.runOperation, ServeJobs: m.cfg.ServeJobs, Observe: m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
+	if m.cfg.OnDemand {
+		cfg.GrowBytes, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.ElectAtOnce = 1<<20, 4096, 1024, true
+	}
 	if m.cfg.tune != nil {
 		m.cfg.tune(&cfg)
 	}

@@ -71,6 +71,8 @@ type raftNodeConfig struct {
 	RunOperation func(context.Context, operation) (operationResult, error) // handles operations from other masters; optional
 	ServeJobs    func(context.Context, net.Conn)                           // see Config.ServeJobs
 
+	GrowBytes          int           // step by which the log and the database grow, and size of the write buffer; 0: their defaults
+	ElectAtOnce        bool          // see electIfAlone
 	CommitEvery        time.Duration // maximum delay before an evaluated entry is committed to the database, except during a backlog; default 20 ms
 	DiskStallTimeout   time.Duration // a disk operation that takes longer is fatal; default 10 s
 	CheckpointInterval time.Duration // time between state hash comparisons while entries are applied; default 10 s
@@ -241,7 +243,7 @@ func (l *raftNode) open() error {
 	}
 	l.watch = &watchdog{timeout: l.cfg.DiskStallTimeout, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, WriteAheadLog: true, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
+	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, WriteAheadLog: true, GrowBytes: l.cfg.GrowBytes, CheckpointBytes: l.cfg.GrowBytes, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {
@@ -278,7 +280,7 @@ func (c raftNodeConfig) openLog(dir string) (raftlog.Store, error) {
 	case c.LogKind == raftlog.Memory && c.MemoryStore != nil:
 		return raftlog.MemoryStore{InmemStore: c.MemoryStore}, nil
 	}
-	return raftlog.Open(c.LogKind, dir, newRaftLogger(c.Logger))
+	return raftlog.Open(c.LogKind, dir, c.GrowBytes, newRaftLogger(c.Logger))
 }
 
 func (l *raftNode) startRaft() error {
@@ -311,7 +313,21 @@ func (l *raftNode) startRaft() error {
 	})
 	l.raft.RegisterObserver(l.leaderObserver)
 	close(l.opened)
-	return nil
+	return l.electIfAlone()
+}
+
+// electIfAlone starts the election of a cluster's only master without waiting for the heartbeat timeout. Raft has no
+// call for that, but a follower checks for a leader at once when the timeout is lowered.
+func (l *raftNode) electIfAlone() error {
+	if !l.cfg.ElectAtOnce {
+		return nil
+	}
+	if servers, _, err := l.servers(); len(servers) != 1 {
+		return err
+	}
+	config := l.raft.ReloadableConfig()
+	config.HeartbeatTimeout--
+	return l.raft.ReloadConfig(config)
 }
 
 // run commits evaluated entries, compares state hashes, publishes leader changes and disconnects removed
@@ -447,6 +463,9 @@ func (l *raftNode) bootstrap(servers []raft.Server) error {
 	err := l.raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
 	if errors.Is(err, raft.ErrCantBootstrap) {
 		return &crm.Error{Code: crm.CodeExists, Op: "bootstrap cluster", Item: l.cfg.Dir, Message: "the directory already contains a Raft log", Err: err}
+	}
+	if err == nil {
+		err = l.electIfAlone()
 	}
 	return l.wrapError("bootstrap cluster", err)
 }

@@ -22,6 +22,7 @@ type Options struct {
 	Site            string            // name of the node's site, whose language orders lists; "" keeps the order that the file has
 	Logger          *slog.Logger      // nil disables logging
 	ReadOnly        bool              // shares the file with other read-only users; the file must exist
+	GrowBytes       int               // step by which the file grows; 0 means 16 MiB
 	InitialMmap     int               // initial mmap size in bytes; growing past it waits for readers. 0 means 1 GiB for a base, 64 MiB for a journal
 	MaxSize         int               // bytes the file may grow to; 0: no limit
 	NoSync          bool              // skip fsync; for tests, and for bulk loads into a file that may be lost in a crash
@@ -147,7 +148,7 @@ func (f *file) create() error {
 	}
 	o := f.boltOptions(false)
 	o.NoSync = true
-	db, err := bolt.Open(path, 0o600, o)
+	db, err := f.openBolt(path, o)
 	if err != nil {
 		return err
 	}
@@ -183,6 +184,14 @@ func (f *file) boltOptions(readOnly bool) *bolt.Options {
 	}
 }
 
+func (f *file) openBolt(path string, o *bolt.Options) (*bolt.DB, error) {
+	db, err := bolt.Open(path, 0o600, o)
+	if err == nil && f.opts.GrowBytes > 0 {
+		db.AllocSize = f.opts.GrowBytes
+	}
+	return db, err
+}
+
 func (f *file) setBolt(db *bolt.DB) { f.bolt, f.pageSize = db, db.Info().PageSize }
 
 // open opens the file at path, which must have passed verify: bbolt does not validate the pages that it
@@ -190,7 +199,7 @@ func (f *file) setBolt(db *bolt.DB) { f.bolt, f.pageSize = db, db.Info().PageSiz
 func (f *file) open(path string) (*bolt.DB, error) {
 	var db *bolt.DB
 	err := f.recoverCorruption(func() (err error) {
-		db, err = bolt.Open(path, 0o600, f.boltOptions(f.opts.ReadOnly))
+		db, err = f.openBolt(path, f.boltOptions(f.opts.ReadOnly))
 		return err
 	})
 	if err == nil {

@@ -106,7 +106,7 @@ func (f *file) copyTo(path string) error {
 	}
 	o := f.boltOptions(false)
 	o.NoSync = true
-	dst, err := bolt.Open(path, 0o600, o)
+	dst, err := f.openBolt(path, o)
 	if err != nil {
 		return err
 	}

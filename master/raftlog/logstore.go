@@ -33,11 +33,11 @@ var (
 )
 
 // Open opens or creates a log of the given kind in dir. The error wraps [ErrCorrupt] if the files are
-// corrupt. A Memory log starts empty.
-func Open(kind Kind, dir string, logger hclog.Logger) (Store, error) {
+// corrupt. A Memory log starts empty. segmentBytes is the preallocated size of a WAL's new files; 0 means 64 MiB.
+func Open(kind Kind, dir string, segmentBytes int, logger hclog.Logger) (Store, error) {
 	switch kind {
 	case WAL:
-		return openCompactable(func() (Store, error) { return openWAL(dir, logger) }, func() error { return rewriteWAL(dir) })
+		return openCompactable(func() (Store, error) { return openWAL(dir, segmentBytes, logger) }, func() error { return rewriteWAL(dir) })
 	case Bolt:
 		path := filepath.Join(dir, "log.db")
 		return openCompactable(func() (Store, error) { return OpenBolt(path, false) }, func() error { return rewriteBolt(path) })
@@ -47,11 +47,11 @@ func Open(kind Kind, dir string, logger hclog.Logger) (Store, error) {
 	return nil, fmt.Errorf("raft log must be wal or bbolt, got %q", kind)
 }
 
-func openWAL(dir string, logger hclog.Logger) (Store, error) {
+func openWAL(dir string, segmentBytes int, logger hclog.Logger) (Store, error) {
 	if err := finishRotation(dir); err != nil {
 		return nil, err
 	}
-	w, err := wal.Open(dir, wal.WithLogger(logger))
+	w, err := wal.Open(dir, wal.WithLogger(logger), wal.WithSegmentSize(segmentBytes))
 	if errors.Is(err, wal.ErrCorrupt) {
 		return nil, fmt.Errorf("open raft log %s: %w: %w", dir, ErrCorrupt, err)
 	}

@@ -23,7 +23,7 @@ func eachLog(t *testing.T, test func(t *testing.T, log Store, reopen func() Stor
 					return log
 				}
 				var err error
-				if log, err = Open(kind, dir, hclog.NewNullLogger()); err != nil {
+				if log, err = Open(kind, dir, 0, hclog.NewNullLogger()); err != nil {
 					t.Fatal(err)
 				}
 				return log
