@@ -32,6 +32,9 @@ func (n *Node) appConfig() app.Config {
 		MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys, Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
 	c.Validators = append(c.Validators, merge.ValidateTemplates)
 	c.Validators = append(c.Validators, campaign.Validate)
+	if n.env.Hosted {
+		c.Node = &limitedMaster{Master: n.master, quota: n.env.Quota}
+	}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
 		c.CheckLease = func() error { return n.lease.checkAccess(auth.LeaseReadOnly) }
@@ -46,7 +49,7 @@ func (n *Node) apiConfig() httpapi.Config {
 		Documents: document.Renderer{Fonts: n.reports.Fonts},
 		Status:    n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
 		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,
-		Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters, Plugins: n.plugins,
+		Hosted: n.env.Hosted, Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters, Plugins: n.plugins,
 	}
 	if n.replica != nil {
 		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }
@@ -69,6 +72,7 @@ func (n *Node) cookieSuffix() string {
 
 func (n *Node) jobsConfig() jobs.Config {
 	c := jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, CheckEncryption: n.keys.CheckCanEncrypt, Now: n.env.Now, Logger: n.log(),
+		MaxTotalJobs: n.env.Quota.Jobs, MaxTotalBytes: n.env.Quota.StorageBytes(),
 		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 	if n.master != nil {
 		c.Masters = n.master

@@ -34,6 +34,15 @@ func (n *Node) openBackups() (err error) {
 	return err
 }
 
+// runBackups takes the scheduled backups. A hosted node is often opened just for that, so it must not miss the first
+// attempt by not being ready.
+func (n *Node) runBackups(ctx context.Context) error {
+	if h := (Hosted{n}); n.env.Hosted && !n.id.Bootstrap && h.Masters() == 1 {
+		_ = h.AwaitReady(ctx) // the scheduler checks again
+	}
+	return n.backups.Run(ctx)
+}
+
 // removeLeftoverSnapshots removes the unencrypted snapshots left behind by a killed backup or restore.
 // They would otherwise keep the data of persons who are erased later.
 func removeLeftoverSnapshots(s config.Settings) error {

@@ -57,7 +57,7 @@ var (
 	_ app.Node = (*master.Master)(nil)
 )
 
-// A Node is one running Tradepost process. Exactly one of master and replica is set.
+// A Node is a running master or replica. Exactly one of master and replica is set.
 type Node struct {
 	id                 datadir.Identity
 	settings           config.Settings
@@ -121,7 +121,9 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.offers.now, n.offers.offers = env.Now, map[crm.NodeID]offer{}
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
-	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if !env.Hosted {
+		n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	}
 	build := meter.Gauges("build_info", "Build information; always 1.", "version", "goversion")
 	build.WithLabelValues(env.Version, runtime.Version()).Set(1)
 	n.registry.MustRegister(build)
@@ -190,7 +192,11 @@ func (n *Node) open() error {
 	if err != nil {
 		return err
 	}
-	n.reports = reports.New(n.app, 0)
+	var columnBytes int64
+	if n.env.Hosted {
+		columnBytes = hostedColumnBytes
+	}
+	n.reports = reports.New(n.app, columnBytes)
 	n.analytics = analytics.New(n.app, n.reports.Columns())
 	n.app.SetSegmentResolver(n.analytics.ResolveSegment)
 	if n.reports.Fonts, err = pdf.LoadFonts(n.settings.PDFFonts); err != nil {
@@ -198,6 +204,7 @@ func (n *Node) open() error {
 	}
 	if n.master != nil {
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
+		n.queue.MaxRunning = n.env.Quota.Jobs
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(n.master.LastEditTime), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
 		n.registry.MustRegister(n.queue.Metrics())
@@ -211,7 +218,7 @@ func (n *Node) open() error {
 	if n.listener, err = n.env.ListenHTTP(n.settings.Listen.HTTP); err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Message: "cannot listen on the HTTP address; choose another with --http", Err: err}
 	}
-	if n.listener, err = n.withTLS(n.listener); err != nil {
+	if n.listener, err = WithWebTLS(n.listener, n.settings, n.log()); err != nil {
 		return err
 	}
 	n.accounts = accounts.New(accounts.Service{App: n.app, Authenticator: n.authenticator, Portal: n.portal, Tokens: n.tokens, ServiceAccountUses: n.serviceAccountUses})
@@ -274,7 +281,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		loops = append(loops, n.tracer.Run)
 	}
 	if n.backups != nil {
-		loops = append(loops, n.backups.Run)
+		loops = append(loops, n.runBackups)
 	}
 	if n.queue != nil {
 		loops = append(loops, n.queue.Run)

@@ -41,7 +41,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		joinedAddr = config.Advertised(n.id.Network.Advertise.Raft, n.id.Network.Listen.Raft)
 	}
 	n.master, err = master.Open(master.Config{
-		JoinedRaftAddress: joinedAddr,
+		JoinedRaftAddress: joinedAddr, OnDemand: n.env.Hosted,
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,

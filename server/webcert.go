@@ -27,12 +27,12 @@ type webCert struct {
 	checkedAt        time.Time
 }
 
-// withTLS wraps lis in TLS 1.3 if the settings specify a certificate.
-func (n *Node) withTLS(lis net.Listener) (net.Listener, error) {
-	if n.settings.WebCert == "" {
+// WithWebTLS wraps lis in TLS 1.3 if the settings specify a certificate.
+func WithWebTLS(lis net.Listener, s config.Settings, log *slog.Logger) (net.Listener, error) {
+	if s.WebCert == "" {
 		return lis, nil
 	}
-	c := &webCert{certFile: n.settings.WebCert, keyFile: n.settings.WebKey, log: n.log()}
+	c := &webCert{certFile: s.WebCert, keyFile: s.WebKey, log: log}
 	if err := c.load(); err != nil {
 		return lis, config.Invalid("web_cert", "%v", err)
 	}

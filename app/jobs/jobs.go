@@ -39,6 +39,8 @@ type Config struct {
 	Retention       time.Duration    // how long a finished job is kept; default 14 days
 	MaxFileBytes    int64            // maximum upload size in bytes; default 4 GiB
 	MaxActorBytes   int64            // maximum bytes of one actor's uploads and failed rows; default 8 GiB
+	MaxTotalBytes   int64            // like MaxActorBytes, for all actors together; 0 means no limit
+	MaxTotalJobs    int              // maximum number of open jobs of all actors together; 0 means no limit
 	MinFreeBytes    int64            // bytes that an upload must leave free on the disk; default 1 GiB
 }
 

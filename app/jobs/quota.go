@@ -26,16 +26,16 @@ type reservation struct {
 	bytes int64 // protected by Jobs.mu
 }
 
-// usage returns an actor's number of open jobs, and the bytes of their uploads and failed rows. The caller must
-// hold mu.
+// usage returns an actor's number of open jobs, and the bytes of their uploads and failed rows. The actor "" stands
+// for all. The caller must hold mu.
 func (j *Jobs) usage(actor string) (open int, bytes int64) {
 	for r := range j.reservations {
-		if r.actor == actor {
+		if actor == "" || r.actor == actor {
 			open, bytes = open+1, bytes+r.bytes
 		}
 	}
 	for _, entry := range j.entries {
-		if entry.Actor != actor {
+		if actor != "" && entry.Actor != actor {
 			continue
 		}
 		if bytes += entry.FailedRowsBytes; entry.isOpen() {
@@ -49,6 +49,9 @@ const quotaAdvice = "remove jobs that you no longer need, in the import history 
 
 // checkOpenJobs returns a CodeQuota error if the actor may not create another job. The caller must hold mu.
 func (j *Jobs) checkOpenJobs(actor string) error {
+	if open, _ := j.usage(""); j.cfg.MaxTotalJobs > 0 && open >= j.cfg.MaxTotalJobs {
+		return &crm.Error{Code: api.CodeOrgQuota, Item: "jobs", Message: fmt.Sprintf("your organization has reached its quota of uploads, dry runs and unfinished jobs (%d); %s", j.cfg.MaxTotalJobs, quotaAdvice)}
+	}
 	if open, _ := j.usage(actor); open < maxOpenJobs {
 		return nil
 	}
@@ -57,6 +60,9 @@ func (j *Jobs) checkOpenJobs(actor string) error {
 
 // checkStoredBytes returns a CodeQuota error if the actor's files exceed the quota. The caller must hold mu.
 func (j *Jobs) checkStoredBytes(actor string) error {
+	if _, bytes := j.usage(""); j.cfg.MaxTotalBytes > 0 && bytes > j.cfg.MaxTotalBytes {
+		return &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: fmt.Sprintf("your organization's uploads and failed rows exceed its quota of %d MiB; %s", j.cfg.MaxTotalBytes>>20, quotaAdvice)}
+	}
 	if _, bytes := j.usage(actor); bytes <= j.cfg.MaxActorBytes {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,6 +51,10 @@ type Masters interface {
 
 // A Runner runs the jobs while the queue is assigned to this master. At the leader it also makes that assignment.
 type Runner struct {
+	// MaxRunning limits the jobs that run at once, in all groups together. 0 means no limit. Set it before Run.
+	MaxRunning int
+
+	active   atomic.Int64 // number of running jobs
 	app      *app.App
 	masters  Masters
 	handlers []Handler
@@ -128,6 +133,7 @@ func (r *Runner) Run(ctx context.Context) error {
 }
 
 func (r *Runner) release(j Job) {
+	r.active.Add(-1)
 	running := r.running[j.Group()]
 	if delete(running, j.ID); len(running) == 0 {
 		delete(r.running, j.Group())
@@ -314,14 +320,21 @@ func (r *Runner) prune(ctx context.Context) error {
 	})
 }
 
+// Running returns the number of running jobs. It is safe for concurrent use.
+func (r *Runner) Running() int { return int(r.active.Load()) }
+
+func (r *Runner) hasFreeSlot(group crm.RecordID) bool {
+	return len(r.running[group]) < maxRunningPerGroup && (r.MaxRunning == 0 || r.Running() < r.MaxRunning)
+}
+
 // startDue fills the free slots of a group. It queries jobs in batches, because a query has to skip the index entries of
 // all jobs that have ended since the store last wrote its buffer.
 func (r *Runner) startDue(ctx context.Context, run func(context.Context, *Attempt) error, group crm.RecordID) error {
-	if len(r.running[group]) == maxRunningPerGroup {
+	if !r.hasFreeSlot(group) {
 		return nil
 	}
 	return Read(ctx, r.call(), func(rd *store.Reader) error {
-		for queried := false; len(r.running[group]) < maxRunningPerGroup; {
+		for queried := false; r.hasFreeSlot(group); {
 			list := r.upcoming[group]
 			if len(list) == 0 {
 				if delete(r.upcoming, group); queried {
@@ -351,6 +364,7 @@ func (r *Runner) start(ctx context.Context, run func(context.Context, *Attempt) 
 	}
 	ctx, stop := context.WithCancel(ctx)
 	r.running[j.Group()][j.ID] = stop
+	r.active.Add(1)
 	r.workers.Go(func() {
 		defer stop()
 		r.attempt(ctx, run, j)

@@ -41,6 +41,15 @@ var Catalog = []Group{
 		{"needs_review", 0, ExitNeedsReview, "With `--detailed-exitcode`: the command found something that needs review.",
 			"Check the command's output."},
 	}},
+	{"Hosting", []Info{
+		{"org_not_found", 404, ExitFailed, "The host has no organization with this name or host name.", "Check the address."},
+		{"org_suspended", 403, ExitDenied, "The organization is suspended. Its data is kept.", "Contact your provider."},
+		{"org_moved", 410, ExitFailed, "The organization has moved to another server.", "Use its new address."},
+		{"org_state", 409, ExitFailed, "The organization's state does not allow the operation.", "Follow the message. `tradepost org list` shows the state."},
+		{"org_quota_exceeded", 409, ExitFailed, "The organization has reached its quota of users, storage or jobs.",
+			"Remove what you no longer need, or ask your provider to raise the [quota](../operations/hosting.md#quotas)."},
+		{"misdirected", 421, ExitFailed, "The `Host` header differs from the TLS server name.", "Open a separate connection for each host name."},
+	}},
 	{"Analytics", []Info{
 		{"insufficient_data", 422, ExitFailed, "There is not enough data for a reliable result.",
 			"The message gives the minimum. Widen the filter or the period, or check the as-of date."},

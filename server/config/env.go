@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -27,11 +28,14 @@ type Env struct {
 	Version             string                                                   // build version, reported in metrics
 	Protocol            uint16                                                   // the newest protocol version to support; 0 means syncproto.MaxVersion, and only tests set a higher one
 	Logger              *slog.Logger
-	Fatal               func(error) // called on a broken invariant or a stalled disk; must exit the process
+	Fatal               func(error) // called on a broken invariant or a stalled disk; must exit the process, unless the node is hosted
 
 	// Restartable returns an error if the binary would fail to start now. If Restartable is nil, nothing
 	// restarts the process, and Run never returns ErrRestart.
 	Restartable func(context.Context) error
+
+	Hosted bool         // the node is a master that shares its process with other organizations
+	Quota  api.OrgQuota // limits of a hosted node
 
 	InterpretPlugins bool // run plug-ins in the interpreter even if the compiler is available
 }

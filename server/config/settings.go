@@ -16,6 +16,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -63,6 +64,7 @@ type Settings struct {
 	Mail           mail.Settings  `yaml:"mail"`            // outgoing mail server
 
 	Backup backup.Settings `yaml:"backup"` // masters only: backup destination, encryption recipients and schedule
+	Host   Host            `yaml:"host"`   // `tradepost host` only: limits of organizations, and sign-up
 }
 
 // Scrub configures the background verification of the node's files. The scrub reads in small chunks and
@@ -87,7 +89,8 @@ func Default() Settings {
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
 		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 10, ReadQuota: anomaly.DefaultPolicy(),
 		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, Company: Company{Name: "Tradepost"}, WAN: probe.Settings{Every: probe.DefaultEvery},
-		SQL: SQL{Timeout: 30 * time.Second, MaxConnections: 20, MemoryMB: 1024},
+		SQL:  SQL{Timeout: 30 * time.Second, MaxConnections: 20, MemoryMB: 1024},
+		Host: Host{IdleTimeout: 5 * time.Minute, MaxOpen: 100, Quota: api.OrgQuota{Users: 100, StorageMB: 10240, RequestsPerSecond: 100, Jobs: 32}},
 	}
 }
 
@@ -201,7 +204,7 @@ func (s *Settings) Validate() error {
 	if s.Scrub.Every > 0 && s.Scrub.MBPerSecond < 1 {
 		return Invalid("scrub.mb_per_second", "must be at least 1, got %d", s.Scrub.MBPerSecond)
 	}
-	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "trusted_proxies": s.TrustedProxies} {
+	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "trusted_proxies": s.TrustedProxies, "host.peers": s.Host.Peers} {
 		for _, text := range list {
 			if _, err := access.ParseIPRange(text); err != nil {
 				return Invalid(item, "%q is not an IP address or a network such as 10.2.0.0/16", text)
@@ -213,7 +216,7 @@ func (s *Settings) Validate() error {
 			return Invalid("mcp_writers", "%q is not the name of a service account; use lower-case letters, digits and dashes, such as assistant", name)
 		}
 	}
-	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateSQL, s.validateMail, s.validateBackup} {
+	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateSQL, s.validateMail, s.validateBackup, s.validateHost} {
 		if err := check(); err != nil {
 			return err
 		}

@@ -42,6 +42,20 @@ func CopyIdentity(from, to string) error {
 	return WriteIdentity(to, id)
 }
 
+// Files of a directory that is moving to or from a host, or has moved to one.
+const (
+	MoveFile             = "move.json"          // identifies the move
+	DisabledIdentityFile = "node.disabled.json" // node.json, renamed so that the node cannot start
+)
+
+// checkNotMoved returns an error if dir, which has no node.json, belongs to a move.
+func checkNotMoved(op, dir string) error {
+	if !PathExists(filepath.Join(dir, MoveFile)) {
+		return nil
+	}
+	return Errorf(op, dir, "this node has moved to a host, or its move is unfinished; to finish it, repeat `tradepost org move`")
+}
+
 // identityFormat is the version of node.json.
 const identityFormat = 1
 
@@ -75,6 +89,9 @@ func Prepare(op, dir string) error {
 	}
 	if _, err := os.Stat(filepath.Join(dir, "node.json")); err == nil {
 		return Errorf(op, dir, "the directory already contains a node; start it with `tradepost serve --dir %s`, or choose another directory", dir)
+	}
+	if err := checkNotMoved(op, dir); err != nil {
+		return err
 	}
 	if err := MakeDir(dir); err != nil {
 		return Errorf(op, dir, "cannot create the directory: %v", err)
@@ -122,6 +139,9 @@ func ReadIdentity(dir string) (Identity, error) {
 	path := filepath.Join(dir, "node.json")
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
+		if err := checkNotMoved(op, dir); err != nil {
+			return Identity{}, err
+		}
 		return Identity{}, Errorf(op, dir, "no node in this directory; create one with `tradepost init` (first master) or `tradepost join`; to recover a lost node, restore its identity files first (docs/operations/backup.md)")
 	}
 	if err != nil {

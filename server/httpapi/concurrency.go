@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -30,7 +31,7 @@ type concurrencyLimits struct {
 	streams, parses, nodeParses, exports, reports, transfers, queries *concurrencyLimit
 }
 
-func newConcurrencyLimits() concurrencyLimits {
+func newConcurrencyLimits(hosted bool) concurrencyLimits {
 	limit := func(requests string, running, waiting int) *concurrencyLimit {
 		return &concurrencyLimit{requests: requests, Limiter: concurrency.Limiter{Running: running, Waiting: waiting, Timeout: queueTimeout}}
 	}
@@ -44,6 +45,12 @@ func newConcurrencyLimits() concurrencyLimits {
 		queries:    limit("lists and searches", 32, 512),
 	}
 	l.nodeParses.perNode = true
+	if hosted { // leave processors for the other organizations
+		for _, costly := range []*concurrencyLimit{l.nodeParses, l.reports, l.queries} {
+			costly.perNode, costly.Running = true, min(costly.Running, max(1, runtime.GOMAXPROCS(0)/2))
+		}
+		l.exports.perNode = true
+	}
 	return l
 }
 

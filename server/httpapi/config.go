@@ -33,6 +33,8 @@ import (
 // Config configures a Server. App, Authenticate, Status and Registry are required. If an optional
 // operation is nil, its routes return not_found.
 type Config struct {
+	Hosted bool // the node shares its process with other organizations
+
 	App       *app.App
 	Workflows *workflow.Engine // nil: workflows cannot be managed
 	Plugins   *plugin.Host

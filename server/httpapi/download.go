@@ -102,7 +102,10 @@ type profileInput struct {
 }
 
 // captureProfile returns a pprof profile. It contains function names and counts, but no memory contents.
-func captureProfile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error) {
+func (s *Server) captureProfile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error) {
+	if s.cfg.Hosted {
+		return app.File{}, &crm.Error{Code: crm.CodeForbidden, Item: "profile", Message: "a hosted organization cannot profile the process, because it is shared; contact your provider"}
+	}
 	var b bytes.Buffer
 	var err error
 	if in.Kind == "cpu" {

@@ -34,7 +34,7 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("GET /metrics", "metrics", metricsPermission, app.AuditDenials, metrics, "Get metrics for Prometheus", whileLocked),
 		newRoute("GET /api/v1/status", "get_status", staff, app.AuditDenials, handleNoInput(c.Status), "Get the status of this node", whileLocked),
 		newRoute("POST /api/v1/status/lease/extend", "extend_lease", staff, app.AuditAction, handleCall(c.Fleet.ExtendLease), "Extend this replica's offline lease with a code from head office", whileLocked),
-		newRoute("GET /api/v1/status/profile", "get_profile", admins, app.AuditRead, handleCall(captureProfile).withMediaTypes(mediaBytes), "Get a profile of the process, for go tool pprof", noDeadline),
+		newRoute("GET /api/v1/status/profile", "get_profile", admins, app.AuditRead, handleCall(s.captureProfile).withMediaTypes(mediaBytes), "Get a profile of the process, for go tool pprof", noDeadline),
 		newRoute("GET /api/v1/status/gossip", "get_gossip", admins, app.AuditRead, clusterOnly(handleNoInput(func(context.Context) (api.GossipStatus, error) { return c.Peering.Gossip(), nil })), "List the gossip members and keys"),
 		newRoute("GET /api/v1/status/certificates", "list_certificates", admins, app.AuditRead, clusterOnly(handleList(func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() })), "List the certificates of this node and of the cluster's CA"),
 		newRoute("POST /api/v1/status/certificates/rotate", "rotate_certificate", admins, app.AuditAction, clusterOnly(handleNoResult(func(x *exchange, _ app.None) error { return c.Peering.RotateCertificate(x.ctx()) })), "Renew this node's certificate"),

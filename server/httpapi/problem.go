@@ -28,8 +28,8 @@ var retryAfter = map[crm.Code]string{
 	identity.CodeTooManyAttempts: "15",
 }
 
-// problemOf converts err to an RFC 9457 problem.
-func problemOf(err error) api.Problem {
+// ProblemOf converts err to an RFC 9457 problem.
+func ProblemOf(err error) api.Problem {
 	p := app.Problem(err)
 	p.Status = cmp.Or(errcode.Lookup(p.Code).Status, http.StatusInternalServerError)
 	return p
@@ -37,7 +37,7 @@ func problemOf(err error) api.Problem {
 
 // sendError sends err as a problem response and logs internal errors.
 func (x *exchange) sendError(err error) {
-	s, r, p := x.server, x.r, problemOf(err)
+	s, r, p := x.server, x.r, ProblemOf(err)
 	x.status, x.outcome = 0, p.Code
 	p.RequestID = x.Header().Get(api.HeaderRequestID)
 	if p.Status == http.StatusInternalServerError {

@@ -40,6 +40,12 @@ func (p trustedProxies) resolveClientAddr(r *http.Request) {
 	r.RemoteAddr = netip.AddrPortFrom(clientAddr, peer.Port()).String()
 }
 
+// ClientAddress returns the IP address of the client behind the trusted proxies.
+func ClientAddress(r *http.Request, proxies []netip.Prefix) string {
+	trustedProxies(proxies).resolveClientAddr(r)
+	return clientIP(r)
+}
+
 // parseHop parses one X-Forwarded-For entry. Some proxies include the port.
 func parseHop(text string) (netip.Addr, bool) {
 	text = strings.TrimSpace(text)

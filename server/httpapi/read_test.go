@@ -103,7 +103,7 @@ func TestProblem_EveryCode(t *testing.T) {
 			t.Errorf("%s has no status", code)
 			continue
 		}
-		p := problemOf(&crm.Error{Code: code, Op: "op", Item: "item", Message: "message"})
+		p := ProblemOf(&crm.Error{Code: code, Op: "op", Item: "item", Message: "message"})
 		if p.Status != status || p.Code != code || p.Title == "" || p.Type != "/docs/errors#"+string(code) {
 			t.Errorf("%s: unexpected problem %+v", code, p)
 		}

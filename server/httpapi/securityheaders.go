@@ -18,8 +18,8 @@ var securityHeaders = http.Header{
 // hsts makes browsers use only HTTPS for one year.
 var hsts = []string{"max-age=31536000"}
 
-// setSecurityHeaders sets the default security headers. A handler may override them.
-func setSecurityHeaders(h http.Header, r *http.Request) {
+// SetSecurityHeaders sets the default security headers. A handler may override them.
+func SetSecurityHeaders(h http.Header, r *http.Request) {
 	maps.Copy(h, securityHeaders)
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
 		h["Strict-Transport-Security"] = hsts

@@ -75,7 +75,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	env := cfg.App.Env()
 	s := &Server{cfg: cfg, log: env.Logger, now: cfg.App.Now, mux: http.NewServeMux(), originCheck: http.NewCrossOriginProtection(),
-		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits(), forms: webform.New()}
+		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits(cfg.Hosted), forms: webform.New()}
 	var errs [3]error
 	s.metrics, errs[0] = newMetrics(cfg.Registry)
 	s.serving, errs[1] = newServing(cfg.Registry)
@@ -85,8 +85,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.originCheck.AddInsecureBypassPattern(unsubscribePattern)
 	s.originCheck.AddInsecureBypassPattern(submitFormPattern)
-	routes := s.routes()
-	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.mcpRoutes(), s.pageRoutes(), s.inboundRoutes(), s.demoRoutes()) {
+	for _, r := range s.allRoutes() {
 		if r.allow == 0 || r.audit == 0 {
 			return nil, fmt.Errorf("httpapi: %s %s lacks a permission or an audit policy", r.method, r.path)
 		}
@@ -95,6 +94,20 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.mux.Handle("/", s.withMiddleware(new(webPage("other other", app.AuditDenials, s.unmatchedRoute))))
 	return s, nil
+}
+
+func (s *Server) allRoutes() []route {
+	routes := s.routes()
+	return slices.Concat(routes, s.portalRoutes(routes), s.mcpRoutes(), s.pageRoutes(), s.inboundRoutes(), s.demoRoutes())
+}
+
+// Routes returns the pattern of every route, such as "GET /healthz", and whether it needs no authentication.
+func (s *Server) Routes() map[string]bool {
+	isPublic := map[string]bool{}
+	for _, r := range s.allRoutes() {
+		isPublic[r.method+" "+r.prefix+r.path] = r.allow == anyone
+	}
+	return isPublic
 }
 
 // ServeHTTP handles one request.
@@ -106,19 +119,24 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Run serves ln until ctx is canceled, then gives open requests up to 10 seconds to finish. It closes ln.
 // Call it only once.
 func (s *Server) Run(ctx context.Context, ln net.Listener) error {
-	server := &http.Server{Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeaderBytes, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
+	defer s.stopStreams()
+	defer context.AfterFunc(ctx, s.stopStreams)()
+	return Serve(ctx, ln, s, s.log)
+}
+
+// Serve is like [Server.Run] for any handler.
+func Serve(ctx context.Context, ln net.Listener, h http.Handler, log *slog.Logger) error {
+	server := &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
+		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeaderBytes, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
 	serveErr := make(chan error, 1)
 	var serving sync.WaitGroup
 	serving.Go(func() { serveErr <- server.Serve(ln) })
 	defer serving.Wait()
 	select {
 	case err := <-serveErr:
-		s.stopStreams()
 		return fmt.Errorf("httpapi: serve %s: %w", ln.Addr(), err)
 	case <-ctx.Done():
 	}
-	s.stopStreams()
 	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	if err := server.Shutdown(shutdownCtx); err != nil {
@@ -146,7 +164,7 @@ func (s *Server) withMiddleware(rt *route) http.Handler {
 		x.call = app.Call{App: s.cfg.App, Address: clientIP(r), Reason: r.Header.Get(api.HeaderReason), Buffer: x.responseBuffer.body}
 		x.call.BeginAudit(describeOperation(operation, r, id), start)
 		w.Header()[api.HeaderRequestID] = []string{id}
-		setSecurityHeaders(w.Header(), r)
+		SetSecurityHeaders(w.Header(), r)
 		s.metrics.inFlight.Inc()
 		if r.ContentLength > 0 {
 			s.metrics.requestSize.Observe(float64(r.ContentLength))

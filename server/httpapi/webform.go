@@ -81,7 +81,7 @@ func (s *Server) serveForm(x *exchange, r *http.Request) error {
 		}
 	}
 	if err != nil {
-		page.Status = problemOf(err).Status
+		page.Status = ProblemOf(err).Status
 	}
 	if page.Status == http.StatusInternalServerError {
 		s.log.ErrorContext(x.ctx(), "web form failed", "path", r.URL.Path, "error", err)

@@ -26,6 +26,7 @@ type Process struct {
 
 	Name      string
 	Dir       string
+	verb      string // the command that Start runs; default serve
 	args      []string
 	httpAddr  string
 	syncAddr  string // address that downstream replicas connect to
@@ -83,7 +84,7 @@ func (p *Process) Start() (err error) {
 	if p.logOffset, err = p.log.Seek(0, io.SeekEnd); err != nil {
 		return err
 	}
-	p.cmd = p.command(context.Background(), append([]string{"serve"}, p.args...)...)
+	p.cmd = p.command(context.Background(), append([]string{cmp.Or(p.verb, "serve")}, p.args...)...)
 	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
 	if err := p.cmd.Start(); err != nil {
 		return err

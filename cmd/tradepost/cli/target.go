@@ -3,12 +3,15 @@ package cli
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/tls"
 	"encoding/pem"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"path/filepath"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/internal/contexts"
@@ -97,8 +100,19 @@ func (c *Env) newClient(useCurrentContext bool, localSettings func() (config.Set
 	if t.certFile != "" {
 		h.Transport = &http.Transport{TLSClientConfig: pinnedTLSConfig(c, t.certFile), DisableKeepAlives: true}
 	}
+	if u, err := url.Parse(t.addr); err == nil && strings.HasSuffix(u.Hostname(), ".localhost") {
+		h.Transport = &http.Transport{DialContext: dialLoopback, DisableKeepAlives: true}
+	}
 	c.SelectedURL = t.addr
 	return &client.Client{BaseURL: t.addr, Token: token, HTTP: h, TimeZone: c.TimeZone(), Failover: newFailover(c, t.addr, token)}, nil
+}
+
+// dialLoopback connects to a subdomain of localhost as browsers do (RFC 6761). Many system resolvers do not know them.
+func dialLoopback(ctx context.Context, network, addr string) (net.Conn, error) {
+	if host, port, _ := net.SplitHostPort(addr); strings.HasSuffix(host, ".localhost") {
+		addr = net.JoinHostPort("localhost", port)
+	}
+	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
 // A target is the node that a command sends requests to.

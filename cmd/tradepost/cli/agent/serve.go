@@ -73,7 +73,7 @@ Addresses default to those passed to init or join.`,
 		if err != nil {
 			return err
 		}
-		return restartIfRequested(cmd.Context(), c, s.Dir, errors.Join(runSupervised(cmd.Context(), c, n), n.Close()))
+		return restartIfRequested(cmd.Context(), c, s.Dir, errors.Join(runSupervised(cmd.Context(), c, n.Run, n.Status), n.Close()))
 	}
 	return cmd
 }

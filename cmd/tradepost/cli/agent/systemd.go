@@ -10,7 +10,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
 )
 
 const (
@@ -21,12 +20,12 @@ const (
 	statusInterval    = 10 * time.Second
 )
 
-// runSupervised runs the node and, under systemd, reports its status with sd_notify(3). It never sends
+// runSupervised runs a node or host and, under systemd, reports its status with sd_notify(3). It never sends
 // STOPPING, because the process may re-execute a newer binary.
-func runSupervised(ctx context.Context, c *cli.Env, n *server.Node) error {
+func runSupervised(ctx context.Context, c *cli.Env, run func(context.Context) error, status func(context.Context) (api.Status, error)) error {
 	socket, _ := c.LookupEnv("NOTIFY_SOCKET")
 	if socket == "" {
-		return n.Run(ctx)
+		return run(ctx)
 	}
 	interval := statusInterval
 	text, _ := c.LookupEnv("WATCHDOG_USEC")
@@ -38,13 +37,13 @@ func runSupervised(ctx context.Context, c *cli.Env, n *server.Node) error {
 	notifyCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wg.Go(func() {
-		keepNotifying(notifyCtx, interval, n.Status, func(message string) {
+		keepNotifying(notifyCtx, interval, status, func(message string) {
 			if err := notifySystemd(socket, message); err != nil {
 				c.Note("Could not notify systemd: %v", err)
 			}
 		})
 	})
-	return n.Run(ctx)
+	return run(ctx)
 }
 
 // keepNotifying reports the node's status to systemd until ctx is canceled. It pings the watchdog only

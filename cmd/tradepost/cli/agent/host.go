@@ -1,0 +1,44 @@
+package agent
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/server/host"
+)
+
+func hostCommand(c *cli.Env) *cobra.Command {
+	var sf settingsFlags
+	cmd := &cobra.Command{
+		Use:   "host",
+		Short: "Run a host for many organizations",
+		Long: `Serve many organizations from one process until it receives SIGTERM or SIGINT. Each has its
+own subdomain of --web-address, and its own data, keys and users. Manage them with
+"tradepost org". Settings are read as for "tradepost serve". See docs/operations/hosting.md.`,
+		Example: `  tradepost host
+  tradepost host --config /etc/tradepost/tradepost.yaml`,
+		Args: cli.WantArgs(),
+	}
+	sf.register(cmd)
+	for _, name := range []string{"gossip", "advertise-gossip", "relay", "raft-log"} {
+		cmd.Flags().Lookup(name).Hidden = true
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		s, err := loadSettings(c, &sf, cmd.Flags())
+		if err != nil {
+			return err
+		}
+		h, err := host.Open(s, nodeEnv(c, s))
+		if err != nil {
+			return err
+		}
+		defer h.Close()
+		return runSupervised(cmd.Context(), c, h.Run, func(context.Context) (api.Status, error) {
+			return api.Status{Ready: true, Role: "host", Site: h.Addresses().HTTP}, nil
+		})
+	}
+	return cmd
+}

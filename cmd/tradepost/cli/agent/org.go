@@ -1,0 +1,273 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/host/transfer"
+)
+
+func orgCommand(c *cli.Env) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{Use: "org", Short: "Manage the organizations of a host",
+		Long: `Manage the organizations of a host. These commands need the host's own address and the
+admin.token in its directory. See docs/operations/hosting.md.`},
+		orgCreate(c), orgList(c), orgEdit(c), orgInvite(c), orgReplicate(c), orgExport(c), orgDelete(c),
+		orgAction(c, "suspend", "Stop serving an organization, and keep its data", "suspended", client.Orgs.Suspend),
+		orgAction(c, "resume", "Serve a suspended or failed organization again, or cancel its move", "resumed", client.Orgs.Resume),
+		cli.CommandGroup(&cobra.Command{Use: "move", Short: "Move an organization between a host and its own server"}, orgMoveOut(c), orgMoveIn(c)))
+}
+
+// withOrg returns a RunE function for a command whose first argument is an organization.
+func withOrg(c *cli.Env, do func(ctx context.Context, orgs client.Orgs, name string, rest []string) error) func(*cobra.Command, []string) error {
+	return cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		if err := api.ValidateOrgName(args[0]); err != nil {
+			return err
+		}
+		return do(ctx, client.Orgs{Client: cl}, args[0], args[1:])
+	})
+}
+
+// orgChangeFlags registers the flags for an organization's settings. A flag that is not given leaves its field nil.
+func orgChangeFlags(f *pflag.FlagSet, change *api.OrgChange) {
+	optionalString(f, &change.Company, "company", "company `name` in emails and the portal")
+	for _, quota := range []struct {
+		field      **int
+		name, help string
+	}{
+		{&change.Users, "users", "active users with a role"}, {&change.StorageMB, "storage-mb", "MiB of records, history and attachments"},
+		{&change.RequestsPerSecond, "requests-per-second", "HTTP requests per second"}, {&change.Jobs, "jobs", "open imports, and of background jobs that run at once"},
+	} {
+		f.Func(quota.name, "maximum `number` of "+quota.help+"; 0 means no limit", func(text string) error {
+			n, err := strconv.Atoi(text)
+			if *quota.field = &n; err != nil {
+				return errors.New("use a whole number")
+			}
+			return nil
+		})
+	}
+}
+
+func optionalString(f *pflag.FlagSet, field **string, name, help string) {
+	f.Func(name, help, func(text string) error {
+		*field = &text
+		return nil
+	})
+}
+
+func orgCreate(c *cli.Env) *cobra.Command {
+	var in api.NewOrg
+	cmd := &cobra.Command{Use: "create NAME --admin EMAIL", Short: "Create an organization and an invitation link for its first admin", Args: cli.WantArgs("NAME"),
+		Long:    `Create an organization. NAME becomes its subdomain. Quotas default to the host's settings.`,
+		Example: `  tradepost org create acme --admin ana@example.com --company "Acme Ltd" --users 25`,
+		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+			if in.Name = name; in.Admin == "" {
+				return cli.UsageError("--admin", "give the email address of the first admin")
+			}
+			created, err := orgs.Create(ctx, in)
+			if err != nil {
+				return err
+			}
+			c.Note("Created %s at %s", name, created.URL)
+			return printInvitation(c, created)
+		})}
+	cmd.Flags().StringVar(&in.Admin, "admin", "", "email address of the first admin")
+	orgChangeFlags(cmd.Flags(), &in.OrgChange)
+	return cmd
+}
+
+func printInvitation(c *cli.Env, in api.OrgInvitation) error {
+	c.Note("Send this link to the admin. It works once, until %s.", in.ExpiresAt.In(c.Location()).Format("2006-01-02 15:04 MST"))
+	return c.Print(cli.NewDetail(in), func(w io.Writer) { fmt.Fprintln(w, in.Link) })
+}
+
+func orgInvite(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "invite NAME", Short: "Replace the invitation link of an organization's first admin", Args: cli.WantArgs("NAME"),
+		Example: `  tradepost org invite acme`,
+		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+			in, err := orgs.Invite(ctx, name)
+			if err != nil {
+				return err
+			}
+			return printInvitation(c, in)
+		})}
+}
+
+func orgList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List organizations with their state and usage", Args: cli.WantArgs(), Example: `  tradepost org list`,
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+			orgs, err := client.Orgs{Client: cl}.List(ctx)
+			if err != nil {
+				return err
+			}
+			g := cli.NewGrid("name", "state", "open", "users", "storage", "masters", "url", "note")
+			g.NoTruncate = true
+			for _, o := range orgs {
+				users, storage := strconv.Itoa(o.Usage.Users), cli.FormatBytes(o.Usage.StorageBytes)
+				if o.Quota.Users > 0 {
+					users += " of " + strconv.Itoa(o.Quota.Users)
+				}
+				if o.Quota.StorageMB > 0 {
+					storage += " of " + cli.FormatBytes(o.Quota.StorageBytes())
+				}
+				if o.State == api.OrgMoved {
+					o.Reason = "to " + o.Move.Sync
+				}
+				g.Add(o.Name, string(o.State), o.Open, users, storage, o.Usage.Masters, o.URL, o.Reason)
+			}
+			return c.Print(cli.NewListing(orgs), g.Render)
+		})}
+}
+
+// orgAction returns a command that changes an organization at one host.
+func orgAction(c *cli.Env, verb, short, done string, do func(client.Orgs, context.Context, string) (api.Org, error)) *cobra.Command {
+	return &cobra.Command{Use: verb + " NAME", Short: short, Args: cli.WantArgs("NAME"), Example: "  tradepost org " + verb + " acme",
+		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+			org, err := do(orgs, ctx, name)
+			if err != nil {
+				return err
+			}
+			if org.Usage.Masters > 1 {
+				c.Note("This changed only one of the organization's %d masters. To change all, repeat the command at its other hosts.", org.Usage.Masters)
+			}
+			return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, done, name) })
+		})}
+}
+
+func orgEdit(c *cli.Env) *cobra.Command {
+	var change api.OrgChange
+	cmd := orgAction(c, "edit", "Change an organization's quotas or company name, and restart it", "changed", func(orgs client.Orgs, ctx context.Context, name string) (api.Org, error) {
+		if change == (api.OrgChange{}) {
+			return api.Org{}, cli.UsageError("", "nothing to change; give a flag such as --users")
+		}
+		return orgs.Edit(ctx, name, change)
+	})
+	cmd.Example += " --users 50 --storage-mb 20480"
+	orgChangeFlags(cmd.Flags(), &change)
+	optionalString(cmd.Flags(), &change.MovedSync, "moved-sync", "after a move: sync `address` to forward replicas to")
+	optionalString(cmd.Flags(), &change.MovedURL, "moved-url", "after a move: `URL` to redirect browsers to")
+	return cmd
+}
+
+func orgDelete(c *cli.Env) *cobra.Command {
+	cmd := orgAction(c, "delete", "Delete a suspended, failed or moved organization", "deleted", func(orgs client.Orgs, ctx context.Context, name string) (api.Org, error) {
+		if err := c.Confirm("permanently delete all data and keys of " + name + " at this host"); err != nil {
+			return api.Org{}, err
+		}
+		return orgs.Delete(ctx, name)
+	})
+	cmd.Long = `Delete an organization's data and keys at this host. Suspend it first. Its backups are kept.`
+	return cmd
+}
+
+func orgReplicate(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "replicate NAME CONTEXT...", Short: "Run an organization at further hosts, for high availability", Args: cli.WantArgs("NAME", "CONTEXT..."),
+		Long: `Add a master of the organization at each host, given as a saved context. With three hosts,
+it survives the loss of one. With two, it stops if either is lost.`,
+		Example: `  tradepost org replicate acme host-2 host-3`,
+		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, hosts []string) error {
+			var targets []client.Orgs
+			for _, host := range hosts {
+				cl, err := (&cli.Env{Process: c.Process, Context: host, Timeout: c.Timeout}).Client()
+				if err == nil { // fail before the first host has joined
+					_, err = client.Orgs{Client: cl}.List(ctx)
+				}
+				if err != nil {
+					return err
+				}
+				targets = append(targets, client.Orgs{Client: cl})
+			}
+			for i, target := range targets {
+				c.Note("Adding a master at %s", hosts[i])
+				if _, err := orgs.Replicate(ctx, name, target); err != nil {
+					return err
+				}
+			}
+			return cli.PrintDone(c, "replicated", name)
+		})}
+}
+
+func orgExport(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "export NAME FILE", Short: "Save a complete copy of an organization", Args: cli.WantArgs("NAME", "FILE"),
+		Long: `Save a tar.gz archive with the organization's records, history, users, attachments, audit
+log and keys. The file is not encrypted. Requests wait while the host writes it.
+
+To use the copy, extract it into an empty directory, and restore its snapshot.db there
+with "tradepost operator snapshot restore".`,
+		Example: `  tradepost org export acme acme.tar.gz`,
+		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, args []string) error {
+			if datadir.PathExists(args[0]) {
+				return &crm.Error{Code: crm.CodeExists, Op: "export", Item: args[0], Message: "the file already exists; choose another name"}
+			}
+			orgs.Client.HTTP.Timeout = 0
+			archive, err := orgs.Export(ctx, name)
+			if err != nil {
+				return err
+			}
+			defer archive.Close()
+			f, err := c.Create(args[0])
+			if err != nil {
+				return cli.LocalError("export", args[0], err)
+			}
+			_, err = io.Copy(f, archive)
+			if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+				return errors.Join(cli.LocalError("export", args[0], err), c.Remove(args[0]))
+			}
+			return cli.PrintDone(c, "exported", name)
+		})}
+}
+
+func orgMoveOut(c *cli.Env) *cobra.Command {
+	var sf settingsFlags
+	cmd := &cobra.Command{Use: "out NAME --dir DIR", Short: "Move an organization from the host into a data directory on this machine", Args: cli.WantArgs("NAME"),
+		Long: `Stop the organization and download its data directory. Give the new master's addresses
+as for "tradepost init". The host then forwards replicas to its sync address, and
+redirects browsers to --web-address. If the move is interrupted, repeat the command.`,
+		Example: `  tradepost org move out acme --dir /var/lib/tradepost --sync 203.0.113.7:7400`}
+	sf.register(cmd)
+	cmd.RunE = withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+		s, err := loadSettings(c, &sf, cmd.Flags())
+		if err != nil {
+			return err
+		}
+		orgs.Client.HTTP.Timeout = 0
+		org, err := transfer.Out(ctx, orgs, name, s)
+		if err != nil {
+			return err
+		}
+		c.Note("The host forwards replicas to %s. Start the master:\n  %s", org.Move.Sync, sf.serveCommandLine(c, s.Dir, cmd.Flags()))
+		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to", s.Dir) })
+	})
+	return cmd
+}
+
+func orgMoveIn(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "in NAME --dir DIR", Short: "Move a stopped master on this machine to the host", Args: cli.WantArgs("NAME"),
+		Long: `Upload the data directory of a cluster's only master, which must be stopped. The directory
+is kept, but can no longer be started. If the move is interrupted, repeat the command.`,
+		Example: `  tradepost org move in acme --dir /var/lib/tradepost`}
+	dir := cmd.Flags().String("dir", "", "data directory of the master")
+	cmd.RunE = withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+		if *dir == "" {
+			return cli.UsageError("--dir", "give the data directory of the master")
+		}
+		orgs.Client.HTTP.Timeout = 0
+		org, err := transfer.In(ctx, orgs, name, *dir)
+		if err != nil {
+			return err
+		}
+		c.Note("At each replica that did not join at this host, add the host's sync address to the masters setting.")
+		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to", org.URL) })
+	})
+	return cmd
+}

@@ -1,0 +1,34 @@
+package config
+
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+// Host configures a process that serves many organizations.
+type Host struct {
+	IdleTimeout time.Duration `yaml:"idle_timeout"` // a host closes an organization after this time without requests; at least 30s
+	MaxOpen     int           `yaml:"max_open"`     // number of open organizations above which a host closes the least recently used
+	Quota       api.OrgQuota  `yaml:"quota"`        // quota of new organizations
+	Peers       []string      `yaml:"peers"`        // private addresses or networks of the other hosts, which hosted masters may connect to
+	SignUp      bool          `yaml:"sign_up"`      // lets anyone with a verified email address create an organization at a host
+}
+
+// MinIdleTimeout gives every background task of a node time to find the work that the last request caused.
+const MinIdleTimeout = 30 * time.Second
+
+func (s *Settings) validateHost() error {
+	switch h := s.Host; {
+	case h.IdleTimeout < MinIdleTimeout:
+		return Invalid("host.idle_timeout", "got %v; must be at least %v", h.IdleTimeout, MinIdleTimeout)
+	case h.MaxOpen < 1:
+		return Invalid("host.max_open", "got %d; must be at least 1", h.MaxOpen)
+	case h.SignUp && s.Mail.Server == "":
+		return Invalid("host.sign_up", "sign-up verifies email addresses, so it needs mail.server")
+	}
+	if err := s.Host.Quota.Validate(); err != nil {
+		return Invalid("host.quota", "%v", err)
+	}
+	return nil
+}

@@ -1,0 +1,237 @@
+package host
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// maxBody limits JSON and form bodies.
+const maxBody = 16 << 10
+
+// An operation handles a request of the operator. It returns an archive or a value to send as JSON.
+type operation func(*http.Request) (any, error)
+
+// An archive is a temporary file, which is deleted after it is sent.
+type archive string
+
+// operations returns the operator's API by route pattern.
+func operations(a admin) map[string]operation {
+	const active, suspended, moving, moved, failed = api.OrgActive, api.OrgSuspended, api.OrgMoving, api.OrgMoved, api.OrgFailed
+	return map[string]operation{
+		"GET /host/v1/orgs":                     a.list,
+		"POST /host/v1/orgs":                    a.create,
+		"GET /host/v1/orgs/{name}":              a.get,
+		"PUT /host/v1/orgs/{name}/moves/{id}":   a.moveIn,
+		"PATCH /host/v1/orgs/{name}":            a.inState(edit, active, suspended, moved),
+		"DELETE /host/v1/orgs/{name}":           a.inState(deleteOrg, suspended, moved, failed),
+		"POST /host/v1/orgs/{name}/suspend":     a.inState(suspend, active, suspended, failed),
+		"POST /host/v1/orgs/{name}/resume":      a.inState(resume, active, suspended, moving, failed),
+		"POST /host/v1/orgs/{name}/invite":      a.inState(invite, active),
+		"POST /host/v1/orgs/{name}/join-token":  a.inState(joinToken, active),
+		"POST /host/v1/orgs/{name}/export":      a.inState(export, active, suspended, moved),
+		"POST /host/v1/orgs/{name}/begin-move":  a.inState(beginMove, active, suspended, moving),
+		"POST /host/v1/orgs/{name}/commit-move": a.inState(commitMove, moving, moved),
+	}
+}
+
+// ownRoutes returns the handler of the host's own address.
+func ownRoutes(h *Host) http.Handler {
+	a, mux := admin{h}, http.NewServeMux()
+	for pattern, op := range operations(a) {
+		mux.Handle(pattern, a.authenticated(a.handler(op)))
+	}
+	metrics := promhttp.HandlerFor(h.metrics.registry, promhttp.HandlerOpts{})
+	if !h.settings.PublicMetrics {
+		metrics = a.authenticated(metrics)
+	}
+	mux.Handle("GET /metrics", metrics)
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		sendError(w, r, &crm.Error{Code: crm.CodeNotFound, Message: fmt.Sprintf("this server hosts organizations; use the address of yours, %s://NAME.%s", h.base.Scheme, h.base.Host)})
+	})
+	if h.settings.Host.SignUp {
+		addSignUpRoutes(mux, h)
+	}
+	return mux
+}
+
+// admin is the operator's API.
+type admin struct{ host *Host }
+
+func (a admin) authenticated(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, err := a.host.tokens.Find(r.Header.Get("Authorization")); err != nil {
+			w.Header().Set("WWW-Authenticate", `Bearer realm="tradepost"`)
+			sendError(w, r, &crm.Error{Code: crm.CodeUnauthorized, Message: "this request needs the token in admin.token in the host's directory"})
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func (a admin) handler(op operation) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		conn := http.NewResponseController(w) // archives take as long as they need
+		_, _ = conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})
+		out, err := op(r)
+		if r.Method != http.MethodGet {
+			a.host.env.Logger.Info("operator request", "method", r.Method, "path", r.URL.Path, "from", r.RemoteAddr, "error", err)
+		}
+		if err != nil {
+			io.Copy(io.Discard, r.Body) // otherwise a client that is uploading sees only a closed connection
+			sendError(w, r, err)
+		} else if file, ok := out.(archive); ok {
+			defer os.Remove(string(file))
+			http.ServeFile(w, r, string(file))
+		} else {
+			w.Header().Set("Content-Type", "application/json")
+			json.NewEncoder(w).Encode(out)
+		}
+	}
+}
+
+// stateAdvice says what to do with an organization whose state does not allow an operation.
+var stateAdvice = map[api.OrgState]string{
+	api.OrgActive:    "the organization is active; run `tradepost org suspend` before you delete it, or repeat a move that was canceled",
+	api.OrgSuspended: "the organization is suspended; run `tradepost org resume` first",
+	api.OrgMoving:    "the organization is moving; repeat `tradepost org move out` to finish, or run `tradepost org resume` to cancel",
+	api.OrgMoved:     "the organization has moved to another server; bring it back with `tradepost org move in`",
+	api.OrgFailed:    "the organization has failed; fix the cause that `tradepost org list` shows, and run `tradepost org resume`",
+}
+
+// inState returns an operation that calls do while it holds the transition of an organization in one of the states. If
+// do returns nil, the response is the organization.
+func (a admin) inState(do func(*org, *http.Request) (any, error), states ...api.OrgState) operation {
+	return func(r *http.Request) (any, error) {
+		o, err := a.host.find(r.PathValue("name"))
+		if err != nil {
+			return nil, err
+		}
+		if err := o.transition.Acquire(r.Context(), 1); err != nil {
+			return nil, err
+		}
+		defer o.transition.Release(1)
+		s := o.status()
+		if s.retired {
+			return nil, errUnavailable
+		}
+		if state := s.toAPI().State; !slices.Contains(states, state) {
+			return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: stateAdvice[state]}
+		}
+		out, err := do(o, r)
+		if out == nil {
+			out = o.status().toAPI()
+		}
+		return out, err
+	}
+}
+
+func decode[T any](r *http.Request) (in T, err error) {
+	d := json.NewDecoder(io.LimitReader(r.Body, maxBody))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&in); err != nil {
+		return in, app.Invalid("body", "%v", err)
+	}
+	return in, nil
+}
+
+func (a admin) list(*http.Request) (any, error) {
+	orgs := []api.Org{}
+	for _, s := range a.host.statuses() {
+		orgs = append(orgs, s.toAPI())
+	}
+	slices.SortFunc(orgs, func(a, b api.Org) int { return cmp.Compare(a.Name, b.Name) })
+	return api.Items[api.Org]{Items: orgs}, nil
+}
+
+func (a admin) get(r *http.Request) (any, error) {
+	name := r.PathValue("name")
+	o, err := a.host.find(name)
+	if err != nil {
+		return nil, cmp.Or(api.ValidateOrgName(name), err)
+	}
+	return o.status().toAPI(), nil
+}
+
+func (a admin) create(r *http.Request) (any, error) {
+	in, err := decode[api.NewOrg](r)
+	if err != nil {
+		return nil, err
+	}
+	return create(r.Context(), a.host, in)
+}
+
+func edit(o *org, r *http.Request) (any, error) {
+	change, err := decode[api.OrgChange](r)
+	if err != nil {
+		return nil, err
+	}
+	changed, err := o.status().with(change)
+	if err != nil {
+		return nil, err
+	}
+	if change.StorageMB != nil && changed.farAboveQuota() {
+		return nil, app.Invalid("storage_mb", "the organization uses %d MiB, so this quota would suspend it; choose a higher one", changed.Usage.StorageBytes>>20)
+	}
+	if err := o.save(func(r *record) { *r = changed }); err != nil {
+		return nil, err
+	}
+	return nil, o.close() // a node reads its settings when it opens
+}
+
+func deleteOrg(o *org, _ *http.Request) (any, error) { return nil, remove(o) }
+
+func suspend(o *org, _ *http.Request) (any, error) {
+	if s := o.status(); s.State == "" { // saving would replace an org.json that could not be read
+		return nil, s.failure
+	}
+	return nil, o.suspend("")
+}
+
+func resume(o *org, _ *http.Request) (any, error) {
+	if o.status().State == "" {
+		if err := o.load(); err != nil || o.status().State == api.OrgMoved {
+			return nil, err
+		}
+	}
+	if o.status().farAboveQuota() {
+		return nil, &crm.Error{Code: api.CodeOrgQuota, Item: o.name, Message: "the organization uses twice its storage quota; raise it with `tradepost org edit --storage-mb`"}
+	}
+	if err := o.save(func(r *record) { r.State, r.Reason = api.OrgActive, "" }); err != nil {
+		return nil, err
+	}
+	if err := o.open(); err != nil {
+		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "the organization cannot be opened: " + err.Error()}
+	}
+	return nil, nil
+}
+
+func invite(o *org, r *http.Request) (any, error) {
+	if err := o.open(); err != nil {
+		return nil, err
+	}
+	return invitation(r.Context(), o, o.status().running.node)
+}
+
+// joinToken returns the request with which another host adds a master.
+func joinToken(o *org, r *http.Request) (any, error) {
+	if err := o.open(); err != nil {
+		return nil, err
+	}
+	s := o.status()
+	token, err := s.running.node.MasterJoinToken(r.Context())
+	return api.NewOrg{Name: o.name, JoinToken: token, OrgChange: api.OrgChange{Company: &s.Company,
+		Users: &s.Quota.Users, StorageMB: &s.Quota.StorageMB, RequestsPerSecond: &s.Quota.RequestsPerSecond, Jobs: &s.Quota.Jobs}}, err
+}

@@ -1,0 +1,187 @@
+package host
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/host/transfer"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+func TestLifecycle(t *testing.T) {
+	t.Parallel()
+	h, ctx := newHost(t), t.Context()
+	c := h.add("acme")
+	id := must(addAccount(t, c))
+	stream := must(c.Stream(ctx, "/api/v1/changes"))
+	defer stream.Body.Close()
+	wantCode(t, errOf(h.Delete(ctx, "acme")), api.CodeOrgState)
+	must(h.Suspend(ctx, "acme"))
+	io.Copy(io.Discard, stream.Body) // returns only if the stream has ended
+	h.stop()
+	h.start()
+	wantCode(t, getAccount(t, c, id), api.CodeOrgSuspended)
+	must(h.Resume(ctx, "acme"))
+	check(t, getAccount(t, c, id))
+	must(h.Suspend(ctx, "acme"))
+	must(h.Delete(ctx, "acme"))
+	wantCode(t, getAccount(t, c, id), api.CodeOrgNotFound)
+	if left := must(filepath.Glob(h.settings.Path("*", "*"))); len(left) > 0 {
+		t.Errorf("files remain: %v", left)
+	}
+	wantCode(t, getAccount(t, h.add("acme"), id), crm.CodeNotFound)
+}
+
+func TestIdle_ClosesAndReopens(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, func(s *config.Settings) { s.Host.MaxOpen = 1 })
+	c, other := h.add("acme"), h.add("globex")
+	id := must(addAccount(t, c))
+	cookie := accept(c.BaseURL, must(h.Invite(t.Context(), "acme")).Link).Cookies()[0]
+	if !h.advance(3*time.Minute, "acme").Open || h.advance(2*time.Minute, "acme").Open {
+		t.Fatal("it did not close at the idle timeout")
+	}
+	if resp, body := send("GET", c.BaseURL+"/api/v1/session", "", "Cookie", cookie.Name+"="+cookie.Value); resp.StatusCode != http.StatusOK {
+		t.Errorf("the session did not survive: %s", body)
+	}
+	check(t, getAccount(t, c, id))
+	h.advance(0, "acme")
+	if must(addAccount(t, other)); h.org("acme").Open {
+		t.Error("max_open is exceeded")
+	}
+	if !h.advance(retryDelay, "acme").Open || h.advance(time.Minute, "acme").Open || h.advance(23*time.Hour, "acme").Open || !h.advance(time.Hour, "acme").Open {
+		t.Error("it must open briefly after an eviction, and then once a day")
+	}
+}
+
+func TestIdle_WakesForDueWork(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	var attempts atomic.Int32
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		attempts.Add(1)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(receiver.Close)
+	h := newHost(t, func(s *config.Settings) {
+		s.EgressAllow, s.Host.IdleTimeout = []string{"127.0.0.1"}, config.MinIdleTimeout
+	})
+	c := h.add("acme")
+	must(c.Webhooks().Create(t.Context(), api.NewWebhook{Name: "sync", URL: receiver.URL, Events: []string{"account.*"}}))
+	must(addAccount(t, c))
+	await(t, "a first attempt", func() bool { return attempts.Load() > 0 })
+	await(t, "it to close between two attempts", func() bool { return !h.advance(200*time.Millisecond, "acme").Open })
+	h.stop()
+	before := attempts.Load()
+	h.skew.Add(int64(3 * time.Hour))
+	h.start()
+	await(t, "another attempt", func() bool { return attempts.Load() > before })
+}
+
+func TestIdle_BacksUpOnlyAfterChanges(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	target := t.TempDir()
+	h := newHost(t, func(s *config.Settings) {
+		s.Host.IdleTimeout, s.Backup.Every = config.MinIdleTimeout, time.Hour
+		s.Backup.Target, s.Backup.Recipients = target, []string{must(age.GenerateX25519Identity()).Recipient().String()}
+	})
+	h.skew.Store(int64(time.Until(time.Now().Truncate(time.Hour).Add(70 * time.Minute)))) // far from the next hourly backup
+	must(addAccount(t, h.add("acme")))
+	o := must(h.host.find("acme"))
+	await(t, "it to stay closed for hours", func() bool {
+		closedFor := o.status().WakeAt.Sub(h.host.env.Now())
+		h.advance(max(closedFor, time.Second), "acme")
+		return closedFor > 12*time.Hour
+	})
+	if entries := must(os.ReadDir(target)); !o.status().Usage.BackedUp || len(entries) != 1 || len(must(os.ReadDir(filepath.Join(target, "acme")))) == 0 {
+		t.Errorf("the target has %v", entries)
+	}
+}
+
+func TestThreeHosts_SurviveTheLossOfOne(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	peers := func(s *config.Settings) { s.Host.Peers = []string{"127.0.0.1"} }
+	first, second, third, ctx := newHost(t, peers), newHost(t, peers), newHost(t, peers), t.Context()
+	id := must(addAccount(t, first.add("acme")))
+	wantCode(t, errOf(first.Replicate(ctx, "acme", newHost(t).Orgs)), egress.CodeRefused)
+	must(first.Replicate(ctx, "acme", second.Orgs))
+	must(first.Replicate(ctx, "acme", third.Orgs))
+	for _, h := range []*testHost{second, third} {
+		await(t, "three voters", func() bool {
+			in := must(h.host.find("acme")).status().running
+			return in != nil && len(slices.DeleteFunc(must(in.node.Master().ListPeers(ctx)), func(p master.Peer) bool { return p.Suffrage != "voter" })) == 3
+		})
+	}
+	if !third.advance(6*time.Minute, "acme").Open {
+		t.Error("one of three masters was closed")
+	}
+	third.skew.Store(0)
+	wantCode(t, errOf(transfer.Out(ctx, first.Orgs, "acme", newSettings(t))), api.CodeOrgState)
+	first.stop()
+	check(t, getAccount(t, third.client("acme"), id))
+	await(t, "a new leader", func() (ok bool) {
+		id, _ = addAccount(t, second.client("acme"))
+		return id != ""
+	})
+	first.start()
+	await(t, "the first host to catch up", func() bool { return getAccount(t, first.client("acme"), id) == nil })
+}
+
+func TestSignUp(t *testing.T) {
+	t.Parallel()
+	sink := smtpsink.New(t, nil, false, nil)
+	h := newHost(t, func(s *config.Settings) {
+		s.Host.SignUp, s.WebAddress, s.EgressAllow = true, "http://"+strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1), []string{"127.0.0.1"}
+		s.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
+	})
+	request := func(method, target, form string, want int) string {
+		t.Helper()
+		resp, body := send(method, target, form, "Content-Type", "application/x-www-form-urlencoded")
+		if resp.StatusCode != want {
+			t.Fatalf("%s %s %s: %s, want %d", method, target, form, resp.Status, want)
+		}
+		return body
+	}
+	submit := func(name string, want int) {
+		t.Helper()
+		request("POST", h.Client.BaseURL+"/signup", "company=Acme&email=ana@example.com&name="+name, want)
+	}
+	nextLink := func() string { return regexp.MustCompile(`http://\S+`).FindString(sink.Next(t).Text) }
+	submit("www", 409)
+	submit("../x", 400)
+	submit("acme", 200)
+	link := nextLink()
+	request("GET", link, "", 200)
+	request("POST", link+"A", "", 404)
+	wantCode(t, errOf(h.Get(t.Context(), "acme")), api.CodeOrgNotFound)
+	invitation := regexp.MustCompile(`#invitation=\w+`).FindString(request("POST", link, "", 200))
+	if resp := accept(h.org("acme").URL, invitation); resp.StatusCode != http.StatusCreated {
+		t.Errorf("the invitation: %s", resp.Status)
+	}
+	request("POST", link, "", 404)
+	submit("acme", 409)
+	submit("second", 200)
+	submit("third", 200)
+	submit("fourth", 429)
+	h.skew.Add(int64(signUpTTL))
+	request("POST", nextLink(), "", 404)
+}

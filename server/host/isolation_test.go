@@ -1,0 +1,214 @@
+package host
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
+)
+
+// Both organizations have a user with the same email address and password.
+func TestIsolation_EveryRoute(t *testing.T) {
+	t.Parallel()
+	h, ctx := newHost(t), t.Context()
+	own, other := h.add("acme"), h.add("globex")
+	link := must(h.Invite(ctx, "globex")).Link
+	if resp := accept(own.BaseURL, link); resp.StatusCode != http.StatusUnauthorized {
+		t.Fatalf("another organization's invitation: %s", resp.Status)
+	}
+	ownCookie, cookie := accept(own.BaseURL, must(h.Invite(ctx, "acme")).Link).Cookies()[0], accept(other.BaseURL, link).Cookies()[0]
+	users, _, err := other.Page(ctx, "user", client.Query{})
+	check(t, err)
+	credentials := [][]string{
+		{"Authorization", "Bearer " + other.Token},
+		{"Authorization", "Bearer " + must(other.CreateUserToken(ctx, "user", users.Items[0].ID)).Token},
+		{"Cookie", cookie.Name + "=" + cookie.Value + "; " + ownCookie.Name + "=" + cookie.Value},
+	}
+	for _, c := range credentials {
+		if resp, body := send("GET", other.BaseURL+map[string]string{"Cookie": "/api/v1/session", "Authorization": "/api/v1/account"}[c[0]], "", c...); resp.StatusCode != http.StatusOK {
+			t.Fatalf("%s is not valid at its own organization: %s", c[0], body)
+		}
+	}
+	tried, public := 0, 0
+	refuses := func(method, target string, credentials [][]string) {
+		for _, c := range credentials {
+			if resp, body := send(method, target, "{}", c...); resp.StatusCode != http.StatusUnauthorized {
+				t.Errorf("%s %s with a foreign %s: %s %.200s", method, target, c[0], resp.Status, body)
+			}
+			tried++
+		}
+	}
+	fill := func(path string) string {
+		return regexp.MustCompile(`\{.*?\}`).ReplaceAllString(strings.NewReplacer("{entity}", "account", "{$}", "").Replace(path), users.Items[0].ID)
+	}
+	for pattern := range operations(admin{h.host}) {
+		method, path, _ := strings.Cut(pattern, " ")
+		refuses(method, h.Client.BaseURL+fill(strings.Replace(path, "{name}", "globex", 1)), credentials)
+	}
+	refuses("GET", h.Client.BaseURL+"/metrics", credentials)
+	credentials = append(credentials, []string{"Authorization", "Bearer " + h.Client.Token})
+	routes := must(h.host.find("acme")).status().running.node.HTTP().Routes()
+	for pattern, isPublic := range routes {
+		method, path, _ := strings.Cut(pattern, " ")
+		if !isPublic {
+			refuses(method, own.BaseURL+fill(path), credentials)
+			continue
+		}
+		public++
+		anonymous, _ := send(method, own.BaseURL+fill(path), "{}")
+		for _, c := range credentials {
+			if resp, _ := send(method, own.BaseURL+fill(path), "{}", c...); resp.StatusCode < 400 && anonymous.StatusCode >= 400 {
+				t.Errorf("%s accepted a foreign %s", pattern, c[0])
+			}
+		}
+	}
+	if t.Logf("%d routes, of which %d are public; %d requests to the others and to the host's API", len(routes), public, tried); tried < 800 {
+		t.Error("routes are missing")
+	}
+	wantCode(t, own.Do(ctx, "GET", "/api/v1/status/profile?kind=heap", nil, nil), crm.CodeForbidden)
+	if _, body := send("GET", own.BaseURL+"/metrics", "", "Authorization", "Bearer "+own.Token); strings.Contains(body, "globex") || strings.Contains(body, "go_goroutines") || !strings.Contains(body, "build_info") {
+		t.Error("an organization's metrics are missing, or describe the shared process")
+	}
+}
+
+func TestIsolation_Nodes(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	own, foreign := must(auth.ParseJoinString(branchToken(t, h.add("acme")))), must(auth.ParseJoinString(branchToken(t, h.add("globex"))))
+	foreign.CAPin = own.CAPin
+	if _, err := server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(foreign.Encode()), quiet); err == nil || crm.CodeOf(err) == crm.CodeUnavailable {
+		t.Errorf("another organization's join token: %v", err)
+	}
+	must(server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(own.Encode()), quiet))
+
+	dir := must(h.host.find("globex")).nodeDir()
+	ca := must(auth.LoadCACert(dir))
+	cert := must(auth.LoadNodeCert(dir, ca, time.Now()))
+	for addr, protocol := range map[string]string{h.settings.Listen.Sync: auth.ALPNKeys, h.settings.Listen.Raft: auth.ALPNRaft} {
+		for name, want := range map[string]string{auth.ClusterServerName(own.CAPin): "unknown certificate authority", "acme.localhost": "EOF", "": "EOF"} {
+			cfg := auth.ClientTLS(cert, ca, time.Now, nil, protocol)
+			cfg.ServerName, cfg.VerifyConnection = name, nil
+			c := tls.Client(must(net.Dial("tcp", addr)), cfg)
+			if _, err := c.Read(make([]byte, 1)); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s for server name %q: got %v, want %s", protocol, name, err, want)
+			}
+			c.Close()
+		}
+	}
+}
+
+func TestHostNames(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	c := h.add("acme")
+	for host, want := range map[string]int{"acme.localhost": 200, "ACME.localhost.:80": 200, "acme": 404, "acme.localhost.example.com": 404, "x.acme.localhost": 404,
+		"acmelocalhost": 404, "...localhost": 404, "localhost": 404, "127.0.0.1": 404} {
+		if resp, _ := send("GET", c.BaseURL+"/api/v1/account", "", "Host", host, "X-Forwarded-Host", "acme.localhost", "Authorization", "Bearer "+c.Token); resp.StatusCode != want {
+			t.Errorf("Host %s: %s, want %d", host, resp.Status, want)
+		}
+	}
+	r, w := httptest.NewRequest("GET", "https://acme.localhost/healthz", nil), httptest.NewRecorder()
+	r.TLS.ServerName = "globex.localhost"
+	if h.host.ServeHTTP(w, r); w.Code != http.StatusMisdirectedRequest {
+		t.Errorf("another server name: %d", w.Code)
+	}
+	for _, name := range []string{"", ".", "..", "../tmp", "a/b", `a\b`, "a.b", "Acme", "-a", "xn--cme-5cd", "a\n", strings.Repeat("a", 41)} {
+		wantCode(t, errOf(h.Create(t.Context(), api.NewOrg{Name: name, Admin: "ana@example.com"})), crm.CodeInvalid)
+	}
+	wantCode(t, errOf(h.Create(t.Context(), api.NewOrg{Name: "acme", Admin: "ana@example.com"})), crm.CodeExists)
+	wantCode(t, errOf(h.Create(t.Context(), api.NewOrg{Name: "globex", Admin: "ana"})), crm.CodeInvalid)
+	wantCode(t, errOf(Open(h.settings, quiet)), crm.CodeLocked)
+	if resp, _ := send("GET", h.Client.BaseURL+"/signup", ""); resp.StatusCode != http.StatusNotFound {
+		t.Errorf("sign-up is on by default: %s", resp.Status)
+	}
+}
+
+func TestCorruptDirectory(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	broken, healthy := h.add("acme"), h.add("globex")
+	id := must(addAccount(t, broken))
+	for _, file := range []string{"org.json", "node/node.json", "node/ca.crt", "node/master.db", "node/raft/wal-meta.db"} {
+		h.stop()
+		path := h.settings.Path("orgs", "acme", file)
+		content := must(os.ReadFile(path))
+		check(t, os.WriteFile(path, bytes.Repeat([]byte("x"), len(content)), 0o600))
+		h.start()
+		wantCode(t, getAccount(t, broken, id), crm.CodeUnavailable)
+		if o := h.org("acme"); o.State != api.OrgFailed || o.Reason == "" {
+			t.Errorf("with a corrupt %s: %+v", file, o)
+		}
+		must(addAccount(t, healthy))
+		check(t, os.WriteFile(path, content, 0o600))
+		must(h.Resume(t.Context(), "acme"))
+		check(t, getAccount(t, broken, id))
+	}
+}
+
+func TestQuotas(t *testing.T) {
+	t.Parallel()
+	h, ctx := newHost(t), t.Context()
+	c := h.add("acme")
+	must(h.Edit(ctx, "acme", api.OrgChange{Users: new(3), Jobs: new(1), StorageMB: new(4)}))
+	var wg sync.WaitGroup
+	for i := range 8 {
+		wg.Go(func() {
+			c.Create(ctx, "user", api.Fields{"name": "Rui", "email": fmt.Sprint(i, "@example.com"), "roles": []string{"sales"}}, 0)
+		})
+	}
+	if wg.Wait(); h.advance(0, "acme").Usage.Users != 3 {
+		t.Errorf("after concurrent edits: %+v", h.org("acme").Usage)
+	}
+	inactive := must(c.Create(ctx, "user", api.Fields{"name": "Eva", "email": "eva@example.com", "roles": []string{"sales"}, "active": false}, 0)).Item
+	wantCode(t, errOf(c.Patch(ctx, "user", inactive.ID, inactive.ETag, api.Fields{"active": true}, 0)), api.CodeOrgQuota)
+
+	must(c.Upload(ctx, "a.csv", strings.NewReader("name\nAcme\n")))
+	wantCode(t, errOf(c.Upload(ctx, "b.csv", strings.NewReader("name\nGlobex\n"))), api.CodeOrgQuota)
+
+	account, spare := must(addAccount(t, c)), must(c.Create(ctx, "account", api.Fields{"name": "Spare"}, 0)).Item
+	var err error
+	for i := 0; i < 16 && err == nil; i++ {
+		content := make([]byte, 1<<19)
+		rand.Read(content)
+		_, err = c.Attach(ctx, "account", account, client.FileInfo{ModifiedAt: time.Now(), Name: fmt.Sprint(i, ".bin"), Size: 1 << 19}, bytes.NewReader(content))
+	}
+	wantCode(t, err, api.CodeOrgQuota)
+	must(c.Delete(ctx, "account", spare.ID, spare.ETag, 0))
+	if resp := accept(c.BaseURL, must(h.Invite(ctx, "acme")).Link); resp.StatusCode != http.StatusCreated {
+		t.Errorf("sign-in with full storage: %s", resp.Status)
+	}
+	must(h.Edit(ctx, "acme", api.OrgChange{StorageMB: new(0), RequestsPerSecond: new(1)}))
+	must(addAccount(t, c))
+
+	o := must(h.host.find("acme"))
+	o.limiter.ReserveN(time.Now(), requestBurst)
+	o.limiter.ReserveN(time.Now(), requestBurst)
+	wantCode(t, getAccount(t, c, account), api.CodeRateLimited)
+	_, metrics := send("GET", h.Client.BaseURL+"/metrics", "", "Authorization", "Bearer "+h.Client.Token)
+	for _, want := range []string{`org_requests_total{org="acme",result="rate_limited"} 1`, `org_usage{org="acme",resource="users"} 3`} {
+		if !strings.Contains(metrics, want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+
+	o.update(func(s *status) { s.Quota.StorageMB = 1 }) // as if replicas had sent too much
+	if got := h.advance(0, "acme"); got.State != api.OrgSuspended {
+		t.Errorf("far above the quota: %+v", got)
+	}
+	wantCode(t, errOf(h.Resume(ctx, "acme")), api.CodeOrgQuota)
+}

@@ -1,0 +1,125 @@
+package host
+
+import (
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+)
+
+// signUpTTL is how long a verification link is valid.
+const signUpTTL = time.Hour
+
+// reservedNames could be mistaken for the provider. Only the operator can use them.
+var reservedNames = []string{"admin", "api", "app", "billing", "help", "login", "mail", "signin", "signup", "status", "support", "www"}
+
+type signUpForm struct {
+	Name, Company, Email string
+	Domain               string
+	expiresAt            time.Time
+}
+
+func (f signUpForm) newOrg() api.NewOrg {
+	return api.NewOrg{Name: f.Name, Admin: f.Email, OrgChange: api.OrgChange{Company: &f.Company}}
+}
+
+// A signUp lets visitors create an organization. Nothing is written to disk until the email address is verified.
+type signUp struct {
+	host                        *Host
+	byAddress, byEmail, overall auth.Throttle
+
+	mu      sync.Mutex
+	pending map[string]signUpForm // by token; overall limits its size
+}
+
+func addSignUpRoutes(mux *http.ServeMux, h *Host) {
+	s := &signUp{host: h, pending: map[string]signUpForm{}, byAddress: auth.Throttle{Burst: 5, Every: 10 * time.Minute},
+		byEmail: auth.Throttle{Burst: 3, Every: time.Hour}, overall: auth.Throttle{Burst: 100, Every: 30 * time.Second}}
+	for path, serve := range map[string]func(*http.Request) page{"/signup": s.form, "/signup/{token}": s.verify} {
+		handler := http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(r).send(w) }), maxBody))
+		mux.Handle("GET "+path, handler)
+		mux.Handle("POST "+path, handler)
+	}
+	mux.Handle("GET /{$}", http.RedirectHandler("/signup", http.StatusFound))
+}
+
+func (s *signUp) form(r *http.Request) page {
+	value := func(name string) string { return strings.TrimSpace(r.PostFormValue(name)) }
+	f := signUpForm{Name: strings.ToLower(value("name")), Company: value("company"), Email: value("email"), Domain: s.host.base.Host}
+	p := page{Title: "Create your organization", Form: &f, Button: "Continue"}
+	if r.Method == http.MethodPost {
+		if p.Err = s.sendLink(r, f); p.Err == nil {
+			return page{Title: "Check your email", Text: "We sent a link to " + f.Email + ". Open it within an hour to create your organization."}
+		}
+	}
+	return p
+}
+
+func (s *signUp) sendLink(r *http.Request, f signUpForm) error {
+	h, now := s.host, s.host.env.Now()
+	if _, err := newRecord(h, f.newOrg()); err != nil {
+		return err
+	}
+	if o, _ := h.find(f.Name); o != nil || slices.Contains(reservedNames, f.Name) {
+		return nameTaken(f.Name)
+	}
+	address := identity.Subnet(httpapi.ClientAddress(r, config.Prefixes(h.settings.TrustedProxies)))
+	if s.byAddress.Take(address, now) > 0 || s.byEmail.Take(crm.FoldCase(f.Email), now) > 0 || s.overall.Take("", now) > 0 {
+		return &crm.Error{Code: api.CodeRateLimited, Message: "there have been too many sign-ups; try again in an hour"}
+	}
+	token := rand.Text()
+	f.expiresAt = now.Add(signUpTTL)
+	s.mu.Lock()
+	maps.DeleteFunc(s.pending, func(_ string, f signUpForm) bool { return now.After(f.expiresAt) })
+	s.pending[token] = f
+	s.mu.Unlock()
+	// The email repeats no free text from the form, so that it cannot carry spam.
+	sender := mail.Sender{Settings: h.settings.Mail, AllowedNetworks: config.Prefixes(h.settings.EgressAllow)}
+	err := sender.Send(r.Context(), mail.Message{To: []string{f.Email}, Subject: "Verify your email address for " + h.settings.Company.Name,
+		Text: fmt.Sprintf("Open this link to create the organization %q:\n\n%s/signup/%s\n\nThe link expires in one hour. If you did not sign up, ignore this email.\n", f.Name, h.base, token)})
+	if err != nil {
+		h.env.Logger.Warn("failed to send a sign-up email", "error", err)
+		return &crm.Error{Code: crm.CodeUnavailable, Message: "we could not send the email; check the address, or try again later"}
+	}
+	return nil
+}
+
+// verify creates the organization only on a POST, because mail scanners open links.
+func (s *signUp) verify(r *http.Request) page {
+	token, p := r.PathValue("token"), page{Title: "Create your organization"}
+	s.mu.Lock()
+	f := s.pending[token]
+	s.mu.Unlock()
+	if s.host.env.Now().After(f.expiresAt) {
+		p.Err = &crm.Error{Code: crm.CodeNotFound, Message: "this link has expired or was already used; sign up again at " + s.host.base.String() + "/signup"}
+		return p
+	}
+	if r.Method != http.MethodPost {
+		p.Text, p.Button = fmt.Sprintf("%s will be at %s.%s, and you will be its admin.", f.Company, f.Name, f.Domain), "Create organization"
+		return p
+	}
+	created, err := create(r.Context(), s.host, f.newOrg())
+	if p.Err = err; err != nil {
+		if crm.CodeOf(err) != crm.CodeExists {
+			s.host.env.Logger.Error("sign-up failed", "org", f.Name, "error", err)
+			p.Err, p.Button = &crm.Error{Code: crm.CodeUnavailable, Message: "we could not create the organization"}, "Try again"
+		}
+		return p
+	}
+	s.mu.Lock()
+	delete(s.pending, token)
+	s.mu.Unlock()
+	return page{Title: "Your organization is ready", Text: "Its address is " + created.URL + ".", Link: created.Link}
+}

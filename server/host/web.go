@@ -1,0 +1,148 @@
+package host
+
+import (
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"html/template"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+)
+
+const (
+	// requestBurst is the number of requests that may exceed the rate, enough to load the web app twice.
+	requestBurst = 200
+	// maxRateDelay is how long a request above the rate waits for its turn.
+	maxRateDelay = time.Second
+)
+
+// ServeHTTP routes a request by its Host header. Forwarding headers are ignored.
+func (h *Host) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var err error
+	host := hostName(r.Host)
+	name, isOrg := strings.CutSuffix(host, "."+h.base.Hostname())
+	switch {
+	case r.TLS != nil && r.TLS.ServerName != "" && hostName(r.TLS.ServerName) != host:
+		err = &crm.Error{Code: api.CodeMisdirected, Message: "the Host header differs from the TLS server name; open a new connection"}
+	case h.isOwnName(host):
+		httpapi.SetSecurityHeaders(w.Header(), r)
+		h.own.ServeHTTP(w, r)
+	case isOrg:
+		err = h.serveOrg(w, r, name)
+	default:
+		err = notFound(host)
+	}
+	if err != nil {
+		sendError(w, r, err)
+	}
+}
+
+func hostName(hostPort string) string {
+	return strings.TrimSuffix(strings.ToLower((&url.URL{Host: hostPort}).Hostname()), ".")
+}
+
+func (h *Host) isOwnName(host string) bool {
+	return host == h.base.Hostname() || host == "localhost" || host == hostName(h.settings.Advertise.HTTP) || net.ParseIP(host) != nil
+}
+
+func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) error {
+	o, err := h.find(name)
+	if err != nil {
+		return err
+	}
+	if err := awaitTurn(r.Context(), o.limiter); err != nil {
+		h.metrics.requests.WithLabelValues(name, "rate_limited").Inc()
+		return err
+	}
+	err = o.use(r.Context(), func(in *instance) {
+		h.metrics.requests.WithLabelValues(name, "served").Inc()
+		in.ServeHTTP(w, r)
+	})
+	if err == nil {
+		return nil
+	}
+	h.metrics.requests.WithLabelValues(name, "refused").Inc()
+	// An API client would follow a redirect without its token, and report that as the error. The redirect is temporary
+	// because the organization may move back.
+	if s := o.status(); s.State == api.OrgMoved && s.Move.URL != "" && !strings.HasPrefix(r.URL.Path, "/api/") && strings.HasPrefix(r.URL.RequestURI(), "/") {
+		http.Redirect(w, r, s.Move.URL+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+		return nil
+	}
+	return err
+}
+
+// awaitTurn delays a request that exceeds the rate. It also delays a refusal, because a client that retries at once
+// would use as much processor time as one that is served.
+func awaitTurn(ctx context.Context, l *rate.Limiter) error {
+	if l.Allow() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxRateDelay)
+	defer cancel()
+	if l.Wait(ctx) == nil {
+		return nil
+	}
+	<-ctx.Done()
+	return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("your organization exceeds its quota of %.0f requests per second; try again in a few seconds", l.Limit())}
+}
+
+// sendError sends a problem response, or a page if the client is a browser.
+func sendError(w http.ResponseWriter, r *http.Request, err error) {
+	p := httpapi.ProblemOf(err)
+	httpapi.SetSecurityHeaders(w.Header(), r)
+	if p.Status == http.StatusTooManyRequests || p.Status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "2")
+	}
+	if strings.Contains(r.Header.Get("Accept"), "text/html") {
+		page{Title: "Not available", Err: err}.send(w)
+		return
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(p.Status)
+	json.NewEncoder(w).Encode(p)
+}
+
+var (
+	//go:embed page.html
+	pageHTML     string
+	pageTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("").Parse(pageHTML)) })
+)
+
+// A page is a message or a step of the sign-up.
+type page struct {
+	Title, Text string
+	Err         error
+	Form        *signUpForm
+	Button      string // label of a button that posts to the same URL
+	Link        string // the invitation
+}
+
+// Problem returns Err as a sentence.
+func (p page) Problem() string {
+	text := httpapi.ProblemOf(p.Err).Detail
+	if e, ok := errors.AsType[*crm.Error](p.Err); ok && e.Message != "" {
+		text = e.Message
+	}
+	return strings.ToUpper(text[:1]) + text[1:] + "."
+}
+
+func (p page) send(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
+	if p.Err != nil {
+		w.WriteHeader(httpapi.ProblemOf(p.Err).Status)
+	}
+	pageTemplate().Execute(w, p)
+}

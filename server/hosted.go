@@ -1,0 +1,173 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A Hosted is a master that a host opens on demand. Its methods are safe for concurrent use while the node runs.
+type Hosted struct{ *Node }
+
+// HTTP returns the handler of the web app and the API.
+func (h Hosted) HTTP() *httpapi.Server { return h.http }
+
+// Masters returns the number of masters in the cluster, or 0 if this one has not yet been added.
+func (h Hosted) Masters() int {
+	peers, _ := h.master.ListPeers(context.Background()) // fails only during shutdown
+	return len(peers)
+}
+
+// AwaitReady returns when the node can serve and has applied its whole log. The error is that of ctx or the read.
+func (h Hosted) AwaitReady(ctx context.Context) error {
+	for h.master.Ready() != nil || h.id.Bootstrap && h.keys.Ring().Empty() {
+		select {
+		case <-ctx.Done():
+			return errors.Join(context.Cause(ctx), h.master.Ready())
+		case <-time.After(2 * time.Millisecond):
+		}
+	}
+	_, err := h.master.Read(ctx, crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
+	return err
+}
+
+// Usage measures what the organization uses.
+func (h Hosted) Usage(ctx context.Context) (api.OrgUsage, error) {
+	s := h.master.Status()
+	u := api.OrgUsage{StorageBytes: storageBytes(s), Jobs: h.jobsInProgress(), Masters: h.Masters(), BackupAt: s.BackupAt, BackedUp: s.Backup >= s.Revision}
+	_, err := h.master.Read(ctx, app.Local, func(rd *store.Reader) (err error) {
+		u.Users, err = countUsers(rd)
+		return err
+	})
+	return u, err
+}
+
+func (h Hosted) jobsInProgress() int {
+	n := h.queue.Running()
+	for _, j := range h.jobs.List() {
+		if j.State.Unfinished() {
+			n++
+		}
+	}
+	return n
+}
+
+// Busy reports whether the node has other masters, connected replicas or jobs in progress.
+func (h Hosted) Busy() bool {
+	return h.Masters() != 1 || h.master.Status().Sessions > 0 || h.jobsInProgress() > 0
+}
+
+// Intervals at which an idle node looks for work that has no due time in the job queue.
+const (
+	pollingInterval     = 10 * time.Minute // for polledRecords, paused jobs and failed backups
+	maintenanceInterval = 24 * time.Hour   // for retention, models, key rotation and certificate renewal
+)
+
+// polledRecords holds, by entity, a filter for the records that cause work as time passes.
+var polledRecords = map[crm.EntityID]string{crm.EntityMailbox: "", catalog.ReportSchedule: "", catalog.Campaign: `status == "scheduled"`}
+
+// NextWork returns when an idle node must run again. That is at most a day ahead, and may be in the past.
+func (h Hosted) NextWork(ctx context.Context) (time.Time, error) {
+	now := h.env.Now()
+	times, nextPoll := []time.Time{now.Add(maintenanceInterval)}, now.Add(pollingInterval)
+	_, err := h.master.Read(ctx, app.Local, func(rd *store.Reader) error {
+		for entity, filter := range polledRecords {
+			if r, err := firstRecord(rd, entity, filter); err != nil {
+				return err
+			} else if r != nil {
+				times = append(times, nextPoll)
+			}
+		}
+		// A job that has been due for long without starting is paused, or its webhook is disabled.
+		recently := now.Add(-config.MinIdleTimeout)
+		paused, err := queue.Find(rd, queue.Filter{State: api.QueuedWaiting, Until: recently, Limit: 1})
+		if len(paused.Records) > 0 {
+			times = append(times, nextPoll)
+		}
+		upcoming, findErr := queue.Find(rd, queue.Filter{State: api.QueuedWaiting, Since: recently, Limit: 1})
+		for _, job := range upcoming.Records {
+			times = append(times, job.Value(crm.JobTime).Time())
+		}
+		return cmp.Or(err, findErr)
+	})
+	if s := h.master.Status(); h.backups != nil && s.Backup < s.Revision {
+		schedule, err := h.backups.Schedule(ctx)
+		if err != nil || schedule.Failure != nil {
+			schedule.Next = nextPoll
+		}
+		times = append(times, schedule.Next)
+	}
+	return slices.MinFunc(times, time.Time.Compare), err
+}
+
+// firstRecord returns a record that matches the filter, or nil.
+func firstRecord(rd *store.Reader, entity crm.EntityID, filter string) (*crm.Record, error) {
+	if n, err := rd.Count(entity); n == 0 {
+		return nil, err
+	}
+	e := rd.Schema().EntityByID(entity)
+	where, err := query.Parse(rd.Schema(), e, filter)
+	if err != nil {
+		return nil, err
+	}
+	page, err := rd.List(query.List{Entity: e, Where: where, Limit: 1})
+	if len(page.Records) == 0 {
+		return nil, err
+	}
+	return page.Records[0], err
+}
+
+// AddAdmin adds a user with the admin role at the head office.
+func (h Hosted) AddAdmin(ctx context.Context, email string) error {
+	_, err := h.app.Write(ctx, app.Caller{Actor: "admin", Channel: app.System}, app.Local, func(rd *store.Reader, req *crm.Request) (err error) {
+		fields := map[string]json.RawMessage{"email": queue.JSON(email), "name": queue.JSON(email), "site": queue.JSON(h.id.Site), "roles": queue.JSON([]string{"admin"})}
+		req.Intent = "user.create"
+		req.Ops, err = crm.ParseOps(rd.Schema(), []crm.OpJSON{{Op: "create", Entity: "user", Record: h.app.NewID().String(), Fields: fields}})
+		return err
+	})
+	return err
+}
+
+// Invite returns a new invitation for a user. The error has code not_found if no user has the email address.
+func (h Hosted) Invite(ctx context.Context, email string) (api.Invitation, error) {
+	var user *crm.Record
+	_, err := h.master.Read(ctx, app.Local, func(rd *store.Reader) (err error) {
+		user, err = firstRecord(rd, catalog.User, "email == "+query.Literal(crm.TextValue(email)))
+		return err
+	})
+	if user == nil {
+		return api.Invitation{}, cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "the organization's first admin is not one of its users; ask another of its admins for an invitation"})
+	}
+	call := &app.Call{App: h.app, Caller: app.Caller{Actor: "admin", Channel: app.System}, Consistency: app.Local}
+	var in accounts.Input[api.InviteRequest]
+	in.ID = user.ID
+	return h.accounts.Invite(ctx, call, in)
+}
+
+// MasterJoinToken returns a token with which one master can join within ten minutes.
+func (h Hosted) MasterJoinToken(ctx context.Context) (string, error) {
+	t, err := h.createToken(ctx, h.id.Site, string(auth.RoleMaster), 10*time.Minute)
+	return t.Token, err
+}
+
+// SaveSnapshot writes a verified snapshot to a new file.
+func (h Hosted) SaveSnapshot(ctx context.Context, path string) error {
+	_, err := SaveBackup(ctx, path, func(w io.Writer) error { return h.writeBackup(ctx, w) })
+	return err
+}

@@ -1,0 +1,78 @@
+package e2e
+
+import (
+	"context"
+	"crypto/rand"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+// The host is killed as soon as each command has changed its directory. Repeating the command must finish the work, and
+// no organization may lose an acknowledged edit.
+func TestHost_KilledDuringCommands(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	bin, err := sharedBinary()
+	check(err)
+	h, err := NewHost(bin, t.TempDir())
+	check(err)
+	defer h.Stop()
+	check(h.Start(ctx))
+	org := func(command string) error {
+		_, err := h.run(ctx, "org "+command, "--addr", h.httpAddr, "--token-file", filepath.Join(h.Dir, "admin.token"), "--yes")
+		return err
+	}
+	accounts := map[string][]string{}
+	verifyAndEdit := func(name string) {
+		t.Helper()
+		c, err := h.OrgClient(name)
+		check(err)
+		for _, id := range accounts[name] {
+			check(c.Do(ctx, "GET", "/api/v1/account/"+id, nil, nil))
+		}
+		r, err := c.Create(ctx, "account", api.Fields{"name": rand.Text()}, 0)
+		check(err)
+		accounts[name] = append(accounts[name], r.Item.ID)
+	}
+	exists := func(pattern string) bool {
+		files, _ := filepath.Glob(filepath.Join(h.Dir, pattern))
+		return len(files) > 0
+	}
+	killDuring := func(command, file string) {
+		t.Helper()
+		verifyAndEdit("other")
+		done := make(chan error, 1)
+		go func() { done <- org(command) }()
+		check(awaitEvery(ctx, 100*time.Microsecond, file, func() (bool, error) { return exists(file) || len(done) > 0, nil }))
+		check(h.Kill())
+		err := <-done
+		t.Logf("%.15s: interrupted: %t", command, err != nil)
+		if check(h.Start(ctx)); exists("tmp/*") {
+			t.Errorf("%s left temporary files", command)
+		}
+		if err != nil && (exists("orgs/acme") || command != "delete acme") {
+			check(org(command))
+		}
+		verifyAndEdit("other")
+	}
+	check(org("create other --admin ana@example.com"))
+	killDuring("create acme --admin ana@example.com", "tmp/*/node/master.db")
+	verifyAndEdit("acme")
+	dir := t.TempDir()
+	killDuring("move out acme --dir "+dir, "tmp/*.tar.gz")
+	killDuring("move in acme --dir "+dir, "tmp/*/node/master.db")
+	verifyAndEdit("acme")
+	check(org("suspend acme"))
+	if killDuring("delete acme", "tmp/deleted-*"); exists("orgs/acme") {
+		t.Error("the organization was not deleted")
+	}
+}
