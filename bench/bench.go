@@ -33,6 +33,7 @@ type options struct {
 	replicas       int           // replicas connected to the master whose metrics are scraped
 	growthRecords  []int         // sizes of the growth benchmark, ascending
 	growthReplicas []int
+	orgs           int // organizations on the host
 	restarts       int
 	seeds          int // number of simulated histories
 	sites          int // sites in the largest placement problem
@@ -40,7 +41,7 @@ type options struct {
 
 func fullOptions() options {
 	return options{rounds: 3, roundDuration: 700 * time.Millisecond, scale: 1, accounts: 100_000, nodeRecords: 500_000, backlog: 100_000, importRows: 100_000, auditEntries: 10_000_000, replicas: 200,
-		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, seeds: 100, sites: 1000,
+		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, orgs: 1000, seeds: 100, sites: 1000,
 		growthRecords: []int{50_000, 500_000, 5_000_000}, growthReplicas: []int{1, 20, 200}}
 }
 
@@ -56,7 +57,7 @@ func mainOptions() options {
 
 func smokeOptions() options {
 	return options{rounds: 1, roundDuration: 30 * time.Millisecond, scale: 0.01, accounts: 1000, nodeRecords: 3000, backlog: 300, importRows: 3000, auditEntries: 20_000, replicas: 2,
-		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, seeds: 2, sites: 100,
+		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, orgs: 4, seeds: 2, sites: 100,
 		growthRecords: []int{2000, 4000}, growthReplicas: []int{1, 3}}
 }
 
@@ -78,7 +79,7 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls, customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, histories, planning}
+var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls, customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting, histories, planning}
 
 func sectionNames() string {
 	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")
