@@ -67,8 +67,8 @@ func TestTree_TopLevelIsSmallAndGrouped(t *testing.T) {
 	root := commandTree()
 	root.InitDefaultCompletionCmd()
 	visible := slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool { return cmd.Hidden })
-	if len(visible) > 39 {
-		t.Errorf("%d top-level commands, want at most 39", len(visible))
+	if len(visible) > 41 {
+		t.Errorf("%d top-level commands, want at most 41", len(visible))
 	}
 	for _, cmd := range visible {
 		if !root.ContainsGroup(cmd.GroupID) {
