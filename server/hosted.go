@@ -17,10 +17,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
+
+// hostedColumnBytes limits the report cache of a hosted node.
+const hostedColumnBytes = 64 << 20
 
 // A Hosted is a master that a host opens on demand. Its methods are safe for concurrent use while the node runs.
 type Hosted struct{ *Node }
@@ -52,11 +56,13 @@ func (h Hosted) Usage(ctx context.Context) (api.OrgUsage, error) {
 	s := h.master.Status()
 	u := api.OrgUsage{StorageBytes: storageBytes(s), Jobs: h.jobsInProgress(), Masters: h.Masters(), BackupAt: s.BackupAt, BackedUp: s.Backup >= s.Revision}
 	_, err := h.master.Read(ctx, app.Local, func(rd *store.Reader) (err error) {
-		u.Users, err = countUsers(rd)
+		u.Users, err = app.CountUsers(rd)
 		return err
 	})
 	return u, err
 }
+
+func storageBytes(s master.Status) int64 { return s.Store.Bytes - s.Store.FreeBytes }
 
 func (h Hosted) jobsInProgress() int {
 	n := h.queue.Running()

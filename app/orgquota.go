@@ -1,4 +1,4 @@
-package server
+package app
 
 import (
 	"context"
@@ -6,29 +6,30 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// hostedColumnBytes limits the report cache of a hosted node.
-const hostedColumnBytes = 64 << 20
+// WithQuota returns a Node that enforces the user and storage quotas. usedBytes returns the size of n's data.
+func WithQuota(n Node, quota api.OrgQuota, usedBytes func() int64) Node {
+	return &limitedNode{Node: n, quota: quota, usedBytes: usedBytes}
+}
 
-// A limitedMaster refuses edits that exceed the quota of a hosted organization. Edits from replicas do not pass through
+// A limitedNode refuses edits that exceed the quota of a hosted organization. Edits from replicas do not pass through
 // it: they are already acknowledged.
-type limitedMaster struct {
-	*master.Master
+type limitedNode struct {
+	Node
+	usedBytes func() int64
 	quota     api.OrgQuota
 	userEdits sync.Mutex // held from counting the users until the commit, so that two edits cannot add the last user
 }
 
-// Commit is [app.Node.Commit]. The error may have [api.CodeOrgQuota].
-func (m *limitedMaster) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	if limit := m.quota.StorageBytes(); limit > 0 && needsStorage(req) && storageBytes(m.Status()) >= limit {
+// Commit is [Node.Commit]. The error may have [api.CodeOrgQuota].
+func (m *limitedNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	if limit := m.quota.StorageBytes(); limit > 0 && needsStorage(req) && m.usedBytes() >= limit {
 		return crm.Receipt{}, &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: fmt.Sprintf("your organization has used its %d MiB of storage, so the edit was not saved; ask your provider to raise the quota", m.quota.StorageMB)}
 	}
 	if m.quota.Users > 0 && slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == catalog.User }) {
@@ -38,7 +39,7 @@ func (m *limitedMaster) Commit(ctx context.Context, req crm.Request) (crm.Receip
 			return crm.Receipt{}, err
 		}
 	}
-	return m.Master.Commit(ctx, req)
+	return m.Node.Commit(ctx, req)
 }
 
 // needsStorage reports whether a full organization must refuse an edit. It can still delete, erase and control access.
@@ -51,15 +52,13 @@ func needsStorage(req crm.Request) bool {
 	return slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Kind != crm.OpDelete && !slices.Contains(exempt, op.Entity) })
 }
 
-func storageBytes(s master.Status) int64 { return s.Store.Bytes - s.Store.FreeBytes }
-
 // checkUsers refuses an edit that raises the number of users above the quota.
-func (m *limitedMaster) checkUsers(ctx context.Context, req crm.Request) error {
+func (m *limitedNode) checkUsers(ctx context.Context, req crm.Request) error {
 	decision, err := m.Try(ctx, req)
 	if err != nil && decision.Outcome.Kind != crm.Rejected { // the commit reports a rejection
 		return err
 	}
-	_, err = m.Read(ctx, app.Local, func(rd *store.Reader) error {
+	_, err = m.Read(ctx, Local, func(rd *store.Reader) error {
 		added := 0
 		for _, after := range decision.Writes {
 			if after.Entity != catalog.User {
@@ -74,7 +73,7 @@ func (m *limitedMaster) checkUsers(ctx context.Context, req crm.Request) error {
 		if added <= 0 {
 			return nil
 		}
-		if n, err := countUsers(rd); err != nil || n+added <= m.quota.Users {
+		if n, err := CountUsers(rd); err != nil || n+added <= m.quota.Users {
 			return err
 		}
 		return &crm.Error{Code: api.CodeOrgQuota, Item: "users", Message: fmt.Sprintf("your organization has reached its quota of active users (%d); deactivate a user, or ask your provider to raise the quota", m.quota.Users)}
@@ -91,7 +90,8 @@ func seats(s *crm.Schema, user *crm.Record) int {
 	return 1
 }
 
-func countUsers(rd *store.Reader) (n int, err error) {
+// CountUsers returns the number of users that count toward the quota. rd must not be scoped to a caller.
+func CountUsers(rd *store.Reader) (n int, err error) {
 	e := rd.Schema().EntityByID(catalog.User)
 	if e == nil {
 		return 0, nil
