@@ -163,6 +163,9 @@ func TestEveryListHasJSON(t *testing.T) {
 		if slices.Contains(masterOnlyCommands, path) || path == "plugin show" || path == "analyze model show" { // only a master can create these
 			return
 		}
+		if path == "org list" { // needs a host; see TestHost_KilledDuringCommands
+			return
+		}
 		count++
 		line := append(strings.Fields(path), args[path]...)
 		var v map[string]any

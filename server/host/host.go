@@ -229,7 +229,7 @@ func toTend(all []status, now time.Time, maxOpen int) (out []*org) {
 	for _, s := range all {
 		switch {
 		case s.running != nil:
-			if out = append(out, s.org); s.lastUsed.IsZero() && s.Usage.Masters == 1 {
+			if out = append(out, s.org); s.lastUsed.IsZero() && !s.busy {
 				background++
 			}
 		case s.State == api.OrgActive && !s.WakeAt.After(now) && !s.retryAt.After(now):
@@ -246,9 +246,10 @@ func toTend(all []status, now time.Time, maxOpen int) (out []*org) {
 	return out
 }
 
-// makeRoom closes the least recently used organization that is not in use, if too many are open.
+// makeRoom closes the least recently used organization that is not in use, if too many are open. Busy ones do not
+// count, because enough of them would leave no room for the others.
 func (h *Host) makeRoom() {
-	open := slices.DeleteFunc(h.statuses(), func(s status) bool { return s.running == nil })
+	open := slices.DeleteFunc(h.statuses(), func(s status) bool { return s.running == nil || s.busy })
 	if len(open) < h.settings.Host.MaxOpen {
 		return
 	}

@@ -50,6 +50,7 @@ type status struct {
 	record
 	running  *instance // nil while it is closed
 	inUse    int       // requests in progress
+	busy     bool      // it could not be closed when it was last measured
 	lastUsed time.Time // zero if it has had no request since it was opened
 	failure  error     // why it could not be opened, or has stopped
 	retryAt  time.Time
@@ -242,9 +243,13 @@ func (o *org) open() (err error) {
 }
 
 func (o *org) measure(in *instance) {
-	if u, err := in.node.Usage(in.ctx); err == nil {
-		o.update(func(s *status) { s.Usage = u })
-	}
+	usage, err := in.node.Usage(in.ctx)
+	busy := in.node.Busy()
+	o.update(func(s *status) {
+		if s.busy = busy; err == nil {
+			s.Usage = usage
+		}
+	})
 }
 
 // closeIf stops the node if it is running and ok returns true. No request can start in between. wakeAt is when it must
@@ -313,7 +318,7 @@ func (o *org) tend(ctx context.Context) {
 		}
 		return
 	}
-	if o.measure(in); in.node.Busy() {
+	if o.measure(in); o.status().busy {
 		in.lastBusy = now
 	}
 	idle := func(s status) bool {
@@ -323,7 +328,10 @@ func (o *org) tend(ctx context.Context) {
 	case in.ctx.Err() != nil:
 		_ = o.close()
 	case s.farAboveQuota():
-		o.log().Warn("suspending the organization, because it uses twice its storage quota", "error", o.suspend("it uses twice its storage quota"))
+		o.log().Warn("suspending the organization, because it uses twice its storage quota")
+		if err := o.suspend("it uses twice its storage quota"); err != nil {
+			o.log().Error("failed to suspend the organization; will retry", "error", err)
+		}
 	case idle(s):
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()

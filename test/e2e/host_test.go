@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -27,8 +28,9 @@ func TestHost_KilledDuringCommands(t *testing.T) {
 	check(err)
 	defer h.Stop()
 	check(h.Start(ctx))
-	org := func(command string) error {
-		_, err := h.run(ctx, "org "+command, "--addr", h.httpAddr, "--token-file", filepath.Join(h.Dir, "admin.token"), "--yes")
+	var output string
+	org := func(command string) (err error) {
+		output, err = h.run(ctx, "org "+command, "--addr", h.httpAddr, "--token-file", filepath.Join(h.Dir, "admin.token"), "--yes")
 		return err
 	}
 	accounts := map[string][]string{}
@@ -72,6 +74,11 @@ func TestHost_KilledDuringCommands(t *testing.T) {
 	killDuring("move in acme --dir "+dir, "tmp/*/node/master.db")
 	verifyAndEdit("acme")
 	check(org("suspend acme"))
+	for format, want := range map[string]string{"table": `acme +suspended .* 1 of 100`, "json": `(?s)"schema_version": 1.*"suspended"`} {
+		if check(org("list -o " + format)); !regexp.MustCompile(want).MatchString(output) {
+			t.Errorf("org list as %s:\n%s", format, output)
+		}
+	}
 	if killDuring("delete acme", "tmp/deleted-*"); exists("orgs/acme") {
 		t.Error("the organization was not deleted")
 	}

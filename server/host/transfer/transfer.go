@@ -53,7 +53,7 @@ func resume(dir string, want marker) (m marker, found bool, err error) {
 	case err == nil && m.Done:
 		err = datadir.Errorf("move", dir, "this is an outdated copy of %s, which has moved to %s; delete the directory", m.Org, m.Host)
 	case err == nil && m != want:
-		err = datadir.Errorf("move", dir, "another move is unfinished; run `tradepost org move %s %s --addr %s`", m.Direction, m.Org, m.Host)
+		err = datadir.Errorf("move", dir, "another move is unfinished; repeat the move %s of %s at %s", m.Direction, m.Org, m.Host)
 	}
 	return m, true, err
 }

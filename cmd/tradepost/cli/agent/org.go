@@ -236,7 +236,12 @@ redirects browsers to --web-address. If the move is interrupted, repeat the comm
 		Example: `  tradepost org move out acme --dir /var/lib/tradepost --sync 203.0.113.7:7400`}
 	sf.register(cmd)
 	cmd.RunE = withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
-		s, err := loadSettings(c, &sf, cmd.Flags())
+		if !cmd.Flags().Changed("dir") && sf.config == "" {
+			return cli.UsageError("--dir", "give an empty directory for the master")
+		}
+		// The environment selects the host, whose settings must not become the new master's.
+		flagsOnly := &cli.Env{Process: &cli.Process{LookupEnv: func(string) (string, bool) { return "", false }}}
+		s, err := loadSettings(flagsOnly, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
@@ -245,7 +250,7 @@ redirects browsers to --web-address. If the move is interrupted, repeat the comm
 		if err != nil {
 			return err
 		}
-		c.Note("The host forwards replicas to %s. Start the master:\n  %s", org.Move.Sync, sf.serveCommandLine(c, s.Dir, cmd.Flags()))
+		c.Note("The host forwards replicas to %s. Start the master:\n  %s", org.Move.Sync, sf.serveCommandLine(flagsOnly, s.Dir, cmd.Flags()))
 		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to", s.Dir) })
 	})
 	return cmd
