@@ -99,7 +99,9 @@ func (s *Sender) Dial(ctx context.Context) (*Conn, error) {
 // message, and [CodeRefused] if the server rejects it. Otherwise it has [CodeUnavailable]: close the session, and
 // check [MayBeDelivered] before a retry.
 func (c *Conn) Send(msg Message) error {
-	msg.From = cmp.Or(msg.From, c.sender.From)
+	if msg.From = cmp.Or(msg.From, c.sender.From); c.sender.FixedFrom {
+		msg = msg.sentFrom(c.sender.From)
+	}
 	m, err := msg.build()
 	if err != nil {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: "invalid email address or header", Err: err}

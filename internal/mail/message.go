@@ -147,3 +147,18 @@ func (msg Message) signedHeaders() []string {
 	}
 	return names
 }
+
+// sentFrom returns msg with another sender's address. It keeps the name, and replies still go to the original sender.
+func (msg Message) sentFrom(sender string) Message {
+	original, originalErr := mail.ParseAddress(msg.From)
+	fixed, err := mail.ParseAddress(sender)
+	if msg.From = sender; err != nil || originalErr != nil {
+		return msg
+	}
+	if msg.ReplyTo == "" && original.Address != fixed.Address {
+		msg.ReplyTo = original.String()
+	}
+	fixed.Name = original.Name
+	msg.From = fixed.String()
+	return msg
+}

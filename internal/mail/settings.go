@@ -15,6 +15,7 @@ import (
 type Settings struct {
 	Server       string        `yaml:"server"`        // SMTP server, such as mail.example.com:587; empty disables email
 	From         string        `yaml:"from"`          // sender address, such as "Acme <service@example.com>"
+	FixedFrom    bool          `yaml:"fixed_from"`    // sends all email from the sender address, with any other sender in Reply-To; a host sets it for its organizations
 	User         string        `yaml:"user"`          // SMTP user name; empty disables authentication
 	PasswordFile string        `yaml:"password_file"` // file with the SMTP password, or with the OAuth client secret; read for each connection
 	Plain        bool          `yaml:"plain"`         // disables TLS; allowed only for a server on the same machine
