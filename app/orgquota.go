@@ -29,8 +29,10 @@ type limitedNode struct {
 
 // Commit is [Node.Commit]. The error may have [api.CodeOrgQuota].
 func (m *limitedNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	if limit := m.quota.StorageBytes(); limit > 0 && needsStorage(req) && m.usedBytes() >= limit {
-		return crm.Receipt{}, &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: fmt.Sprintf("your organization has used its %d MiB of storage, so the edit was not saved; ask your provider to raise the quota", m.quota.StorageMB)}
+	if m.quota.StorageMB > 0 && needsStorage(req) {
+		if err := m.checkStorage(ctx, req); err != nil {
+			return crm.Receipt{}, err
+		}
 	}
 	if m.quota.Users > 0 && slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == catalog.User }) {
 		m.userEdits.Lock()
@@ -42,14 +44,33 @@ func (m *limitedNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt,
 	return m.Node.Commit(ctx, req)
 }
 
-// needsStorage reports whether a full organization must refuse an edit. It can still delete, erase and control access.
-// Incoming messages and opt-outs are also saved, because their senders would not repeat them.
+// checkStorage counts a file's whole size when its upload starts, so that no upload is refused halfway.
+func (m *limitedNode) checkStorage(ctx context.Context, req crm.Request) error {
+	needed := m.usedBytes()
+	_, err := m.Read(ctx, Local, func(rd *store.Reader) error {
+		for _, op := range req.Ops {
+			if op.Entity == catalog.File && op.Kind.MayCreate() {
+				needed += fileSize(rd.Schema().EntityByID(op.Entity), op.Draft())
+			}
+		}
+		return nil
+	})
+	if err != nil || needed < m.quota.StorageBytes() {
+		return err
+	}
+	return &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: fmt.Sprintf("this would exceed your organization's %d MiB of storage, so it was not saved; ask your provider to raise the quota", m.quota.StorageMB)}
+}
+
+// needsStorage reports whether a full organization must refuse an edit. It can still delete, erase, control access and
+// finish uploads. Incoming messages and opt-outs are also saved, because their senders would not repeat them.
 func needsStorage(req crm.Request) bool {
 	if req.Actor != "admin" && !access.NeedsAuthorization(req.Actor) || slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == crm.EntityErasure }) {
 		return false
 	}
-	exempt := []crm.EntityID{catalog.User, crm.EntityCredential, crm.EntityPermission, crm.EntityServiceAccount, crm.EntityNode, crm.EntitySite}
-	return slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Kind != crm.OpDelete && !slices.Contains(exempt, op.Entity) })
+	exempt := []crm.EntityID{catalog.FilePart, catalog.User, crm.EntityCredential, crm.EntityPermission, crm.EntityServiceAccount, crm.EntityNode, crm.EntitySite}
+	return slices.ContainsFunc(req.Ops, func(op crm.Op) bool {
+		return op.Kind != crm.OpDelete && !slices.Contains(exempt, op.Entity) && (op.Entity != catalog.File || op.Kind.MayCreate())
+	})
 }
 
 // checkUsers refuses an edit that raises the number of users above the quota.

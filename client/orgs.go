@@ -45,9 +45,11 @@ func (o Orgs) Create(ctx context.Context, in api.NewOrg) (api.OrgInvitation, err
 	return callOrgs[api.OrgInvitation](ctx, o, orgRequest("POST", in))
 }
 
-// Invite replaces the invitation of the first admin.
-func (o Orgs) Invite(ctx context.Context, name string) (api.OrgInvitation, error) {
-	return callOrgs[api.OrgInvitation](ctx, o, orgRequest("POST", nil, name, "invite"))
+// Invite returns a link that sets the password of the admin with an email address. "" stands for the first admin.
+func (o Orgs) Invite(ctx context.Context, name, email string) (api.OrgInvitation, error) {
+	q := orgRequest("POST", nil, name, "invite")
+	q.query = url.Values{"admin": {email}}
+	return callOrgs[api.OrgInvitation](ctx, o, q)
 }
 
 // Edit changes an organization's settings, and restarts it.
@@ -70,7 +72,7 @@ func (o Orgs) Delete(ctx context.Context, name string) (api.Org, error) {
 	return callOrgs[api.Org](ctx, o, orgRequest("DELETE", nil, name))
 }
 
-// Replicate adds a master of an organization at another host, with the same name and settings.
+// Replicate adds a master of an organization at another host, with the same name and quotas, and waits until it votes.
 func (o Orgs) Replicate(ctx context.Context, name string, to Orgs) (api.Org, error) {
 	join, err := callOrgs[api.NewOrg](ctx, o, orgRequest("POST", nil, name, "join-token"))
 	if err != nil {

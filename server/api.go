@@ -133,6 +133,9 @@ func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {
 }
 
 func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
+	if n.env.Hosted && auth.Role(role).AssignedRole() == auth.RoleMaster { // its edits would bypass the quotas
+		return api.JoinToken{}, &crm.Error{Code: crm.CodeForbidden, Item: "role", Message: "only your provider can add a master to a hosted organization; add a replica, or ask to move to your own server"}
+	}
 	joinString, err := n.master.CreateToken(ctx, "admin", site, auth.Role(role), ttl)
 	if err != nil {
 		return api.JoinToken{}, err

@@ -55,7 +55,7 @@ func removeLeftoverSnapshots(s config.Settings) error {
 
 func (n *Node) backupConfig(s backup.Settings, metrics *backup.Metrics) backup.Config {
 	return backup.Config{
-		Settings: s, AllowedNetworks: config.Prefixes(n.settings.EgressAllow), Cluster: n.id.Cluster, Node: n.id.Node, WorkDir: n.settings.Path(backupWorkDir),
+		Settings: s, AllowedNetworks: n.configuredNetworks(), Cluster: n.id.Cluster, Node: n.id.Node, WorkDir: n.settings.Path(backupWorkDir),
 		CheckReady: n.master.Ready, TakeSnapshot: n.takeBackup, Now: n.env.Now, Logger: n.log(), Metrics: metrics,
 		Timeline: func() uint64 { return n.master.Status().Timeline },
 	}

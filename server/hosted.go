@@ -158,7 +158,7 @@ func (h Hosted) Invite(ctx context.Context, email string) (api.Invitation, error
 		return err
 	})
 	if user == nil {
-		return api.Invitation{}, cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "the organization's first admin is not one of its users; ask another of its admins for an invitation"})
+		return api.Invitation{}, cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "the organization has no such user; give an admin's email address with --admin"})
 	}
 	call := &app.Call{App: h.app, Caller: app.Caller{Actor: "admin", Channel: app.System}, Consistency: app.Local}
 	var in accounts.Input[api.InviteRequest]
@@ -168,8 +168,17 @@ func (h Hosted) Invite(ctx context.Context, email string) (api.Invitation, error
 
 // MasterJoinToken returns a token with which one master can join within ten minutes.
 func (h Hosted) MasterJoinToken(ctx context.Context) (string, error) {
-	t, err := h.createToken(ctx, h.id.Site, string(auth.RoleMaster), 10*time.Minute)
-	return t.Token, err
+	t, err := h.master.CreateToken(ctx, "admin", h.id.Site, auth.RoleMaster, 10*time.Minute)
+	if err != nil {
+		return "", err
+	}
+	return t.Encode()
+}
+
+// IsVoter reports whether a master that has joined votes, and has the data and the keys.
+func (h Hosted) IsVoter(ctx context.Context) bool {
+	members, _ := h.master.Members(ctx) // none until it has data
+	return !h.keys.Ring().Empty() && slices.ContainsFunc(members, func(m master.Member) bool { return m.Node == h.id.Node && m.Raft == "voter" })
 }
 
 // SaveSnapshot writes a verified snapshot to a new file.

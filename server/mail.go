@@ -1,6 +1,7 @@
 package server
 
 import (
+	"net/netip"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -12,7 +13,16 @@ import (
 func (n *Node) mailer() app.Mailer {
 	m := app.Mailer{BaseURL: strings.TrimRight(n.settings.WebAddress, "/"), Company: n.settings.Company.Name}
 	if n.settings.Mail.Server != "" {
-		m.Sender = &mail.Sender{Settings: n.settings.Mail, AllowedNetworks: config.Prefixes(n.settings.EgressAllow)}
+		m.Sender = &mail.Sender{Settings: n.settings.Mail, AllowedNetworks: n.configuredNetworks()}
 	}
 	return m
+}
+
+// configuredNetworks returns the private networks in which the mail server and the backup target may be. A provider
+// need not list them in egress_allow, which would open them to every organization.
+func (n *Node) configuredNetworks() []netip.Prefix {
+	if n.env.Hosted {
+		return config.AllNetworks
+	}
+	return config.Prefixes(n.settings.EgressAllow)
 }

@@ -11,11 +11,15 @@ import (
 )
 
 // Status returns the node's current status.
-func (n *Node) Status(context.Context) (api.Status, error) {
+func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	s := api.Status{Role: string(n.id.Role), Node: n.id.Node, Site: n.id.Site, City: n.settings.City, Cluster: n.id.Cluster, Version: n.env.Version}
 	if n.master != nil {
 		fillMasterStatus(&s, n.master.Status())
 		s.UnexportedKeys = n.keys.Ring().Unexported()
+		if n.env.Hosted {
+			usage, _ := Hosted{n}.Usage(ctx) // a node that cannot count its users must still report its status
+			s.Quota, s.Usage = &n.env.Quota, &usage
+		}
 	} else {
 		r := n.replica.Status()
 		fillReplicaStatus(&s, r)

@@ -34,6 +34,9 @@ type Status struct {
 
 // A MasterStatus is the part of Status that only masters report.
 type MasterStatus struct {
+	Quota *OrgQuota `json:"quota,omitempty"` // only for a hosted organization
+	Usage *OrgUsage `json:"usage,omitempty"` // only for a hosted organization
+
 	Leader         crm.NodeID   `json:"leader,omitempty"` // 0 if no leader is known
 	IsLeader       bool         `json:"is_leader"`
 	ClusterVersion uint16       `json:"cluster_version"` // the protocol version that the masters have activated

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -17,6 +18,9 @@ type Host struct {
 
 // MinIdleTimeout gives every background task of a node time to find the work that the last request caused.
 const MinIdleTimeout = 30 * time.Second
+
+// AllNetworks lifts the egress restrictions, for an address that only the operator of a host can set.
+var AllNetworks = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
 func (s *Settings) validateHost() error {
 	switch h := s.Host; {

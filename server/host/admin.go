@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -87,7 +88,7 @@ func (a admin) handler(op operation) http.HandlerFunc {
 		_, _ = conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})
 		out, err := op(r)
 		if r.Method != http.MethodGet {
-			a.host.env.Logger.Info("operator request", "method", r.Method, "path", r.URL.Path, "from", r.RemoteAddr, "error", err)
+			a.host.env.Logger.Info("operator request", "method", r.Method, "path", r.URL.RequestURI(), "from", r.RemoteAddr, "result", cmp.Or[any](err, "ok"))
 		}
 		if err != nil {
 			io.Copy(io.Discard, r.Body) // otherwise a client that is uploading sees only a closed connection
@@ -170,7 +171,27 @@ func (a admin) create(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return create(r.Context(), a.host, in)
+	created, err := create(r.Context(), a.host, in)
+	if err == nil && in.JoinToken != "" {
+		err = awaitVoter(r.Context(), a.host, in.Name)
+	}
+	return created, err
+}
+
+// awaitVoter waits until a master that has joined can take over from the others.
+func awaitVoter(ctx context.Context, h *Host, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	o, err := h.find(name)
+	for voter := false; err == nil && !voter; {
+		select {
+		case <-ctx.Done():
+			return &crm.Error{Code: crm.CodeTimeout, Item: name, Message: "the master was added, but has not caught up yet; check that the hosts can reach each other's Raft ports, and host.peers"}
+		case <-time.After(100 * time.Millisecond):
+			err = o.use(ctx, func(in *instance) { voter = in.node.IsVoter(ctx) })
+		}
+	}
+	return err
 }
 
 func edit(o *org, r *http.Request) (any, error) {
@@ -222,7 +243,11 @@ func invite(o *org, r *http.Request) (any, error) {
 	if err := o.open(); err != nil {
 		return nil, err
 	}
-	return invitation(r.Context(), o, o.status().running.node)
+	email := cmp.Or(r.URL.Query().Get("admin"), o.status().Admin)
+	if email == "" {
+		return nil, app.Invalid("admin", "the organization was not created at this host; give an admin's email address with --admin")
+	}
+	return invitation(r.Context(), o, o.status().running.node, email)
 }
 
 // joinToken returns the request with which another host adds a master.

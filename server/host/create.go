@@ -102,7 +102,7 @@ func create(ctx context.Context, h *Host, in api.NewOrg) (out api.OrgInvitation,
 			if err := n.AddAdmin(ctx, in.Admin); err != nil {
 				return err
 			}
-			if out, err = invitation(ctx, o, n); err != nil {
+			if out, err = invitation(ctx, o, n, in.Admin); err != nil {
 				return err
 			}
 			next, err := n.NextWork(ctx)
@@ -129,9 +129,9 @@ func join(ctx context.Context, o *org, s config.Settings, token string) error {
 	return err
 }
 
-func invitation(ctx context.Context, o *org, n server.Hosted) (api.OrgInvitation, error) {
+func invitation(ctx context.Context, o *org, n server.Hosted, email string) (api.OrgInvitation, error) {
 	s := o.status()
-	in, err := n.Invite(ctx, s.Admin)
+	in, err := n.Invite(ctx, email)
 	return api.OrgInvitation{Org: s.toAPI(), Link: o.url() + in.Path, ExpiresAt: in.ExpiresAt}, err
 }
 

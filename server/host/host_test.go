@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,8 +18,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/host/transfer"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
@@ -54,7 +53,7 @@ func TestIdle_ClosesAndReopens(t *testing.T) {
 	h := newHost(t, func(s *config.Settings) { s.Host.MaxOpen = 1 })
 	c, other := h.add("acme"), h.add("globex")
 	id := must(addAccount(t, c))
-	cookie := accept(c.BaseURL, must(h.Invite(t.Context(), "acme")).Link).Cookies()[0]
+	cookie := accept(c.BaseURL, must(h.Invite(t.Context(), "acme", "")).Link).Cookies()[0]
 	if !h.advance(3*time.Minute, "acme").Open || h.advance(2*time.Minute, "acme").Open {
 		t.Fatal("it did not close at the idle timeout")
 	}
@@ -111,7 +110,7 @@ func TestIdle_BacksUpOnlyAfterChanges(t *testing.T) {
 		h.advance(max(closedFor, time.Second), "acme")
 		return closedFor > 12*time.Hour
 	})
-	if entries := must(os.ReadDir(target)); !o.status().Usage.BackedUp || len(entries) != 1 || len(must(os.ReadDir(filepath.Join(target, "acme")))) == 0 {
+	if entries := must(os.ReadDir(target)); !o.status().Usage.BackedUp || len(entries) != 1 || len(must(os.ReadDir(filepath.Join(target, "acme."+must(datadir.ReadIdentity(o.nodeDir())).Cluster)))) == 0 {
 		t.Errorf("the target has %v", entries)
 	}
 }
@@ -125,12 +124,6 @@ func TestThreeHosts_SurviveTheLossOfOne(t *testing.T) {
 	wantCode(t, errOf(first.Replicate(ctx, "acme", newHost(t).Orgs)), egress.CodeRefused)
 	must(first.Replicate(ctx, "acme", second.Orgs))
 	must(first.Replicate(ctx, "acme", third.Orgs))
-	for _, h := range []*testHost{second, third} {
-		await(t, "three voters", func() bool {
-			in := must(h.host.find("acme")).status().running
-			return in != nil && len(slices.DeleteFunc(must(in.node.Master().ListPeers(ctx)), func(p master.Peer) bool { return p.Suffrage != "voter" })) == 3
-		})
-	}
 	if !third.advance(6*time.Minute, "acme").Open {
 		t.Error("one of three masters was closed")
 	}
@@ -150,7 +143,7 @@ func TestSignUp(t *testing.T) {
 	t.Parallel()
 	sink := smtpsink.New(t, nil, false, nil)
 	h := newHost(t, func(s *config.Settings) {
-		s.Host.SignUp, s.WebAddress, s.EgressAllow = true, "http://"+strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1), []string{"127.0.0.1"}
+		s.Host.SignUp, s.WebAddress = true, "http://"+strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1)
 		s.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
 	})
 	request := func(method, target, form string, want int) string {
@@ -174,6 +167,9 @@ func TestSignUp(t *testing.T) {
 	request("POST", link+"A", "", 404)
 	wantCode(t, errOf(h.Get(t.Context(), "acme")), api.CodeOrgNotFound)
 	invitation := regexp.MustCompile(`#invitation=\w+`).FindString(request("POST", link, "", 200))
+	if emailed := nextLink(); !strings.HasSuffix(emailed, invitation) {
+		t.Errorf("the second email has the link %s", emailed)
+	}
 	if resp := accept(h.org("acme").URL, invitation); resp.StatusCode != http.StatusCreated {
 		t.Errorf("the invitation: %s", resp.Status)
 	}

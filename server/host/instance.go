@@ -139,9 +139,11 @@ func nodeSettings(o *org) (config.Settings, error) {
 	shared := o.host.settings
 	s := shared
 	s.Company.Name, s.PublicMetrics, s.Traces, s.WAN = cmp.Or(o.status().Company, o.name), false, config.Default().Traces, config.Default().WAN
+	s.Mail.FixedFrom = s.Mail.Server != ""
 	if s.Backup.Target != "" {
+		id, _ := datadir.ReadIdentity(o.nodeDir()) // keeps apart two organizations that have had the same name; opening reports an error
 		location, parameters, _ := strings.Cut(s.Backup.Target, "?")
-		s.Backup.Target = strings.TrimSuffix(strings.TrimRight(location, "/")+"/"+o.name+"?"+parameters, "?")
+		s.Backup.Target = strings.TrimSuffix(strings.TrimRight(location, "/")+"/"+o.name+"."+id.Cluster+"?"+parameters, "?")
 	}
 	if file := filepath.Join(o.dir, "settings.yaml"); !datadir.Missing(file) {
 		if err := s.LoadFile(file); err != nil {

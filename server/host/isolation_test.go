@@ -19,7 +19,10 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 // Both organizations have a user with the same email address and password.
@@ -27,11 +30,11 @@ func TestIsolation_EveryRoute(t *testing.T) {
 	t.Parallel()
 	h, ctx := newHost(t), t.Context()
 	own, other := h.add("acme"), h.add("globex")
-	link := must(h.Invite(ctx, "globex")).Link
+	link := must(h.Invite(ctx, "globex", "")).Link
 	if resp := accept(own.BaseURL, link); resp.StatusCode != http.StatusUnauthorized {
 		t.Fatalf("another organization's invitation: %s", resp.Status)
 	}
-	ownCookie, cookie := accept(own.BaseURL, must(h.Invite(ctx, "acme")).Link).Cookies()[0], accept(other.BaseURL, link).Cookies()[0]
+	ownCookie, cookie := accept(own.BaseURL, must(h.Invite(ctx, "acme", "")).Link).Cookies()[0], accept(other.BaseURL, link).Cookies()[0]
 	users, _, err := other.Page(ctx, "user", client.Query{})
 	check(t, err)
 	credentials := [][]string{
@@ -90,6 +93,7 @@ func TestIsolation_Nodes(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
 	own, foreign := must(auth.ParseJoinString(branchToken(t, h.add("acme")))), must(auth.ParseJoinString(branchToken(t, h.add("globex"))))
+	wantCode(t, errOf(h.client("acme").CreateJoinToken(t.Context(), headOffice, "master", time.Hour)), crm.CodeForbidden)
 	foreign.CAPin = own.CAPin
 	if _, err := server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(foreign.Encode()), quiet); err == nil || crm.CodeOf(err) == crm.CodeUnavailable {
 		t.Errorf("another organization's join token: %v", err)
@@ -109,6 +113,19 @@ func TestIsolation_Nodes(t *testing.T) {
 			}
 			c.Close()
 		}
+	}
+}
+
+func TestIsolation_SharedMailServerHasOneSender(t *testing.T) {
+	t.Parallel()
+	sink := smtpsink.New(t, nil, false, nil)
+	h := newHost(t, func(s *config.Settings) {
+		s.WebAddress, s.Mail = "http://localhost", mail.Settings{Server: sink.Addr, From: "crm@provider.example", Plain: true}
+	})
+	sender := mail.Sender{Settings: must(nodeSettings(newOrg(h.host, "acme", t.TempDir()))).Mail, AllowedNetworks: config.AllNetworks}
+	check(t, sender.Send(t.Context(), mail.Message{From: "Eva <eva@globex.example>", To: []string{"rui@example.com"}, Subject: "Hello", Text: "Hello"}))
+	if m := sink.Next(t); m.From != "crm@provider.example" || m.Header.Get("From") != `"Eva" <crm@provider.example>` || !strings.Contains(m.Header.Get("Reply-To"), "eva@globex.example") {
+		t.Errorf("sent from %s with %v", m.From, m.Header)
 	}
 }
 
@@ -181,15 +198,22 @@ func TestQuotas(t *testing.T) {
 	wantCode(t, errOf(c.Upload(ctx, "b.csv", strings.NewReader("name\nGlobex\n"))), api.CodeOrgQuota)
 
 	account, spare := must(addAccount(t, c)), must(c.Create(ctx, "account", api.Fields{"name": "Spare"}, 0)).Item
-	var err error
+	_, err := c.Attach(ctx, "account", account, client.FileInfo{ModifiedAt: time.Now(), Name: "large.bin", Size: 4 << 20}, bytes.NewReader(make([]byte, 4<<20)))
+	wantCode(t, err, api.CodeOrgQuota)
+	files, _, err := c.Page(ctx, "file", client.Query{})
+	if len(files.Items) > 0 {
+		t.Error("a refused upload was stored in part")
+	}
 	for i := 0; i < 16 && err == nil; i++ {
 		content := make([]byte, 1<<19)
 		rand.Read(content)
 		_, err = c.Attach(ctx, "account", account, client.FileInfo{ModifiedAt: time.Now(), Name: fmt.Sprint(i, ".bin"), Size: 1 << 19}, bytes.NewReader(content))
 	}
 	wantCode(t, err, api.CodeOrgQuota)
+	must(h.Edit(ctx, "acme", api.OrgChange{StorageMB: new(int(h.advance(0, "acme").Usage.StorageBytes >> 20))}))
+	wantCode(t, errOf(addAccount(t, c)), api.CodeOrgQuota)
 	must(c.Delete(ctx, "account", spare.ID, spare.ETag, 0))
-	if resp := accept(c.BaseURL, must(h.Invite(ctx, "acme")).Link); resp.StatusCode != http.StatusCreated {
+	if resp := accept(c.BaseURL, must(h.Invite(ctx, "acme", "")).Link); resp.StatusCode != http.StatusCreated {
 		t.Errorf("sign-in with full storage: %s", resp.Status)
 	}
 	must(h.Edit(ctx, "acme", api.OrgChange{StorageMB: new(0), RequestsPerSecond: new(1)}))

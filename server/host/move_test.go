@@ -32,7 +32,7 @@ import (
 // seed adds a user with a password and an account with history and an attachment. It returns a function that checks them.
 func seed(t *testing.T, h *testHost, c *client.Client) (verify func(*client.Client)) {
 	ctx := t.Context()
-	accept(c.BaseURL, must(h.Invite(ctx, "acme")).Link)
+	accept(c.BaseURL, must(h.Invite(ctx, "acme", "")).Link)
 	account := must(c.Create(ctx, "account", api.Fields{"name": "Before"}, 0)).Item
 	must(c.Patch(ctx, "account", account.ID, account.ETag, api.Fields{"name": "After"}, 0))
 	must(c.Attach(ctx, "account", account.ID, client.FileInfo{ModifiedAt: time.Now(), Name: "a.txt", Size: 5}, strings.NewReader("terms")))

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"maps"
@@ -23,7 +24,8 @@ import (
 const signUpTTL = time.Hour
 
 // reservedNames could be mistaken for the provider. Only the operator can use them.
-var reservedNames = []string{"admin", "api", "app", "billing", "help", "login", "mail", "signin", "signup", "status", "support", "www"}
+var reservedNames = []string{"admin", "api", "app", "autoconfig", "autodiscover", "billing", "help", "imap", "login", "mail", "mta-sts",
+	"signin", "signup", "smtp", "status", "support", "wpad", "www"}
 
 type signUpForm struct {
 	Name, Company, Email string
@@ -86,11 +88,14 @@ func (s *signUp) sendLink(r *http.Request, f signUpForm) error {
 	s.pending[token] = f
 	s.mu.Unlock()
 	// The email repeats no free text from the form, so that it cannot carry spam.
-	sender := mail.Sender{Settings: h.settings.Mail, AllowedNetworks: config.Prefixes(h.settings.EgressAllow)}
-	err := sender.Send(r.Context(), mail.Message{To: []string{f.Email}, Subject: "Verify your email address for " + h.settings.Company.Name,
+	return s.send(r.Context(), mail.Message{To: []string{f.Email}, Subject: "Verify your email address for " + h.settings.Company.Name,
 		Text: fmt.Sprintf("Open this link to create the organization %q:\n\n%s/signup/%s\n\nThe link expires in one hour. If you did not sign up, ignore this email.\n", f.Name, h.base, token)})
-	if err != nil {
-		h.env.Logger.Warn("failed to send a sign-up email", "error", err)
+}
+
+func (s *signUp) send(ctx context.Context, msg mail.Message) error {
+	sender := mail.Sender{Settings: s.host.settings.Mail, AllowedNetworks: config.AllNetworks}
+	if err := sender.Send(ctx, msg); err != nil {
+		s.host.env.Logger.Warn("failed to send a sign-up email", "error", err)
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "we could not send the email; check the address, or try again later"}
 	}
 	return nil
@@ -103,7 +108,7 @@ func (s *signUp) verify(r *http.Request) page {
 	f := s.pending[token]
 	s.mu.Unlock()
 	if s.host.env.Now().After(f.expiresAt) {
-		p.Err = &crm.Error{Code: crm.CodeNotFound, Message: "this link has expired or was already used; sign up again at " + s.host.base.String() + "/signup"}
+		p.Err = &crm.Error{Code: crm.CodeNotFound, Message: "this link has expired or was already used. If you have created the organization, use the link in our second email. Otherwise, sign up again at " + s.host.base.String() + "/signup"}
 		return p
 	}
 	if r.Method != http.MethodPost {
@@ -121,5 +126,9 @@ func (s *signUp) verify(r *http.Request) page {
 	s.mu.Lock()
 	delete(s.pending, token)
 	s.mu.Unlock()
+	// The visitor may leave before setting a password. If the email fails, the page still has the link.
+	if msg, err := mail.Compose(mail.Invitation, f.Email, mail.TemplateData{Company: f.Company, Name: f.Email, Link: created.Link}, r.Header.Get("Accept-Language")); err == nil {
+		_ = s.send(context.WithoutCancel(r.Context()), msg)
+	}
 	return page{Title: "Your organization is ready", Text: "Its address is " + created.URL + ".", Link: created.Link}
 }

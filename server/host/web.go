@@ -95,7 +95,7 @@ func awaitTurn(ctx context.Context, l *rate.Limiter) error {
 		return nil
 	}
 	<-ctx.Done()
-	return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("your organization exceeds its quota of %.0f requests per second; try again in a few seconds", l.Limit())}
+	return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("your organization exceeds its quota of requests per second (%.0f); try again in a few seconds", l.Limit())}
 }
 
 // sendError sends a problem response, or a page if the client is a browser.

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,15 +93,20 @@ func printInvitation(c *cli.Env, in api.OrgInvitation) error {
 }
 
 func orgInvite(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "invite NAME", Short: "Replace the invitation link of an organization's first admin", Args: cli.WantArgs("NAME"),
+	var email string
+	cmd := &cobra.Command{Use: "invite NAME", Short: "Create a new invitation link for an organization's admin", Args: cli.WantArgs("NAME"),
+		Long: `Create a link that sets an admin's password, even if the admin already has one. The
+organization's audit log records this.`,
 		Example: `  tradepost org invite acme`,
 		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
-			in, err := orgs.Invite(ctx, name)
+			in, err := orgs.Invite(ctx, name, email)
 			if err != nil {
 				return err
 			}
 			return printInvitation(c, in)
 		})}
+	cmd.Flags().StringVar(&email, "admin", "", "email address of the admin (default: the first admin)")
+	return cmd
 }
 
 func orgList(c *cli.Env) *cobra.Command {
@@ -113,13 +119,7 @@ func orgList(c *cli.Env) *cobra.Command {
 			g := cli.NewGrid("name", "state", "open", "users", "storage", "masters", "url", "note")
 			g.NoTruncate = true
 			for _, o := range orgs {
-				users, storage := strconv.Itoa(o.Usage.Users), cli.FormatBytes(o.Usage.StorageBytes)
-				if o.Quota.Users > 0 {
-					users += " of " + strconv.Itoa(o.Quota.Users)
-				}
-				if o.Quota.StorageMB > 0 {
-					storage += " of " + cli.FormatBytes(o.Quota.StorageBytes())
-				}
+				users, storage := cli.FormatOrgUsage(o.Usage, o.Quota)
 				if o.State == api.OrgMoved {
 					o.Reason = "to " + o.Move.Sync
 				}
@@ -137,8 +137,8 @@ func orgAction(c *cli.Env, verb, short, done string, do func(client.Orgs, contex
 			if err != nil {
 				return err
 			}
-			if org.Usage.Masters > 1 {
-				c.Note("This changed only one of the organization's %d masters. To change all, repeat the command at its other hosts.", org.Usage.Masters)
+			if org.Usage.Masters > 1 && org.State != api.OrgFailed {
+				c.Note("This changed only this host. The organization also has masters at other hosts.")
 			}
 			return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, done, name) })
 		})}
@@ -179,12 +179,13 @@ it survives the loss of one. With two, it stops if either is lost.`,
 			var targets []client.Orgs
 			for _, host := range hosts {
 				cl, err := (&cli.Env{Process: c.Process, Context: host, Timeout: c.Timeout}).Client()
-				if err == nil { // fail before the first host has joined
-					_, err = client.Orgs{Client: cl}.List(ctx)
-				}
 				if err != nil {
 					return err
 				}
+				if _, err := (client.Orgs{Client: cl}).Get(ctx, name); crm.CodeOf(err) != api.CodeOrgNotFound { // fail before any host has joined
+					return cmp.Or[error](err, &crm.Error{Code: crm.CodeExists, Item: host, Message: "this host already has " + name + "; leave it out or, if its master was removed, delete the organization there"})
+				}
+				cl.HTTP.Timeout = 0
 				targets = append(targets, client.Orgs{Client: cl})
 			}
 			for i, target := range targets {
@@ -271,6 +272,7 @@ is kept, but can no longer be started. If the move is interrupted, repeat the co
 		if err != nil {
 			return err
 		}
+		c.Note("The company name is %q. Change it and the quotas with `tradepost org edit`.", org.Company)
 		c.Note("At each replica that did not join at this host, add the host's sync address to the masters setting.")
 		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to", org.URL) })
 	})

@@ -165,6 +165,10 @@ func addMasterRows(g *cli.Grid, s api.Status, now time.Time) {
 	}
 	g.Add("raft", raft)
 	g.Add("last backup", formatLastBackup(s.MasterStatus, now))
+	if s.Quota != nil {
+		users, storage := cli.FormatOrgUsage(*s.Usage, *s.Quota)
+		g.Add("quota", "users: "+users+", storage: "+storage)
+	}
 	st := s.Store
 	g.Add("store", fmt.Sprintf("%s, %d commits (mean %.1f ms, max %.1f ms)", cli.FormatBytes(st.Bytes), st.Commits, st.MeanCommitMillis, st.MaxCommitMillis))
 }
