@@ -108,7 +108,7 @@ func formatSpread(times []time.Duration) string {
 }
 
 func (b *bench) measureHosting(ctx context.Context) (err error) {
-	bin, err := e2e.Build(ctx, b.dir)
+	bin, err := e2e.Build(ctx, b.dir, "-C", "..") // this module lacks the dependencies of the CLI
 	if err != nil {
 		return err
 	}
