@@ -1,6 +1,9 @@
 package host
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -46,6 +49,18 @@ func TestLifecycle(t *testing.T) {
 		t.Errorf("files remain: %v", left)
 	}
 	wantCode(t, getAccount(t, h.add("acme"), id), crm.CodeNotFound)
+}
+
+// A host must keep reading the org.json of version 0.1.0.
+func TestRecordFormat(t *testing.T) {
+	golden := must(os.ReadFile("testdata/org.json"))
+	o := newOrg(nil, "acme", t.TempDir())
+	check(t, o.save(func(r *record) { check(t, json.Unmarshal(golden, r)) }))
+	var got, want any
+	check(t, errors.Join(json.Unmarshal(must(os.ReadFile(filepath.Join(o.dir, "org.json"))), &got), json.Unmarshal(golden, &want)))
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("the format has changed, which needs a migration:\n got %v\nwant %v", got, want)
+	}
 }
 
 func TestIdle_ClosesAndReopens(t *testing.T) {
