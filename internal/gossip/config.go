@@ -30,7 +30,7 @@ const (
 type Config struct {
 	// Name must be "node-" followed by Meta.Node in decimal, which is also the default.
 	Name string
-	// Meta is the initial metadata to announce; see Gossip.UpdateMeta.
+	// Meta is the metadata to announce.
 	Meta Meta
 	// Key is the initial encryption key, KeySize bytes; required. See Gossip.SetKeys.
 	Key []byte

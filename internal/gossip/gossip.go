@@ -17,11 +17,8 @@ type Gossip struct {
 	transport     *PacketTransport
 	members       *memberTable
 	stats         counters
-	republish     chan struct{} // capacity 1; signaled when ownAnnouncement has changed since it was last sent
 
 	coordinates *coordinates
-
-	publishMu sync.Mutex // serializes memberlist.UpdateNode, which is not safe for concurrent use
 
 	mu              sync.Mutex // protects what follows; never held while calling memberlist
 	ownAnnouncement announcement
@@ -47,7 +44,6 @@ func Open(cfg Config) (*Gossip, error) {
 		memberlistCfg:   cfg.memberlistConfig(),
 		transport:       transport,
 		members:         newMemberTable(),
-		republish:       make(chan struct{}, 1),
 		ownAnnouncement: announcement{Meta: cfg.Meta, GossipAddr: transport.advertise},
 
 		coordinates: newCoordinates(),
@@ -134,7 +130,7 @@ func (g *Gossip) leave(list *memberlist.Memberlist) {
 	g.mu.Lock()
 	g.ownAnnouncement.Leaving = true
 	g.mu.Unlock()
-	if err := g.publish(list, timeout); err != nil {
+	if err := list.UpdateNode(timeout); err != nil {
 		g.cfg.Logger.Debug("gossip: leave announcement did not reach all nodes", "err", err)
 	}
 	if err := list.Leave(timeout); err != nil {
@@ -152,37 +148,10 @@ func (g *Gossip) waitForMemberlistExit(list *memberlist.Memberlist) {
 	<-time.After(g.memberlistCfg.ProbeInterval * time.Duration(list.GetHealthScore()+1))
 }
 
-// publish broadcasts the current announcement and waits at most timeout for it to be sent. The broadcast
-// continues after the timeout.
-func (g *Gossip) publish(list *memberlist.Memberlist, timeout time.Duration) error {
-	g.publishMu.Lock()
-	defer g.publishMu.Unlock()
-	return list.UpdateNode(timeout)
-}
-
 func (g *Gossip) currentAnnouncement() announcement {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.ownAnnouncement
-}
-
-// UpdateMeta changes the announced metadata. The node ID cannot change. It returns immediately; the update
-// takes a few gossip intervals to propagate.
-func (g *Gossip) UpdateMeta(m Meta) error {
-	if m.Node != g.cfg.Meta.Node {
-		return fmt.Errorf("update gossip meta: node id %d is not %d", m.Node, g.cfg.Meta.Node)
-	}
-	if err := m.validate(); err != nil {
-		return fmt.Errorf("update gossip meta: %w", err)
-	}
-	g.mu.Lock()
-	g.ownAnnouncement.Meta = m
-	g.mu.Unlock()
-	select {
-	case g.republish <- struct{}{}:
-	default:
-	}
-	return nil
 }
 
 // Members returns the known nodes, including this one, sorted by ID. Nodes that died or left stay listed

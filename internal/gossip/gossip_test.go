@@ -230,26 +230,6 @@ func TestGossip_LeavesGracefully(t *testing.T) {
 	})
 }
 
-func TestGossip_MetaUpdatePropagates(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes, stop := runThree(t, newFakeNet(oneWayDelay))
-		defer stop()
-
-		meta := nodes[2].Members()[2].Meta
-		meta.Role = "master"
-		if err := nodes[2].UpdateMeta(meta); err != nil {
-			t.Fatal(err)
-		}
-		for _, g := range nodes {
-			waitFor(t, g, 30*time.Second, func() bool { return g.Members()[2].Role == "master" })
-		}
-		meta.Node = 9
-		if err := nodes[2].UpdateMeta(meta); err == nil {
-			t.Error("a node changed its id")
-		}
-	})
-}
-
 func TestGossip_RejectsWrongKeyOrLabel(t *testing.T) {
 	for name, tc := range map[string]struct {
 		change  func(*Config)

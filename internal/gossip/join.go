@@ -9,10 +9,9 @@ import (
 )
 
 const (
-	joinInterval     = 5 * time.Second  // how often an isolated node tries to join
-	rejoinInterval   = time.Minute      // how often a joined node tries to reach missing nodes
-	maxJoinAddresses = 8                // maximum addresses tried per attempt
-	minBroadcastWait = time.Millisecond // timeout for a broadcast whose completion is not awaited
+	joinInterval     = 5 * time.Second // how often an isolated node tries to join
+	rejoinInterval   = time.Minute     // how often a joined node tries to reach missing nodes
+	maxJoinAddresses = 8               // maximum addresses tried per attempt
 )
 
 // keepJoined joins other nodes until ctx ends. On each tick, it uses the current member table to decide
@@ -30,22 +29,10 @@ func (g *Gossip) keepJoined(ctx context.Context, list *memberlist.Memberlist) {
 			lastAttempt = now
 			offset = g.join(ctx, list, offset)
 		}
-		if !g.publishUntilTick(ctx, list, ticker.C) {
-			return
-		}
-	}
-}
-
-// publishUntilTick sends changed announcements until the next tick. It returns false if ctx ended first.
-func (g *Gossip) publishUntilTick(ctx context.Context, list *memberlist.Memberlist, tick <-chan time.Time) bool {
-	for {
 		select {
 		case <-ctx.Done():
-			return false
-		case <-tick:
-			return true
-		case <-g.republish:
-			g.publish(list, minBroadcastWait) // an error only means that the broadcast is still in progress
+			return
+		case <-ticker.C:
 		}
 	}
 }
