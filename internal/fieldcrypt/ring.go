@@ -49,9 +49,6 @@ func (r *Root) covers(t crm.TerritoryID) bool {
 	return r.OnlyTerritories == nil || slices.Contains(r.OnlyTerritories, t)
 }
 
-// TreeSize returns the number of nodes in the root's tree, which is 1 if it has never been punctured.
-func (r *Root) TreeSize() int { return len(r.tree) }
-
 // territoryKey returns the key of a territory, or false if this node does not have it.
 func (r *Root) territoryKey(t crm.TerritoryID) ([keySize]byte, bool) {
 	if k, ok := r.territoryKeys[t]; ok || r.seed == nil {

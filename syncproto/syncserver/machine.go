@@ -181,6 +181,3 @@ func (m *SessionMachine) End() {
 	}
 	m.queuedPushes = nil
 }
-
-// SentRev returns the revision up to which everything has been sent to the replica.
-func (m *SessionMachine) SentRev() crm.Rev { return m.out.feed.Cursor() }

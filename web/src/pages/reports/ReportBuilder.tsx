@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Grid, NumberInput, Paper, Select, Skeleton, Stack, TextInput } from "@mantine/core";
 import { Suspense } from "react";
 import { Problem } from "../../api/client";
-import type { SavedReport } from "../../api/reports";
+import { reportProperties, type SavedReport } from "../../api/reports";
 import type { Entity, Schema } from "../../api/types";
 import { pathsOf } from "../../ui/filter/paths";
 import { pluralOf } from "../../ui/labels";
@@ -24,18 +24,7 @@ interface Props {
   onChange: UpdateDraft;
 }
 
-const reportParams = [
-  "group",
-  "measure",
-  "filter",
-  "period",
-  "having",
-  "top",
-  "sort",
-  "limit",
-  "currency",
-  "rate_date",
-];
+const reportParams = reportProperties.filter((p) => p !== "entity" && p !== "chart");
 
 // ReportBuilder edits a report's definition. A server error is shown next to the setting that it refers
 // to.
