@@ -139,7 +139,7 @@ func TestSnapshots_CoverRaftInternalEntries(t *testing.T) {
 	}
 }
 
-func TestSnapshots_ANewFileHasNone(t *testing.T) {
+func TestSnapshots_NewFileHasNone(t *testing.T) {
 	data, err := store.Open(t.TempDir()+"/master.db", store.Options{NoSync: true})
 	if err != nil {
 		t.Fatal(err)

@@ -63,7 +63,7 @@ func TestNumber_SeriesOfABranchIsReserved(t *testing.T) {
 
 // The replacement of a lost disk cannot know the numbers that never synced, so it starts its own series. A
 // document that is recovered from the old disk can be entered again under its number.
-func TestNumber_ReplacedDiskStartsANewSeries(t *testing.T) {
+func TestNumber_ReplacedDiskStartsNewSeries(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		ctx := t.Context()

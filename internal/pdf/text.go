@@ -140,7 +140,7 @@ func (d *Document) shape(line []rune, w Weight) (runs []shaping.Output) {
 	return runs
 }
 
-// directionOf returns the direction of the first letter of a line (Unicode Standard Annex #9, rule P2).
+// directionOf returns the direction of the first letter of a line (Unicode UAX #9, rule P2).
 func directionOf(line []rune) di.Direction {
 	for _, r := range line {
 		switch p, _ := bidi.LookupRune(r); p.Class() {

@@ -188,7 +188,7 @@ func (box *mailbox) disclosesMore(in api.MailboxInput, actor string) bool {
 }
 
 // keepSecrets fills in the secrets that an update omits, unless that would send them to another server or use them
-// against their owner's wishes.
+// without their owner's consent.
 func (box *mailbox) keepSecrets(env app.Env, in *api.MailboxInput, actor string) {
 	destination := func(c api.MailConnection) [4]string {
 		return [4]string{c.IMAP, c.SMTP, c.User, cmp.Or(c.OAuth, new(api.MailOAuth)).TokenURL}
