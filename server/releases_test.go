@@ -1,0 +1,259 @@
+package server
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"filippo.io/age"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+)
+
+var pinRelease = flag.Bool("pin", false, "write testdata/releases/VERSION.zip")
+
+// A releaseSample describes an archive in testdata/releases, which has the files that one release wrote: master/,
+// replica/ with pending edits, backup/ and sample.json. The nodes were copied while they ran, as after a crash, so
+// their write-ahead logs are in use. The keys in it protect nothing else.
+type releaseSample struct {
+	dir string
+
+	Listen               map[string]config.Addresses // by directory
+	AgeKey, KeyExport    string
+	Account, Contact     string
+	UserToken            string
+	Import, BranchImport int
+}
+
+const (
+	samplePassword   = "gravel umbrella sonata"
+	sampleNationalID = "A-1"
+	sampleAttachment = "Terms of delivery"
+)
+
+func TestReleases_DirectoriesOpen(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r releaseSample) {
+		branch := startNode(t, r.settings("replica"))
+		if outbox, err := branch.api.Outbox(t.Context()); err != nil || len(outbox) < 2 {
+			t.Fatalf("got %d pending edits, %v, want at least 2", len(outbox), err)
+		}
+		wantPendingEdits(t, branch)
+		hq := startNode(t, r.settings("master"))
+		awaitVerifiedSync(t, branch)
+		wantPendingEdits(t, hq)
+		r.wantCommittedData(t, hq)
+		r.wantCommittedData(t, branch)
+		hq.wantColumn(t, "account", `name == "Latest"`, "name", "Latest")
+
+		user := client.Client{BaseURL: hq.api.BaseURL, Token: r.UserToken}
+		_, err := user.Schema(t.Context())
+		must(t, err)
+		browser := client.Client{BaseURL: branch.api.BaseURL}
+		must(t, browser.Do(t.Context(), "POST", "/api/v1/session", map[string]string{"email": "ana@example.com", "password": samplePassword}, new(any)))
+		awaitRuns(t, hq.api, "case", hq.mustCreate(t, "case", api.Fields{"subject": "Late"}), "log done create")
+		for n, id := range map[*testNode]int{hq: r.Import, branch: r.BranchImport} {
+			awaitJob(t, n.jobs, id)
+			_, err := n.api.ControlJob(t.Context(), id, "undo")
+			must(t, err)
+			awaitJob(t, n.jobs, id)
+		}
+		awaitVerifiedSync(t, branch)
+		hq.wantColumn(t, "lead", "", "last_name")
+
+		for _, n := range []*testNode{branch, hq} {
+			n.stop()
+			if findings, err := CheckDir(t.Context(), n.settings.Dir, t.TempDir()); err != nil || len(findings) > 0 {
+				t.Errorf("check of the %s: %v, %v", n.id.Role, findings, err)
+			}
+			// A node that cannot read its audit log starts a new one, and passes the check.
+			if logs, _ := filepath.Glob(n.settings.Path("audit*")); len(logs) != 1 {
+				t.Errorf("the %s has the audit logs %q, want one", n.id.Role, logs)
+			}
+		}
+	})
+}
+
+func TestReleases_BackupRestores(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r releaseSample) {
+		ctx, s := t.Context(), r.settings("master")
+		s.Dir = t.TempDir()
+		target, err := backup.Open(backup.Settings{Target: filepath.Join(r.dir, "backup")}, nil)
+		must(t, err)
+		inventory, err := target.Inventory(ctx)
+		if err != nil || len(inventory.Backups) != 1 {
+			t.Fatalf("got %+v, %v, want one backup", inventory, err)
+		}
+		unpacked, err := recovery.Unpack(ctx, target, inventory.Backups[0], []byte(r.AgeKey), t.TempDir(), testEnv)
+		must(t, err)
+		must(t, unpacked.InstallIdentity(s.Dir))
+		keys, err := keyring.ReadEscrow(strings.NewReader(r.KeyExport), strings.NewReader(r.AgeKey))
+		must(t, err)
+		must(t, ImportKeys(s.Dir, keys))
+		_, err = recovery.Restore(ctx, s, unpacked.Snapshot, testEnv)
+		must(t, err)
+
+		hq := startNode(t, s)
+		r.wantCommittedData(t, hq)
+		awaitVerifiedSync(t, startNode(t, r.settings("replica")))
+		wantPendingEdits(t, hq)
+	})
+}
+
+// forEachRelease runs test on a copy of each release's files. Virtual time always starts on the same date, so their
+// certificates and leases never expire.
+func forEachRelease(t *testing.T, test func(*testing.T, releaseSample)) {
+	archives, err := filepath.Glob("testdata/releases/*.zip")
+	if err != nil || len(archives) == 0 {
+		t.Fatalf("found no releases: %v", err)
+	}
+	for _, path := range archives {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			archive, err := zip.OpenReader(path)
+			must(t, err)
+			defer archive.Close()
+			r := releaseSample{dir: t.TempDir()}
+			must(t, os.CopyFS(r.dir, archive))
+			for _, f := range archive.File {
+				must(t, os.Chmod(filepath.Join(r.dir, f.Name), f.Mode()&0o700)) // a node refuses keys that others can read
+			}
+			description, err := fs.ReadFile(archive, "sample.json")
+			must(t, errors.Join(err, json.Unmarshal(description, &r)))
+			inVirtualTime(t, func(t *testing.T) {
+				<-time.After(time.Hour) // later than any time in the files
+				test(t, r)
+			})
+		})
+	}
+}
+
+func (r releaseSample) settings(name string) config.Settings {
+	s := config.Default()
+	s.Dir, s.Listen = filepath.Join(r.dir, name), r.Listen[name]
+	return s
+}
+
+func (r releaseSample) wantCommittedData(t *testing.T, n *testNode) {
+	t.Helper()
+	n.awaitNationalID(t, r.Contact, sampleNationalID)
+	n.wantColumn(t, "account", `name == "Zenith Ltd"`, "dock", "North")
+	if hits, err := n.api.Search(t.Context(), "zeni", []string{"account"}, 5); err != nil || len(hits) != 1 {
+		t.Errorf("search at the %s: got %v, %v, want one account", n.id.Role, hits, err)
+	}
+	history, err := n.api.History(t.Context(), "account", r.Account)
+	if text, _ := json.Marshal(history); err != nil || !bytes.Contains(text, []byte("Zenith Brothers")) {
+		t.Errorf("history at the %s: got %s, %v, want the former name", n.id.Role, text, err)
+	}
+	files, err := n.api.Files(t.Context(), "account", r.Account)
+	if err != nil || len(files) != 1 {
+		t.Fatalf("files at the %s: got %v, %v, want one", n.id.Role, files, err)
+	}
+	var content strings.Builder
+	if err := n.api.Download(t.Context(), files[0].ID, &content); err != nil || content.String() != sampleAttachment {
+		t.Errorf("file at the %s: got %q, %v", n.id.Role, content.String(), err)
+	}
+}
+
+func wantPendingEdits(t *testing.T, n *testNode) {
+	t.Helper()
+	n.wantColumn(t, "account", `rating == "hot"`, "name", "Zenith Ltd")
+	n.wantColumn(t, "lead", `last_name == "Offline"`, "last_name", "Offline")
+}
+
+func awaitVerifiedSync(t *testing.T, branch *testNode) {
+	t.Helper()
+	eventually(t, func() error {
+		s, err := branch.Status(t.Context())
+		if err == nil && (!s.Connected || s.Outbox.Entries > 0 || s.Verified < s.Cursor) {
+			err = fmt.Errorf("the replica has not synced: %+v", s.ReplicaStatus)
+		}
+		return err
+	})
+}
+
+// TestPinRelease writes the archive of the current version. It never replaces one.
+func TestPinRelease(t *testing.T) {
+	if !*pinRelease {
+		t.Skip("pass -pin when you prepare a release")
+	}
+	dir := t.TempDir()
+	inVirtualTime(t, func(t *testing.T) { writeReleaseSample(t, dir) })
+	if t.Failed() {
+		return
+	}
+	var b bytes.Buffer
+	archive := zip.NewWriter(&b)
+	must(t, errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close()))
+	must(t, atomicfile.Create("testdata/releases/"+api.Version+".zip", b.Bytes(), 0o644))
+}
+
+func writeReleaseSample(t *testing.T, dir string) {
+	ctx := t.Context()
+	hq, branch := newPair(t)
+	r := releaseSample{Listen: map[string]config.Addresses{}}
+	copyAndStop := func(n *testNode, name string) {
+		synctest.Wait()
+		must(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(n.settings.Dir)))
+		r.Listen[name] = n.settings.Listen
+		n.stop()
+	}
+
+	var spec schemadiff.Spec
+	must(t, json.Unmarshal([]byte(`{"entities": [{"name": "account", "fields": [{"name": "dock"}]}]}`), &spec))
+	_, err := hq.api.ApplySchema(ctx, spec, false)
+	must(t, err)
+	hq.applyWorkflow(t, `{name: log, entity: case, trigger: {type: created}, steps: [{type: create, entity: activity, set: {subject: Opened}}]}`)
+	user := hq.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"})
+	must(t, hq.api.SetPassword(ctx, user, samplePassword))
+	token, err := hq.api.CreateUserToken(ctx, "user", user)
+	must(t, err)
+	r.UserToken = token.Token
+	eventually(t, hq.keys.CheckCanEncrypt) // until then, uploads get a key that a restart loses
+	r.Import = importCSV(t, hq.jobs, api.ImportSpec{Entity: "lead"}, "last_name\nOnline\n").ID
+
+	r.Account = branch.mustCreate(t, "account", api.Fields{"name": "Zenith Brothers"})
+	r.Contact = branch.enterNationalID(t, sampleNationalID)
+	branch.mustPatch(t, "account", r.Account, api.Fields{"name": "Zenith Ltd", "dock": "North"})
+	_, err = branch.api.Attach(ctx, "account", r.Account, client.FileInfo{Name: "terms.txt", Size: int64(len(sampleAttachment)), ModifiedAt: time.Now()}, strings.NewReader(sampleAttachment))
+	must(t, err)
+	awaitVerifiedSync(t, branch)
+
+	key, err := age.GenerateX25519Identity()
+	must(t, err)
+	export, err := hq.api.ExportKeys(ctx, key.Recipient().String())
+	must(t, err)
+	r.AgeKey, r.KeyExport = key.String(), export.Keys
+	s := hq.settings.Backup
+	s.Target, s.Recipients = filepath.Join(dir, "backup"), []string{key.Recipient().String()}
+	must(t, os.Mkdir(s.Target, 0o700))
+	scheduler, err := backup.NewScheduler(hq.backupConfig(s, backup.NewMetrics(prometheus.NewRegistry())))
+	must(t, err)
+	_, err = scheduler.Backup(ctx)
+	must(t, err)
+	hq.mustCreate(t, "account", api.Fields{"name": "Latest"})
+	copyAndStop(hq, "master")
+
+	r.BranchImport = importCSV(t, branch.jobs, api.ImportSpec{Entity: "lead"}, "last_name\nOffline\n").ID
+	branch.mustPatch(t, "account", r.Account, api.Fields{"rating": "hot"})
+	copyAndStop(branch, "replica")
+
+	description, err := json.MarshalIndent(r, "", "  ")
+	must(t, errors.Join(err, os.WriteFile(filepath.Join(dir, "sample.json"), description, 0o600)))
+}
