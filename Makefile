@@ -3,7 +3,9 @@ GO      ?= go
 TOOL     = $(GO) tool -modfile=test/tools/go.mod
 PACKAGES = ./...
 FUZZTIME ?= 10s
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+RELEASE := $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' client/api/version.go)
+# Builds other than `make release` also name their commit.
+VERSION ?= $(RELEASE)-$(shell git describe --always --dirty --exclude '*' 2>/dev/null || echo dev)
 
 # The binary and the tests are compiled with the same settings, so they share the build cache.
 export GOFLAGS += -trimpath
@@ -27,7 +29,7 @@ SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Clone|Feed|FSM|Grants|Intake|Outcom
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
-.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web test-sdk sdk check-sdk e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
+.PHONY: all build release image web demo test test-smoke test-e2e test-slow test-all test-web test-sdk sdk check-sdk e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
 
 all: require-go require-node check test
 
@@ -42,14 +44,10 @@ require-node:
 build: require-go web
 	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
 
-# Builds deb and rpm packages in dist/. Set GOARCH to cross-compile. Without a Git tag, the version is 0.0.COMMIT_COUNT.
-NFPM ?= env -u GOARCH $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
-PACKAGE_VERSION ?= $(subst -,.,$(patsubst v%,%,$(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo 0.0.$$(git rev-list --count HEAD))))
-packages: build
-	mkdir -p dist
-	for kind in deb rpm; do \
-	  PACKAGE_VERSION=$(PACKAGE_VERSION) PACKAGE_ARCH=$$($(GO) env GOARCH) $(NFPM) package -f configs/packaging/nfpm.yaml -p $$kind -t dist || exit 1; \
-	done
+# Builds the archives, the deb and rpm packages and their checksums in dist/release.
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 darwin/amd64 windows/amd64
+release: require-go web
+	GO=$(GO) configs/packaging/release.sh $(RELEASE) $(PLATFORMS)
 
 # Builds the container image tradepost:VERSION. BUILDER is docker, podman or buildah.
 BUILDER ?= docker
@@ -58,6 +56,7 @@ image: build
 	mkdir -p dist/image/writable/tmp dist/image/writable/var/lib/tradepost
 	install -m 0755 tradepost dist/image/
 	install -m 0644 $(CA_BUNDLE) dist/image/ca-certificates.crt
+	GO=$(GO) configs/packaging/notices.sh >dist/image/THIRD_PARTY_NOTICES.txt
 	$(BUILDER) build -f configs/packaging/Containerfile -t tradepost:$(VERSION) dist/image
 
 # Builds the web app, which is embedded in the binary.

@@ -1,26 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// buildVersion returns the version set at link time, or else the module version that Go derived from the
-// commit.
-func buildVersion() string {
-	if version != "" {
-		return version
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "unknown"
-}
+// buildVersion returns the version set at link time, or else marks the build as a development build.
+func buildVersion() string { return cmp.Or(version, api.Version+"-dev") }
 
 func versionCommand(c *cli.Env) *cobra.Command {
 	return &cobra.Command{

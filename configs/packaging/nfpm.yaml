@@ -1,4 +1,4 @@
-# Defines the deb and rpm packages. `make packages` runs nfpm with this file from the repository root.
+# Defines the deb and rpm packages. release.sh runs nfpm with this file from the repository root.
 name: tradepost
 version: ${PACKAGE_VERSION}
 version_schema: none
@@ -13,11 +13,14 @@ depends: [systemd]
 recommends: [ca-certificates]
 suggests: [age]
 contents:
-  - {src: tradepost, dst: /usr/bin/tradepost, file_info: {mode: 0755}}
+  - {src: "${PACKAGE_FILES}/tradepost", dst: /usr/bin/tradepost, expand: true, file_info: {mode: 0755}}
   - {src: configs/packaging/tradepost.yaml, dst: /etc/tradepost/tradepost.yaml, type: config|noreplace}
   - {src: configs/packaging/tradepost.service, dst: /usr/lib/systemd/system/tradepost.service}
   - {src: configs/packaging/tradepost.sysusers, dst: /usr/lib/sysusers.d/tradepost.conf}
   - {src: docs, dst: /usr/share/doc/tradepost, type: tree}
+  - {src: "${PACKAGE_FILES}/THIRD_PARTY_NOTICES.txt", dst: /usr/share/licenses/tradepost/THIRD_PARTY_NOTICES.txt, expand: true}
+rpm:
+  buildhost: localhost # the default is the name of the build machine
 umask: 0o022
 scripts:
   postinstall: configs/packaging/scripts/postinstall

@@ -62,9 +62,13 @@ func (s *Server) openAPI(schema *crm.Schema) any {
 			d.addEntity(e, perEntity)
 		}
 	}
+	version := api.Version
+	if schema.Version > 0 { // custom entities and fields change the document
+		version += "+schema." + strconv.FormatUint(uint64(schema.Version), 10)
+	}
 	return &huma.OpenAPI{
 		OpenAPI: "3.1.0",
-		Info: &huma.Info{Title: "Tradepost", Version: "1." + strconv.FormatUint(uint64(schema.Version), 10),
+		Info: &huma.Info{Title: "Tradepost", Version: version,
 			Description: "The API of one node. Records replicate between nodes automatically, and every response reports how fresh its data is."},
 		Servers:  []*huma.Server{{URL: "/"}},
 		Security: []map[string][]string{{"bearer": {}}},
