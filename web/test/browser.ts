@@ -52,7 +52,7 @@ const headlessShellPath = "/usr/bin/chromium-headless-shell";
 const executablePath =
   process.env.CHROMIUM ?? (existsSync(headlessShellPath) ? headlessShellPath : "/usr/bin/chromium");
 
-export const launchBrowser = (): Promise<Browser> => chromium.launch({ executablePath, args: ["--no-sandbox"] });
+const launchBrowser = (): Promise<Browser> => chromium.launch({ executablePath, args: ["--no-sandbox"] });
 
 // newPageAt opens a blank page in a new browser context whose base URL is the node's address. A security
 // policy violation or an uncaught error fails the test.

@@ -24,7 +24,7 @@ export interface Permission extends Record<Action, AccessLevel> {
 
 export const anyEntity = "*";
 
-export const toPermission = (it: Item): Permission => ({
+const toPermission = (it: Item): Permission => ({
   ...(Object.fromEntries(actions.map((a) => [a, it[a] ?? "none"])) as Record<Action, AccessLevel>),
   id: it.id,
   etag: String(it._etag ?? it.etag),

@@ -3,7 +3,7 @@ import { useCompanyCurrency } from "./hooks";
 import { type Report, useReport } from "./lists";
 import type { Entity, Field, Money } from "./types";
 
-export interface Sums {
+interface Sums {
   count: number;
   sums: (Money | string)[][]; // per field; a money field has one sum per currency
 }

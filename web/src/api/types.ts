@@ -29,7 +29,6 @@ export type Schema = Api["Schema"];
 export type Entity = Api["EntitySchema"];
 export type Field = Api["FieldSchema"];
 export type Kind = Field["kind"];
-export type Option = Api["CrmOption"];
 export type Money = Api["Money"];
 export type Address = Api["CrmPostalAddress"];
 export type RecordRef = Api["RecordRef"];

@@ -8,7 +8,7 @@ const people = new Set(["user", "contact", "lead"]);
 export const hasInitials = (entity: string) => entity === "account" || people.has(entity);
 
 // initialsOf returns the first letters of the first two words.
-export const initialsOf = (name: string): string =>
+const initialsOf = (name: string): string =>
   (name.match(/(?<![\p{L}\p{M}\p{N}'’])[\p{L}\p{N}]/gu) ?? []).slice(0, 2).join("").toUpperCase();
 
 const colorOf = (name: string) =>

@@ -13,8 +13,7 @@ const arrowKeyOffsets: Record<string, [days: number, minutes: number]> = {
   ArrowDown: [0, 15],
 };
 
-export const formatTime = (startsAt: Date) =>
-  startsAt.toLocaleTimeString(i18n.locale, { hour: "numeric", minute: "2-digit" });
+const formatTime = (startsAt: Date) => startsAt.toLocaleTimeString(i18n.locale, { hour: "numeric", minute: "2-digit" });
 
 // EntryLink links to the entry's record. Dragging it, or pressing Alt and an arrow key, reschedules the
 // entry.

@@ -34,7 +34,7 @@ export function shiftTime(at: Date, days: number, minutes: number): Date {
 
 // firstWeekday returns the first day of the week for a language, with 0 for Sunday. It prefers the
 // browser's locale, because the app's locale has no region.
-export function firstWeekday(language = i18n.locale): number {
+function firstWeekday(language = i18n.locale): number {
   const browserLocale = navigator.languages.find((l) => l.startsWith(language)) ?? language;
   const locale = new Intl.Locale(browserLocale) as Intl.Locale & { getWeekInfo?(): { firstDay: number } };
   const first = locale.getWeekInfo?.().firstDay ?? (/^en(-(US|CA|AU))?$/.test(browserLocale) ? 7 : 1);

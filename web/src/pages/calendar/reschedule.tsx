@@ -24,7 +24,7 @@ interface MoveRequest {
 }
 
 // applyMove returns the entry at its new position.
-export function applyMove({ entry, days, minutes }: MoveRequest): Entry {
+function applyMove({ entry, days, minutes }: MoveRequest): Entry {
   if (!entry.startsAt) return { ...entry, day: addDays(entry.day, days) };
   const startsAt = shiftTime(entry.startsAt, days, minutes);
   return { ...entry, startsAt, day: dayOf(startsAt) };

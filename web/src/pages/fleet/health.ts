@@ -22,7 +22,7 @@ export const isOffline = (n?: FleetNode): boolean =>
 
 // formatPastTime formats the time that was the given number of seconds ago, with the date unless it is
 // today.
-export function formatPastTime(seconds: number, now = Date.now()): string {
+function formatPastTime(seconds: number, now = Date.now()): string {
   const time = new Date(now - seconds * 1000);
   const today = time.toDateString() === new Date(now).toDateString();
   return time.toLocaleString(i18n.locale, today ? { timeStyle: "short" } : { dateStyle: "medium", timeStyle: "short" });

@@ -7,12 +7,7 @@ interface CellPosition {
 
 // nextCell returns the cell that a key moves to. count is the total number of rows, and pageSize is the
 // number of visible rows.
-export function nextCell(
-  key: string,
-  { row, cell }: CellPosition,
-  count: number,
-  pageSize: number,
-): CellPosition | undefined {
+function nextCell(key: string, { row, cell }: CellPosition, count: number, pageSize: number): CellPosition | undefined {
   const atRow = (next: number) => ({ row: Math.min(Math.max(next, 0), count - 1), cell });
   switch (key) {
     case "ArrowUp":

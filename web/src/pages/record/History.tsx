@@ -17,7 +17,7 @@ interface Edit extends Pick<HistoryEntry, "at" | "by" | "node" | "seq" | "pendin
 }
 
 // editsOf groups consecutive history entries by the edit that made them.
-export function editsOf(entries: HistoryEntry[]): Edit[] {
+function editsOf(entries: HistoryEntry[]): Edit[] {
   const edits: Edit[] = [];
   for (const entry of entries) {
     const last = edits.at(-1);

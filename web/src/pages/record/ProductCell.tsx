@@ -16,7 +16,7 @@ interface Props {
   onChoose: (product: Product) => void;
 }
 
-export const findProducts = async (q: string, signal?: AbortSignal): Promise<Product[]> =>
+const findProducts = async (q: string, signal?: AbortSignal): Promise<Product[]> =>
   (await get("search", { q, entity: "product", limit: 8 }, signal)).items;
 
 // ProductCell is the input in which the user searches for a line's product by name or code. If the user

@@ -26,7 +26,7 @@ const openByDefault: Record<string, string[]> = {
 
 // relationsOf returns the link fields that refer to the named entity. The fields of its child entities
 // come first.
-export function relationsOf(entities: Entity[], name: string): Relation[] {
+function relationsOf(entities: Entity[], name: string): Relation[] {
   return entities
     .filter((entity) => !entity.system && !shownSeparately.has(entity.name))
     .flatMap((entity) =>

@@ -13,7 +13,7 @@ const defaultResults: Record<string, string> = { "Closed Won": "won", "Closed Lo
 
 // stagesOf returns the stages of an opportunity's pipeline in order. records are the stages of all pipelines. If the
 // pipeline has none, the field's options stand in for them.
-export function stagesOf(deal: Item, field: Field, records: Item[]): Stage[] {
+function stagesOf(deal: Item, field: Field, records: Item[]): Stage[] {
   const same = (a: unknown, b: unknown) => String(a).toLowerCase() === String(b).toLowerCase();
   const options = field.options?.map((o) => o.value) ?? [];
   const own = records.filter((s) => same((s.pipeline as RecordRef).title, deal.pipeline ?? "Sales"));

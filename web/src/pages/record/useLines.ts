@@ -9,7 +9,7 @@ import { serverErrors } from "../../ui/form/errors";
 import { invalidFields, opsOf, type Row, type Sheet, sheetOf } from "./rows";
 import { columnsOf } from "./Sheet";
 
-export type RowErrors = Record<string, Record<string, string>>; // by row key and field name; [""][""] holds an error that is not about one row
+type RowErrors = Record<string, Record<string, string>>; // by row key and field name; [""][""] holds an error that is not about one row
 
 export interface LinesState {
   sheet: Sheet;

@@ -55,7 +55,7 @@ export function ReportView({ query, chartType, result, name, height = 260, state
 }
 
 // effectiveChart returns the requested chart type if it fits the number of groups, and "table" otherwise.
-export function effectiveChartType(chartType: ChartType, shape: Pick<Shape, "groups">): ChartType {
+function effectiveChartType(chartType: ChartType, shape: Pick<Shape, "groups">): ChartType {
   const groups = shape.groups.length;
   if (chartType === "number") return groups === 0 ? chartType : "table";
   if (chartType === "pivot") return groups === 2 ? chartType : "table";

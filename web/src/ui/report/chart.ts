@@ -8,7 +8,7 @@ export type ChartKind = "bars" | "line" | "funnel";
 
 // A Series is one line or set of bars in a chart. There is one for each combination of a currency and a
 // value of the second group-by field, so that currencies are never added together. Counts have no currency.
-export interface Series<R = Row> {
+interface Series<R = Row> {
   name: string;
   values: (number | null)[];
   rows: (R | undefined)[]; // the source row of each value

@@ -12,7 +12,7 @@ export interface Measure {
 const aggregates = ["count", "count_distinct", "sum", "avg", "min", "max", "median", "percentile"] as const;
 const windowFns = ["share", "running", "previous", "change", "retention"] as const;
 
-export type Aggregate = (typeof aggregates)[number];
+type Aggregate = (typeof aggregates)[number];
 export type WindowFn = (typeof windowFns)[number];
 
 // topLevel replaces everything inside quotes and parentheses with underscores, keeping all positions.

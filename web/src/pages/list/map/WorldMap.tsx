@@ -31,7 +31,7 @@ const clamp = ({ x, y, zoom }: Viewport): Viewport => ({
 });
 
 // zoomAt zooms the map around a fixed point.
-export function zoomAt(view: Viewport, factor: number, [px, py]: [number, number]): Viewport {
+function zoomAt(view: Viewport, factor: number, [px, py]: [number, number]): Viewport {
   const zoom = Math.min(Math.max(view.zoom * factor, 1), 60);
   const scale = view.zoom / zoom;
   return clamp({ x: px - (px - view.x) * scale, y: py - (py - view.y) * scale, zoom });

@@ -35,7 +35,7 @@ export function usePlaces(entity: string, field: Field, filter: string, measureF
 
 const amount = (sum: unknown) => Number(typeof sum === "object" && sum ? (sum as Money).amount : (sum ?? 0));
 
-export function placesOf(report: Report, locate: Gazetteer): Place[] {
+function placesOf(report: Report, locate: Gazetteer): Place[] {
   const columnIndex = (name: string) => report.columns.findIndex((c) => c.name === name);
   const [countColumn, totalColumn] = [columnIndex("count"), columnIndex("total")];
   const places = new Map<string, Place>();
