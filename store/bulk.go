@@ -17,7 +17,7 @@ import (
 
 // A bulkWriter writes a new bbolt file from sorted keys. It builds each B+ tree from the leaves up and
 // writes every page once. bbolt has no such interface, and its Put searches the tree and
-// allocates for every key. The page format is the one that [checkFile] reads.
+// allocates for every key. The page format is the one that [CheckBoltFile] reads.
 //
 // Several goroutines may write trees at once. After an error it writes nothing more, and finish returns the error.
 type bulkWriter struct {

@@ -40,7 +40,7 @@ func TestBulkWriter_WritesValidTrees(t *testing.T) {
 		if err := w.finish(map[string]bucketRef{"outer": outer.finish()}); err != nil {
 			t.Fatal(err)
 		}
-		if err := checkFile(w.file.Name()); err != nil {
+		if err := CheckBoltFile(w.file.Name()); err != nil {
 			t.Fatalf("%d keys: %v", size, err)
 		}
 		db, err := bolt.Open(w.file.Name(), 0o600, &bolt.Options{NoSync: true, NoFreelistSync: true})
@@ -98,7 +98,7 @@ func TestBulkWriter_WritesTreesConcurrently(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	if err := errors.Join(w.finish(map[string]bucketRef{"0": refs[0], "1": refs[1]}), checkFile(w.file.Name())); err != nil {
+	if err := errors.Join(w.finish(map[string]bucketRef{"0": refs[0], "1": refs[1]}), CheckBoltFile(w.file.Name())); err != nil {
 		t.Fatal(err)
 	}
 	db, err := bolt.Open(w.file.Name(), 0o600, &bolt.Options{ReadOnly: true})

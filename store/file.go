@@ -224,7 +224,7 @@ func (f *file) verify(path string) error {
 	}
 	defer db.Close()
 	return f.recoverCorruption(func() error {
-		if err := checkFile(path); err != nil {
+		if err := CheckBoltFile(path); err != nil {
 			return f.corruptError("file", err)
 		}
 		return db.View(f.checkFormat)

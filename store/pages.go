@@ -11,11 +11,11 @@ import (
 	"slices"
 )
 
-// checkFile verifies that bbolt can safely traverse the file at path. One meta page must be valid. Every
+// CheckBoltFile verifies that bbolt can safely traverse the file at path. One meta page must be valid. Every
 // page reachable from it must lie within the file, be reached only once, carry its own page number, and
-// hold its elements in bounds and in key order. checkFile treats the file as untrusted and reads all of
+// hold its elements in bounds and in key order. CheckBoltFile treats the file as untrusted and reads all of
 // it, at about 1 GB/s. The file must not be written during the check.
-func checkFile(path string) error {
+func CheckBoltFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -32,13 +32,44 @@ func checkFile(path string) error {
 	if m.pages > uint64(info.Size())/uint64(m.pageSize) {
 		return fmt.Errorf("the file is truncated: expected %d pages of %d bytes, found %d bytes", m.pages, m.pageSize, info.Size())
 	}
-	return checkPages(f, m)
+	w := newPageWalk(f, m)
+	if err := w.run(); err != nil {
+		return err
+	}
+	return w.checkFreelist()
+}
+
+// checkFreelist checks the list of free pages, if the file has one. Call it after the walk.
+func (w *pageWalk) checkFreelist() error {
+	if w.m.freelist == noFreelist {
+		return nil
+	}
+	b, err := w.read(w.m.freelist, 0)
+	if err != nil {
+		return fmt.Errorf("freelist: %w", err)
+	}
+	count, ids := uint64(nativeEndian.Uint16(b[10:])), b[pageHeaderSize:]
+	if count == 0xFFFF { // the first element holds the count
+		count, ids = nativeEndian.Uint64(ids), ids[8:]
+	}
+	if nativeEndian.Uint16(b[8:]) != flagFreelist || count > uint64(len(ids)/8) {
+		return errors.New("freelist: invalid header")
+	}
+	for i := range count {
+		id := nativeEndian.Uint64(ids[8*i:])
+		if id < 2 || id >= w.m.pages || w.seen[id/64]&(1<<(id%64)) != 0 {
+			return fmt.Errorf("freelist: page %d is not free", id)
+		}
+		w.seen[id/64] |= 1 << (id % 64)
+	}
+	return nil
 }
 
 // A boltMeta holds the fields of bbolt's meta page that a pageWalk needs.
 type boltMeta struct {
 	pageSize uint32
 	root     uint64 // page of the root bucket
+	freelist uint64 // page of the freelist, or noFreelist
 	pages    uint64 // all page numbers in use are below this
 	txid     uint64
 }
@@ -56,6 +87,7 @@ const (
 	elementSize       = 16
 	flagBranch        = 0x01
 	flagLeaf          = 0x02
+	noFreelist        = 1<<64 - 1
 	flagBucketElement = 0x01
 )
 
@@ -83,7 +115,7 @@ func metaAt(r io.ReaderAt, at int64) (boltMeta, bool) {
 	}
 	h := fnv.New64a()
 	h.Write(b[:metaSize-8])
-	m := boltMeta{pageSize: nativeEndian.Uint32(b[8:]), root: nativeEndian.Uint64(b[16:]), pages: nativeEndian.Uint64(b[40:]), txid: nativeEndian.Uint64(b[48:])}
+	m := boltMeta{pageSize: nativeEndian.Uint32(b[8:]), root: nativeEndian.Uint64(b[16:]), freelist: nativeEndian.Uint64(b[32:]), pages: nativeEndian.Uint64(b[40:]), txid: nativeEndian.Uint64(b[48:])}
 	ok := nativeEndian.Uint32(b[:]) == boltMagic && nativeEndian.Uint32(b[4:]) == boltVersion && nativeEndian.Uint64(b[56:]) == h.Sum64()
 	return m, ok && m.pageSize >= 1<<10 && m.pageSize <= 64<<10
 }
@@ -101,10 +133,6 @@ type pageWalk struct {
 	path    [][]byte             // path of the current bucket
 	buffers [maxDepth + 1][]byte // one page buffer per depth
 	stopped bool                 // visit or onCorrupt returned an error
-}
-
-func checkPages(r io.ReaderAt, m boltMeta) error {
-	return newPageWalk(r, m).run()
 }
 
 func newPageWalk(r io.ReaderAt, m boltMeta) *pageWalk {

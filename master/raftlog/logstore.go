@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -12,7 +14,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
+	"github.com/hashicorp/raft-wal/metadb"
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A Store holds Raft's log and stable storage. No implementation allows gaps, so Raft drops the whole log
@@ -40,6 +45,9 @@ func Open(kind Kind, dir string, segmentBytes int, logger hclog.Logger) (Store, 
 		return openCompactable(func() (Store, error) { return openWAL(dir, segmentBytes, logger) }, func() error { return rewriteWAL(dir) })
 	case Bolt:
 		path := filepath.Join(dir, "log.db")
+		if err := checkBoltFile(path); err != nil {
+			return nil, err
+		}
 		return openCompactable(func() (Store, error) { return OpenBolt(path, false) }, func() error { return rewriteBolt(path) })
 	case Memory:
 		return MemoryStore{InmemStore: raft.NewInmemStore()}, nil
@@ -48,6 +56,9 @@ func Open(kind Kind, dir string, segmentBytes int, logger hclog.Logger) (Store, 
 }
 
 func openWAL(dir string, segmentBytes int, logger hclog.Logger) (Store, error) {
+	if err := checkBoltFile(filepath.Join(dir, metadb.FileName), metadb.MetaBucket, metadb.StableBucket); err != nil {
+		return nil, err
+	}
 	if err := finishRotation(dir); err != nil {
 		return nil, err
 	}
@@ -59,6 +70,32 @@ func openWAL(dir string, segmentBytes int, logger hclog.Logger) (Store, error) {
 		return nil, fmt.Errorf("open raft log %s: %w", dir, err)
 	}
 	return w, nil
+}
+
+// checkBoltFile refuses a corrupt file, on which bbolt would crash the process. A file that does not exist yet passes.
+func checkBoltFile(path string, buckets ...string) error {
+	if info, err := os.Stat(path); err != nil || info.Size() == 0 && len(buckets) == 0 {
+		return nil
+	}
+	corrupt := func(err error) error { return fmt.Errorf("open raft log %s: %w: %w", path, ErrCorrupt, err) }
+	if err := store.CheckBoltFile(path); errors.As(err, new(*fs.PathError)) {
+		return err
+	} else if err != nil {
+		return corrupt(err)
+	}
+	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err != nil {
+		return fmt.Errorf("open raft log %s: %w", path, err)
+	}
+	defer db.Close()
+	return db.View(func(tx *bolt.Tx) error {
+		for _, name := range buckets {
+			if tx.Bucket([]byte(name)) == nil {
+				return corrupt(fmt.Errorf("bucket %s is missing", name))
+			}
+		}
+		return nil
+	})
 }
 
 // A MemoryStore is an in-memory log for simulations. To simulate a restart, reuse the same InmemStore.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -75,6 +76,7 @@ func start(o *org, run func(context.Context, *server.Node) error) (*instance, er
 }
 
 func (in *instance) open(o *org) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	o.host.opening <- struct{}{}
 	defer func() {
 		<-o.host.opening

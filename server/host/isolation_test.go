@@ -164,7 +164,7 @@ func TestCorruptDirectory(t *testing.T) {
 		h.stop()
 		path := h.settings.Path("orgs", "acme", file)
 		content := must(os.ReadFile(path))
-		check(t, os.WriteFile(path, bytes.Repeat([]byte("x"), len(content)), 0o600))
+		check(t, os.WriteFile(path, content[:min(len(content)/2, 9000)], 0o600))
 		h.start()
 		wantCode(t, getAccount(t, broken, id), crm.CodeUnavailable)
 		if o := h.org("acme"); o.State != api.OrgFailed || o.Reason == "" {
