@@ -37,6 +37,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
@@ -246,7 +247,7 @@ func (n *Node) Run(ctx context.Context) error {
 	done := make(chan error, len(loops))
 	for _, loop := range loops {
 		go func() {
-			err := loop(ctx)
+			err := n.runLoop(ctx, loop)
 			if err != nil {
 				cancel(err)
 			}
@@ -260,6 +261,14 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// runLoop runs a background task. In a hosted node, a panic of the task stops only that organization.
+func (n *Node) runLoop(ctx context.Context, loop func(context.Context) error) error {
+	if !n.env.Hosted {
+		return loop(ctx)
+	}
+	return concurrency.CatchPanic(n.log(), func() error { return loop(ctx) })
 }
 
 // loops returns the background tasks. Run starts a goroutine for each.

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -374,7 +375,7 @@ func (r *Runner) start(ctx context.Context, run func(context.Context, *Attempt) 
 // attempt runs a job and frees its slot.
 func (r *Runner) attempt(ctx context.Context, run func(context.Context, *Attempt) error, j Job) {
 	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", start: r.app.Now()}
-	if err := run(ctx, a); err != nil && !a.ended {
+	if err := concurrency.CatchPanic(r.app.Env().Logger, func() error { return run(ctx, a) }); err != nil && !a.ended {
 		a.Call, a.Intent = r.call(), "job.attempt"
 		_ = a.End(ctx, Result{Err: err, RetryAfter: a.Backoff(err)}) // fails only if ctx has ended or the job has changed
 	}

@@ -1,4 +1,4 @@
-// Package concurrency limits how many operations each caller has in progress.
+// Package concurrency limits how many operations each caller has in progress, and contains their panics.
 package concurrency
 
 import (
