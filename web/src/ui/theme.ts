@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { createTheme, type MantineThemeOverride } from "@mantine/core";
+import { colorsTuple, createTheme, DEFAULT_THEME, type MantineThemeOverride } from "@mantine/core";
 
 export type Density = "compact" | "comfortable";
 
@@ -21,6 +21,9 @@ const base: MantineThemeOverride = {
       "#0a7a8d",
       "#0b7285",
     ],
+    // White text on Mantine's shade 9 of these colors has a contrast below 4.5:1.
+    green: colorsTuple([...DEFAULT_THEME.colors.green.slice(0, 9), "#237032"]),
+    orange: colorsTuple([...DEFAULT_THEME.colors.orange.slice(0, 9), "#c2410c"]),
   },
   primaryShade: 9,
   autoContrast: true,
