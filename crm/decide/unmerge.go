@@ -168,6 +168,9 @@ func (d *decider) moveLinksBack(merge, restored *crm.Record, survivorID crm.Reco
 		if to := r.Value(f.ID).Link(); to != survivorID && !(to.IsZero() && r.Entity == restored.Entity && r.ID == survivorID) {
 			continue
 		}
+		if cell := r.Cell(f.ID); cell != nil && !cell.Stamp.Derived() && cell.Stamp.Rev > merge.Cell(crm.MergeMovedLinks).Stamp.Rev && cell.Stamp.Rev != d.env.Rev {
+			continue // a later edit chose the survivor
+		}
 		if err := d.followParent(c, d.relink(r, f, restored.ID), f, restored); err != nil {
 			return err
 		}
