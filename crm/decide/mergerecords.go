@@ -324,8 +324,9 @@ func (d *decider) moveMergeRecords(r *crm.Record) error {
 
 // A merge record lists the links that pointed to the merged record, in base64. Each entry has a 2-byte
 // entity id, a 2-byte field id (both big-endian) and a 16-byte record id. Field id 0 marks a record that
-// had the merged record as its root but no link to it. Links beyond maxMovedLinks are not moved back by an
-// unmerge.
+// had the merged record as its root but no link to it. An entry with entity id 0 ends with an 8-byte revision:
+// the links after it were redirected at that revision, not by the merge itself. Links beyond maxMovedLinks
+// entries are not moved back by an unmerge.
 const (
 	movedLinkBytes = 20
 	maxMovedLinks  = 2 * crm.MaxMovedRecords
@@ -334,6 +335,12 @@ const (
 func appendMovedLink(dst []byte, r *crm.Record, f *crm.Field) []byte {
 	dst = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, uint16(r.Entity)), uint16(f.ID))
 	return append(dst, r.ID[:]...)
+}
+
+// appendRedirectedLink appends a link that was redirected at rev, after the merge.
+func appendRedirectedLink(dst []byte, rev crm.Rev, r *crm.Record, f *crm.Field) []byte {
+	dst = binary.BigEndian.AppendUint64(append(dst, make([]byte, movedLinkBytes-8)...), uint64(rev))
+	return appendMovedLink(dst, r, f)
 }
 
 func setMovedLinks(d *decider, merge *crm.Record, b []byte) {

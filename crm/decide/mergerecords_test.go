@@ -128,6 +128,26 @@ func TestMerge_UndoLeavesWhatWasChangedSince(t *testing.T) {
 	}
 }
 
+// A link that a user has set to the survivor stays there, even if other links are redirected after that edit.
+func TestMerge_UndoLeavesALinkSetToTheSurvivor(t *testing.T) {
+	view := twoAccounts(t)
+	view.decideIn(t, 1, envAt(10), create(16, rid(6), txt(16, "Other")))
+	wantOutcome(t, view.merge(t, 1, 2, 1), crm.Accepted, "")
+	edit := func(op crm.Op) { wantOutcome(t, view.decideIn(t, 1, envAt(110), op), crm.Accepted, "") }
+	edit(create(17, rid(7), txt(16, "Eva"), link(17, rid(2)))) // redirected to the survivor
+	for _, contact := range []int{3, 7} {
+		edit(patch(17, rid(contact), view.rev, link(17, rid(6))))
+		edit(patch(17, rid(contact), view.rev, link(17, rid(1))))
+	}
+	edit(create(17, rid(8), txt(16, "Ana"), link(17, rid(2))))
+	wantOutcome(t, view.unmerge(t, 2), crm.Accepted, "")
+	for contact, want := range map[int]int{3: 1, 7: 1, 8: 2} {
+		if r := view.records[rid(contact)]; r.Value(17).Link() != rid(want) || r.Root != rid(want) {
+			t.Errorf("contact %d has account %s and root %s, want account %d", contact, r.Value(17).Link(), r.Root, want)
+		}
+	}
+}
+
 // An unmerge cannot change a deleted survivor, which would keep the merged record's points when it is restored.
 func TestMerge_UndoNeedsTheSurvivorRestored(t *testing.T) {
 	view := twoAccounts(t)

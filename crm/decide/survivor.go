@@ -30,7 +30,7 @@ func (d *decider) redirectLink(r *crm.Record, f *crm.Field) (*crm.Record, error)
 			return survivor, err
 		}
 		if b := movedLinksOf(m); len(b) < maxMovedLinks*movedLinkBytes {
-			setMovedLinks(d, d.edit(m), appendMovedLink(b, r, f))
+			setMovedLinks(d, d.edit(m), appendRedirectedLink(b, d.env.Rev, r, f))
 		}
 		if id, err = crm.ParseRecordID(m.Value(crm.MergeInto).Str()); err != nil {
 			return survivor, nil

@@ -148,8 +148,14 @@ func (d *decider) unmergeSets(survivor *crm.Record, prior crm.Cell, sourceCell *
 // moveLinksBack points the links that the merge redirected back to the restored record. Links that have
 // changed since the merge are left alone.
 func (d *decider) moveLinksBack(merge, restored *crm.Record, survivorID crm.RecordID) error {
+	movedAt := merge.Cell(crm.FieldCreatedAt).Stamp.Rev
 	for b := movedLinksOf(merge); len(b) > 0; b = b[movedLinkBytes:] {
-		c := d.Schema().EntityByID(crm.EntityID(binary.BigEndian.Uint16(b)))
+		entity := crm.EntityID(binary.BigEndian.Uint16(b))
+		if entity == 0 {
+			movedAt = crm.Rev(binary.BigEndian.Uint64(b[movedLinkBytes-8:]))
+			continue
+		}
+		c := d.Schema().EntityByID(entity)
 		if c == nil {
 			continue
 		}
@@ -168,7 +174,7 @@ func (d *decider) moveLinksBack(merge, restored *crm.Record, survivorID crm.Reco
 		if to := r.Value(f.ID).Link(); to != survivorID && !(to.IsZero() && r.Entity == restored.Entity && r.ID == survivorID) {
 			continue
 		}
-		if cell := r.Cell(f.ID); cell != nil && !cell.Stamp.Derived() && cell.Stamp.Rev > merge.Cell(crm.MergeMovedLinks).Stamp.Rev && cell.Stamp.Rev != d.env.Rev {
+		if cell := r.Cell(f.ID); cell != nil && !cell.Stamp.Derived() && cell.Stamp.Rev > movedAt && cell.Stamp.Rev != d.env.Rev {
 			continue // a later edit chose the survivor
 		}
 		if err := d.followParent(c, d.relink(r, f, restored.ID), f, restored); err != nil {
