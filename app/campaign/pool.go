@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -74,6 +75,8 @@ func (p *pool) send(ctx context.Context, b *batch) error {
 
 // sendOne checks the consent once more, because a batch can take minutes with a slow server, and sends the email.
 func sendOne(ctx context.Context, conn *mail.Conn, b *batch, e *email) {
+	// After a panic, the email may have been sent.
+	defer concurrency.Recover(b.call.App.Env().Logger, func(cause error) { e.outcome, e.err = answerLost, cause })
 	err := queue.Read(ctx, b.call, func(rd *store.Reader) (err error) {
 		e.skipReason, err = checkConsent(rd, e.person, e.To[0], b.purpose)
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -85,7 +86,7 @@ func (r *runner) commit(ctx context.Context, steps []*step) error {
 				if err := groupCtx.Err(); err != nil {
 					return err
 				}
-				if err := r.sendAll(groupCtx, chunk); err != nil {
+				if err := concurrency.CatchPanic(r.Logger, func() error { return r.sendAll(groupCtx, chunk) }); err != nil {
 					return err
 				}
 			}

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"log/slog"
 	"slices"
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -39,6 +41,8 @@ type Run struct {
 	Actor  string
 	DryRun bool  // do all lookups but change nothing
 	From   int64 // offset at which to resume an interrupted run, as passed to OnBatchDone; 0 is the start
+
+	Logger *slog.Logger // for the stack of a panic; nil means the default logger
 
 	// FirstPendingSeq is a lower bound on the sequence number of the first mutation that an interrupted run
 	// left unconfirmed, or 0 if there is none.
@@ -196,19 +200,10 @@ func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
 	go func() {
 		defer close(out)
 		for last := false; !last; {
-			c, size := chunk{}, 0
-			for len(c.items) < batchRows/4 && size < batchBytes/4 {
-				row, err := t.next()
-				last = err != nil
-				if err != nil && !errors.Is(err, io.EOF) {
-					c.err = err
-				}
-				if last {
-					break
-				}
-				if it := r.selectRow(row); it != nil {
-					c.items, size = append(c.items, it), size+it.row.memoryBytes()
-				}
+			var c chunk
+			err := concurrency.CatchPanic(r.Logger, func() error { return r.readChunk(t, &c) })
+			if last = err != nil; !errors.Is(err, io.EOF) {
+				c.err = err
 			}
 			select {
 			case out <- c:
@@ -218,6 +213,20 @@ func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
 		}
 	}()
 	return out
+}
+
+// readChunk adds rows to c until it is full. It returns io.EOF at the end of the file.
+func (r *runner) readChunk(t *fileTable, c *chunk) error {
+	for size := 0; len(c.items) < batchRows/4 && size < batchBytes/4; {
+		row, err := t.next()
+		if err != nil {
+			return err
+		}
+		if it := r.selectRow(row); it != nil {
+			c.items, size = append(c.items, it), size+it.row.memoryBytes()
+		}
+	}
+	return nil
 }
 
 // selectRow returns the item for a row, or nil if the row is not part of the run.

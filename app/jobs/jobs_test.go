@@ -93,6 +93,24 @@ func TestJobs_ResumeAfterKill(t *testing.T) {
 	}
 }
 
+func TestJobs_PanicStopsOnlyTheJob(t *testing.T) {
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
+	var panicked atomic.Bool
+	node.beforeCommit = func() error {
+		if !panicked.Swap(true) {
+			panic("a bug")
+		}
+		return nil
+	}
+	if job := waitForJob(t, j, startImport(t, j, "name\nAcme\n", accountSpec)); job.State != api.JobStopped || job.Error.Code != crm.CodeInternal {
+		t.Errorf("job = %+v, want it stopped with an internal error", job)
+	}
+	if job := waitForJob(t, j, startImport(t, j, "name\nBolt\n", accountSpec)); job.State != api.JobDone {
+		t.Errorf("next job = %+v, want it done", job)
+	}
+}
+
 // An undo reverts creates and updates, but keeps later edits by users.
 func TestJobs_Undo(t *testing.T) {
 	node := newTestNode(t)

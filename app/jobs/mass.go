@@ -95,7 +95,7 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 		return err
 	}
 	var progress api.JobCounts
-	err = plan.Run(ctx, mass.Run{Node: j.nodeOf(entry).inZone(plan.Zone), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Progress: func(n api.JobCounts) {
+	err = plan.Run(ctx, mass.Run{Node: j.nodeOf(entry).inZone(plan.Zone), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Logger: j.cfg.Logger, Progress: func(n api.JobCounts) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		progress.Add(n)

@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -140,7 +141,7 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 		err = j.cluster.replicate(jobCtx, entry.ID)
 	}
 	if err == nil {
-		err = runFn(jobCtx, entry)
+		err = concurrency.CatchPanic(j.cfg.Logger, func() error { return runFn(jobCtx, entry) })
 	}
 	if cerr := j.closeWindow(context.WithoutCancel(ctx), entry); err == nil {
 		err = cerr
@@ -257,7 +258,7 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 			return err
 		}
 	}
-	run := importer.Run{Node: j.nodeOf(entry).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset,
+	run := importer.Run{Node: j.nodeOf(entry).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset, Logger: j.cfg.Logger,
 		MayOverwrite: entry.Windows.predatesOrBelongsToJob, Log: func([]importer.Edit) error { return nil }}
 	var edits *editLog
 	if !entry.DryRun {

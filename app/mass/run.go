@@ -3,6 +3,7 @@ package mass
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -27,6 +29,7 @@ type Run struct {
 	// may not be allowed to see.
 	Unscoped importer.Node
 	NewID    func() crm.RecordID
+	Logger   *slog.Logger // for the stack of a panic; nil means the default logger
 	// Progress is called first with the counts of the targets that are already done, and then with the counts of
 	// each batch. Calls may be concurrent.
 	Progress func(api.JobCounts)
@@ -66,7 +69,9 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(maxInFlight)
 	for _, batch := range p.batches() {
-		g.Go(func() error { return r.processBatch(groupCtx, batch) })
+		g.Go(func() error {
+			return concurrency.CatchPanic(run.Logger, func() error { return r.processBatch(groupCtx, batch) })
+		})
 	}
 	if err := g.Wait(); err != nil {
 		return err

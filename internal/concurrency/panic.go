@@ -1,6 +1,7 @@
 package concurrency
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"runtime/debug"
@@ -9,13 +10,21 @@ import (
 // ErrPanic means that an operation panicked.
 var ErrPanic = errors.New("internal error; the server's log has the details")
 
-// CatchPanic returns the result of fn. If fn panics, it logs the stack and returns ErrPanic.
+// CatchPanic returns the result of fn. If fn panics, it logs the stack and returns ErrPanic. A nil log means the
+// default logger.
 func CatchPanic(log *slog.Logger, fn func() error) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			log.Error("background task panicked", "panic", p, "stack", string(debug.Stack()))
-			err = ErrPanic
-		}
-	}()
+	defer Recover(log, func(cause error) { err = cause })
 	return fn()
+}
+
+// Recover must be called with defer. If the goroutine is panicking, it stops the panic, logs the stack and calls fail
+// with ErrPanic. If fail is nil, the panic continues. A nil log means the default logger.
+func Recover(log *slog.Logger, fail func(error)) {
+	if fail == nil {
+		return
+	}
+	if p := recover(); p != nil {
+		cmp.Or(log, slog.Default()).Error("background task panicked", "panic", p, "stack", string(debug.Stack()))
+		fail(ErrPanic)
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 	"github.com/tradepost-crm/tradepost/store"
@@ -134,6 +135,7 @@ func (s *syncer) run(ctx context.Context, id crm.RecordID) {
 
 // follow stores new email until an error occurs, and reports whether it had read all folders by then.
 func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
+	defer concurrency.Recover(s.call.App.Env().Logger, func(cause error) { worked, err = false, cause })
 	login, err := s.box.login(ctx, s.call.App)
 	if err != nil {
 		return false, err
