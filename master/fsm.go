@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -261,7 +262,10 @@ func (f *FSM) apply(at position, evaluate func() (ApplyResult, error)) ApplyResu
 	err := f.begin()
 	var result ApplyResult
 	if err == nil {
-		result, err = evaluate()
+		err = concurrency.CatchPanic(f.cfg.Logger, func() (err error) {
+			result, err = evaluate()
+			return err
+		})
 	}
 	if err == nil {
 		f.lastEvaluated = at
@@ -378,7 +382,7 @@ func (f *FSM) commit() error {
 		return nil
 	}
 	start := f.cfg.Now()
-	err := errors.Join(f.writePosition(), f.tx.Prepare())
+	err := errors.Join(f.writePosition(), concurrency.CatchPanic(f.cfg.Logger, f.tx.Prepare))
 	done := f.cfg.Watch("a commit of " + f.data.Path())
 	if err == nil {
 		err = f.tx.Commit()

@@ -507,6 +507,14 @@ func TestFSM_StoresReportsTrimsAndClusterVersion(t *testing.T) {
 	}
 }
 
+func TestFSM_HaltsAtPanic(t *testing.T) {
+	b := newTestFSM(t)
+	result := b.FSM.apply(position{index: 100, term: 1}, func() (ApplyResult, error) { panic("a bug") })
+	if !errors.Is(result.Err, errHalted) || len(b.fatal) != 1 || b.tx != nil {
+		t.Errorf("got result %+v and failures %v, want a halt and a rollback", result, b.fatal)
+	}
+}
+
 func TestFSM_HaltsAtCorruptEntry(t *testing.T) {
 	b := newTestFSM(t)
 	if err := b.close(); err != nil {

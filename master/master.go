@@ -17,6 +17,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
@@ -206,7 +207,7 @@ func (m *Master) sessionConfig() syncserver.Config {
 			return nodeOf(id), self
 		},
 		LeaderChanged: m.raftNode.leaderChanged, HeadAge: m.staleness, OnProgress: m.receiveReport, OnCorruption: func(err error) { m.checkCorruption(err) }, Now: m.cfg.Now, Jitter: m.jitter, Logger: m.log,
-		KeyFingerprint: m.cfg.KeyFingerprint, Observe: m.cfg.Metrics.sessionObserver(),
+		KeyFingerprint: m.cfg.KeyFingerprint, OnPanic: m.fatal, Observe: m.cfg.Metrics.sessionObserver(),
 	}
 }
 
@@ -253,6 +254,7 @@ func (m *Master) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for _, loop := range loops {
 		wg.Go(func() {
+			defer concurrency.Recover(m.log, m.fatal)
 			if err := loop(ctx); err != nil && ctx.Err() == nil {
 				cancel(err)
 			}
@@ -306,6 +308,7 @@ func (m *Master) accept(ctx context.Context) error {
 
 // serve dispatches a connection based on its ALPN protocol and the peer's certificate.
 func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
+	defer concurrency.Recover(m.log, m.fatal)
 	state := c.ConnectionState()
 	if state.NegotiatedProtocol == auth.ALPNJoin {
 		m.serveJoin(ctx, c, conn)

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -334,11 +335,12 @@ func (l *raftNode) electIfAlone() error {
 // masters until ctx ends.
 func (l *raftNode) run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	wg.Go(func() { l.fsm.commitLoop(ctx) })
-	wg.Go(func() { l.watchLeader(ctx) })
-	wg.Go(func() { l.compareLoop(ctx) })
-	wg.Go(func() { l.commitNoticeLoop(ctx) })
-	wg.Go(func() { l.watchRemovals(ctx) })
+	for _, loop := range []func(context.Context){l.fsm.commitLoop, l.watchLeader, l.compareLoop, l.commitNoticeLoop, l.watchRemovals} {
+		wg.Go(func() {
+			defer concurrency.Recover(l.cfg.Logger, l.fatal)
+			loop(ctx)
+		})
+	}
 	wg.Wait()
 	return nil
 }

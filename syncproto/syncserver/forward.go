@@ -89,7 +89,7 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 	}
 	defer s.inboundLinks.unregister(n, c)
 	hellos, sem := make(chan *syncproto.Hello, maxLinkRequests), make(chan struct{}, maxLinkRequests)
-	work.Go(func() { s.handshakeInOrder(ctx, conn, up, hellos) })
+	s.spawn(&work, func() { s.handshakeInOrder(ctx, conn, up, hellos) })
 	for {
 		f, err := conn.Receive()
 		if err != nil {
@@ -111,7 +111,7 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 			continue
 		}
 		sem <- struct{}{}
-		work.Go(func() {
+		s.spawn(&work, func() {
 			defer func() { <-sem }()
 			if a := answerLink(ctx, up, f); a != nil {
 				conn.Send(a) // if this fails, Receive fails too
@@ -130,7 +130,7 @@ func (s *Server) handshakeInOrder(ctx context.Context, conn *syncproto.Conn, up 
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	answers := make(chan chan syncproto.Frame, maxLinkHandshakes)
-	workers.Go(func() { sendInOrder(ctx, conn, answers) })
+	s.spawn(&workers, func() { sendInOrder(ctx, conn, answers) })
 	for {
 		select {
 		case <-ctx.Done():
@@ -142,7 +142,7 @@ func (s *Server) handshakeInOrder(ctx context.Context, conn *syncproto.Conn, up 
 			case <-ctx.Done():
 				return
 			}
-			workers.Go(func() {
+			s.spawn(&workers, func() {
 				f, err := up.Handshake(ctx, h)
 				if err != nil {
 					f = s.Busy(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -42,6 +43,10 @@ type Config struct {
 
 	// OnCorruption, if not nil, is called when the feed finds corruption in DB.
 	OnCorruption func(error)
+
+	// OnPanic is called when a goroutine of a session or link has panicked. It must stop the Server, whose state may be
+	// inconsistent. If it is nil, the panic ends the process.
+	OnPanic func(error)
 
 	Now     func() time.Time
 	Jitter  func(bound time.Duration) time.Duration // a random duration below bound
@@ -404,4 +409,12 @@ func (s *Server) Sessions() []SessionStatus {
 		out = append(out, s.sessions[id].status())
 	}
 	return out
+}
+
+// spawn runs fn in a goroutine of wg, and reports a panic to Config.OnPanic.
+func (s *Server) spawn(wg *sync.WaitGroup, fn func()) {
+	wg.Go(func() {
+		defer concurrency.Recover(s.cfg.Logger, s.cfg.OnPanic)
+		fn()
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -126,10 +127,10 @@ func (sess *session) run(ctx context.Context) error {
 
 	var wg sync.WaitGroup
 	for _, loop := range []func(context.Context) error{sess.receive, sess.watchTimeouts} {
-		wg.Go(func() { sess.end(loop(ctx)) })
+		sess.srv.spawn(&wg, func() { sess.end(loop(ctx)) })
 	}
 	for _, loop := range []func(context.Context) error{sess.push, sess.feed} {
-		wg.Go(func() {
+		sess.srv.spawn(&wg, func() {
 			if err := loop(workCtx); err != nil {
 				sess.end(err)
 			}
@@ -185,7 +186,7 @@ func (sess *session) receive(ctx context.Context) error {
 		case *syncproto.Ask:
 			select {
 			case sem <- struct{}{}:
-				asks.Go(func() { sess.handleAsk(ctx, f); <-sem })
+				sess.srv.spawn(&asks, func() { sess.handleAsk(ctx, f); <-sem })
 			case <-ctx.Done():
 			}
 		default:
@@ -292,7 +293,9 @@ func (sess *session) feed(ctx context.Context) error {
 		sess.withProgress(func(p *progress) { sess.out.dropApplied(p.applied) })
 		var sending errgroup.Group
 		if previous := part; previous != nil {
-			sending.Go(func() error { return sess.sendAll(previous) })
+			sending.Go(func() error {
+				return concurrency.CatchPanic(sess.srv.cfg.Logger, func() error { return sess.sendAll(previous) })
+			})
 		}
 		out, err := sess.out.due(sess.srv.cfg.Now())
 		out, part = cutPart(out)
