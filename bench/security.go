@@ -30,7 +30,7 @@ func (b *bench) measureSecurity(ctx context.Context) error {
 	if err := b.measureAuthorization(ctx); err != nil {
 		return err
 	}
-	passwords := auth.NewPasswords()
+	passwords := auth.NewPasswords(auth.DefaultConcurrentHashes)
 	want := func(out row, r result) row {
 		p50 := r.measurements[ours].p50
 		out.budget, out.met = "50 to 150 ms", p50 >= 50*time.Millisecond && p50 <= 150*time.Millisecond

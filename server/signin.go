@@ -19,7 +19,7 @@ func (n *Node) openSignIn() error {
 	if err != nil {
 		return err
 	}
-	c := identity.Config{Node: n.app.TrustedNode(app.SignIn), Sessions: sessions, Domain: n.settings.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
+	c := identity.Config{Node: n.app.TrustedNode(app.SignIn), Sessions: sessions, Passwords: n.env.Passwords, Domain: n.settings.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
 	if c.Keys = n.keys; n.id.Role != auth.RoleMaster {
 		c.Branch = n.id.Site
 	}
@@ -36,7 +36,7 @@ func (n *Node) openSignIn() error {
 	if err != nil {
 		return err
 	}
-	n.portal = identity.NewPortal(identity.PortalConfig{Node: c.Node, Sessions: customerSessions, Keys: &auth.CustomerKeys{Dir: n.settings.DataPath("portal", "customers")}, Registry: n.registry, Now: n.env.Now})
+	n.portal = identity.NewPortal(identity.PortalConfig{Node: c.Node, Sessions: customerSessions, Passwords: n.env.Passwords, Keys: &auth.CustomerKeys{Dir: n.settings.DataPath("portal", "customers")}, Registry: n.registry, Now: n.env.Now})
 	return nil
 }
 

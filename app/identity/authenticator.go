@@ -39,17 +39,16 @@ type Config struct {
 	Domain    string          // parent domain of all nodes, used as the passkey relying party ID; "": the host name of the request
 	Providers []*Provider     // OpenID providers
 
-	Passwords *auth.Passwords      // nil: auth.NewPasswords()
+	Passwords *auth.Passwords      // required
 	Registry  *prometheus.Registry // nil: no metrics
 	Now       func() time.Time
 }
 
 // An Authenticator signs users in to one node.
 type Authenticator struct {
-	cfg       Config
-	passwords *auth.Passwords
-	flows     pendingFlows
-	attempts  *prometheus.CounterVec // by method and outcome
+	cfg      Config
+	flows    pendingFlows
+	attempts *prometheus.CounterVec // by method and outcome
 
 	addressThrottle, accountThrottle, flowStartThrottle auth.Throttle
 
@@ -59,7 +58,7 @@ type Authenticator struct {
 
 // New returns an Authenticator.
 func New(cfg Config) *Authenticator {
-	a := &Authenticator{cfg: cfg, passwords: cmp.Or(cfg.Passwords, auth.NewPasswords()), lastCounters: map[crm.RecordID]int64{},
+	a := &Authenticator{cfg: cfg, lastCounters: map[crm.RecordID]int64{},
 		attempts:          meter.Counters("sign_ins_total", "Sign-in and reauthentication attempts.", "method", "outcome"),
 		addressThrottle:   auth.Throttle{Burst: 30, Every: 10 * time.Second},
 		accountThrottle:   auth.Throttle{Burst: 5, Every: 15 * time.Second},
@@ -212,7 +211,7 @@ func (a *Authenticator) verifyPassword(ctx context.Context, client Client, login
 	if len(stored) > 0 {
 		hash = stored[len(stored)-1].secret
 	}
-	ok, needsRehash, err := a.passwords.Check(ctx, login.Password, hash)
+	ok, needsRehash, err := a.cfg.Passwords.Check(ctx, login.Password, hash)
 	if err != nil {
 		return found, method, err
 	}

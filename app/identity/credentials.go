@@ -56,7 +56,7 @@ func (a *Authenticator) storePassword(ctx context.Context, c *credentialChange, 
 	if err := auth.ValidateNewPassword(password, usr.Name, usr.Email); err != nil {
 		return "", err
 	}
-	if hash, err = a.passwords.Hash(ctx, password); err != nil {
+	if hash, err = a.cfg.Passwords.Hash(ctx, password); err != nil {
 		return "", err
 	}
 	if err := a.addSignOutOp(ctx, c); err != nil {
@@ -72,7 +72,7 @@ func (a *Authenticator) storePassword(ctx context.Context, c *credentialChange, 
 
 // rehashPassword stores the user's current password with the current hash parameters.
 func (a *Authenticator) rehashPassword(ctx context.Context, usr User, password string) error {
-	hash, err := a.passwords.Hash(ctx, password)
+	hash, err := a.cfg.Passwords.Hash(ctx, password)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"maps"
@@ -31,7 +30,7 @@ type PortalConfig struct {
 	Sessions *auth.Sessions // separate from the sessions of users
 	Keys     *auth.CustomerKeys
 
-	Passwords *auth.Passwords      // nil: auth.NewPasswords()
+	Passwords *auth.Passwords      // required
 	Registry  *prometheus.Registry // nil: no metrics
 	Now       func() time.Time
 }
@@ -40,16 +39,15 @@ type PortalConfig struct {
 // are separate from those of an [Authenticator], and customer credentials are stored only on the node that
 // issued the invitation.
 type Portal struct {
-	cfg       PortalConfig
-	passwords *auth.Passwords
-	attempts  *prometheus.CounterVec // by method and outcome
+	cfg      PortalConfig
+	attempts *prometheus.CounterVec // by method and outcome
 
 	addressThrottle, accountThrottle, linkRequestThrottle, emailThrottle auth.Throttle
 }
 
 // NewPortal returns a Portal.
 func NewPortal(cfg PortalConfig) *Portal {
-	p := &Portal{cfg: cfg, passwords: cmp.Or(cfg.Passwords, auth.NewPasswords()),
+	p := &Portal{cfg: cfg,
 		attempts:            meter.Counters("portal_sign_ins_total", "Customer portal sign-in attempts.", "method", "outcome"),
 		addressThrottle:     auth.Throttle{Burst: 30, Every: 10 * time.Second},
 		accountThrottle:     auth.Throttle{Burst: 5, Every: 15 * time.Second},
@@ -276,7 +274,7 @@ func (p *Portal) SignIn(ctx context.Context, client Client, email, password stri
 			result.Customer, key = c, k
 		}
 	}
-	ok, _, err := p.passwords.Check(ctx, password, key.Password)
+	ok, _, err := p.cfg.Passwords.Check(ctx, password, key.Password)
 	if err != nil {
 		return result, err
 	}
@@ -308,7 +306,7 @@ func (p *Portal) SetPassword(ctx context.Context, s auth.Session, password strin
 	if err := auth.ValidateNewPassword(password, c.Name, c.Email); err != nil {
 		return err
 	}
-	hash, err := p.passwords.Hash(ctx, password)
+	hash, err := p.cfg.Passwords.Hash(ctx, password)
 	if err != nil {
 		return err
 	}

@@ -34,26 +34,37 @@ const (
 	argonKeySize  = 32 // bytes
 )
 
-// maxConcurrentHashes limits concurrent hashing: each hash takes 46 MiB and one core.
-const maxConcurrentHashes = 2
+// DefaultConcurrentHashes is the limit of a node that has its process to itself.
+const DefaultConcurrentHashes = 2
 
 // Passwords hashes and verifies passwords with limited concurrency.
 type Passwords struct {
-	memory, time uint32 // cost of a new hash
-	slots        chan struct{}
-	dummyHash    func() string // hash of a random password, checked when there is no real hash
+	memory, time uint32          // cost of a new hash
+	semaphores   []chan struct{} // a hash takes a slot of each, in order
+	dummyHash    func() string   // hash of a random password, checked when there is no real hash
 }
 
-// NewPasswords returns a Passwords that is safe for concurrent use.
-func NewPasswords() *Passwords { return newPasswords(argonMemory, argonTime) }
+// NewPasswords returns a Passwords that computes at most concurrency hashes at once. Each takes 46 MiB and one core.
+// It is safe for concurrent use.
+func NewPasswords(concurrency int) *Passwords {
+	return newPasswords(argonMemory, argonTime, concurrency)
+}
 
 // InsecureTestPasswords returns a Passwords whose hashes cost almost nothing (128 KiB, one
 // pass), for tests that sign in many times.
-func InsecureTestPasswords() *Passwords { return newPasswords(128, 1) }
+func InsecureTestPasswords() *Passwords { return newPasswords(128, 1, DefaultConcurrentHashes) }
 
-func newPasswords(memory, time uint32) *Passwords {
-	return &Passwords{memory: memory, time: time, slots: make(chan struct{}, maxConcurrentHashes),
+func newPasswords(memory, time uint32, concurrency int) *Passwords {
+	return &Passwords{memory: memory, time: time, semaphores: []chan struct{}{make(chan struct{}, concurrency)},
 		dummyHash: sync.OnceValue(func() string { return hashPassword(rand.Text(), memory, time) })}
+}
+
+// Share returns a Passwords that computes one hash at a time, within the limit of p. The shares of p take turns, so a
+// flood at one of them delays another by at most one hash.
+func (p *Passwords) Share() *Passwords {
+	share := *p
+	share.semaphores = append([]chan struct{}{make(chan struct{}, 1)}, p.semaphores...)
+	return &share
 }
 
 // Hash returns the password's hash in this format:
@@ -82,12 +93,14 @@ func (p *Passwords) Check(ctx context.Context, password, hash string) (ok, weak 
 }
 
 func (p *Passwords) withSlot(ctx context.Context, fn func()) error {
-	select {
-	case p.slots <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	for _, slots := range p.semaphores {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
-	defer func() { <-p.slots }()
 	fn()
 	return nil
 }

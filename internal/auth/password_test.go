@@ -2,7 +2,9 @@ package auth
 
 import (
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 )
 
 func TestCheckPassword(t *testing.T) {
@@ -34,7 +36,7 @@ func TestCheckPassword(t *testing.T) {
 }
 
 func TestPasswords(t *testing.T) {
-	p := NewPasswords()
+	p := NewPasswords(1)
 	hash, err := p.Hash(t.Context(), "gravel umbrella sonate\u0301")
 	if err != nil || !strings.HasPrefix(hash, "$argon2id$v=19$m=47104,t=2,p=1$") {
 		t.Fatalf("%q, %v", hash, err)
@@ -60,6 +62,33 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
+func TestPasswords_SharesTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPasswords(2)
+		shares := map[string]*Passwords{"a": p.Share(), "b": p.Share(), "c": p.Share()}
+		started, finish := make(chan string, 10), make(chan struct{})
+		var wg sync.WaitGroup
+		for _, name := range []string{"a", "a", "a", "b", "c"} {
+			wg.Go(func() {
+				shares[name].withSlot(t.Context(), func() {
+					started <- name
+					<-finish
+				})
+			})
+			synctest.Wait()
+		}
+		if len(started) != 2 {
+			t.Errorf("%d hashes run at once, want 2", len(started))
+		}
+		finish <- struct{}{}
+		if got := <-started + <-started + <-started; got != "abc" {
+			t.Errorf("the hashes started in the order %s, want abc", got)
+		}
+		close(finish)
+		wg.Wait()
+	})
+}
+
 // Hashes come from records written by other nodes, so no hash may crash this node or exhaust its
 // resources.
 func FuzzParseHash(f *testing.F) {
@@ -75,7 +104,7 @@ func FuzzParseHash(f *testing.F) {
 }
 
 func BenchmarkPasswords_Hash(b *testing.B) {
-	p := NewPasswords()
+	p := NewPasswords(1)
 	for b.Loop() {
 		if _, err := p.Hash(b.Context(), "gravel umbrella sonata"); err != nil {
 			b.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -37,6 +38,8 @@ type Env struct {
 	Hosted bool         // the node is a master that shares its process with other organizations
 	Quota  api.OrgQuota // limits of a hosted node
 
+	Passwords *auth.Passwords // hashes the passwords of users and portal customers; hosted nodes share one limit
+
 	InterpretPlugins bool // run plug-ins in the interpreter even if the compiler is available
 }
 
@@ -57,6 +60,9 @@ func (e Env) WithDefaults() Env {
 	}
 	if e.ListenHTTP == nil {
 		e.ListenHTTP = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+	}
+	if e.Passwords == nil {
+		e.Passwords = auth.NewPasswords(auth.DefaultConcurrentHashes)
 	}
 	if e.Version == "" {
 		e.Version = "unknown"

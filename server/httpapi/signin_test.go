@@ -610,7 +610,7 @@ func TestSignIn_ReadOnly(t *testing.T) {
 		{Field: crm.CredentialUser, Value: crm.TextValue(s.ana)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("password")}, {Field: crm.CredentialSecret, Value: crm.TextValue(hash)}, s.seenGeneration(t, s.ana)}}}})
 	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	s.server.cfg.Accounts.Authenticator = identity.New(identity.Config{Node: readOnlyNode{s.testNode}, Sessions: sessions, Now: s.clock})
+	s.server.cfg.Accounts.Authenticator = identity.New(identity.Config{Node: readOnlyNode{s.testNode}, Sessions: sessions, Passwords: auth.NewPasswords(1), Now: s.clock})
 	s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
 }
 
