@@ -68,6 +68,50 @@ func WriteNodeCert(dir string, n *NodeCert) error {
 // LoadNodeCert reads the certificate and key that WriteNodeCert wrote to dir, and verifies them against ca
 // at the time now. Its errors name the file and the remedy.
 func LoadNodeCert(dir string, ca *x509.Certificate, now time.Time) (*NodeCert, error) {
+	n, err := readNodeCert(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.verify(ca, now, filepath.Join(dir, nodeCertFile)); err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// RenewExpiredCert reissues the certificate of the master in dir if it has expired, using the CA in dir. It returns
+// an error if the certificate is invalid for any other reason.
+func RenewExpiredCert(dir string, now time.Time) error {
+	ca, err := LoadCA(dir)
+	if err != nil {
+		return err
+	}
+	n, err := readNodeCert(dir)
+	if err != nil {
+		return err
+	}
+	certPath := filepath.Join(dir, nodeCertFile)
+	if err := n.verify(ca.Cert, now, certPath); CodeOf(err) != CodeCertExpired {
+		return err
+	}
+	if err := n.verify(ca.Cert, n.ExpiresAt(), certPath); err != nil { // it must come from this CA
+		return err
+	}
+	csr, err := NewCSR(n.Key)
+	if err != nil {
+		return err
+	}
+	der, err := ca.Sign(csr, n.Identity, now, NodeCertTTL)
+	if err != nil {
+		return err
+	}
+	if n, err = NewNodeCert(der, n.Key); err != nil {
+		return err
+	}
+	return WriteNodeCert(dir, n)
+}
+
+// readNodeCert is LoadNodeCert without the verification.
+func readNodeCert(dir string) (*NodeCert, error) {
 	certPath, keyPath := filepath.Join(dir, nodeCertFile), filepath.Join(dir, nodeKeyFile)
 	data, err := readPublic(certPath)
 	if err != nil {
@@ -90,9 +134,6 @@ func LoadNodeCert(dir string, ca *x509.Certificate, now time.Time) (*NodeCert, e
 	}
 	if err != nil {
 		return nil, nodeFileError(certPath, err)
-	}
-	if err := n.verify(ca, now, certPath); err != nil {
-		return nil, err
 	}
 	return n, nil
 }

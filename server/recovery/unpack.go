@@ -61,34 +61,7 @@ func (u *UnpackedBackup) verifyAndRenewCert(ctx context.Context, m backupset.Man
 	if b.Cluster != m.Cluster || b.Rev != m.Rev || b.StateHash != m.StateHash {
 		return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: "the snapshot does not match its manifest; use another backup, and check who has write access to the target"}
 	}
-	return u.renewExpiredCert(b, env)
-}
-
-// renewExpiredCert reissues the master's certificate if it has expired since the backup was created.
-func (u *UnpackedBackup) renewExpiredCert(b master.BackupInfo, env config.Env) error {
-	ca, err := auth.LoadCA(u.Dir)
-	if err != nil {
-		return err
-	}
-	if _, err := auth.LoadNodeCert(u.Dir, ca.Cert, env.Now()); auth.CodeOf(err) != auth.CodeCertExpired {
-		return err
-	}
-	cert, err := auth.LoadNodeCert(u.Dir, ca.Cert, b.CreatedAt)
-	if err != nil {
-		return err
-	}
-	csr, err := auth.NewCSR(cert.Key)
-	if err != nil {
-		return err
-	}
-	der, err := ca.Sign(csr, cert.Identity, env.Now(), auth.NodeCertTTL)
-	if err != nil {
-		return err
-	}
-	if cert, err = auth.NewNodeCert(der, cert.Key); err != nil {
-		return err
-	}
-	return auth.WriteNodeCert(u.Dir, cert)
+	return auth.RenewExpiredCert(u.Dir, env.Now())
 }
 
 // InstallIdentity copies the identity of the master that created the backup to dir, which must not contain
