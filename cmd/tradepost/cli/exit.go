@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -56,6 +57,9 @@ var HintsByCode = map[crm.Code]string{
 
 // unreachableHint is the hint for a node that does not respond.
 const unreachableHint = "select a node with --addr, TRADEPOST_ADDR or `tradepost context use`, or start one with `tradepost serve`"
+
+// unreachableHostHint is the hint for a host that does not respond to a `tradepost org` command.
+const unreachableHostHint = "check that `tradepost host` is running at this address; the command may have taken effect, so check `tradepost org list` before you repeat it"
 
 // ExitCode returns the exit code of a command that ended with err.
 func ExitCode(err error) int {
@@ -107,7 +111,7 @@ func classifySystemError(err error) *crm.Error {
 
 func isTimeout(err error) bool {
 	e, ok := errors.AsType[net.Error](err)
-	return ok && e.Timeout()
+	return ok && e.Timeout() && !errors.Is(err, syscall.EAGAIN) // EAGAIN, which a held file lock returns, also calls itself a timeout
 }
 
 // UsageError returns an error for an invalid command line, which exits with [ExitUsage]. item names the
@@ -154,7 +158,9 @@ func (c *Env) PrintError(cmd *cobra.Command, err error) {
 	c.Note("%s [%s]", strings.Join(parts, ": "), e.Code)
 	hint := HintsByCode[e.Code]
 	if e.Code == crm.CodeUnavailable && c.SelectedURL != "" && e.Item == c.SelectedURL {
-		hint = unreachableHint
+		if hint = unreachableHint; cmd != nil && strings.HasPrefix(cmd.CommandPath(), "tradepost org ") {
+			hint = unreachableHostHint
+		}
 	}
 	if e.Code == app.CodeStepUp && c.SelectedURL != "" {
 		hint = "sign in at " + c.SelectedURL + "/signin"

@@ -115,6 +115,12 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
+func TestHeldLockIsNotATimeout(t *testing.T) {
+	if got := toCRMError(&crm.Error{Code: crm.CodeLocked, Err: syscall.EAGAIN}); got.Code != crm.CodeLocked {
+		t.Errorf("got %v, want code %s", got, crm.CodeLocked)
+	}
+}
+
 func TestSystemErrorCodes(t *testing.T) {
 	for _, c := range []struct {
 		err  error
