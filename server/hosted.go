@@ -32,6 +32,11 @@ type Hosted struct{ *Node }
 // HTTP returns the handler of the web app and the API.
 func (h Hosted) HTTP() *httpapi.Server { return h.http }
 
+// read reads on behalf of the host, without a user's permissions.
+func (h Hosted) read(ctx context.Context, c crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	return h.app.TrustedNode(app.System).Read(ctx, c, fn)
+}
+
 // Masters returns the number of masters in the cluster, or 0 if this one has not yet been added.
 func (h Hosted) Masters() int {
 	peers, _ := h.master.ListPeers(context.Background()) // fails only during shutdown
@@ -47,7 +52,7 @@ func (h Hosted) AwaitReady(ctx context.Context) error {
 		case <-time.After(2 * time.Millisecond):
 		}
 	}
-	_, err := h.master.Read(ctx, crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
+	_, err := h.read(ctx, crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
 	return err
 }
 
@@ -55,7 +60,7 @@ func (h Hosted) AwaitReady(ctx context.Context) error {
 func (h Hosted) Usage(ctx context.Context) (api.OrgUsage, error) {
 	s := h.master.Status()
 	u := api.OrgUsage{StorageBytes: storageBytes(s), Jobs: h.jobsInProgress(), Masters: h.Masters(), BackupAt: s.BackupAt, BackedUp: s.Backup >= s.Revision}
-	_, err := h.master.Read(ctx, app.Local, func(rd *store.Reader) (err error) {
+	_, err := h.read(ctx, app.Local, func(rd *store.Reader) (err error) {
 		u.Users, err = app.CountUsers(rd)
 		return err
 	})
@@ -92,7 +97,7 @@ var polledRecords = map[crm.EntityID]string{crm.EntityMailbox: "", catalog.Repor
 func (h Hosted) NextWork(ctx context.Context) (time.Time, error) {
 	now := h.env.Now()
 	times, nextPoll := []time.Time{now.Add(maintenanceInterval)}, now.Add(pollingInterval)
-	_, err := h.master.Read(ctx, app.Local, func(rd *store.Reader) error {
+	_, err := h.read(ctx, app.Local, func(rd *store.Reader) error {
 		for entity, filter := range polledRecords {
 			if r, err := firstRecord(rd, entity, filter); err != nil {
 				return err
@@ -153,7 +158,7 @@ func (h Hosted) AddAdmin(ctx context.Context, email string) error {
 // Invite returns a new invitation for a user. The error has code not_found if no user has the email address.
 func (h Hosted) Invite(ctx context.Context, email string) (api.Invitation, error) {
 	var user *crm.Record
-	_, err := h.master.Read(ctx, app.Local, func(rd *store.Reader) (err error) {
+	_, err := h.read(ctx, app.Local, func(rd *store.Reader) (err error) {
 		user, err = firstRecord(rd, catalog.User, "email == "+query.Literal(crm.TextValue(email)))
 		return err
 	})
