@@ -104,7 +104,7 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 		if e, ok := errors.AsType[*url.Error](err); ok {
 			err = e.Err
 		}
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: c.BaseURL, Message: "the node cannot be reached; is it running, and is this its HTTP address?", Err: err}
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: c.BaseURL, Message: "the node cannot be reached", Err: err}
 	}
 	if resp.StatusCode < 300 {
 		return resp, nil

@@ -68,9 +68,10 @@ func (q OrgQuota) StorageBytes() int64 { return int64(q.StorageMB) << 20 }
 
 // Validate returns an error with code invalid unless every limit is between 0 and 100,000,000.
 func (q OrgQuota) Validate() error {
-	for _, n := range []int{q.Users, q.StorageMB, q.RequestsPerSecond, q.Jobs} {
+	names := []string{"users", "storage_mb", "requests_per_second", "jobs"}
+	for i, n := range []int{q.Users, q.StorageMB, q.RequestsPerSecond, q.Jobs} {
 		if n < 0 || n > 100_000_000 {
-			return &crm.Error{Code: crm.CodeInvalid, Item: "quota", Message: fmt.Sprintf("%d is out of range; use 1 to 100000000, or 0 for no limit", n)}
+			return &crm.Error{Code: crm.CodeInvalid, Item: names[i], Message: fmt.Sprintf("%d is out of range; use 1 to 100000000, or 0 for no limit", n)}
 		}
 	}
 	return nil

@@ -43,7 +43,7 @@ func operations(a admin) map[string]operation {
 		"POST /host/v1/orgs/{name}/join-token":  a.inState(joinToken, active),
 		"POST /host/v1/orgs/{name}/export":      a.inState(export, active, suspended, moved),
 		"POST /host/v1/orgs/{name}/begin-move":  a.inState(beginMove, active, suspended, moving),
-		"POST /host/v1/orgs/{name}/commit-move": a.inState(commitMove, moving, moved),
+		"POST /host/v1/orgs/{name}/commit-move": a.inState(commitMove, active, moving, moved),
 	}
 }
 
@@ -60,7 +60,7 @@ func ownRoutes(h *Host) http.Handler {
 	mux.Handle("GET /metrics", metrics)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		sendError(w, r, &crm.Error{Code: crm.CodeNotFound, Message: fmt.Sprintf("this server hosts organizations; use the address of yours, %s://NAME.%s", h.base.Scheme, h.base.Host)})
+		sendError(w, r, &crm.Error{Code: crm.CodeNotFound, Message: fmt.Sprintf("this server hosts organizations; use your organization's address, %s://NAME.%s", h.base.Scheme, h.base.Host)})
 	})
 	if h.settings.Host.SignUp {
 		addSignUpRoutes(mux, h)
@@ -105,7 +105,7 @@ func (a admin) handler(op operation) http.HandlerFunc {
 
 // stateAdvice says what to do with an organization whose state does not allow an operation.
 var stateAdvice = map[api.OrgState]string{
-	api.OrgActive:    "the organization is active; run `tradepost org suspend` before you delete it, or repeat a move that was canceled",
+	api.OrgActive:    "the organization is active; run `tradepost org suspend` first",
 	api.OrgSuspended: "the organization is suspended; run `tradepost org resume` first",
 	api.OrgMoving:    "the organization is moving; repeat `tradepost org move out` to finish, or run `tradepost org resume` to cancel",
 	api.OrgMoved:     "the organization has moved to another server; bring it back with `tradepost org move in`",
@@ -204,7 +204,7 @@ func edit(o *org, r *http.Request) (any, error) {
 		return nil, err
 	}
 	if change.StorageMB != nil && changed.farAboveQuota() {
-		return nil, app.Invalid("storage_mb", "the organization uses %d MiB, so this quota would suspend it; choose a higher one", changed.Usage.StorageBytes>>20)
+		return nil, app.Invalid("storage_mb", "the organization uses %d MiB, so this quota would suspend it; choose at least that much", (changed.Usage.StorageBytes+1<<20-1)>>20)
 	}
 	if err := o.save(func(r *record) { *r = changed }); err != nil {
 		return nil, err
@@ -234,7 +234,7 @@ func resume(o *org, _ *http.Request) (any, error) {
 		return nil, err
 	}
 	if err := o.open(); err != nil {
-		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "the organization cannot be opened: " + err.Error()}
+		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "the organization cannot be opened; see \"Repair an organization\" in docs/operations/hosting.md. The cause: " + err.Error()}
 	}
 	return nil, nil
 }
@@ -245,7 +245,7 @@ func invite(o *org, r *http.Request) (any, error) {
 	}
 	email := cmp.Or(r.URL.Query().Get("admin"), o.status().Admin)
 	if email == "" {
-		return nil, app.Invalid("admin", "the organization was not created at this host; give an admin's email address with --admin")
+		return nil, app.Invalid("admin", "this host does not know the first admin of an organization that was moved or replicated to it; give an admin's email address with --admin")
 	}
 	return invitation(r.Context(), o, o.status().running.node, email)
 }

@@ -216,6 +216,7 @@ func remove(o *org) error {
 		return err
 	}
 	o.update(func(s *status) { s.retired = true })
+	o.markRemoved()
 	h.mu.Lock()
 	delete(h.orgs, o.name)
 	maps.DeleteFunc(h.byServerName, func(_ string, routed *org) bool { return routed == o })

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -101,7 +102,8 @@ type testHost struct {
 	t        *testing.T
 	settings config.Settings
 	host     *Host
-	skew     atomic.Int64 // nanoseconds
+	skew     atomic.Int64           // nanoseconds
+	panicIn  atomic.Pointer[string] // the next call of the clock below a function with this name panics
 	stop     func()
 }
 
@@ -115,9 +117,16 @@ func newHost(t *testing.T, configure ...func(*config.Settings)) *testHost {
 	return h
 }
 
+func (h *testHost) now() time.Time {
+	if name := h.panicIn.Load(); name != nil && strings.Contains(string(debug.Stack()), *name) && h.panicIn.CompareAndSwap(name, nil) {
+		panic("injected bug")
+	}
+	return time.Now().Add(time.Duration(h.skew.Load()))
+}
+
 func (h *testHost) start() {
 	env := quiet
-	env.Now = func() time.Time { return time.Now().Add(time.Duration(h.skew.Load())) }
+	env.Now = h.now
 	opened := must(Open(h.settings, env))
 	h.host, h.Client = opened, clientOf("http://"+h.settings.Listen.HTTP, h.settings.Dir)
 	h.stop = background(h.t, func(ctx context.Context) error {
@@ -150,10 +159,15 @@ func (h *testHost) advance(d time.Duration, name string) api.Org {
 	return o.status().toAPI()
 }
 
-// startNode runs a master or replica outside a host, and waits until it is ready.
+// runNode runs a master or replica outside a host.
+func runNode(t *testing.T, s config.Settings, env config.Env) (n *server.Node, stop func()) {
+	n = must(server.Open(s, env))
+	return n, background(t, func(ctx context.Context) error { return errors.Join(n.Run(ctx), n.Close()) })
+}
+
+// startNode is like runNode, and waits until the node is ready.
 func startNode(t *testing.T, s config.Settings) (c *client.Client, stop func()) {
-	n := must(server.Open(s, quiet))
-	stop = background(t, func(ctx context.Context) error { return errors.Join(n.Run(ctx), n.Close()) })
+	n, stop := runNode(t, s, quiet)
 	await(t, "the node to be ready", func() bool { return n.API().Ready() == nil })
 	return clientOf("http://"+s.Listen.HTTP, s.Dir), stop
 }

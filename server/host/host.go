@@ -75,6 +75,7 @@ func Open(s config.Settings, env config.Env) (*Host, error) {
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeOf(err), Op: "start host", Item: s.Dir, Message: "cannot lock the directory; stop the other host that uses it", Err: errors.Unwrap(err)}
 	}
+	env.Passwords = cmp.Or(env.Passwords, auth.NewPasswords(max(auth.DefaultConcurrentHashes, runtime.GOMAXPROCS(0)/2)))
 	h := &Host{settings: s, env: env.WithDefaults(), unlock: unlock, opening: make(chan struct{}, 2*runtime.GOMAXPROCS(0)),
 		orgs: map[string]*org{}, byServerName: map[string]*org{}, reserved: map[string]bool{}}
 	h.metrics = newMetrics(h)
@@ -301,7 +302,7 @@ func (h *Host) route(serverName string, o *org) error {
 }
 
 func alreadyHosted(o *org) error {
-	return &crm.Error{Code: crm.CodeExists, Item: o.name, Message: "this host already has the organization under that name; use it, or delete it first"}
+	return &crm.Error{Code: crm.CodeExists, Message: "this host already has the same organization as " + o.name + "; use that one, or delete it first"}
 }
 
 func (h *Host) routed(serverName string) *org {

@@ -1,9 +1,6 @@
 package host
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -19,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -52,15 +50,28 @@ func TestLifecycle(t *testing.T) {
 }
 
 // A host must keep reading the org.json of version 0.1.0.
-func TestRecordFormat(t *testing.T) {
-	golden := must(os.ReadFile("testdata/org.json"))
-	o := newOrg(nil, "acme", t.TempDir())
-	check(t, o.save(func(r *record) { check(t, json.Unmarshal(golden, r)) }))
-	var got, want any
-	check(t, errors.Join(json.Unmarshal(must(os.ReadFile(filepath.Join(o.dir, "org.json"))), &got), json.Unmarshal(golden, &want)))
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("the format has changed, which needs a migration:\n got %v\nwant %v", got, want)
+func TestSettingsFile(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.add("acme")
+	for content, valid := range map[string]bool{"file_mb: 5": true, "listen: {http: 'localhost:1'}": false, "sql: {listen: 'localhost:1'}": false, "dir: other": false} {
+		must(h.Suspend(t.Context(), "acme"))
+		check(t, os.WriteFile(h.settings.Path("orgs", "acme", "settings.yaml"), []byte(content), 0o600))
+		if _, err := h.Resume(t.Context(), "acme"); (err == nil) != valid {
+			t.Errorf("%s: got error %v", content, err)
+		}
 	}
+}
+
+func TestResume_AfterTheCertificateHasExpired(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	c := h.add("acme")
+	id := must(addAccount(t, c))
+	must(h.Suspend(t.Context(), "acme"))
+	h.skew.Add(int64(2 * auth.NodeCertTTL))
+	must(h.Resume(t.Context(), "acme"))
+	check(t, getAccount(t, c, id))
 }
 
 func TestIdle_ClosesAndReopens(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -93,6 +94,9 @@ func (in *instance) open(o *org) (err error) {
 	} else if id.Role != auth.RoleMaster {
 		return app.Invalid("node.json", "the node is a replica; a host runs only masters")
 	}
+	if err := auth.RenewExpiredCert(s.Dir, o.host.env.Now()); err != nil { // a suspended organization does not renew it
+		return err
+	}
 	if filepath.IsAbs(s.Backup.Target) {
 		_ = os.Mkdir(s.Backup.Target, 0o700) // a backup reports a target that is missing, such as an unmounted volume
 	}
@@ -151,8 +155,11 @@ func nodeSettings(o *org) (config.Settings, error) {
 		if err := s.LoadFile(file); err != nil {
 			return s, err
 		}
+		if !reflect.DeepEqual(hostOnly(s), hostOnly(shared)) {
+			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, web_address, web_cert, web_key, sql or host; remove them")
+		}
 	}
-	s.Dir, s.WebAddress, s.Listen, s.Advertise, s.SQL, s.Host = o.nodeDir(), o.url(), shared.Listen, shared.Advertise, shared.SQL, config.Default().Host
+	s.Dir, s.WebAddress, s.Host = o.nodeDir(), o.url(), config.Default().Host
 	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]))
 	s.WebCert, s.WebKey, s.BehindProxy = "", "", true
 	if s.RaftLog = "wal"; s.CheckRaftLog() != nil { // a node that has moved in keeps its type of log
@@ -161,9 +168,15 @@ func nodeSettings(o *org) (config.Settings, error) {
 	return s, nil
 }
 
+// hostOnly returns the settings that an organization cannot override.
+func hostOnly(s config.Settings) []any {
+	return []any{s.Dir, s.Listen, s.Advertise, s.WebAddress, s.WebCert, s.WebKey, s.SQL, s.Host}
+}
+
 func nodeEnv(o *org) config.Env {
 	env := o.host.env
 	env.Hosted, env.Quota, env.Logger, env.Restartable = true, o.status().Quota, o.log(), nil
+	env.Passwords = env.Passwords.Share()
 	env.Fatal = func(error) {} // running the node returns the error
 	// An organization's admin chooses the addresses of its other nodes, and must not reach the provider's network that way.
 	dialer := egress.Dialer(config.Prefixes(o.host.settings.Host.Peers))

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -175,6 +176,55 @@ func TestCorruptDirectory(t *testing.T) {
 		must(h.Resume(t.Context(), "acme"))
 		check(t, getAccount(t, broken, id))
 	}
+}
+
+func TestPanic_StopsOnlyItsOrganization(t *testing.T) {
+	t.Parallel()
+	for _, function := range []string{"(*fsm).commitLoop", "(*session).receive", "(*Server).Serve(", "(*keySync).Run"} {
+		t.Run(function, func(t *testing.T) {
+			slow(t)
+			t.Parallel()
+			h, office := newHost(t), newSettings(t)
+			broken, healthy := h.add("acme"), h.add("globex")
+			id := must(addAccount(t, broken))
+			must(server.Join(t.Context(), office, auth.RoleReplica, branchToken(t, broken), quiet))
+			h.panicIn.Store(&function)
+			runNode(t, office, quiet)
+			await(t, "the organization to fail", func() bool {
+				addAccount(t, broken)
+				return h.org("acme").State == api.OrgFailed
+			})
+			must(addAccount(t, healthy))
+			h.advance(retryDelay, "acme")
+			check(t, getAccount(t, broken, id))
+		})
+	}
+}
+
+func TestQuotas_LimitRunningJobs(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	var started atomic.Int32
+	release := make(chan struct{})
+	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		started.Add(1)
+		<-release
+	}))
+	t.Cleanup(receiver.Close)
+	finish := sync.OnceFunc(func() { close(release) })
+	defer finish()
+	h := newHost(t, func(s *config.Settings) { s.EgressAllow, s.Host.Quota.Jobs = []string{"127.0.0.1"}, 2 })
+	c := h.add("acme")
+	for i := range 5 {
+		must(c.Webhooks().Create(t.Context(), api.NewWebhook{Name: fmt.Sprint("hook", i), URL: receiver.URL, Events: []string{"account.*"}}))
+	}
+	must(addAccount(t, c))
+	await(t, "two deliveries to start", func() bool { return started.Load() >= 2 })
+	if running := h.advance(0, "acme").Usage.Jobs; running != 2 {
+		t.Errorf("%d jobs are running, want 2", running)
+	}
+	finish()
+	await(t, "the other deliveries", func() bool { return started.Load() == 5 })
 }
 
 func TestQuotas(t *testing.T) {

@@ -96,6 +96,9 @@ func commitMove(o *org, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.status().State == api.OrgActive {
+		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "the move was canceled; repeat `tradepost org move out`"}
+	}
 	if m.ID != o.status().Move.ID {
 		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "another move has replaced this one; delete this copy"}
 	}

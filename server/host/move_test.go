@@ -127,6 +127,38 @@ func TestMove_OutAndBackUnderLoad(t *testing.T) {
 	wantCode(t, errOf(server.Open(own, quiet)), crm.CodeInvalid)
 }
 
+func TestMove_ReplicaSyncsAndRenewsItsCertificateWithoutTheHost(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	h, ctx, own, office := newHost(t), t.Context(), newSettings(t), newSettings(t)
+	must(server.Join(ctx, office, auth.RoleReplica, branchToken(t, h.add("acme")), quiet))
+	must(transfer.Out(ctx, h.Orgs, "acme", own))
+	_, stopMaster := startNode(t, own)
+	n, stopBranch := runNode(t, office, quiet)
+	await(t, "the replica to store the new address", func() bool {
+		return must(n.Status(ctx)).Cursor > 0 && slices.Contains(n.Replica().Upstreams(), own.Listen.Sync)
+	})
+	must(h.Delete(ctx, "acme"))
+	await(t, "the forwarding to end", func() bool {
+		s := must(n.Status(ctx))
+		return s.Connected && s.Master == own.Listen.Sync
+	})
+	stopBranch()
+	stopMaster()
+	h.stop()
+
+	later := quiet
+	later.Now = h.now
+	h.skew.Add(int64(auth.NodeCertTTL * 3 / 4))
+	master, _ := runNode(t, own, later)
+	await(t, "the master to be ready", func() bool { return master.API().Ready() == nil })
+	runNode(t, office, later)
+	await(t, "a new certificate", func() bool {
+		cert, err := auth.LoadNodeCert(office.Dir, must(auth.LoadCACert(office.Dir)), h.now())
+		return err == nil && !cert.RenewalDue(h.now())
+	})
+}
+
 // lossy is a network that loses the requests with a path that contains step, or only their responses.
 type lossy struct {
 	step      string

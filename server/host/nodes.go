@@ -55,6 +55,7 @@ func (h *Host) routeNode(ctx context.Context, c net.Conn, kind string) (taken bo
 	}
 	if s := o.status(); s.State == api.OrgMoved && kind == master.ListenSync && o.forwarded.TryAcquire(1) {
 		defer o.forwarded.Release(1)
+		defer context.AfterFunc(o.removed, func() { c.Close() })()
 		if target, err := h.env.Dial(ctx, s.Move.Sync); err == nil {
 			splice(c, target)
 		}

@@ -64,6 +64,9 @@ type org struct {
 	limiter   *rate.Limiter
 	forwarded *semaphore.Weighted // connections to the server that it has moved to
 
+	removed     context.Context // ends when it is deleted or replaced
+	markRemoved context.CancelFunc
+
 	transition *semaphore.Weighted // held to open, close or change it
 
 	mu    sync.Mutex // protects state; never held during I/O
@@ -73,6 +76,7 @@ type org struct {
 func newOrg(h *Host, name, dir string) *org {
 	o := &org{host: h, name: name, dir: dir, limiter: rate.NewLimiter(rate.Inf, requestBurst), forwarded: semaphore.NewWeighted(maxForwarded), transition: semaphore.NewWeighted(1)}
 	o.state.org = o
+	o.removed, o.markRemoved = context.WithCancel(context.Background())
 	return o
 }
 
@@ -111,7 +115,7 @@ func (s status) refusal(now time.Time) error {
 	case s.State == api.OrgSuspended:
 		return &crm.Error{Code: api.CodeOrgSuspended, Message: "this organization is suspended; contact your provider"}
 	case s.State == api.OrgMoved:
-		return &crm.Error{Code: api.CodeOrgMoved, Message: "this organization has moved; use " + cmp.Or(s.Move.URL, "the address that your administrator gives you")}
+		return &crm.Error{Code: api.CodeOrgMoved, Message: "this organization has moved to " + cmp.Or(s.Move.URL, "another server; ask your administrator for the new address")}
 	case s.State == api.OrgMoving:
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "this organization is moving to another server; try again later"}
 	case s.State != api.OrgActive || s.retired || s.retryAt.After(now):
@@ -329,7 +333,7 @@ func (o *org) tend(ctx context.Context) {
 		_ = o.close()
 	case s.farAboveQuota():
 		o.log().Warn("suspending the organization, because it uses twice its storage quota")
-		if err := o.suspend("it uses twice its storage quota"); err != nil {
+		if err := o.suspend("it reached twice its storage quota; resume it after raising the quota"); err != nil {
 			o.log().Error("failed to suspend the organization; will retry", "error", err)
 		}
 	case idle(s):

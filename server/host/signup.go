@@ -74,7 +74,10 @@ func (s *signUp) sendLink(r *http.Request, f signUpForm) error {
 	if _, err := newRecord(h, f.newOrg()); err != nil {
 		return err
 	}
-	if o, _ := h.find(f.Name); o != nil || slices.Contains(reservedNames, f.Name) {
+	if slices.Contains(reservedNames, f.Name) {
+		return &crm.Error{Code: crm.CodeExists, Item: f.Name, Message: "this name is reserved; choose another"}
+	}
+	if o, _ := h.find(f.Name); o != nil {
 		return nameTaken(f.Name)
 	}
 	address := identity.Subnet(httpapi.ClientAddress(r, config.Prefixes(h.settings.TrustedProxies)))

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -70,7 +71,10 @@ func TestHost_KilledDuringCommands(t *testing.T) {
 	killDuring("create acme --admin ana@example.com", "tmp/*/node/master.db")
 	verifyAndEdit("acme")
 	dir := t.TempDir()
-	killDuring("move out acme --dir "+dir, "tmp/*.tar.gz")
+	if err := org("move out acme --dir " + dir); err == nil || !strings.Contains(err.Error()+output, "--sync") {
+		t.Fatalf("a move without the new address: %v", err)
+	}
+	killDuring("move out acme --sync 127.0.0.1:7400 --dir "+dir, "tmp/*.tar.gz")
 	killDuring("move in acme --dir "+dir, "tmp/*/node/master.db")
 	verifyAndEdit("acme")
 	check(org("suspend acme"))

@@ -26,6 +26,7 @@ own subdomain of --web-address, and its own data, keys and users. Manage them wi
 	for _, name := range []string{"gossip", "advertise-gossip", "relay", "raft-log"} {
 		cmd.Flags().Lookup(name).Hidden = true
 	}
+	cmd.Flags().Lookup("dir").Usage = "data directory of the host"
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := loadSettings(c, &sf, cmd.Flags())
 		if err != nil {

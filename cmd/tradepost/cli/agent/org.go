@@ -203,12 +203,17 @@ func orgExport(c *cli.Env) *cobra.Command {
 		Long: `Save a tar.gz archive with the organization's records, history, users, attachments, audit
 log and keys. The file is not encrypted. Requests wait while the host writes it.
 
-To use the copy, extract it into an empty directory, and restore its snapshot.db there
-with "tradepost operator snapshot restore".`,
+To use the copy, suspend the organization, extract the archive into an empty directory,
+and restore its snapshot.db there with "tradepost operator snapshot restore".`,
 		Example: `  tradepost org export acme acme.tar.gz`,
 		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, args []string) error {
 			if datadir.PathExists(args[0]) {
 				return &crm.Error{Code: crm.CodeExists, Op: "export", Item: args[0], Message: "the file already exists; choose another name"}
+			}
+			if org, err := orgs.Get(ctx, name); err != nil {
+				return err
+			} else if org.State == api.OrgMoved {
+				c.Note("Warning: %s has moved. This copy lacks all edits since the move.", name)
 			}
 			orgs.Client.HTTP.Timeout = 0
 			archive, err := orgs.Export(ctx, name)
@@ -230,7 +235,7 @@ with "tradepost operator snapshot restore".`,
 
 func orgMoveOut(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
-	cmd := &cobra.Command{Use: "out NAME --dir DIR", Short: "Move an organization from the host into a data directory on this machine", Args: cli.WantArgs("NAME"),
+	cmd := &cobra.Command{Use: "out NAME --dir DIR --sync ADDRESS", Short: "Move an organization from the host into a data directory on this machine", Args: cli.WantArgs("NAME"),
 		Long: `Stop the organization and download its data directory. Give the new master's addresses
 as for "tradepost init". The host then forwards replicas to its sync address, and
 redirects browsers to --web-address. If the move is interrupted, repeat the command.`,
@@ -239,6 +244,9 @@ redirects browsers to --web-address. If the move is interrupted, repeat the comm
 	cmd.RunE = withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
 		if !cmd.Flags().Changed("dir") && sf.config == "" {
 			return cli.UsageError("--dir", "give an empty directory for the master")
+		}
+		if !cmd.Flags().Changed("sync") && !cmd.Flags().Changed("advertise-sync") && sf.config == "" {
+			return cli.UsageError("--sync", "give the address at which replicas will reach the new master, such as 203.0.113.7:7400")
 		}
 		// The environment selects the host, whose settings must not become the new master's.
 		flagsOnly := &cli.Env{Process: &cli.Process{LookupEnv: func(string) (string, bool) { return "", false }}}
@@ -251,8 +259,8 @@ redirects browsers to --web-address. If the move is interrupted, repeat the comm
 		if err != nil {
 			return err
 		}
-		c.Note("The host forwards replicas to %s. Start the master:\n  %s", org.Move.Sync, sf.serveCommandLine(flagsOnly, s.Dir, cmd.Flags()))
-		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to", s.Dir) })
+		c.Note("The host forwards replicas to %s. Start the master on its server, without the host's settings:\n  %s", org.Move.Sync, sf.serveCommandLine(flagsOnly, s.Dir, cmd.Flags()))
+		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to the directory", s.Dir) })
 	})
 	return cmd
 }

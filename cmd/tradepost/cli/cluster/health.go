@@ -87,7 +87,7 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code):
 			add(preflight.Failure, "connection to masters", "Edits stay pending until an admin intervenes. See NodeRejected in docs/operations/runbooks.md.", "rejected by the masters: %s", r.LastError)
 		default:
-			add(preflight.Warning, "connection to masters", "Users can keep working until the lease expires. Check the WAN connection and the masters' firewall.", "offline: %s", r.LastError)
+			add(preflight.Warning, "connection to masters", "Users can keep working until the lease expires. Check the WAN connection and the masters' firewall. If a provider hosts your organization, ask whether it is suspended.", "offline: %s", r.LastError)
 		}
 		if r.Lease != nil && r.Lease.State != auth.LeaseOpen.String() {
 			severity := preflight.Failure
