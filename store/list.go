@@ -166,7 +166,7 @@ func (h *hit) encoded() string {
 
 // collectInOrder collects the first matching records of a plan that yields them in order.
 func (l *lister) collectInOrder(p plan) error {
-	l.hits = make([]hit, 0, l.pageSize+1)
+	l.hits = make([]hit, 0, min(l.pageSize, 128)+1) // a large page is often nearly empty
 	m := p.newMerge(l)
 	if err := l.skipOffset(m); err != nil {
 		return err
