@@ -2,6 +2,8 @@ package agent
 
 import (
 	"context"
+	"runtime"
+	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -32,6 +34,7 @@ own subdomain of --web-address, and its own data, keys and users. Manage them wi
 		if err != nil {
 			return err
 		}
+		tuneRuntime(c)
 		h, err := host.Open(s, nodeEnv(c, s))
 		if err != nil {
 			return err
@@ -42,4 +45,16 @@ own subdomain of --web-address, and its own data, keys and users. Manage them wi
 		})
 	}
 	return cmd
+}
+
+// tuneRuntime shortens the delays that garbage collection causes for all organizations, unless the environment has its
+// own settings. Collections become less frequent. With fewer than four threads, the collector has none of its own, and
+// requests queue behind it.
+func tuneRuntime(c *cli.Env) {
+	if _, set := c.LookupEnv("GOGC"); !set {
+		debug.SetGCPercent(150)
+	}
+	if _, set := c.LookupEnv("GOMAXPROCS"); !set && runtime.GOMAXPROCS(0) < 4 {
+		runtime.GOMAXPROCS(4)
+	}
 }
