@@ -8,15 +8,20 @@ import (
 	_ "embed"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sort"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 )
 
 // Password length limits, in characters. There are no composition rules.
@@ -37,34 +42,39 @@ const (
 // DefaultConcurrentHashes is the limit of a node that has its process to itself.
 const DefaultConcurrentHashes = 2
 
+// maxWaitingHashes limits the queue of a share.
+const maxWaitingHashes = 256
+
 // Passwords hashes and verifies passwords with limited concurrency.
 type Passwords struct {
-	memory, time uint32          // cost of a new hash
-	semaphores   []chan struct{} // a hash takes a slot of each, in order
-	dummyHash    func() string   // hash of a random password, checked when there is no real hash
+	memory, time uint32 // cost of a new hash
+	slots        chan struct{}
+	dummyHash    func() string        // hash of a random password, checked when there is no real hash
+	share        *concurrency.Limiter // applies before slots; nil except in a share
 }
 
-// NewPasswords returns a Passwords that computes at most concurrency hashes at once. Each takes 46 MiB and one core.
+// NewPasswords returns a Passwords that computes at most limit hashes at once. Each takes 46 MiB and one core.
 // It is safe for concurrent use.
-func NewPasswords(concurrency int) *Passwords {
-	return newPasswords(argonMemory, argonTime, concurrency)
+func NewPasswords(limit int) *Passwords {
+	return newPasswords(argonMemory, argonTime, limit)
 }
 
 // InsecureTestPasswords returns a Passwords whose hashes cost almost nothing (128 KiB, one
 // pass), for tests that sign in many times.
 func InsecureTestPasswords() *Passwords { return newPasswords(128, 1, DefaultConcurrentHashes) }
 
-func newPasswords(memory, time uint32, concurrency int) *Passwords {
-	return &Passwords{memory: memory, time: time, semaphores: []chan struct{}{make(chan struct{}, concurrency)},
+func newPasswords(memory, time uint32, limit int) *Passwords {
+	return &Passwords{memory: memory, time: time, slots: make(chan struct{}, limit),
 		dummyHash: sync.OnceValue(func() string { return hashPassword(rand.Text(), memory, time) })}
 }
 
 // Share returns a Passwords that computes one hash at a time, within the limit of p. The shares of p take turns, so a
-// flood at one of them delays another by at most one hash.
-func (p *Passwords) Share() *Passwords {
-	share := *p
-	share.semaphores = append([]chan struct{}{make(chan struct{}, 1)}, p.semaphores...)
-	return &share
+// flood at one of them delays another by at most one hash. The budget may be nil. If a hash gets no turn within 20
+// seconds, the error has code unavailable.
+func (p *Passwords) Share(budget *concurrency.Budget) *Passwords {
+	out := *p
+	out.share = &concurrency.Limiter{Running: 1, Waiting: maxWaitingHashes, Timeout: 20 * time.Second, Budget: budget}
+	return &out
 }
 
 // Hash returns the password's hash in this format:
@@ -73,7 +83,7 @@ func (p *Passwords) Share() *Passwords {
 //
 // If too many hashes are in progress, it waits for a free slot or for ctx to end.
 func (p *Passwords) Hash(ctx context.Context, password string) (hash string, err error) {
-	err = p.withSlot(ctx, func() { hash = hashPassword(password, p.memory, p.time) })
+	err = p.withTurn(ctx, func() { hash = hashPassword(password, p.memory, p.time) })
 	return hash, err
 }
 
@@ -88,19 +98,28 @@ func (p *Passwords) Check(ctx context.Context, password, hash string) (ok, weak 
 	if err != nil {
 		return false, false, err
 	}
-	err = p.withSlot(ctx, func() { ok = subtle.ConstantTimeCompare(h.deriveKey(password), h.key) == 1 })
+	err = p.withTurn(ctx, func() { ok = subtle.ConstantTimeCompare(h.deriveKey(password), h.key) == 1 })
 	return ok && hasHash, h.memory < p.memory || h.time < p.time, err
 }
 
-func (p *Passwords) withSlot(ctx context.Context, fn func()) error {
-	for _, slots := range p.semaphores {
-		select {
-		case slots <- struct{}{}:
-			defer func() { <-slots }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+func (p *Passwords) withTurn(ctx context.Context, fn func()) error {
+	if p.share == nil {
+		return p.withSlot(ctx, fn)
 	}
+	err := p.share.Do(ctx, "", func() error { return p.withSlot(ctx, fn) })
+	if errors.Is(err, concurrency.ErrLimit) {
+		return &crm.Error{Code: crm.CodeUnavailable, Message: "too many passwords are being checked; try again in a minute"}
+	}
+	return err
+}
+
+func (p *Passwords) withSlot(ctx context.Context, fn func()) error {
+	select {
+	case p.slots <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-p.slots }()
 	fn()
 	return nil
 }

@@ -65,12 +65,12 @@ func TestPasswords(t *testing.T) {
 func TestPasswords_SharesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPasswords(2)
-		shares := map[string]*Passwords{"a": p.Share(), "b": p.Share(), "c": p.Share()}
+		shares := map[string]*Passwords{"a": p.Share(nil), "b": p.Share(nil), "c": p.Share(nil)}
 		started, finish := make(chan string, 10), make(chan struct{})
 		var wg sync.WaitGroup
 		for _, name := range []string{"a", "a", "a", "b", "c"} {
 			wg.Go(func() {
-				shares[name].withSlot(t.Context(), func() {
+				shares[name].withTurn(t.Context(), func() {
 					started <- name
 					<-finish
 				})

@@ -17,6 +17,7 @@ type Limiter struct {
 	Running int           // operations that may run at once; at least 1
 	Waiting int           // further operations that may wait for a turn, in order of arrival
 	Timeout time.Duration // how long an operation may wait
+	Budget  *Budget       // shared by all keys; an operation that has a turn also waits for it; may be nil
 
 	mu     sync.Mutex
 	queues map[string]*queue
@@ -49,7 +50,7 @@ func (l *Limiter) Do(ctx context.Context, key string, fn func() error) error {
 		}
 	}
 	defer func() { <-q.running }()
-	return fn()
+	return l.Budget.do(ctx, fn)
 }
 
 // join adds an operation to the key's queue. It returns nil if the queue is full.

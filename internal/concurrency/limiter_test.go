@@ -55,3 +55,28 @@ func TestLimiter(t *testing.T) {
 		}
 	})
 }
+
+func TestLimiter_Budget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &Limiter{Running: 1, Budget: NewBudget(100 * time.Millisecond)}
+		delayOf := func(work time.Duration) (delay time.Duration) {
+			start := time.Now()
+			l.Do(t.Context(), "", func() error {
+				delay = time.Since(start)
+				<-time.After(work)
+				return nil
+			})
+			return delay.Round(10 * time.Millisecond)
+		}
+		for i, step := range []struct{ work, delay time.Duration }{
+			{time.Minute, 0},            // charged one second, which is the burst
+			{500 * time.Millisecond, 0}, // 450 ms over the budget
+			{0, 4500 * time.Millisecond},
+			{0, 0},
+		} {
+			if got := delayOf(step.work); got != step.delay {
+				t.Errorf("operation %d waited %v, want %v", i, got, step.delay)
+			}
+		}
+	})
+}

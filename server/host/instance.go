@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
@@ -176,7 +177,7 @@ func hostOnly(s config.Settings) []any {
 func nodeEnv(o *org) config.Env {
 	env := o.host.env
 	env.Hosted, env.Quota, env.Logger, env.Restartable = true, o.status().Quota, o.log(), nil
-	env.Passwords = env.Passwords.Share()
+	env.Passwords = env.Passwords.Share(concurrency.NewBudget(env.Quota.TimePerSecond()))
 	env.Fatal = func(error) {} // running the node returns the error
 	// An organization's admin chooses the addresses of its other nodes, and must not reach the provider's network that way.
 	dialer := egress.Dialer(config.Prefixes(o.host.settings.Host.Peers))

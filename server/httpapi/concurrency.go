@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"runtime"
 	"slices"
 	"time"
@@ -29,9 +30,14 @@ type concurrencyLimit struct {
 // concurrencyLimits holds the limits of a server. They are listed in docs/reference/limits.md.
 type concurrencyLimits struct {
 	streams, parses, nodeParses, exports, reports, transfers, queries *concurrencyLimit
+
+	largeEdits *concurrencyLimit // nil unless the node is hosted
 }
 
-func newConcurrencyLimits(hosted bool) concurrencyLimits {
+// largeEditBytes is the body size above which an edit can contain many records.
+const largeEditBytes = 2 << 10
+
+func newConcurrencyLimits(hosted bool, quota api.OrgQuota) concurrencyLimits {
 	limit := func(requests string, running, waiting int) *concurrencyLimit {
 		return &concurrencyLimit{requests: requests, Limiter: concurrency.Limiter{Running: running, Waiting: waiting, Timeout: queueTimeout}}
 	}
@@ -46,8 +52,12 @@ func newConcurrencyLimits(hosted bool) concurrencyLimits {
 	}
 	l.nodeParses.perNode = true
 	if hosted { // leave processors for the other organizations
-		for _, costly := range []*concurrencyLimit{l.nodeParses, l.reports, l.queries} {
-			costly.perNode, costly.Running = true, min(costly.Running, max(1, runtime.GOMAXPROCS(0)/2))
+		l.largeEdits = limit("large edits", 32, 512)
+		for _, costly := range []*concurrencyLimit{l.nodeParses, l.reports, l.queries, l.largeEdits} {
+			costly.perNode, costly.Running = true, min(costly.Running, max(1, min(runtime.NumCPU(), runtime.GOMAXPROCS(0))/2))
+		}
+		for _, frequent := range []*concurrencyLimit{l.reports, l.queries, l.largeEdits} {
+			frequent.Budget = concurrency.NewBudget(quota.TimePerSecond())
 		}
 		l.exports.perNode = true
 	}
@@ -72,6 +82,14 @@ func (l concurrencyLimits) forRoute(r *route) []*concurrencyLimit {
 		return []*concurrencyLimit{l.queries}
 	}
 	return nil
+}
+
+// forRequest returns the limits of a route, or that of large edits if it has none and r is one.
+func (l concurrencyLimits) forRequest(rt *route, r *http.Request) []*concurrencyLimit {
+	if len(rt.limits) == 0 && l.largeEdits != nil && (r.ContentLength < 0 || r.ContentLength > largeEditBytes) {
+		return []*concurrencyLimit{l.largeEdits}
+	}
+	return rt.limits
 }
 
 // runWithin calls run once the caller has acquired a slot from each of the limits.

@@ -33,7 +33,8 @@ import (
 // Config configures a Server. App, Authenticate, Status and Registry are required. If an optional
 // operation is nil, its routes return not_found.
 type Config struct {
-	Hosted bool // the node shares its process with other organizations
+	Hosted bool         // the node shares its process with other organizations
+	Quota  api.OrgQuota // of a hosted node
 
 	App       *app.App
 	Workflows *workflow.Engine // nil: workflows cannot be managed

@@ -75,7 +75,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	env := cfg.App.Env()
 	s := &Server{cfg: cfg, log: env.Logger, now: cfg.App.Now, mux: http.NewServeMux(), originCheck: http.NewCrossOriginProtection(),
-		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits(cfg.Hosted), forms: webform.New()}
+		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits(cfg.Hosted, cfg.Quota), forms: webform.New()}
 	var errs [3]error
 	s.metrics, errs[0] = newMetrics(cfg.Registry)
 	s.serving, errs[1] = newServing(cfg.Registry)
@@ -239,7 +239,7 @@ func (s *Server) serve(x *exchange) error {
 	if rt.has(noDeadline) {
 		x.clearDeadlines()
 	}
-	return s.runWithin(x.ctx(), rt.limits, &x.call, func() error { return s.serveClient(x) })
+	return s.runWithin(x.ctx(), s.concurrency.forRequest(rt, r), &x.call, func() error { return s.serveClient(x) })
 }
 
 // handlePanic sends an internal error for a handler that panicked, or aborts the connection if the
