@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -25,17 +27,18 @@ import (
 )
 
 const (
-	opOrgCreate = "create an organization, until its invitation link"
-	opOrgWake   = "first request to an idle organization; the limit applies to p99"
-	opOrgMemory = "peak memory of the host"
-	opOrgDisk   = "files of an idle organization with one user and one account, the largest"
-	opOrgFlood  = "read p99 of one organization while another is flooded"
+	opOrgCreate     = "create an organization, until its invitation link"
+	opOrgWake       = "first request to an idle organization; the limit applies to p99"
+	opOrgMemory     = "peak memory of the host"
+	opOrgDisk       = "files of an idle organization with one user and one account, the largest"
+	opOrgFlood      = "read p99 of one organization while another is flooded"
+	opOrgFloodAlone = "the same, with no requests to the other organizations"
 
 	orgAccounts  = 2000 // in each active organization
 	floodClients = 256
 )
 
-var hosting = section{name: "hosting", title: "Hosting", operations: []string{opOrgCreate, opOrgWake, opOrgMemory, opOrgDisk, opOrgFlood}, measure: (*bench).measureHosting}
+var hosting = section{name: "hosting", title: "Hosting", operations: []string{opOrgCreate, opOrgWake, opOrgMemory, opOrgDisk, opOrgFlood, opOrgFloodAlone}, measure: (*bench).measureHosting}
 
 // A tenant is an organization and the ID of one of its accounts.
 type tenant struct {
@@ -60,18 +63,42 @@ func (t *tenant) work(ctx context.Context, n int) error {
 	return t.read(ctx)
 }
 
-func (t *tenant) fill(ctx context.Context) error {
-	var ops []crm.OpJSON
-	for i := range orgAccounts {
-		ops = append(ops, crm.OpJSON{Op: "create", Entity: "account", Record: crm.NewRecordID(time.Now(), rand.Reader).String(),
-			Fields: map[string]json.RawMessage{"name": fmt.Appendf(nil, `"Company %d"`, i)}})
+// addAccounts creates 200 accounts in one edit.
+func (t *tenant) addAccounts(ctx context.Context, batch int) error {
+	ops := make([]crm.OpJSON, 200)
+	for i := range ops {
+		ops[i] = crm.OpJSON{Op: "create", Entity: "account", Record: crm.NewRecordID(time.Now(), rand.Reader).String(),
+			Fields: map[string]json.RawMessage{"name": fmt.Appendf(nil, `"Company %d"`, batch*len(ops)+i)}}
 	}
-	for batch := range slices.Chunk(ops, 200) {
-		if err := t.Do(ctx, "POST", "/api/v1/mutations", map[string]any{"intent": "account.create", "ops": batch}, nil); err != nil {
-			return err
-		}
+	return t.Do(ctx, "POST", "/api/v1/mutations", map[string]any{"intent": "account.create", "ops": ops}, nil)
+}
+
+func (t *tenant) fill(ctx context.Context) (err error) {
+	for batch := 0; batch < orgAccounts/200 && err == nil; batch++ {
+		err = t.addAccounts(ctx, batch)
 	}
-	return nil
+	return err
+}
+
+func (t *tenant) report(ctx context.Context, _ int) error {
+	_, _, err := t.Report(ctx, api.ReportQuery{Entity: "account", Group: "name", Measure: "count"})
+	return err
+}
+
+// guessPassword makes a failing sign-in from a random loopback address, which evades the limits per address and user.
+func (t *tenant) guessPassword(ctx context.Context, hostAddr string) error {
+	from := net.IP{127, 0, 0, 0}
+	rand.Read(from[1:])
+	from[3] = from[3]&0x7f | 1 // neither the network nor the broadcast address
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}).DialContext(ctx, network, hostAddr)
+	}
+	c := client.Client{BaseURL: t.BaseURL, HTTP: &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}}
+	err := c.Do(ctx, "POST", "/api/v1/session", map[string]string{"email": rand.Text() + "@example.com", "password": rand.Text()}, nil)
+	if crm.CodeOf(err) == crm.CodeUnauthorized {
+		return nil
+	}
+	return err
 }
 
 // timeEach calls f for each tenant, with the given number of calls at once, and returns the sorted durations.
@@ -125,8 +152,8 @@ func (b *bench) measureHosting(ctx context.Context) (err error) {
 		tenants[i] = &tenant{name: fmt.Sprint("org", i)}
 	}
 	active, idle := tenants[:max(2, b.orgs/20)], tenants[max(2, b.orgs/20):]
-	b.note("one host process with default settings and %s organizations. %d are active: each has %s accounts and gets 4 requests per second (a read, a scan, a search and an edit). "+
-		"Meanwhile, each idle one is opened by an edit, one after another. The flood comes first, and is the same mix from %d clients without pauses",
+	b.note("one host process with default settings and %s organizations. %d are active: each has %s accounts and gets 4 requests per second (the mix: a read, a scan, a search and an edit). "+
+		"Meanwhile, each idle one is opened by an edit, one after another. The floods come first; each has %d clients without pauses, each sign-in comes from a new address, and the ratio is that of the worst flood",
 		formatThousands(float64(b.orgs)), len(active), formatThousands(orgAccounts), floodClients)
 	times, err := timeEach(tenants, 8, func(t *tenant) (err error) {
 		if _, err = h.Orgs.Create(ctx, api.NewOrg{Name: t.name, Admin: "ana@example.com"}); err == nil {
@@ -141,7 +168,7 @@ func (b *bench) measureHosting(ctx context.Context) (err error) {
 	if _, err := timeEach(active, 2, func(t *tenant) error { return cmp.Or(t.addAccount(ctx), t.fill(ctx)) }); err != nil {
 		return err
 	}
-	if err := b.measureFlood(ctx, active[0], active[1]); err != nil {
+	if err := b.measureFloods(ctx, active, strings.TrimPrefix(h.Orgs.Client.BaseURL, "http://")); err != nil {
 		return err
 	}
 	if err := b.measureWaking(ctx, active, idle); err != nil {
@@ -158,58 +185,109 @@ func (t *tenant) addAccount(ctx context.Context) error {
 	return err
 }
 
-func (b *bench) measureFlood(ctx context.Context, flooded, other *tenant) error {
-	readP99 := func() (time.Duration, error) {
-		times, err := timeAtRate(90, b.idleDuration, func(int) error { return other.read(ctx) })
-		return times[len(times)*99/100], err
-	}
-	calm, err := readP99()
-	if err != nil {
-		return err
-	}
-	var flood errgroup.Group
-	var stop atomic.Bool
-	var served, limited atomic.Int64
-	for n := range floodClients {
-		flood.Go(func() error {
-			for ; !stop.Load(); n++ {
-				switch err := flooded.work(ctx, n); {
-				case err == nil:
-					served.Add(1)
-				case crm.CodeOf(err) == api.CodeRateLimited:
-					limited.Add(1)
-				default:
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	during, err := readP99()
-	stop.Store(true)
-	err = errors.Join(err, flood.Wait())
-	ratio, times := float64(during)/float64(calm), func(v float64) string { return formatNumber(v) + "×" }
-	b.add(atMost(row{operation: opOrgFlood, clients: floodClients, ours: fmt.Sprintf("%s; of the flood, %d requests were served and %d refused", formatDuration(during), served.Load(), limited.Load()),
-		peers: []string{"without the flood: " + formatDuration(calm)}, ratio: times(ratio)}, ratio, 3, 2, times))
-	return err
-}
-
-func (b *bench) measureWaking(ctx context.Context, active, idle []*tenant) error {
+// whileActive calls f while each tenant gets 4 requests per second.
+func whileActive(ctx context.Context, tenants []*tenant, f func() error) error {
 	var load errgroup.Group
 	var stop atomic.Bool
-	for i, t := range active {
+	for i, t := range tenants {
 		load.Go(func() (err error) {
-			time.Sleep(time.Second * time.Duration(i) / time.Duration(len(active))) // spreads the requests over each second
+			time.Sleep(time.Second * time.Duration(i) / time.Duration(len(tenants))) // spreads the requests over each second
 			for err == nil && !stop.Load() {
 				_, err = timeAtRate(4, time.Second, func(n int) error { return t.work(ctx, n) })
 			}
 			return err
 		})
 	}
-	times, err := timeEach(idle, 1, func(t *tenant) error { return t.addAccount(ctx) })
+	err := f()
 	stop.Store(true)
-	b.add(atMost(row{operation: opOrgWake, clients: 1, ours: formatSpread(times)}, times[len(times)*99/100], 500*time.Millisecond, 200*time.Millisecond, formatDuration))
 	return errors.Join(err, load.Wait())
+}
+
+// A flood is a kind of request that many clients repeat.
+type flood struct {
+	name    string
+	request func(ctx context.Context, n int) error
+}
+
+// during calls f while the flood runs, and describes what became of its requests.
+func (fl flood) during(ctx context.Context, f func() error) (summary string, err error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var clients errgroup.Group
+	var served, refused atomic.Int64
+	for n := range floodClients {
+		clients.Go(func() error {
+			for ; ; n++ {
+				switch err := fl.request(ctx, n); {
+				case ctx.Err() != nil:
+					return nil
+				case err == nil:
+					served.Add(1)
+				case slices.Contains([]crm.Code{api.CodeRateLimited, api.CodeConcurrencyLimit, crm.CodeUnavailable}, crm.CodeOf(err)):
+					refused.Add(1)
+				default:
+					return err
+				}
+			}
+		})
+	}
+	err = f()
+	stop()
+	err = errors.Join(err, clients.Wait())
+	return fmt.Sprintf("flood of %s, %d served and %d refused", fl.name, served.Load(), refused.Load()), err
+}
+
+// measureFloods measures both baselines first, because requests of a flood stay queued after it has ended.
+func (b *bench) measureFloods(ctx context.Context, active []*tenant, hostAddr string) error {
+	flooded, reader, others := active[0], active[1], active[2:]
+	readP99 := func(load []*tenant) (p99 time.Duration, err error) {
+		err = whileActive(ctx, load, func() error {
+			times, err := timeAtRate(90, b.idleDuration, func(int) error { return reader.read(ctx) })
+			p99 = times[len(times)*99/100]
+			return err
+		})
+		return p99, err
+	}
+	cases := []struct {
+		operation string
+		load      []*tenant
+		baseline  time.Duration
+	}{{operation: opOrgFlood, load: others}, {operation: opOrgFloodAlone}}
+	for i := range cases {
+		var err error
+		if cases[i].baseline, err = readP99(cases[i].load); err != nil {
+			return err
+		}
+	}
+	floods := []flood{{"the mix", flooded.work}, {"reports", flooded.report},
+		{"sign-ins", func(ctx context.Context, _ int) error { return flooded.guessPassword(ctx, hostAddr) }}, {"edits of 200 records", flooded.addAccounts}}
+	times := func(v float64) string { return formatNumber(v) + "×" }
+	for _, c := range cases {
+		var worst time.Duration
+		var results []string
+		for _, fl := range floods {
+			var p99 time.Duration
+			summary, err := fl.during(ctx, func() (err error) {
+				p99, err = readP99(c.load)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			worst, results = max(worst, p99), append(results, formatDuration(p99)+": "+summary)
+		}
+		ratio := float64(worst) / float64(c.baseline)
+		b.add(atMost(row{operation: c.operation, clients: floodClients, ours: strings.Join(results, "<br>"), peers: []string{"without a flood: " + formatDuration(c.baseline)}, ratio: times(ratio)}, ratio, 3, 2, times))
+	}
+	return nil
+}
+
+func (b *bench) measureWaking(ctx context.Context, active, idle []*tenant) error {
+	return whileActive(ctx, active, func() error {
+		times, err := timeEach(idle, 1, func(t *tenant) error { return t.addAccount(ctx) })
+		b.add(atMost(row{operation: opOrgWake, clients: 1, ours: formatSpread(times)}, times[len(times)*99/100], 500*time.Millisecond, 200*time.Millisecond, formatDuration))
+		return err
+	})
 }
 
 // measureFootprint stops the host.
