@@ -132,8 +132,11 @@ func TestUnreachable(t *testing.T) {
 	if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "[unavailable]") || !strings.Contains(r.stderr, "TRADEPOST_ADDR") {
 		t.Errorf("unreachable node: exit %d\n%s", r.code, r.stderr)
 	}
-	if strings.Count(r.stderr, "is it running") != 1 {
+	if strings.Count(r.stderr, "select a node") != 1 {
 		t.Errorf("want the hint exactly once:\n%s", r.stderr)
+	}
+	if r := tradepost(t, nil, "", "org", "list", "--addr", "127.0.0.1:1"); !strings.Contains(r.stderr, "tradepost host") || strings.Contains(r.stderr, "tradepost serve") {
+		t.Errorf("want the hint for a host:\n%s", r.stderr)
 	}
 	d := newTestNode(t)
 	d.failAtCommit = d.commits + 1
