@@ -1,36 +1,27 @@
 package crm
 
 import (
+	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 )
 
-// renameShadowed renames custom entities whose name a later release gave to a system entity. For example,
-// "rule" becomes "rule_own", and links to it are updated.
-func renameShadowed(list []*Entity) {
-	indexOf := func(name string) int {
-		return slices.IndexFunc(list, func(e *Entity) bool { return e.Name == name })
+// shadowedNames returns new names for the custom entities whose name a later release gave to a system entity. For
+// example, "rule" becomes "rule_own".
+func shadowedNames(entities []*Record) map[string]string {
+	used, renamed := make(map[string]bool, len(entities)), map[string]string{}
+	for _, r := range entities {
+		used[r.Value(MetaName).Str()] = true
 	}
-	for _, system := range systemEntities() {
-		i, name := indexOf(system.Name), system.Name
-		if i < 0 {
-			continue
-		}
-		for indexOf(name) >= 0 {
-			name += "_own"
-		}
-		list[i].Name = name
-		for _, e := range list {
-			for _, f := range e.Fields {
-				if f.Target == system.Name {
-					f.Target = name
-				}
-			}
+	for _, system := range finishedSystemEntities() {
+		for name := system.Name; used[name]; name += "_own" {
+			renamed[system.Name] = name + "_own"
 		}
 	}
+	return renamed
 }
 
 // encodeDefinition encodes an entity or field for its metadata record.
@@ -65,91 +56,137 @@ func MetadataOps(e *Entity) []Op {
 	return ops
 }
 
-// SchemaOf builds the live schema from the entity, field, rule and permission records.
+// SchemaOf builds the live schema from the entity, field, rule and permission records. Schemas with equal definitions
+// share their fields.
 func SchemaOf(entities, fields []*Record, rulesAndPermissions ...*Record) (*Schema, error) {
-	version, list, err := parseDefinitions(entities, fields)
+	list, err := parseEntities(entities, fields)
 	if err != nil {
 		return nil, err
 	}
-	var rules, permissions []*Record
-	for _, r := range rulesAndPermissions {
+	var version Rev
+	for _, r := range slices.Concat(entities, fields, rulesAndPermissions) {
 		version = max(version, r.Stamp.Rev)
+	}
+	s, err := schemaOfFinished(version, list)
+	if err != nil {
+		return nil, err
+	}
+	var rules []*Record
+	for _, r := range rulesAndPermissions {
 		if r.Entity == EntityPermission {
-			permissions = append(permissions, r)
+			s.Permissions = append(s.Permissions, r)
 		} else {
 			rules = append(rules, r)
 		}
 	}
-	renameShadowed(list)
-	s, err := NewSchema(version, list...)
-	if err == nil {
-		s.Rules, s.Permissions = rulesOf(rules), permissions
-	}
-	return s, err
+	s.Rules = rulesOf(rules)
+	return s, nil
 }
 
-// parseDefinitions parses the metadata records. version is the revision of the newest one.
-func parseDefinitions(entities, fields []*Record) (version Rev, list []*Entity, err error) {
-	byID := map[int64]*Entity{}
-	for _, r := range entities {
-		e, err := parsedEntities.parse(r.Value(MetaDefinition).Str())
-		e.ID, e.Name = EntityID(r.Value(MetaNumber).Int()), r.Value(MetaName).Str()
-		if err != nil {
-			return 0, nil, fmt.Errorf("definition of entity %s: %w", e.Name, err)
-		}
-		version = max(version, r.Stamp.Rev)
-		byID[int64(e.ID)] = e
-		list = append(list, e)
+// parseEntities returns the finished entities that the metadata records define.
+func parseEntities(entities, fields []*Record) ([]*Entity, error) {
+	renamed, definitions := shadowedNames(entities), make([]entityDefinition, len(entities))
+	byNumber := make(map[int64]*entityDefinition, len(entities))
+	for i, r := range entities {
+		definitions[i] = entityDefinition{entity: r, renamed: renamed}
+		byNumber[r.Value(MetaNumber).Int()] = &definitions[i]
 	}
 	for _, r := range fields {
-		f, err := parsedFields.parse(r.Value(MetaDefinition).Str())
-		f.ID, f.Name = FieldID(r.Value(MetaNumber).Int()), r.Value(MetaName).Str()
-		if err != nil {
-			return 0, nil, fmt.Errorf("definition of field %s: %w", f.Name, err)
+		d := byNumber[r.Value(MetaEntity).Int()]
+		if d == nil {
+			return nil, fmt.Errorf("definition of field %s: entity %d does not exist", r.Value(MetaName).Str(), r.Value(MetaEntity).Int())
 		}
-		k, ok := ParseKind(f.KindName)
-		e := byID[r.Value(MetaEntity).Int()]
-		if !ok || e == nil {
-			return 0, nil, fmt.Errorf("definition of field %s: kind %q, entity %d", f.Name, f.KindName, r.Value(MetaEntity).Int())
+		d.fields = append(d.fields, r)
+	}
+	return parsedEntities.parse(definitions)
+}
+
+// An entityDefinition holds everything that determines an entity.
+type entityDefinition struct {
+	entity  *Record
+	fields  []*Record
+	renamed map[string]string // see shadowedNames
+}
+
+// appendKey appends bytes that are equal for two definitions only if they define the same entity.
+func (d entityDefinition) appendKey(key []byte) []byte {
+	add := func(r *Record) {
+		key = binary.AppendVarint(key, r.Value(MetaNumber).Int())
+		for _, text := range []string{r.Value(MetaName).Str(), r.Value(MetaDefinition).Str()} {
+			key = append(binary.AppendUvarint(key, uint64(len(text))), text...)
 		}
-		f.Kind = k
-		version = max(version, r.Stamp.Rev)
+	}
+	key = fmt.Append(key, d.renamed)
+	add(d.entity)
+	for _, r := range d.fields {
+		add(r)
+	}
+	return key
+}
+
+func (d entityDefinition) parse() (*Entity, error) {
+	rename := func(name string) string { return cmp.Or(d.renamed[name], name) }
+	e := &Entity{ID: EntityID(d.entity.Value(MetaNumber).Int()), Name: rename(d.entity.Value(MetaName).Str())}
+	if err := json.Unmarshal([]byte(d.entity.Value(MetaDefinition).Str()), e); err != nil {
+		return nil, fmt.Errorf("definition of entity %s: %w", e.Name, err)
+	}
+	for _, r := range d.fields {
+		f := &Field{ID: FieldID(r.Value(MetaNumber).Int()), Name: r.Value(MetaName).Str()}
+		if err := json.Unmarshal([]byte(r.Value(MetaDefinition).Str()), f); err != nil {
+			return nil, fmt.Errorf("definition of field %s: %w", f.Name, err)
+		}
+		var ok bool
+		if f.Kind, ok = ParseKind(f.KindName); !ok {
+			return nil, fmt.Errorf("definition of field %s: unknown kind %q", f.Name, f.KindName)
+		}
+		f.Target = rename(f.Target)
 		e.Fields = append(e.Fields, f)
 	}
-	return version, list, nil
+	return e, e.Finish()
 }
 
-// Caches of parsed definitions. A change to one field, rule or permission rebuilds the whole schema inside
-// the store's write transaction, and parsing the unchanged definitions again would take most of that time.
-var (
-	parsedEntities definitionCache[Entity]
-	parsedFields   definitionCache[Field]
-)
+// parsedEntities saves time and memory. A change to one field, rule or permission rebuilds the whole schema inside
+// the store's write transaction, and the organizations on a host have mostly the same entities.
+var parsedEntities entityCache
 
-// maxCachedDefinitions is the size at which a definitionCache is emptied.
-const maxCachedDefinitions = 4096
+// maxCachedDefinitionBytes is the size at which an entityCache is emptied. The built-in entities need about 3% of it.
+const maxCachedDefinitionBytes = 4 << 20
 
-// A definitionCache holds parsed definitions by their JSON text. The zero value is ready to use.
-type definitionCache[T any] struct {
-	mu     sync.Mutex
-	byText map[string]T
+// An entityCache holds finished entities by the key of their definition. The zero value is ready to use.
+type entityCache struct {
+	mu    sync.Mutex // protects the rest
+	byKey map[string]*Entity
+	bytes int // of the keys
 }
 
-// parse returns a shallow copy of the definition, never nil. Its slices and maps are shared
-// between schemas and must not be modified.
-func (c *definitionCache[T]) parse(text string) (*T, error) {
+// parse returns a shallow copy of each entity. Their fields, slices and maps are shared and must not be modified.
+func (c *entityCache) parse(definitions []entityDefinition) (list []*Entity, err error) {
+	var key []byte
+	for _, d := range definitions {
+		key = d.appendKey(key[:0])
+		e := c.get(key)
+		if e == nil {
+			if e, err = d.parse(); err != nil {
+				return nil, err
+			}
+			c.put(key, e)
+		}
+		list = append(list, new(*e))
+	}
+	return list, nil
+}
+
+func (c *entityCache) get(key []byte) *Entity {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	v, ok := c.byText[text]
-	if ok {
-		return &v, nil
+	return c.byKey[string(key)]
+}
+
+func (c *entityCache) put(key []byte, e *Entity) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.bytes += len(key); c.byKey == nil || c.bytes > maxCachedDefinitionBytes {
+		c.byKey, c.bytes = map[string]*Entity{}, len(key)
 	}
-	if err := json.Unmarshal([]byte(text), &v); err != nil {
-		return &v, err
-	}
-	if c.byText == nil || len(c.byText) >= maxCachedDefinitions {
-		c.byText = map[string]T{}
-	}
-	c.byText[strings.Clone(text)] = v
-	return &v, nil
+	c.byKey[string(key)] = e
 }

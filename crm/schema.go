@@ -235,6 +235,7 @@ func (e *Entity) finishIndexes() error {
 			e.Indexes = append(e.Indexes, Index{ID: firstAutoIndex + uint16(f.ID), Fields: []string{f.Name}})
 		}
 	}
+	e.Fields, e.Indexes = slices.Clip(e.Fields), slices.Clip(e.Indexes) // copies of e share them
 	return nil
 }
 
@@ -264,16 +265,36 @@ func (s *Schema) Compiled(key any, compile func(*Schema) any) any {
 
 // NewSchema builds a schema of the system entities and the given ones.
 func NewSchema(version Rev, entities ...*Entity) (*Schema, error) {
-	s := &Schema{Version: version, byName: map[string]*Entity{}, byID: map[wideID]*Entity{}}
-	for _, e := range slices.Concat(systemEntities(), entities) {
+	for _, e := range entities {
 		if err := e.Finish(); err != nil {
 			return nil, err
 		}
+	}
+	return schemaOfFinished(version, entities)
+}
+
+// finishedSystemEntities returns entities that all schemas share. They must not be modified.
+var finishedSystemEntities = sync.OnceValue(func() []*Entity {
+	list := systemEntities()
+	for _, e := range list {
+		if err := e.Finish(); err != nil {
+			panic("crm: invalid system entity: " + err.Error())
+		}
+	}
+	return list
+})
+
+func schemaOfFinished(version Rev, entities []*Entity) (*Schema, error) {
+	s := &Schema{Version: version, byName: map[string]*Entity{}, byID: map[wideID]*Entity{}}
+	for _, e := range finishedSystemEntities() {
+		s.Entities = append(s.Entities, new(*e)) // a copy, because the store sets SortLanguage
+	}
+	s.Entities = append(s.Entities, entities...)
+	for _, e := range s.Entities {
 		if s.byName[e.Name] != nil || s.byID[wideID(e.ID)] != nil {
 			return nil, fmt.Errorf("entity %s (%d) is defined twice", e.Name, e.ID)
 		}
 		s.byName[e.Name], s.byID[wideID(e.ID)] = e, e
-		s.Entities = append(s.Entities, e)
 	}
 	slices.SortFunc(s.Entities, func(a, b *Entity) int { return int(a.ID) - int(b.ID) })
 	return s, s.checkTargets()
@@ -296,7 +317,7 @@ func (s *Schema) Entity(name string) *Entity { return s.byName[name] }
 // EntityByID returns the entity of that id, or nil.
 func (s *Schema) EntityByID(id EntityID) *Entity { return s.byID[wideID(id)] }
 
-// CompleteEntityNames returns the sorted names of the entities that are neither system entities nor retired.
+// EntityNames returns the sorted names of the entities that are neither system entities nor retired.
 func (s *Schema) EntityNames() []string {
 	var out []string
 	for _, e := range s.Entities {

@@ -166,7 +166,6 @@ func options(values ...string) func(*Field) {
 // optionLabels holds the labels of the choice values that are unclear on their own.
 var optionLabels = map[string]string{"move": "Transition", "parked": "Held for review"}
 
-// systemEntities returns new definitions on each call, because Entity.Finish modifies them.
 func systemEntities() []*Entity {
 	return append([]*Entity{
 		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
