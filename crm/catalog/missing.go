@@ -17,7 +17,8 @@ func UpgradeRequests(s *crm.Schema) []crm.Request {
 	added := map[string]bool{}
 	hasMissingTarget := func(f *crm.Field) bool { return f.Target != "" && s.Entity(f.Target) == nil && !added[f.Target] }
 	for _, e := range Entities() {
-		existing, ops := s.EntityByID(e.ID), crm.MetadataOps(e)
+		existing := s.EntityByID(e.ID)
+		var ops []crm.Op
 		switch {
 		case existing == nil && s.Entity(e.Name) == nil:
 			added[e.Name] = true
@@ -25,10 +26,10 @@ func UpgradeRequests(s *crm.Schema) []crm.Request {
 				delete(added, e.Name)
 				continue
 			}
+			ops = crm.MetadataOps(e)
 		case existing == nil || existing.Name != e.Name:
 			continue
 		default:
-			ops = nil
 			fieldNames := map[string]bool{}
 			for _, f := range existing.Fields {
 				fieldNames[f.Name] = true
