@@ -131,9 +131,14 @@ func (l *raftNode) awaitReadIndex(ctx context.Context) error {
 
 // commitIndex returns the current term and a commit index that is valid in that term.
 func (l *raftNode) commitIndex(ctx context.Context) (term, at uint64, err error) {
+	known := l.committedTerm.Load() // before the commit index, which then includes an entry of that term
 	term, at = l.raft.CurrentTerm(), l.raft.CommitIndex()
+	if term == known {
+		return term, at, nil
+	}
 	var last raft.Log
 	if err := l.log.GetLog(at, &last); err == nil && last.Term == term {
+		l.committedTerm.Store(term)
 		return term, at, nil
 	}
 	_, err = await(ctx, l, func() raft.Future { return l.raft.Barrier(proposeTimeout) })

@@ -135,7 +135,8 @@ type raftNode struct {
 
 	membershipSem *semaphore.Weighted // a leader verification takes one permit, a removal takes all; see withPermits
 
-	noopRange atomic.Pointer[noopRange] // the last range that lastFSMIndex scanned
+	committedTerm atomic.Uint64             // a term of which an entry is known to be committed; saves reading the log
+	noopRange     atomic.Pointer[noopRange] // the last range that lastFSMIndex scanned
 
 	truncatedToRev crm.Rev // revision up to which the log was truncated; used only by compactAndScrub
 
