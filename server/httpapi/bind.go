@@ -47,12 +47,19 @@ type param struct {
 
 var readerType = reflect.TypeFor[io.Reader]()
 
-func newBinder(t reflect.Type) *binder {
+// binders holds a *binder for each input type. The servers in one process share them.
+var binders sync.Map
+
+func binderFor(t reflect.Type) *binder {
+	if b, ok := binders.Load(t); ok {
+		return b.(*binder)
+	}
 	b := new(binder)
 	b.addFields(t, nil)
 	if b.params == nil && b.bodyType == nil && t.NumField() > 0 {
 		b.bodyType = t
 	}
+	binders.Store(t, b)
 	return b
 }
 

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/klauspost/compress/gzhttp"
@@ -21,6 +21,7 @@ var (
 	queryKinds        = []string{"point", "list", "search", "review", "report", "overview", "duplicates", "agenda", "bin", "history"}
 	querySources      = []string{"base", "overlay"} // "overlay" if this node has pending edits, otherwise "base"
 	consistencyLevels = []crm.Level{crm.Local, crm.Session, crm.Bounded, crm.Leader}
+	requestKinds      = []string{"read", "write", "other"}
 	codeClasses       = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
 	rejectionReasons  = []string{string(access.RefusalDisabled), string(access.RefusalExpired), string(access.RefusalIdle), string(access.RefusalWrongAddress), string(access.RefusalKeyRotated)}
 )
@@ -67,6 +68,11 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		}
 		m.rowsScanned[k] = scanned.WithLabelValues(k)
 	}
+	for _, class := range codeClasses {
+		for _, kind := range requestKinds {
+			m.served.WithLabelValues(kind, class)
+		}
+	}
 	for _, l := range consistencyLevels {
 		m.staleness[l] = staleness.WithLabelValues(string(l))
 	}
@@ -83,30 +89,39 @@ func metricsHandler(reg prometheus.Gatherer) http.Handler {
 	return compressed(promhttp.HandlerFor(reg, promhttp.HandlerOpts{EnableOpenMetrics: true, DisableCompression: true}))
 }
 
-// routeMetrics holds the metrics of one route, indexed by status class (0 is 1xx). Histograms are created
-// on first use, because creating all of them would use half of the time series that a node may export.
-type routeMetrics [5]struct {
-	duration      func() prometheus.Observer
+// routeMetrics holds the metrics of one route. They are created on first use, because creating all of them would use
+// half of the time series that a node may export.
+type routeMetrics struct {
+	all     *metrics
+	role    string
+	byClass [5]atomic.Pointer[classMetrics] // index 0 is 1xx
+}
+
+// classMetrics holds the metrics of one route and status class.
+type classMetrics struct {
+	duration      prometheus.Observer
 	served, other prometheus.Counter
 }
 
-func (m *metrics) forRoute(rt *route, role string) *routeMetrics {
-	out := new(routeMetrics)
-	for i, class := range codeClasses {
-		out[i].duration = sync.OnceValue(func() prometheus.Observer { return m.requestDuration.WithLabelValues(rt.path, rt.method, class, role) })
-		out[i].served, out[i].other = m.served.WithLabelValues(rt.requestKind(), class), m.served.WithLabelValues("other", class)
+func (m *routeMetrics) forStatus(rt *route, status int) *classMetrics {
+	i := min(max(status/100, 1), 5) - 1
+	c := m.byClass[i].Load()
+	if class := codeClasses[i]; c == nil { // concurrent first requests get the same series
+		c = &classMetrics{m.all.requestDuration.WithLabelValues(rt.path, rt.method, class, m.role),
+			m.all.served.WithLabelValues(rt.requestKind(), class), m.all.served.WithLabelValues("other", class)}
+		m.byClass[i].Store(c)
 	}
-	return out
+	return c
 }
 
 func (m *routeMetrics) observe(x *exchange, duration time.Duration, traceID string) {
-	class := m[min(max(x.status/100, 1), 5)-1]
+	class := m.forStatus(x.route, x.status)
 	if x.outcome == api.CodeNotServing { // requests refused by a drained node must not count against the service level objectives
 		class.other.Inc()
 	} else {
 		class.served.Inc()
 	}
-	meter.Observe(class.duration(), duration, traceID)
+	meter.Observe(class.duration, duration, traceID)
 }
 
 // requestKind returns "read" or "write" for routes that count toward the service level objectives, and

@@ -141,7 +141,7 @@ func handle[In, Out any](fn func(*exchange, In) (Out, error)) handler {
 // handleStream returns a handler for a function that writes its own response in one of the given media
 // types.
 func handleStream[In any](fn func(*exchange, In) error, media ...string) handler {
-	b := newBinder(reflect.TypeFor[In]())
+	b := binderFor(reflect.TypeFor[In]())
 	return handler{input: b, mediaTypes: media, serve: func(x *exchange) error {
 		var in In
 		if err := b.bind(x, reflect.ValueOf(&in).Elem()); err != nil {

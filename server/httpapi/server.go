@@ -154,7 +154,7 @@ func (s *Server) withMiddleware(rt *route) http.Handler {
 	if s.cfg.App.Env().Master {
 		role = "master"
 	}
-	stats := s.metrics.forRoute(rt, role)
+	stats := &routeMetrics{all: s.metrics, role: role}
 	operation := app.Operation{Policy: rt.audit, Route: rt.method + " " + rt.path, Action: rt.auditAction()}
 	operation.Record.Entity = rt.recordEntity()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
