@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -210,16 +211,17 @@ func (r *Reader) entitySet(entities []*crm.Entity) map[crm.EntityID]bool {
 
 // searchTerm returns the records that the first maxSearchRows rows of the term match, with their scores.
 func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool) map[RecordKey]int {
-	var matches []candidate
+	matches := newMatchList()
+	defer matches.release()
 	n := 0
 	for _, word := range t {
 		for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); n < maxSearchRows && m.next(); n++ {
 			if wanted[m.key.Entity] {
-				matches = append(matches, candidate{m.key, rowScore(word, m.sortKey, m.value)})
+				matches.add(m.key, rowScore(word, m.sortKey, m.value))
 			}
 		}
 	}
-	return bestScores(matches)
+	return matches.bestScores()
 }
 
 // narrowByIndex returns the records in scores that match the term, with the term's score added. It gives
@@ -230,7 +232,8 @@ func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int) (map[RecordKey]
 	for k := range scores {
 		filter.add(k.ID)
 	}
-	var matches []candidate
+	matches := newMatchList()
+	defer matches.release()
 	for _, word := range t {
 		m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word)))
 		for m.filter = filter; m.next(); {
@@ -238,17 +241,32 @@ func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int) (map[RecordKey]
 				return nil, false
 			}
 			if previous, ok := scores[m.key]; ok {
-				matches = append(matches, candidate{m.key, previous + rowScore(word, m.sortKey, m.value)})
+				matches.add(m.key, previous+rowScore(word, m.sortKey, m.value))
 			}
 		}
 	}
-	return bestScores(matches), true
+	return matches.bestScores(), true
+}
+
+// A matchList holds the index rows that match a term. Lists are reused, because growing one is half of what a search
+// allocates.
+type matchList []candidate
+
+var matchLists = sync.Pool{New: func() any { return new(matchList) }}
+
+func newMatchList() *matchList { return matchLists.Get().(*matchList) }
+
+func (l *matchList) add(k RecordKey, score int) { *l = append(*l, candidate{k, score}) }
+
+func (l *matchList) release() {
+	*l = (*l)[:0]
+	matchLists.Put(l)
 }
 
 // bestScores returns the highest score of each record.
-func bestScores(matches []candidate) map[RecordKey]int {
-	best := make(map[RecordKey]int, len(matches)) // growing the map would take longer than reading the rows
-	for _, c := range matches {
+func (l *matchList) bestScores() map[RecordKey]int {
+	best := make(map[RecordKey]int, len(*l)) // growing the map would take longer than reading the rows
+	for _, c := range *l {
 		best[c.key] = max(best[c.key], c.score)
 	}
 	return best
