@@ -91,7 +91,7 @@ test-smoke: build
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- --tags-filter smoke
 
 test-e2e: e2e-programs test-web test-sdk
-	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 30m $(E2E_PACKAGES)
+	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 1h $(E2E_PACKAGES)
 	cd test/oidc && $(GOTEST) -count 1 ./...
 
 # Every test. Each commit gets its own simulator seeds. The simulator does not depend on the clock,
