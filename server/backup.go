@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
@@ -23,7 +25,11 @@ const backupWorkDir = "backing-up"
 
 // openBackups creates the backup scheduler if the master's settings specify a target.
 func (n *Node) openBackups() (err error) {
-	metrics := backup.NewMetrics(n.registry)
+	registry := n.registry
+	if n.env.Hosted { // these metrics name the provider's target, so the host reports the age of backups instead
+		registry = prometheus.NewRegistry()
+	}
+	metrics := backup.NewMetrics(registry)
 	if err := removeLeftoverSnapshots(n.settings); err != nil { // the files may belong to root, which should not prevent startup
 		n.log().Warn("failed to remove an unencrypted snapshot from the data directory; remove it manually", "error", err)
 	}

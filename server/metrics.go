@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -30,7 +31,6 @@ func (m nodeMetrics) register() {
 		m.storeGauge("store_freelist_bytes", "Size of the freelist.", func(s store.Stats) float64 { return float64(s.Freelist) }),
 		m.storeGauge("store_open_read_tx", "Open read transactions.", func(s store.Stats) float64 { return float64(s.OpenReads) }),
 		m.storeGauge("store_oldest_read_tx_seconds", "Lower bound on the age of the oldest open read transaction, which prevents freed pages from being reused.", func(s store.Stats) float64 { return s.OldestRead.Seconds() }),
-		meter.NewFuncCollector("disk_free_bytes", "Free space on the file system of the data directory.", m.reportDiskFree),
 		meter.NewFuncCollector("cert_expiry_timestamp_seconds", "Expiry of the node, cluster CA and web certificates, as Unix time.", m.reportCertificateExpiry, "kind"),
 		meter.NewFuncCollector("field_key_age_seconds", "Time since the current field encryption key became active. Absent if the node has no key.", m.reportFieldKeyAge),
 		m.recordGauge("break_glass_active", "Break-glass access grants that are currently active.", m.countBreakGlassGrants),
@@ -91,10 +91,15 @@ func (m nodeMetrics) recordGauge(name, help string, count func(*store.Reader) (m
 	}, labelNames...)
 }
 
-func (m nodeMetrics) reportDiskFree(report meter.ReportFunc) {
-	if free, err := platform.FreeBytes(m.n.settings.Dir); err == nil {
-		report(float64(free))
-	}
+// ProcessMetrics returns the metrics of the process and of the file system that holds dir. A host reports them once,
+// because they describe all of its organizations.
+func ProcessMetrics(dir string) []prometheus.Collector {
+	return []prometheus.Collector{collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		meter.NewFuncCollector("disk_free_bytes", "Free space on the file system of the data directory.", func(report meter.ReportFunc) {
+			if free, err := platform.FreeBytes(dir); err == nil {
+				report(float64(free))
+			}
+		})}
 }
 
 func (m nodeMetrics) reportCertificateExpiry(report meter.ReportFunc) {

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
@@ -123,7 +122,7 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	n.offers.now, n.offers.offers = env.Now, map[crm.NodeID]offer{}
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	if !env.Hosted {
-		n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+		n.registry.MustRegister(ProcessMetrics(s.Dir)...)
 	}
 	build := meter.Gauges("build_info", "Build information; always 1.", "version", "goversion")
 	build.WithLabelValues(env.Version, runtime.Version()).Set(1)

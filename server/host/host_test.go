@@ -129,7 +129,11 @@ func TestIdle_BacksUpOnlyAfterChanges(t *testing.T) {
 		s.Backup.Target, s.Backup.Recipients = target, []string{must(age.GenerateX25519Identity()).Recipient().String()}
 	})
 	h.skew.Store(int64(time.Until(time.Now().Truncate(time.Hour).Add(70 * time.Minute)))) // far from the next hourly backup
-	must(addAccount(t, h.add("acme")))
+	c := h.add("acme")
+	must(addAccount(t, c))
+	if resp, metrics := send("GET", c.BaseURL+"/metrics", "", "Authorization", "Bearer "+c.Token); resp.StatusCode != http.StatusOK || strings.Contains(metrics, target) {
+		t.Errorf("the organization's metrics are unavailable (%s), or name the provider's backup target", resp.Status)
+	}
 	o := must(h.host.find("acme"))
 	await(t, "it to stay closed for hours", func() bool {
 		closedFor := o.status().WakeAt.Sub(h.host.env.Now())

@@ -85,7 +85,7 @@ func TestIsolation_EveryRoute(t *testing.T) {
 		t.Error("routes are missing")
 	}
 	wantCode(t, own.Do(ctx, "GET", "/api/v1/status/profile?kind=heap", nil, nil), crm.CodeForbidden)
-	if _, body := send("GET", own.BaseURL+"/metrics", "", "Authorization", "Bearer "+own.Token); strings.Contains(body, "globex") || strings.Contains(body, "go_goroutines") || !strings.Contains(body, "build_info") {
+	if _, body := send("GET", own.BaseURL+"/metrics", "", "Authorization", "Bearer "+own.Token); strings.Contains(body, "globex") || strings.Contains(body, "go_goroutines") || strings.Contains(body, "disk_free") || !strings.Contains(body, "build_info") {
 		t.Error("an organization's metrics are missing, or describe the shared process")
 	}
 }
@@ -274,7 +274,7 @@ func TestQuotas(t *testing.T) {
 	o.limiter.ReserveN(time.Now(), requestBurst)
 	wantCode(t, getAccount(t, c, account), api.CodeRateLimited)
 	_, metrics := send("GET", h.Client.BaseURL+"/metrics", "", "Authorization", "Bearer "+h.Client.Token)
-	for _, want := range []string{`org_requests_total{org="acme",result="rate_limited"} 1`, `org_usage{org="acme",resource="users"} 3`} {
+	for _, want := range []string{`org_requests_total{org="acme",result="rate_limited"} 1`, `org_usage{org="acme",resource="users"} 3`, "disk_free_bytes"} {
 		if !strings.Contains(metrics, want) {
 			t.Errorf("the metrics lack %s", want)
 		}

@@ -4,10 +4,10 @@ import (
 	"cmp"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 type metrics struct {
@@ -21,7 +21,8 @@ func newMetrics(h *Host) *metrics {
 	m := &metrics{registry: prometheus.NewRegistry(),
 		requests: meter.Counters("org_requests_total", "HTTP requests to an organization, by result: served, rate_limited or refused.", "org", "result"),
 		opens:    meter.Histogram("org_open_duration_seconds", "Time to open an organization.")}
-	m.registry.MustRegister(m.requests, m.opens, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.registry.MustRegister(m.requests, m.opens)
+	m.registry.MustRegister(server.ProcessMetrics(h.settings.Dir)...)
 	perOrg := func(name, help string, read func(api.Org, meter.ReportFunc), labels ...string) {
 		m.registry.MustRegister(meter.NewFuncCollector(name, help, func(report meter.ReportFunc) {
 			for _, s := range h.statuses() {
