@@ -39,10 +39,10 @@ const (
 	argonKeySize  = 32 // bytes
 )
 
-// DefaultConcurrentHashes is the limit of a node that has its process to itself.
+// DefaultConcurrentHashes is the limit on concurrent password hashes for a node that is not hosted.
 const DefaultConcurrentHashes = 2
 
-// maxWaitingHashes limits the queue of a share.
+// maxWaitingHashes is the maximum number of queued hashes for each result of [Passwords.Share].
 const maxWaitingHashes = 256
 
 // Passwords hashes and verifies passwords with limited concurrency.
@@ -106,7 +106,12 @@ func (p *Passwords) withTurn(ctx context.Context, fn func()) error {
 	if p.share == nil {
 		return p.withSlot(ctx, fn)
 	}
-	err := p.share.Do(ctx, "", func() error { return p.withSlot(ctx, fn) })
+	err := p.share.Do(ctx, "", func() error {
+		return p.withSlot(ctx, func() {
+			defer p.share.Budget.Charge(time.Now()) // not the wait for the slot, which other shares cause
+			fn()
+		})
+	})
 	if errors.Is(err, concurrency.ErrLimit) {
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "too many passwords are being checked; try again in a minute"}
 	}

@@ -5,6 +5,9 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 )
 
 func TestCheckPassword(t *testing.T) {
@@ -86,6 +89,28 @@ func TestPasswords_SharesTakeTurns(t *testing.T) {
 		}
 		close(finish)
 		wg.Wait()
+	})
+}
+
+func TestPasswords_ShareIsChargedOnlyForItsHashes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPasswords(1)
+		share := p.Share(concurrency.NewBudget(100 * time.Millisecond))
+		delayOf := func(hash time.Duration) time.Duration {
+			start := time.Now()
+			share.withTurn(t.Context(), func() { <-time.After(hash) })
+			return time.Since(start) - hash
+		}
+		for range 3 {
+			p.slots <- struct{}{}
+			time.AfterFunc(time.Second, func() { <-p.slots })
+			if got := delayOf(0); got != time.Second {
+				t.Errorf("waited %s for a slot that was busy for 1s", got)
+			}
+		}
+		if delayOf(time.Second)+delayOf(time.Second) != 0 || delayOf(0) == 0 {
+			t.Error("want a delay only after two hashes of one second")
+		}
 	})
 }
 

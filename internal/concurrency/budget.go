@@ -1,17 +1,16 @@
 package concurrency
 
 import (
-	"context"
 	"time"
 
 	"golang.org/x/time/rate"
 )
 
-// budgetBurst is the most time that a Budget saves up, and the most that it charges for one operation.
+// budgetBurst is the most time that a Budget accumulates, and the most that it charges for one operation.
 const budgetBurst = time.Second
 
-// A Budget limits the share of time that the operations of a [Limiter] take, by delaying them.
-// A nil Budget has no limit. It is safe for concurrent use.
+// A Budget limits the share of time that the operations of a [Limiter] take, by delaying them. Each operation calls
+// [Budget.Charge] when it ends. A nil Budget has no limit. It is safe for concurrent use.
 type Budget struct{ microseconds *rate.Limiter }
 
 // NewBudget returns a Budget that allows perSecond of running time in each second, after a burst of one second. It
@@ -23,20 +22,18 @@ func NewBudget(perSecond time.Duration) *Budget {
 	return &Budget{rate.NewLimiter(rate.Limit(perSecond.Microseconds()), int(budgetBurst.Microseconds()))}
 }
 
-// do waits until earlier operations no longer exceed the budget, calls fn, and returns its error. If fn is not called,
-// the error is that of ctx.
-func (b *Budget) do(ctx context.Context, fn func() error) error {
+// Charge uses up the time since start, but at most one second. A longer operation may have been waiting for its client, and
+// must not block the others for minutes.
+func (b *Budget) Charge(start time.Time) {
+	if b != nil {
+		b.microseconds.ReserveN(time.Now(), int(min(time.Since(start), budgetBurst).Microseconds()))
+	}
+}
+
+// delay returns the time until earlier operations no longer exceed the budget.
+func (b *Budget) delay() time.Duration {
 	if b == nil {
-		return fn()
+		return 0
 	}
-	if delay := b.microseconds.ReserveN(time.Now(), 0).Delay(); delay > 0 {
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	start := time.Now()
-	defer func() { b.microseconds.ReserveN(time.Now(), int(min(time.Since(start), budgetBurst).Microseconds())) }()
-	return fn()
+	return b.microseconds.ReserveN(time.Now(), 0).Delay()
 }

@@ -16,7 +16,7 @@ var ErrLimit = errors.New("concurrency limit exceeded")
 type Limiter struct {
 	Running int           // operations that may run at once; at least 1
 	Waiting int           // further operations that may wait for a turn, in order of arrival
-	Timeout time.Duration // how long an operation may wait
+	Timeout time.Duration // how long an operation may wait for a turn and for the budget
 	Budget  *Budget       // shared by all keys; an operation that has a turn also waits for it; may be nil
 
 	mu     sync.Mutex
@@ -36,21 +36,29 @@ func (l *Limiter) Do(ctx context.Context, key string, fn func() error) error {
 		return ErrLimit
 	}
 	defer l.leave(key, q)
+	deadline := time.Now().Add(l.Timeout)
 	select {
 	case q.running <- struct{}{}:
 	default:
-		timeout := time.NewTimer(l.Timeout)
-		defer timeout.Stop()
 		select {
 		case q.running <- struct{}{}:
-		case <-timeout.C:
+		case <-time.After(l.Timeout):
 			return ErrLimit
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 	defer func() { <-q.running }()
-	return l.Budget.do(ctx, fn)
+	if delay := l.Budget.delay(); delay > 0 {
+		select {
+		case <-time.After(delay):
+		case <-time.After(time.Until(deadline)):
+			return ErrLimit
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return fn()
 }
 
 // join adds an operation to the key's queue. It returns nil if the queue is full.

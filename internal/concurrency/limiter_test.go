@@ -58,10 +58,11 @@ func TestLimiter(t *testing.T) {
 
 func TestLimiter_Budget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &Limiter{Running: 1, Budget: NewBudget(100 * time.Millisecond)}
+		l := &Limiter{Running: 1, Timeout: time.Minute, Budget: NewBudget(100 * time.Millisecond)}
 		delayOf := func(work time.Duration) (delay time.Duration) {
 			start := time.Now()
 			l.Do(t.Context(), "", func() error {
+				defer l.Budget.Charge(time.Now())
 				delay = time.Since(start)
 				<-time.After(work)
 				return nil

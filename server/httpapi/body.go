@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -46,6 +47,23 @@ func readJSONBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 		}
 		return nil, app.Invalid("body", "cannot read the request body: %v", err)
 	}
+	return body, nil
+}
+
+// bufferBody reads up to api.MaxBody+1 bytes of the request body, and restores it for the handler. It returns nil for a route
+// that takes an upload.
+func bufferBody(rt *route, r *http.Request) ([]byte, error) {
+	if rt.input.bodyType == readerType {
+		return nil, nil
+	}
+	body, err := io.ReadAll(io.LimitReader(r.Body, api.MaxBody+1))
+	if err != nil {
+		return nil, app.Invalid("body", "cannot read the request body: %v", err)
+	}
+	r.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(body), r.Body), r.Body}
 	return body, nil
 }
 

@@ -52,7 +52,7 @@ func newConcurrencyLimits(hosted bool, quota api.OrgQuota) concurrencyLimits {
 	}
 	l.nodeParses.perNode = true
 	if hosted { // leave processors for the other organizations
-		l.largeEdits = limit("large edits", 32, 512)
+		l.largeEdits = limit("large edits", 32, 64) // the waiting ones hold their bodies in memory
 		for _, costly := range []*concurrencyLimit{l.nodeParses, l.reports, l.queries, l.largeEdits} {
 			costly.perNode, costly.Running = true, min(costly.Running, max(1, min(runtime.NumCPU(), runtime.GOMAXPROCS(0))/2))
 		}
@@ -65,7 +65,7 @@ func newConcurrencyLimits(hosted bool, quota api.OrgQuota) concurrencyLimits {
 }
 
 // forRoute returns the limits that a request to the route must pass, in order. Edits and reads of a single
-// record have none.
+// record have none; see forRequest for large edits.
 func (l concurrencyLimits) forRoute(r *route) []*concurrencyLimit {
 	switch {
 	case slices.Contains(r.mediaTypes, mediaEventStream) || r.has(longPoll):
@@ -84,12 +84,17 @@ func (l concurrencyLimits) forRoute(r *route) []*concurrencyLimit {
 	return nil
 }
 
-// forRequest returns the limits of a route, or that of large edits if it has none and r is one.
-func (l concurrencyLimits) forRequest(rt *route, r *http.Request) []*concurrencyLimit {
-	if len(rt.limits) == 0 && l.largeEdits != nil && (r.ContentLength < 0 || r.ContentLength > largeEditBytes) {
-		return []*concurrencyLimit{l.largeEdits}
+// forRequest returns the limits of a route, or that of large edits if it has none and r is one. In a hosted node, it first
+// reads the body, so that a slow client does not hold a slot that the whole organization shares.
+func (l concurrencyLimits) forRequest(rt *route, r *http.Request) ([]*concurrencyLimit, error) {
+	if l.largeEdits == nil || r.ContentLength == 0 {
+		return rt.limits, nil
 	}
-	return rt.limits
+	body, err := bufferBody(rt, r)
+	if isUpload := body == nil; len(rt.limits) == 0 && (isUpload || len(body) > largeEditBytes) {
+		return []*concurrencyLimit{l.largeEdits}, err
+	}
+	return rt.limits, err
 }
 
 // runWithin calls run once the caller has acquired a slot from each of the limits.
@@ -101,11 +106,17 @@ func (s *Server) runWithin(ctx context.Context, limits []*concurrencyLimit, c *a
 	if l.perNode {
 		key, holder = "", "this node has"
 	}
-	err := l.Do(ctx, key, func() error { return s.runWithin(ctx, limits[1:], c, run) })
+	err := l.Do(ctx, key, func() error {
+		defer l.Budget.Charge(time.Now())
+		return s.runWithin(ctx, limits[1:], c, run)
+	})
 	if !errors.Is(err, concurrency.ErrLimit) {
 		return err
 	}
 	s.limiter.rejections.WithLabelValues("actor").Inc()
 	c.SkipAudit() // a flood of rejected requests must not fill the audit log
+	if l.Budget != nil {
+		return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("your organization has reached its limit for %s; try again later, or ask your provider to raise its quota of requests per second", l.requests)}
+	}
 	return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("%s %d %s in progress, which is the limit; try again when one has ended", holder, l.Running, l.requests)}
 }

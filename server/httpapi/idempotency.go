@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
-	"io"
 	"net/http"
 	"regexp"
 	"strings"
@@ -37,16 +35,9 @@ func idempotencyKey(rt *route, r *http.Request) (*app.IdempotencyKey, error) {
 	if quoted != nil {
 		text = unescape.Replace(quoted[1])
 	}
-	var body []byte
-	if rt.input.bodyType != readerType { // an upload is not buffered here; the job detects a different file by its checksum
-		var err error
-		if body, err = io.ReadAll(io.LimitReader(r.Body, api.MaxBody+1)); err != nil {
-			return nil, app.Invalid("body", "cannot read the request body: %v", err)
-		}
-		r.Body = struct {
-			io.Reader
-			io.Closer
-		}{io.MultiReader(bytes.NewReader(body), r.Body), r.Body}
+	body, err := bufferBody(rt, r) // nil for an upload, whose job detects a different file by its checksum
+	if err != nil {
+		return nil, err
 	}
 	query := r.URL.Query()
 	query.Del("wait")

@@ -239,7 +239,11 @@ func (s *Server) serve(x *exchange) error {
 	if rt.has(noDeadline) {
 		x.clearDeadlines()
 	}
-	return s.runWithin(x.ctx(), s.concurrency.forRequest(rt, r), &x.call, func() error { return s.serveClient(x) })
+	limits, err := s.concurrency.forRequest(rt, r)
+	if err != nil {
+		return err
+	}
+	return s.runWithin(x.ctx(), limits, &x.call, func() error { return s.serveClient(x) })
 }
 
 // handlePanic sends an internal error for a handler that panicked, or aborts the connection if the
