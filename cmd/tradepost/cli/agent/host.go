@@ -49,12 +49,12 @@ own subdomain of --web-address, and its own data, keys and users. Manage them wi
 
 // tuneRuntime shortens the delays that garbage collection causes for all organizations, unless the environment has its
 // own settings. Collections become less frequent. With fewer than four threads, the collector has none of its own, and
-// requests queue behind it.
+// requests queue behind it. A container's CPU limit is left in force.
 func tuneRuntime(c *cli.Env) {
 	if _, set := c.LookupEnv("GOGC"); !set {
 		debug.SetGCPercent(150)
 	}
-	if _, set := c.LookupEnv("GOMAXPROCS"); !set && runtime.GOMAXPROCS(0) < 4 {
+	if _, set := c.LookupEnv("GOMAXPROCS"); !set && runtime.NumCPU() < 4 && runtime.GOMAXPROCS(0) == runtime.NumCPU() {
 		runtime.GOMAXPROCS(4)
 	}
 }
