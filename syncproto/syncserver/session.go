@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
@@ -291,15 +289,15 @@ func (sess *session) feed(ctx context.Context) error {
 			return err
 		}
 		sess.withProgress(func(p *progress) { sess.out.dropApplied(p.applied) })
-		var sending errgroup.Group
+		var sending sync.WaitGroup
+		var sendErr error
 		if previous := part; previous != nil {
-			sending.Go(func() error {
-				return concurrency.CatchPanic(sess.srv.cfg.Logger, func() error { return sess.sendAll(previous) })
-			})
+			sendErr = concurrency.ErrPanic // unless sendAll returns
+			sess.srv.spawn(&sending, func() { sendErr = sess.sendAll(previous) })
 		}
 		out, err := sess.out.due(sess.srv.cfg.Now())
 		out, part = cutPart(out)
-		sendErr := sending.Wait()
+		sending.Wait()
 		if sendErr == nil {
 			sendErr = sess.sendAll(out)
 		}
