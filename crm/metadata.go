@@ -57,7 +57,7 @@ func MetadataOps(e *Entity) []Op {
 }
 
 // SchemaOf builds the live schema from the entity, field, rule and permission records. Schemas with equal definitions
-// share their fields.
+// share their fields, slices and maps, which callers must not modify.
 func SchemaOf(entities, fields []*Record, rulesAndPermissions ...*Record) (*Schema, error) {
 	list, err := parseEntities(entities, fields)
 	if err != nil {

@@ -131,7 +131,7 @@ func (l *raftNode) awaitReadIndex(ctx context.Context) error {
 
 // commitIndex returns the current term and a commit index that is valid in that term.
 func (l *raftNode) commitIndex(ctx context.Context) (term, at uint64, err error) {
-	known := l.committedTerm.Load() // before the commit index, which then includes an entry of that term
+	known := l.committedTerm.Load() // first, so that the commit index read below includes an entry of that term
 	term, at = l.raft.CurrentTerm(), l.raft.CommitIndex()
 	if term == known {
 		return term, at, nil

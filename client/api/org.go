@@ -77,8 +77,8 @@ func (q OrgQuota) Validate() error {
 	return nil
 }
 
-// TimePerSecond returns how long each kind of costly request may run in each second: one millisecond for each of
-// RequestsPerSecond. 0 means no limit.
+// TimePerSecond returns how long each kind of costly request may run in each second: RequestsPerSecond milliseconds.
+// 0 means no limit.
 func (q OrgQuota) TimePerSecond() time.Duration {
 	return time.Duration(q.RequestsPerSecond) * time.Millisecond
 }

@@ -72,7 +72,7 @@ func Lock(op, dir string) (release func(), err error) {
 		return nil, Errorf(op, dir, "%v", err)
 	}
 	if err := platform.TryLock(d); err != nil {
-		return nil, errors.Join(&crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: "another process is using the directory to start, restore, promote or move a node, or to run a host; wait for it to finish", Err: err}, d.Close())
+		return nil, errors.Join(&crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: "another process is using the directory to start, restore, promote or move a node, or to run a host; wait for it to finish, or stop it", Err: err}, d.Close())
 	}
 	return func() { d.Close() }, nil
 }

@@ -204,7 +204,7 @@ func edit(o *org, r *http.Request) (any, error) {
 		return nil, err
 	}
 	if change.StorageMB != nil && changed.farAboveQuota() {
-		return nil, app.Invalid("storage_mb", "the organization uses %d MiB, so this quota would suspend it; choose at least that much", (changed.Usage.StorageBytes+1<<20-1)>>20)
+		return nil, app.Invalid("storage_mb", "the organization uses %d MiB, so this quota would suspend it; set a quota of at least that size", (changed.Usage.StorageBytes+1<<20-1)>>20)
 	}
 	if err := o.save(func(r *record) { *r = changed }); err != nil {
 		return nil, err
@@ -234,7 +234,7 @@ func resume(o *org, _ *http.Request) (any, error) {
 		return nil, err
 	}
 	if err := o.open(); err != nil {
-		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "the organization cannot be opened; see \"Repair an organization\" in docs/operations/hosting.md. The cause: " + err.Error()}
+		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "the organization cannot be opened: " + err.Error() + "; see \"Repair an organization\" in docs/operations/hosting.md"}
 	}
 	return nil, nil
 }

@@ -302,7 +302,7 @@ func (h *Host) route(serverName string, o *org) error {
 }
 
 func alreadyHosted(o *org) error {
-	return &crm.Error{Code: crm.CodeExists, Message: "this host already has the same organization as " + o.name + "; use that one, or delete it first"}
+	return &crm.Error{Code: crm.CodeExists, Message: "this host already has this organization under the name " + o.name + "; use that one, or delete it first"}
 }
 
 func (h *Host) routed(serverName string) *org {

@@ -89,7 +89,7 @@ func metricsHandler(reg prometheus.Gatherer) http.Handler {
 	return compressed(promhttp.HandlerFor(reg, promhttp.HandlerOpts{EnableOpenMetrics: true, DisableCompression: true}))
 }
 
-// routeMetrics holds the metrics of one route. They are created on first use, because creating all of them would use
+// routeMetrics holds the metrics of one route. They are created on first use, because creating all histograms would use
 // half of the time series that a node may export.
 type routeMetrics struct {
 	all     *metrics

@@ -111,7 +111,7 @@ func classifySystemError(err error) *crm.Error {
 
 func isTimeout(err error) bool {
 	e, ok := errors.AsType[net.Error](err)
-	return ok && e.Timeout() && !errors.Is(err, syscall.EAGAIN) // EAGAIN, which a held file lock returns, also calls itself a timeout
+	return ok && e.Timeout() && !errors.Is(err, syscall.EAGAIN) // EAGAIN, which a held file lock returns, also reports Timeout() as true
 }
 
 // UsageError returns an error for an invalid command line, which exits with [ExitUsage]. item names the
