@@ -99,38 +99,30 @@ func sameSpellingFirst(hits []Hit, text string) []Hit {
 
 // searchAlternatives returns the best records that match all terms of at least one alternative.
 func (r *Reader) searchAlternatives(alternatives [][]term, wanted map[crm.EntityID]bool, limit int) ([]Hit, error) {
-	scores := map[RecordKey]int{}
+	matches := newMatchList()
+	defer matches.release()
 	for _, words := range alternatives {
-		found, err := r.matchAllTerms(words, wanted)
-		if err != nil {
+		if err := r.matchAllTerms(words, wanted, matches); err != nil {
 			return nil, err
-		}
-		if len(found) > len(scores) { // copy the smaller map
-			scores, found = found, scores
-		}
-		for k, n := range found {
-			scores[k] = max(scores[k], n)
 		}
 	}
 	if r.scope != nil {
-		var err error
-		if scores, err = r.rescoreVisible(scores, alternatives, limit); err != nil {
+		scores, err := r.rescoreVisible(*matches, alternatives, limit)
+		if err != nil {
 			return nil, err
 		}
+		matches.clear()
+		matches.addAll(scores)
 	}
-	return r.topHits(scores, limit)
+	return r.topHits(matches.best(limit))
 }
 
 // rescoreVisible returns the best records that match on their visible fields, rescored on those
 // fields, because the index also contains words from hidden fields. Rescoring never raises a score, so it
-// stops once no remaining record can rank among the best limit records.
-func (r *Reader) rescoreVisible(scores map[RecordKey]int, alternatives [][]term, limit int) (map[RecordKey]int, error) {
-	candidates := make([]candidate, 0, len(scores))
-	for k, n := range scores {
-		candidates = append(candidates, candidate{k, n})
-	}
+// stops once no remaining record can rank among the best limit records. It sorts candidates.
+func (r *Reader) rescoreVisible(candidates matchList, alternatives [][]term, limit int) (map[RecordKey]int, error) {
 	slices.SortFunc(candidates, compareRank)
-	scores = map[RecordKey]int{}
+	scores := map[RecordKey]int{}
 	for _, c := range candidates {
 		k, betterCount := c.key, 0
 		for other, n := range scores {
@@ -159,13 +151,20 @@ func (r *Reader) rescoreVisible(scores map[RecordKey]int, alternatives [][]term,
 // A term is a query word followed by its variants, of which one must match. Each is matched as a prefix.
 type term []string
 
-// matchAllTerms returns the records that match every term, with their scores.
-func (r *Reader) matchAllTerms(words []term, wanted map[crm.EntityID]bool) (map[RecordKey]int, error) {
-	if len(words) == 0 {
-		return map[RecordKey]int{}, nil
+// matchAllTerms adds the records that match every term to out.
+func (r *Reader) matchAllTerms(words []term, wanted map[crm.EntityID]bool, out *matchList) error {
+	switch len(words) {
+	case 0:
+		return nil
+	case 1:
+		r.searchTerm(words[0], wanted, out)
+		return nil
 	}
 	words = r.rarestFirst(words)
-	scores := r.searchTerm(words[0], wanted)
+	first := newMatchList()
+	defer first.release()
+	r.searchTerm(words[0], wanted, first)
+	scores := first.bestScores()
 	for _, w := range words[1:] {
 		if len(scores) > maxDirectMatchRecords {
 			if narrowed, ok := r.narrowByIndex(w, scores); ok {
@@ -174,17 +173,15 @@ func (r *Reader) matchAllTerms(words []term, wanted map[crm.EntityID]bool) (map[
 			}
 		}
 		if err := r.searchRecords(w, scores); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return scores, nil
+	out.addAll(scores)
+	return nil
 }
 
 // rarestFirst sorts terms by the number of word index rows that they match, fewest first.
 func (r *Reader) rarestFirst(terms []term) []term {
-	if len(terms) == 1 {
-		return terms
-	}
 	rows := map[string]int{} // keyed by the original word
 	for _, t := range terms {
 		for _, w := range t {
@@ -209,19 +206,16 @@ func (r *Reader) entitySet(entities []*crm.Entity) map[crm.EntityID]bool {
 	return out
 }
 
-// searchTerm returns the records that the first maxSearchRows rows of the term match, with their scores.
-func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool) map[RecordKey]int {
-	matches := newMatchList()
-	defer matches.release()
+// searchTerm adds the first maxSearchRows rows of the term to out.
+func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, out *matchList) {
 	n := 0
 	for _, word := range t {
 		for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); n < maxSearchRows && m.next(); n++ {
 			if wanted[m.key.Entity] {
-				matches.add(m.key, rowScore(word, m.sortKey, m.value))
+				out.add(m.key, rowScore(word, m.sortKey, m.value))
 			}
 		}
 	}
-	return matches.bestScores()
 }
 
 // narrowByIndex returns the records in scores that match the term, with the term's score added. It gives
@@ -248,8 +242,8 @@ func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int) (map[RecordKey]
 	return matches.bestScores(), true
 }
 
-// A matchList holds the index rows that match a term. Lists are reused, because growing one is half of what a search
-// allocates.
+// A matchList holds matching records. If one is listed several times, its highest score counts. Lists are reused,
+// because growing one would be most of what a search allocates.
 type matchList []candidate
 
 var matchLists = sync.Pool{New: func() any { return new(matchList) }}
@@ -258,8 +252,16 @@ func newMatchList() *matchList { return matchLists.Get().(*matchList) }
 
 func (l *matchList) add(k RecordKey, score int) { *l = append(*l, candidate{k, score}) }
 
+func (l *matchList) addAll(scores map[RecordKey]int) {
+	for k, score := range scores {
+		l.add(k, score)
+	}
+}
+
+func (l *matchList) clear() { *l = (*l)[:0] }
+
 func (l *matchList) release() {
-	*l = (*l)[:0]
+	l.clear()
 	matchLists.Put(l)
 }
 
@@ -360,12 +362,15 @@ func compareRank(a, b candidate) int {
 	return bytes.Compare(b.key.ID[:], a.key.ID[:])
 }
 
-// bestCandidates returns the limit records with the best rank, best first.
-func bestCandidates(scores map[RecordKey]int, limit int) (best []candidate) {
-	for k, n := range scores {
-		c := candidate{k, n}
+// best returns the limit records with the best rank, best first.
+func (l *matchList) best(limit int) (best []candidate) {
+	for _, c := range slices.Backward(*l) { // newest first, so that most are rejected at once
 		if len(best) == limit && compareRank(c, best[limit-1]) > 0 {
 			continue
+		}
+		if i := slices.IndexFunc(best, func(b candidate) bool { return b.key == c.key }); i >= 0 {
+			c.score = max(c.score, best[i].score)
+			best = slices.Delete(best, i, i+1)
 		}
 		at, _ := slices.BinarySearchFunc(best, c, compareRank)
 		best = slices.Insert(best, at, c)
@@ -374,9 +379,9 @@ func bestCandidates(scores map[RecordKey]int, limit int) (best []candidate) {
 	return best
 }
 
-func (r *Reader) topHits(scores map[RecordKey]int, limit int) ([]Hit, error) {
+func (r *Reader) topHits(best []candidate) ([]Hit, error) {
 	var out []Hit
-	for _, c := range bestCandidates(scores, limit) {
+	for _, c := range best {
 		k := c.key
 		rec, err := r.Record(k.Entity, k.ID)
 		if err == nil && liveCount(rec) == 0 {

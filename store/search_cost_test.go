@@ -25,7 +25,9 @@ func TestSearchSkipsCommonWord(t *testing.T) {
 	}
 	put(t, db, all...)
 	read(t, db, openJournal(t), func(r *Reader) error {
-		if _, ok := r.narrowByIndex(term{"ltd"}, r.searchTerm(term{"zebra"}, r.entitySet(nil))); ok {
+		var zebras matchList
+		r.searchTerm(term{"zebra"}, r.entitySet(nil), &zebras)
+		if _, ok := r.narrowByIndex(term{"ltd"}, zebras.bestScores()); ok {
 			t.Error("all rows of the common word were read")
 		}
 		hits, err := r.Search("zebra ltd", nil, 10)
