@@ -18,6 +18,8 @@ import (
 const (
 	// minKeyCheckPause is the shortest pause between two checks with the same keys.
 	minKeyCheckPause = 10 * time.Second
+	// minHostedKeyCheckPause replaces it in a hosted node, which shares its processors with many others.
+	minHostedKeyCheckPause = 10 * time.Minute
 	// keyCheckPauseFactor is the ratio of that pause to the duration of a check. It limits the checks to 1% of
 	// a core.
 	keyCheckPauseFactor = 100
@@ -35,6 +37,10 @@ func (k *keyChecker) Run(ctx context.Context) error {
 	var checkedRing *fieldcrypt.Ring
 	var checkedAt dataPosition
 	var next time.Time
+	minPause := minKeyCheckPause
+	if n.env.Hosted {
+		minPause = minHostedKeyCheckPause
+	}
 	for ok := true; ok; ok = sleep(ctx, keyPollInterval) {
 		ring, start := n.keys.Ring(), time.Now()
 		if ring == checkedRing && start.Before(next) {
@@ -50,7 +56,7 @@ func (k *keyChecker) Run(ctx context.Context) error {
 			}
 			checkedRing, checkedAt = ring, at
 		}
-		next = time.Now().Add(max(minKeyCheckPause, keyCheckPauseFactor*time.Since(start)))
+		next = time.Now().Add(max(minPause, keyCheckPauseFactor*time.Since(start)))
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func VerifyEncrypted(ctx context.Context, read ReadFunc, ring *fieldcrypt.Ring) 
 			if err := ctx.Err(); err != nil {
 				return report, err
 			}
-			l := query.List{Entity: e, Limit: query.MaxLimit, Cursor: page.Next}
+			l := query.List{Entity: e, Limit: query.MaxLimit, Cursor: page.Next, Fields: fields}
 			_, err := read(ctx, local, func(r *store.Reader) (err error) {
 				if page = (store.Page{}); r.Schema().EntityByID(e.ID) != nil { // a restore can remove a custom entity
 					page, err = r.List(l)
