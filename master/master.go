@@ -223,6 +223,7 @@ func (m *Master) raftNodeConfig() raftNodeConfig {
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.OnDemand {
 		cfg.GrowBytes, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.ElectAtOnce = 1<<20, 4096, 1024, true
+		cfg.CheckpointBytes = 512 << 10 // marking the write buffers of many masters makes garbage collection slow
 	}
 	if m.cfg.tune != nil {
 		m.cfg.tune(&cfg)

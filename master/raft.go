@@ -72,7 +72,8 @@ type raftNodeConfig struct {
 	RunOperation func(context.Context, operation) (operationResult, error) // handles operations from other masters; optional
 	ServeJobs    func(context.Context, net.Conn)                           // see Config.ServeJobs
 
-	GrowBytes          int           // step by which the log and the database grow, and size of the write buffer; 0: their defaults
+	GrowBytes          int           // step by which the log and the database grow; 0: their defaults
+	CheckpointBytes    int           // size of the database's write buffer; 0: its default
 	ElectAtOnce        bool          // see electIfAlone
 	CommitEvery        time.Duration // maximum delay before an evaluated entry is committed to the database, except during a backlog; default 20 ms
 	DiskStallTimeout   time.Duration // a disk operation that takes longer is fatal; default 10 s
@@ -245,7 +246,7 @@ func (l *raftNode) open() error {
 	}
 	l.watch = &watchdog{timeout: l.cfg.DiskStallTimeout, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, WriteAheadLog: true, GrowBytes: l.cfg.GrowBytes, CheckpointBytes: l.cfg.GrowBytes, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
+	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, WriteAheadLog: true, GrowBytes: l.cfg.GrowBytes, CheckpointBytes: l.cfg.CheckpointBytes, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {

@@ -52,7 +52,7 @@ own subdomain of --web-address, and its own data, keys and users. Manage them wi
 // requests queue behind it. A container's CPU limit is left in force.
 func tuneRuntime(c *cli.Env) {
 	if _, set := c.LookupEnv("GOGC"); !set {
-		debug.SetGCPercent(150)
+		debug.SetGCPercent(300)
 	}
 	if _, set := c.LookupEnv("GOMAXPROCS"); !set && runtime.NumCPU() < 4 && runtime.GOMAXPROCS(0) == runtime.NumCPU() {
 		runtime.GOMAXPROCS(4)
