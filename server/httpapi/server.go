@@ -225,9 +225,6 @@ func (s *Server) serve(x *exchange) error {
 	if x.call.Consistency, err = parseConsistency(r.Header); err != nil {
 		return err
 	}
-	if x.call.IdempotencyKey, err = idempotencyKey(rt, r); err != nil {
-		return err
-	}
 	if x.call.RequestZone, err = parseTimeZone(r.Header); err != nil {
 		return err
 	}
@@ -243,7 +240,12 @@ func (s *Server) serve(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return s.runWithin(x.ctx(), limits, &x.call, func() error { return s.serveClient(x) })
+	return s.runWithin(x.ctx(), limits, &x.call, func() (err error) {
+		if x.call.IdempotencyKey, err = idempotencyKey(rt, r); err != nil { // hashes the body, so a refused request must not get here
+			return err
+		}
+		return s.serveClient(x)
+	})
 }
 
 // handlePanic sends an internal error for a handler that panicked, or aborts the connection if the
