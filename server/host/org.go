@@ -61,7 +61,8 @@ type status struct {
 type org struct {
 	host      *Host
 	name, dir string
-	limiter   *rate.Limiter
+	limiter   *rate.Limiter // of requests
+	refusals  *rate.Limiter
 	forwarded *semaphore.Weighted // connections to the server that it has moved to
 
 	removed     context.Context // ends when it is deleted or replaced
@@ -74,7 +75,8 @@ type org struct {
 }
 
 func newOrg(h *Host, name, dir string) *org {
-	o := &org{host: h, name: name, dir: dir, limiter: rate.NewLimiter(rate.Inf, requestBurst), forwarded: semaphore.NewWeighted(maxForwarded), transition: semaphore.NewWeighted(1)}
+	o := &org{host: h, name: name, dir: dir, limiter: rate.NewLimiter(rate.Inf, requestBurst), refusals: rate.NewLimiter(refusalsPerSecond, 1),
+		forwarded: semaphore.NewWeighted(maxForwarded), transition: semaphore.NewWeighted(1)}
 	o.state.org = o
 	o.removed, o.markRemoved = context.WithCancel(context.Background())
 	return o

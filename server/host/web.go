@@ -26,6 +26,9 @@ const (
 	requestBurst = 200
 	// maxRateDelay is how long a request above the rate waits for its turn.
 	maxRateDelay = time.Second
+	// refusalsPerSecond paces the refusals of requests above the rate, unless one would wait for over maxRefusalDelay.
+	refusalsPerSecond = 25
+	maxRefusalDelay   = 10 * time.Second
 )
 
 // ServeHTTP routes a request by its Host header. Forwarding headers are ignored.
@@ -62,7 +65,7 @@ func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) err
 	if err != nil {
 		return err
 	}
-	if err := awaitTurn(r.Context(), o.limiter); err != nil {
+	if err := o.awaitTurn(r.Context()); err != nil {
 		h.metrics.requests.WithLabelValues(name, "rate_limited").Inc()
 		return err
 	}
@@ -84,18 +87,24 @@ func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) err
 }
 
 // awaitTurn delays a request that exceeds the rate. It also delays a refusal, because a client that retries at once
-// would use as much processor time as one that is served.
-func awaitTurn(ctx context.Context, l *rate.Limiter) error {
-	if l.Allow() {
+// would use as much processor time as one that is served. Refusals are evenly spaced, so that retries do not arrive in bursts.
+func (o *org) awaitTurn(ctx context.Context) error {
+	if o.limiter.Allow() || waitAtMost(ctx, o.limiter, maxRateDelay) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxRateDelay)
+	waitAtMost(ctx, o.refusals, maxRefusalDelay)
+	return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("your organization exceeds its quota of requests per second (%.0f); try again in a few seconds", o.limiter.Limit())}
+}
+
+// waitAtMost waits for a token. If none is available within timeout, it waits for that long and returns false.
+func waitAtMost(ctx context.Context, l *rate.Limiter, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if l.Wait(ctx) == nil {
-		return nil
+		return true
 	}
 	<-ctx.Done()
-	return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("your organization exceeds its quota of requests per second (%.0f); try again in a few seconds", l.Limit())}
+	return false
 }
 
 // sendError sends a problem response, or a page if the client is a browser.
