@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -32,7 +33,7 @@ const (
 	opOrgMemory     = "peak memory of the host"
 	opOrgDisk       = "files of an idle organization with one user and one account, the largest"
 	opOrgFlood      = "read p99 of one organization while another is flooded"
-	opOrgFloodAlone = "the same, with no requests to the other organizations"
+	opOrgFloodAlone = "read p99 of one organization while another is flooded and the rest are idle"
 
 	orgAccounts  = 2000 // in each active organization
 	floodClients = 256
@@ -63,14 +64,15 @@ func (t *tenant) work(ctx context.Context, n int) error {
 	return t.read(ctx)
 }
 
-// addAccounts creates 200 accounts in one edit.
+// addAccounts creates 200 accounts in one edit. It formats the JSON itself, because marshaling it would take more
+// processor time than the host needs to refuse it.
 func (t *tenant) addAccounts(ctx context.Context, batch int) error {
-	ops := make([]crm.OpJSON, 200)
-	for i := range ops {
-		ops[i] = crm.OpJSON{Op: "create", Entity: "account", Record: crm.NewRecordID(time.Now(), rand.Reader).String(),
-			Fields: map[string]json.RawMessage{"name": fmt.Appendf(nil, `"Company %d"`, batch*len(ops)+i)}}
+	const count = 200
+	body, now := append(make([]byte, 0, count*128), `{"intent":"account.create","ops":[`...), time.Now()
+	for i := range count {
+		body = fmt.Appendf(body, `{"op":"create","entity":"account","record":"%s","fields":{"name":"Company %d"}},`, crm.NewRecordID(now, rand.Reader), batch*count+i)
 	}
-	return t.Do(ctx, "POST", "/api/v1/mutations", map[string]any{"intent": "account.create", "ops": ops}, nil)
+	return t.Do(ctx, "POST", "/api/v1/mutations", json.RawMessage(append(body[:len(body)-1], "]}"...)), nil)
 }
 
 func (t *tenant) fill(ctx context.Context) (err error) {
@@ -135,7 +137,8 @@ func formatSpread(times []time.Duration) string {
 }
 
 func (b *bench) measureHosting(ctx context.Context) (err error) {
-	bin, err := e2e.Build(ctx, b.dir, "-C", "..") // this module lacks the dependencies of the CLI
+	defer debug.SetGCPercent(debug.SetGCPercent(2000)) // the collections of this process would count as latency of the host
+	bin, err := e2e.Build(ctx, b.dir, "-C", "..")      // this module lacks the dependencies of the CLI
 	if err != nil {
 		return err
 	}
