@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"log/slog"
 	"net"
@@ -223,7 +224,9 @@ func (m *Master) raftNodeConfig() raftNodeConfig {
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.OnDemand {
 		cfg.GrowBytes, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.ElectAtOnce = 1<<20, 4096, 1024, true
-		cfg.CheckpointBytes = 512 << 10 // marking the write buffers of many masters makes garbage collection slow
+		// Large write buffers in many masters make garbage collection slow. The size varies by cluster, so that masters
+		// with the same load do not all checkpoint at once.
+		cfg.CheckpointBytes = 256<<10 + int(crc32.ChecksumIEEE([]byte(m.id.Cluster))%(512<<10))
 	}
 	if m.cfg.tune != nil {
 		m.cfg.tune(&cfg)
