@@ -10,6 +10,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"runtime"
+	"runtime/metrics"
 	"sort"
 	"strings"
 	"sync"
@@ -109,6 +111,7 @@ func (p *Passwords) withTurn(ctx context.Context, fn func()) error {
 	err := p.share.Do(ctx, "", func() error {
 		return p.withSlot(ctx, func() {
 			defer p.share.Budget.Charge(time.Now()) // not the wait for the slot, which other shares cause
+			collectBeforeAllocating(uint64(p.memory) << 10)
 			fn()
 		})
 	})
@@ -116,6 +119,24 @@ func (p *Passwords) withTurn(ctx context.Context, fn func()) error {
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "too many passwords are being checked; try again in a minute"}
 	}
 	return err
+}
+
+// collectBeforeAllocating collects garbage if allocating size bytes would bring the heap close to its goal. Once the heap
+// is past the goal, the runtime blocks every goroutine that allocates until the collection has ended. Collecting first
+// blocks only the caller.
+func collectBeforeAllocating(size uint64) {
+	live, used, goal := heapSizes()
+	if needed := size + size/2; used+needed > goal && live+needed <= goal {
+		runtime.GC()
+	}
+}
+
+// heapSizes returns, in bytes, the heap after the last collection, the heap now, and the size at which the next collection
+// must have ended.
+func heapSizes() (live, used, goal uint64) {
+	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/goal:bytes"}}
+	metrics.Read(s)
+	return s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64()
 }
 
 func (p *Passwords) withSlot(ctx context.Context, fn func()) error {

@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -112,6 +114,22 @@ func TestPasswords_ShareIsChargedOnlyForItsHashes(t *testing.T) {
 			t.Error("want a delay only after two hashes of one second")
 		}
 	})
+}
+
+func TestPasswords_ShareKeepsTheHeapBelowItsGoal(t *testing.T) {
+	const size = argonMemory << 10
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	defer runtime.KeepAlive(make([]byte, 2*size)) // the live data of a host
+	runtime.GC()
+	share := NewPasswords(1).Share(nil)
+	for i := range 8 {
+		share.withTurn(t.Context(), func() {
+			if _, used, goal := heapSizes(); used+size > goal {
+				t.Errorf("hash %d grows the heap to %d MiB, past its goal of %d MiB", i, (used+size)>>20, goal>>20)
+			}
+			runtime.KeepAlive(make([]byte, size))
+		})
+	}
 }
 
 // Hashes come from records written by other nodes, so no hash may crash this node or exhaust its
