@@ -31,11 +31,33 @@ type queue struct {
 // Do calls fn when the key has a turn, and returns its error. If fn is not called, the error is [ErrLimit] or
 // that of ctx.
 func (l *Limiter) Do(ctx context.Context, key string, fn func() error) error {
+	release, err := l.Acquire(ctx, key)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return fn()
+}
+
+// Acquire waits until the key has a turn. The caller must call release exactly once to end it. The error is [ErrLimit]
+// or that of ctx.
+func (l *Limiter) Acquire(ctx context.Context, key string) (release func(), err error) {
 	q := l.join(key)
 	if q == nil {
-		return ErrLimit
+		return nil, ErrLimit
 	}
-	defer l.leave(key, q)
+	if err := l.awaitTurn(ctx, q); err != nil {
+		l.leave(key, q)
+		return nil, err
+	}
+	return func() {
+		<-q.running
+		l.leave(key, q)
+	}, nil
+}
+
+// awaitTurn adds an element to q.running, unless it returns an error.
+func (l *Limiter) awaitTurn(ctx context.Context, q *queue) (err error) {
 	deadline := time.Now().Add(l.Timeout)
 	select {
 	case q.running <- struct{}{}:
@@ -48,17 +70,20 @@ func (l *Limiter) Do(ctx context.Context, key string, fn func() error) error {
 			return ctx.Err()
 		}
 	}
-	defer func() { <-q.running }()
-	if delay := l.Budget.delay(); delay > 0 {
-		select {
-		case <-time.After(delay):
-		case <-time.After(time.Until(deadline)):
-			return ErrLimit
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	delay := l.Budget.delay()
+	if delay <= 0 {
+		return nil
 	}
-	return fn()
+	select {
+	case <-time.After(delay):
+		return nil
+	case <-time.After(time.Until(deadline)):
+		err = ErrLimit
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	<-q.running
+	return err
 }
 
 // join adds an operation to the key's queue. It returns nil if the queue is full.

@@ -2,11 +2,11 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -25,6 +25,10 @@ type concurrencyLimit struct {
 	concurrency.Limiter
 	requests string // the kind of request, for the error message
 	perNode  bool   // all callers share the limit
+
+	// processors limits how many of the running requests compute their result at once. It does not cover sending the
+	// result, so a slow client delays no other. It is nil unless the node is hosted.
+	processors *concurrency.Limiter
 }
 
 // concurrencyLimits holds the limits of a server. They are listed in docs/reference/limits.md.
@@ -52,13 +56,13 @@ func newConcurrencyLimits(hosted bool, quota api.OrgQuota) concurrencyLimits {
 	}
 	l.nodeParses.perNode = true
 	if hosted { // leave processors for the other organizations
-		l.largeEdits = limit("large edits", 32, 64) // the waiting ones hold their bodies in memory
-		for _, costly := range []*concurrencyLimit{l.nodeParses, l.reports, l.queries, l.largeEdits} {
-			costly.perNode, costly.Running = true, min(costly.Running, max(1, min(runtime.NumCPU(), runtime.GOMAXPROCS(0))/2))
+		processors := max(1, min(runtime.NumCPU(), runtime.GOMAXPROCS(0))/2)
+		l.largeEdits = limit("large edits", 32, 32) // the waiting ones hold their bodies in memory
+		for _, costly := range []*concurrencyLimit{l.reports, l.queries, l.largeEdits} {
+			costly.perNode = true
+			costly.processors = &concurrency.Limiter{Running: processors, Waiting: costly.Running, Timeout: queueTimeout, Budget: concurrency.NewBudget(quota.TimePerSecond())}
 		}
-		for _, frequent := range []*concurrencyLimit{l.reports, l.queries, l.largeEdits} {
-			frequent.Budget = concurrency.NewBudget(quota.TimePerSecond())
-		}
+		l.nodeParses.Running = min(l.nodeParses.Running, processors)
 		l.exports.perNode = true
 	}
 	return l
@@ -97,26 +101,64 @@ func (l concurrencyLimits) forRequest(rt *route, r *http.Request) ([]*concurrenc
 	return rt.limits, err
 }
 
-// runWithin calls run once the caller has acquired a slot from each of the limits.
-func (s *Server) runWithin(ctx context.Context, limits []*concurrencyLimit, c *app.Call, run func() error) error {
+// runWithin calls run once the caller has acquired a slot from each of the limits, which takes at most queueTimeout. run
+// may call releaseProcessor when it only has to send its result.
+func (s *Server) runWithin(ctx context.Context, limits []*concurrencyLimit, c *app.Call, run func(releaseProcessor func()) error) error {
+	releaseProcessor := func() {}
 	if len(limits) == 0 {
-		return run()
+		return run(releaseProcessor)
 	}
-	l, key, holder := limits[0], crm.FoldCase(c.Actor), "you have"
+	queued, cancel := context.WithTimeout(ctx, queueTimeout)
+	defer cancel()
+	for _, l := range limits {
+		release, err := l.Acquire(queued, l.key(c))
+		if err != nil {
+			return s.refuseOverLimit(ctx, l, c)
+		}
+		defer release()
+		if l.processors != nil {
+			if releaseProcessor, err = l.acquireProcessor(queued); err != nil {
+				return s.refuseOverLimit(ctx, l, c)
+			}
+			defer releaseProcessor()
+		}
+	}
+	return run(releaseProcessor)
+}
+
+func (l *concurrencyLimit) key(c *app.Call) string {
 	if l.perNode {
-		key, holder = "", "this node has"
+		return ""
 	}
-	err := l.Do(ctx, key, func() error {
-		defer l.Budget.Charge(time.Now())
-		return s.runWithin(ctx, limits[1:], c, run)
-	})
-	if !errors.Is(err, concurrency.ErrLimit) {
+	return crm.FoldCase(c.Actor)
+}
+
+// acquireProcessor waits for a turn. The first call of the returned function ends it, and charges the budget for it.
+func (l *concurrencyLimit) acquireProcessor(ctx context.Context) (func(), error) {
+	release, err := l.processors.Acquire(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	start := time.Now()
+	return sync.OnceFunc(func() {
+		l.processors.Budget.Charge(start)
+		release()
+	}), nil
+}
+
+// refuseOverLimit returns the error for a request that got no slot from l.
+func (s *Server) refuseOverLimit(ctx context.Context, l *concurrencyLimit, c *app.Call) error {
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	s.limiter.rejections.WithLabelValues("actor").Inc()
 	c.SkipAudit() // a flood of rejected requests must not fill the audit log
-	if l.Budget != nil {
+	if l.processors != nil && l.processors.Budget != nil {
 		return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("your organization has reached its limit for %s; try again later, or ask your provider to raise its quota of requests per second", l.requests)}
+	}
+	holder := "you have"
+	if l.perNode {
+		holder = "this node has"
 	}
 	return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("%s %d %s in progress, which is the limit; try again when one has ended", holder, l.Running, l.requests)}
 }

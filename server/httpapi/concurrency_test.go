@@ -122,6 +122,28 @@ func TestConcurrencyLimit(t *testing.T) {
 	}
 }
 
+func TestConcurrencyLimit_SlowClientHoldsNoProcessorOfAHost(t *testing.T) {
+	m := newRBACServer(t)
+	m.restart(func(s *setup) { s.Hosted = true })
+	for path, l := range map[string]*concurrencyLimit{"/api/v1/account": m.server.concurrency.queries, "/api/v1/reports?entity=account&measure=count": m.server.concurrency.reports} {
+		l.Timeout, l.processors.Timeout, l.processors.Running = 0, 0, 1
+		want := func(step string, wantStatus int) {
+			t.Helper()
+			if status, _ := m.stall(t, bearerRequest("system", "GET", path, "")()); status != wantStatus {
+				t.Fatalf("%s, %s: got %d, want %d", path, step, status, wantStatus)
+			}
+		}
+		release, err := l.acquireProcessor(t.Context())
+		must(t, err)
+		want("while another request computes", 429)
+		release()
+		for range l.Running {
+			want("while other clients read slowly", 200)
+		}
+		want("with too many unsent responses", 429)
+	}
+}
+
 // A page that asks for many reports at once gets all of them.
 func TestConcurrencyLimit_ReportsWaitForTheirTurn(t *testing.T) {
 	m := newRBACServer(t)

@@ -31,6 +31,8 @@ type exchange struct {
 	span           *tracing.Request    // nil: not traced
 	responseBuffer *responseBuffer
 
+	releaseProcessor func() // see Server.runWithin; nil until the request has passed the concurrency limits
+
 	status     int
 	outcome    crm.Code // code of the error response; "": success
 	headerSent bool     // the status and headers have been sent
@@ -126,8 +128,7 @@ func (x *exchange) sendResult(result any) error {
 		if v.Name != "" {
 			h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": v.Name}))
 		}
-		_, err := x.Write(v.Content)
-		return err
+		return x.sendBody(v.Content)
 	case interface{ Encoded() []byte }:
 		if body = v.Encoded(); cap(body) <= maxPooledBody {
 			x.responseBuffer.body = body[:0]
@@ -189,7 +190,16 @@ func (x *exchange) sendJSON(status int, body []byte) {
 	b.endValue("Content-Length")
 	b.copyTo(x.Header())
 	x.WriteHeader(status)
-	x.Write(body)
+	x.sendBody(body)
+}
+
+// sendBody writes the whole body of the response, which can wait for a slow client.
+func (x *exchange) sendBody(body []byte) error {
+	if x.releaseProcessor != nil {
+		x.releaseProcessor()
+	}
+	_, err := x.Write(body)
+	return err
 }
 
 // observeQuery records the metrics of a query that started at start, and adds its cost to the call for

@@ -24,7 +24,7 @@ func TestConcurrency_HostedNodeLimitsLargeEdits(t *testing.T) {
 		client := strings.NewReader(strings.Repeat("x", c.bodyBytes))
 		r := httptest.NewRequest("POST", "/", io.NopCloser(client)) // without a length
 		limits, err := newConcurrencyLimits(c.hosted, api.OrgQuota{RequestsPerSecond: 100}).forRequest(&route{handler: handler{input: new(binder)}}, r)
-		if got := len(limits) == 1 && limits[0].perNode && limits[0].Budget != nil; got != c.want || err != nil {
+		if got := len(limits) == 1 && limits[0].perNode && limits[0].processors.Budget != nil; got != c.want || err != nil {
 			t.Errorf("hosted %t, body of %d bytes: limited %t (%v), want %t", c.hosted, c.bodyBytes, got, err, c.want)
 		}
 		if c.want && client.Len() > 0 {
@@ -45,7 +45,7 @@ func TestConcurrency_HostedNodeChargesReports(t *testing.T) {
 		s, limits := &Server{limiter: limiter}, newConcurrencyLimits(true, api.OrgQuota{RequestsPerSecond: 10})
 		for i, want := range []crm.Code{"", "", api.CodeConcurrencyLimit} {
 			start := time.Now()
-			err := s.runWithin(t.Context(), []*concurrencyLimit{limits.reports}, new(app.Call), func() error {
+			err := s.runWithin(t.Context(), []*concurrencyLimit{limits.reports}, new(app.Call), func(func()) error {
 				<-time.After(time.Second)
 				return nil
 			})

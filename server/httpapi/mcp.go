@@ -43,7 +43,7 @@ func (s *Server) limitTool(ctx context.Context, c *app.Call, w mcpapi.Workload, 
 	case mcpapi.Report:
 		limits, divisor = append(limits, s.concurrency.reports), reportCostDivisor
 	}
-	err := s.runWithin(ctx, limits, c, run)
+	err := s.runWithin(ctx, limits, c, func(func()) error { return run() })
 	c.AddCost(c.RecordsScanned / divisor)
 	return err
 }

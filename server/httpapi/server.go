@@ -240,7 +240,8 @@ func (s *Server) serve(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return s.runWithin(x.ctx(), limits, &x.call, func() (err error) {
+	return s.runWithin(x.ctx(), limits, &x.call, func(releaseProcessor func()) (err error) {
+		x.releaseProcessor = releaseProcessor
 		if x.call.IdempotencyKey, err = idempotencyKey(rt, r); err != nil { // hashes the body, so a refused request must not get here
 			return err
 		}
