@@ -132,8 +132,10 @@ func timeAtRate(perSecond int, d time.Duration, f func(n int) error) (times []ti
 	return times, err
 }
 
+func p99Of(sorted []time.Duration) time.Duration { return sorted[len(sorted)*99/100] }
+
 func formatSpread(times []time.Duration) string {
-	return fmt.Sprintf("p50 %s, p99 %s, max %s", formatDuration(times[len(times)/2]), formatDuration(times[len(times)*99/100]), formatDuration(times[len(times)-1]))
+	return fmt.Sprintf("p50 %s, p99 %s, max %s", formatDuration(times[len(times)/2]), formatDuration(p99Of(times)), formatDuration(times[len(times)-1]))
 }
 
 func (b *bench) measureHosting(ctx context.Context) (err error) {
@@ -156,7 +158,8 @@ func (b *bench) measureHosting(ctx context.Context) (err error) {
 	}
 	active, idle := tenants[:max(2, b.orgs/20)], tenants[max(2, b.orgs/20):]
 	b.note("one host process with default settings and %s organizations. %d are active: each has %s accounts and gets 4 requests per second (the mix: a read, a scan, a search and an edit). "+
-		"Meanwhile, each idle one is opened by an edit, one after another. The floods come first; each has %d clients without pauses, each sign-in comes from a new address, and the ratio is that of the worst flood",
+		"Meanwhile, each idle one is opened by an edit, one after another. The floods come first; each has %d clients without pauses, each sign-in comes from a new address, and the ratio is that of the worst flood. "+
+		"One client reads up to 90 times per second and waits for each response, so a pause of the host counts as one slow read",
 		formatThousands(float64(b.orgs)), len(active), formatThousands(orgAccounts), floodClients)
 	times, err := timeEach(tenants, 8, func(t *tenant) (err error) {
 		if _, err = h.Orgs.Create(ctx, api.NewOrg{Name: t.name, Admin: "ana@example.com"}); err == nil {
@@ -243,22 +246,21 @@ func (fl flood) during(ctx context.Context, f func() error) (summary string, err
 // measureFloods measures both baselines first, because requests of a flood stay queued after it has ended.
 func (b *bench) measureFloods(ctx context.Context, active []*tenant, hostAddr string) error {
 	flooded, reader, others := active[0], active[1], active[2:]
-	readP99 := func(load []*tenant) (p99 time.Duration, err error) {
-		err = whileActive(ctx, load, func() error {
-			times, err := timeAtRate(90, b.idleDuration, func(int) error { return reader.read(ctx) })
-			p99 = times[len(times)*99/100]
+	timeReads := func(load []*tenant) (reads []time.Duration, err error) {
+		err = whileActive(ctx, load, func() (err error) {
+			reads, err = timeAtRate(90, b.idleDuration, func(int) error { return reader.read(ctx) })
 			return err
 		})
-		return p99, err
+		return reads, err
 	}
 	cases := []struct {
 		operation string
 		load      []*tenant
-		baseline  time.Duration
+		baseline  []time.Duration
 	}{{operation: opOrgFlood, load: others}, {operation: opOrgFloodAlone}}
 	for i := range cases {
 		var err error
-		if cases[i].baseline, err = readP99(cases[i].load); err != nil {
+		if cases[i].baseline, err = timeReads(cases[i].load); err != nil {
 			return err
 		}
 	}
@@ -269,18 +271,18 @@ func (b *bench) measureFloods(ctx context.Context, active []*tenant, hostAddr st
 		var worst time.Duration
 		var results []string
 		for _, fl := range floods {
-			var p99 time.Duration
+			var reads []time.Duration
 			summary, err := fl.during(ctx, func() (err error) {
-				p99, err = readP99(c.load)
+				reads, err = timeReads(c.load)
 				return err
 			})
 			if err != nil {
 				return err
 			}
-			worst, results = max(worst, p99), append(results, formatDuration(p99)+": "+summary)
+			worst, results = max(worst, p99Of(reads)), append(results, formatSpread(reads)+": "+summary)
 		}
-		ratio := float64(worst) / float64(c.baseline)
-		b.add(atMost(row{operation: c.operation, clients: floodClients, ours: strings.Join(results, "<br>"), peers: []string{"without a flood: " + formatDuration(c.baseline)}, ratio: times(ratio)}, ratio, 3, 2, times))
+		ratio := float64(worst) / float64(p99Of(c.baseline))
+		b.add(atMost(row{operation: c.operation, clients: floodClients, ours: strings.Join(results, "<br>"), peers: []string{"without a flood: " + formatSpread(c.baseline)}, ratio: times(ratio)}, ratio, 3, 2, times))
 	}
 	return nil
 }
@@ -288,7 +290,7 @@ func (b *bench) measureFloods(ctx context.Context, active []*tenant, hostAddr st
 func (b *bench) measureWaking(ctx context.Context, active, idle []*tenant) error {
 	return whileActive(ctx, active, func() error {
 		times, err := timeEach(idle, 1, func(t *tenant) error { return t.addAccount(ctx) })
-		b.add(atMost(row{operation: opOrgWake, clients: 1, ours: formatSpread(times)}, times[len(times)*99/100], 500*time.Millisecond, 200*time.Millisecond, formatDuration))
+		b.add(atMost(row{operation: opOrgWake, clients: 1, ours: formatSpread(times)}, p99Of(times), 500*time.Millisecond, 200*time.Millisecond, formatDuration))
 		return err
 	})
 }
