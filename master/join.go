@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -315,6 +316,9 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 		}
 		leader, _, _ := m.raftNode.leader()
 		joinString.Endpoints = membership.MasterAddresses(nodeOf(leader))
+		if i := slices.Index(joinString.Endpoints, membership.Nodes[m.node].SyncAddr); i >= 0 {
+			joinString.Endpoints[i] = m.cfg.SyncAddress // a master that has just moved has not yet updated its record
+		}
 		joinString.Endpoints = joinString.Endpoints[:min(len(joinString.Endpoints), 16)]
 		return checkCanJoin(membership, site, role)
 	})
