@@ -14,7 +14,7 @@ import (
 )
 
 // WithQuota returns a Node that enforces the user and storage quotas. usedBytes returns the size of n's data.
-func WithQuota(n Node, quota api.OrgQuota, usedBytes func() int64) Node {
+func WithQuota(n Node, quota api.OrgQuota, usedBytes func() (int64, error)) Node {
 	return &limitedNode{Node: n, quota: quota, usedBytes: usedBytes}
 }
 
@@ -22,7 +22,7 @@ func WithQuota(n Node, quota api.OrgQuota, usedBytes func() int64) Node {
 // it: they are already acknowledged.
 type limitedNode struct {
 	Node
-	usedBytes func() int64
+	usedBytes func() (int64, error)
 	quota     api.OrgQuota
 	userEdits sync.Mutex // held from counting the users until the commit, so that two edits cannot add the last user
 }
@@ -46,8 +46,11 @@ func (m *limitedNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt,
 
 // checkStorage counts a file's whole size when its upload starts, so that no upload is refused halfway.
 func (m *limitedNode) checkStorage(ctx context.Context, req crm.Request) error {
-	needed := m.usedBytes()
-	_, err := m.Read(ctx, Local, func(rd *store.Reader) error {
+	needed, err := m.usedBytes()
+	if err != nil {
+		return err
+	}
+	_, err = m.Read(ctx, Local, func(rd *store.Reader) error {
 		for _, op := range req.Ops {
 			if op.Entity == catalog.File && op.Kind.MayCreate() {
 				needed += fileSize(rd.Schema().EntityByID(op.Entity), op.Draft())

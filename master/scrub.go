@@ -33,3 +33,6 @@ func (m *Master) checkCorruption(err error) error {
 
 // FileStats returns statistics about the master's database file.
 func (m *Master) FileStats() store.Stats { return m.raftNode.db().Stats() }
+
+// UsedBytes is [store.DB.UsedBytes] of the master's database.
+func (m *Master) UsedBytes() (int64, error) { return m.raftNode.db().UsedBytes() }

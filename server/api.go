@@ -33,7 +33,7 @@ func (n *Node) appConfig() app.Config {
 	c.Validators = append(c.Validators, merge.ValidateTemplates)
 	c.Validators = append(c.Validators, campaign.Validate)
 	if n.env.Hosted {
-		c.Node = app.WithQuota(n.master, n.env.Quota, func() int64 { return storageBytes(n.master.Status()) })
+		c.Node = app.WithQuota(n.master, n.env.Quota, n.master.UsedBytes)
 	}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {

@@ -59,15 +59,14 @@ func (h Hosted) AwaitReady(ctx context.Context) error {
 // Usage measures what the organization uses.
 func (h Hosted) Usage(ctx context.Context) (api.OrgUsage, error) {
 	s := h.master.Status()
-	u := api.OrgUsage{StorageBytes: storageBytes(s), Jobs: h.jobsInProgress(), Masters: h.Masters(), BackupAt: s.BackupAt, BackedUp: s.Backup >= s.Revision}
+	size, sizeErr := h.master.UsedBytes()
+	u := api.OrgUsage{StorageBytes: size, Jobs: h.jobsInProgress(), Masters: h.Masters(), BackupAt: s.BackupAt, BackedUp: s.Backup >= s.Revision}
 	_, err := h.read(ctx, app.Local, func(rd *store.Reader) (err error) {
 		u.Users, err = app.CountUsers(rd)
 		return err
 	})
-	return u, err
+	return u, cmp.Or(sizeErr, err)
 }
-
-func storageBytes(s master.Status) int64 { return s.Store.Bytes - s.Store.FreeBytes }
 
 func (h Hosted) jobsInProgress() int {
 	n := h.queue.Running()

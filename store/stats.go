@@ -65,3 +65,14 @@ func (f *file) Stats() Stats {
 	}
 	return s
 }
+
+// UsedBytes returns the size of the pages that hold data. Unlike the file size, it excludes free pages and preallocated
+// space. It begins a read transaction, and returns the error of that.
+func (db *DB) UsedBytes() (int64, error) {
+	var size int64
+	err := db.View(func(tx *Tx) error {
+		size = tx.Size()
+		return nil
+	})
+	return max(0, size-db.Stats().FreeBytes), err
+}

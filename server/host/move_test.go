@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -157,6 +158,32 @@ func TestMove_ReplicaSyncsAndRenewsItsCertificateWithoutTheHost(t *testing.T) {
 		cert, err := auth.LoadNodeCert(office.Dir, must(auth.LoadCACert(office.Dir)), h.now())
 		return err == nil && !cert.RenewalDue(h.now())
 	})
+}
+
+func TestMoveIn_IgnoresTheOldAddressAndPreallocatedSpace(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	h, ctx, own := newHost(t), t.Context(), newSettings(t)
+	hosted := h.add("acme")
+	account := must(addAccount(t, hosted))
+	branchToken(t, hosted)
+	must(transfer.Out(ctx, h.Orgs, "acme", own))
+	c, stop := startNode(t, own)
+	const size = 2 << 20
+	must(c.Attach(ctx, "account", account, client.FileInfo{ModifiedAt: time.Now(), Name: "a.bin", Size: size}, bytes.NewReader(must(io.ReadAll(io.LimitReader(rand.Reader, size))))))
+	await(t, "the master to record its address", func() bool {
+		_, nodes := send("GET", c.BaseURL+"/api/v1/node", "", "Authorization", "Bearer "+c.Token)
+		return strings.Contains(nodes, own.Listen.Sync)
+	})
+	stop()
+	must(transfer.In(ctx, h.Orgs, "acme", own.Dir))
+	token := must(auth.ParseJoinString(must(hosted.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)).Token))
+	if want := []string{h.settings.Listen.Sync}; !slices.Equal(token.Endpoints, want) {
+		t.Errorf("the join token has the addresses %v, want %v", token.Endpoints, want)
+	}
+	if got := h.advance(0, "acme").Usage.StorageBytes; got < size || got > 3*size {
+		t.Errorf("the organization uses %d bytes with a file of %d", got, size)
+	}
 }
 
 // lossy is a network that loses the requests with a path that contains step, or only their responses.
