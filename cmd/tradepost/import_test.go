@@ -360,6 +360,15 @@ func TestExportEscapesFormulas(t *testing.T) {
 	}
 }
 
+func TestJobList_MarksDryRuns(t *testing.T) {
+	d, file := newTestNode(t), tempCSV(t, "name\nAcme\n")
+	runImport(t, d, cli.ExitOK, "account", file, "--dry-run")
+	runImport(t, d, cli.ExitOK, "account", file)
+	if out := mustRun(t, d, "job", "list"); strings.Count(out, "done (dry run)") != 1 {
+		t.Errorf("want one dry run, got\n%s", out)
+	}
+}
+
 // TestJobCommands lists, undoes and removes an import job.
 func TestJobCommands(t *testing.T) {
 	d := newTestNode(t)

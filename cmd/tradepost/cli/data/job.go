@@ -121,7 +121,11 @@ func (output jobListOutput) write(w io.Writer) {
 		if j.Mass != nil {
 			entity, source = j.Mass.Entity, "(mass "+string(j.Mass.Verb)+")"
 		}
-		g.Add(j.ID, j.State, entity, source, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.UpdatedAt.Format(time.DateTime))
+		state := string(j.State)
+		if j.DryRun {
+			state += " (dry run)"
+		}
+		g.Add(j.ID, state, entity, source, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.UpdatedAt.Format(time.DateTime))
 	}
 	g.Render(w)
 }
