@@ -346,3 +346,15 @@ test("sales: views, chips, totals, groups, the preview and the board agree with 
       .allInnerTexts(),
   ).toEqual(["Gravel", "Slate"]);
 });
+
+test("sales: deals without a close date do not hide those that close soon", async ({ cluster, browser }) => {
+  const { page, email } = await hire(cluster, browser, "Dana Dealer", "sales");
+  const [user] = await cluster.list("sydney", "user", `email == "${email}"`);
+  const deal = { owner: String(user?.id), account: await create(cluster, "account", { name: "Numbat Timber" }) };
+  for (let i = 0; i < 6; i++) await create(cluster, "opportunity", { ...deal, name: `Undated ${i}` });
+  await create(cluster, "opportunity", { ...deal, name: "Closes tomorrow", close_date: inDays(1) });
+  await page.reload();
+  const rows = page.getByRole("region", { name: "Opportunities closing soon" }).getByRole("listitem");
+  await rows.first().getByText("Closes tomorrow").waitFor();
+  expect(await rows.count()).toBe(6);
+});
