@@ -22,11 +22,13 @@ export function BigNumber({ entity, shape }: { entity: string; shape: Shape }) {
       ? i18n.t("Previous period: {before}", { before: formatPercent(shape.previousTotals[0]) })
       : comparisonText(shape.totals[0], shape.previousTotals[0], shape.measures[0]?.adds));
   const otherMeasures = shape.measures.slice(1).map((m, i) => `${m.label}: ${totalOf(i + 1)}`);
+  // If there are records but none has an amount, a 0 would look like their number.
+  const isZero = shape.measures[0]?.adds && !shape.measures.some((m, i) => m.counts && Number(shape.totals[i]) > 0);
   return (
     <div>
       <div className={classes.big} data-lines={headline.length > 1 || undefined}>
         <DrillDownLink entity={entity} filter={allOf(shape.filter, shape.measures[0]?.condition ?? "")}>
-          {headline.join("\n") || (shape.measures[0]?.adds ? "0" : "–")}
+          {headline.join("\n") || (isZero ? "0" : "–")}
         </DrillDownLink>
       </div>
       {otherMeasures.length > 0 && (
