@@ -61,7 +61,7 @@ func (n *Node) checkNotRevoked(t auth.TokenEntry) error {
 	}
 	generation, err := n.authenticator.TokenGeneration(context.Background(), t.Actor)
 	if err == nil && generation != "" && t.Generation != generation {
-		err = &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token was revoked when its user was signed out everywhere, or belongs to a previous user with the same email address: ask an administrator for a new one"}
+		err = &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token was revoked when its user set a password or was signed out everywhere, or belongs to a previous user with the same email address: ask an administrator for a new one"}
 	}
 	return err
 }
