@@ -245,7 +245,7 @@ func invite(o *org, r *http.Request) (any, error) {
 	}
 	email := cmp.Or(r.URL.Query().Get("admin"), o.status().Admin)
 	if email == "" {
-		return nil, app.Invalid("admin", "this host does not know the first admin of an organization that was moved or replicated to it; give an admin's email address with --admin")
+		return nil, app.Invalid("admin", "this host does not know the organization's first admin; give an admin's email address with --admin")
 	}
 	return invitation(r.Context(), o, o.status().running.node, email)
 }

@@ -63,6 +63,17 @@ func TestSettingsFile(t *testing.T) {
 	}
 }
 
+func TestOrgOfDir(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.add("acme")
+	for dir, want := range map[string]string{"orgs/acme/node": "acme", "orgs/acme/copy": "", "node": ""} {
+		if got, ok := OrgOfDir(h.settings.Path(dir)); got != want || ok != (want != "") {
+			t.Errorf("%s: got %q, %t; want %q", dir, got, ok, want)
+		}
+	}
+}
+
 func TestResume_AfterTheCertificateHasExpired(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)

@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 const (
@@ -82,6 +83,15 @@ func newOrg(h *Host, name, dir string) *org {
 	return o
 }
 
+// OrgOfDir returns the name of the hosted organization whose data directory is dir, or false if there is none.
+func OrgOfDir(dir string) (name string, ok bool) {
+	dir, err := filepath.Abs(dir)
+	if err != nil || filepath.Base(dir) != "node" || datadir.Missing(filepath.Join(dir, "..", "org.json")) {
+		return "", false
+	}
+	return filepath.Base(filepath.Dir(dir)), true
+}
+
 // These methods do not need transition.
 
 func (o *org) nodeDir() string   { return filepath.Join(o.dir, "node") }
@@ -105,6 +115,9 @@ func (s status) toAPI() api.Org {
 		CreatedAt: s.CreatedAt, Quota: s.Quota, Usage: s.Usage, Move: s.Move}
 	if s.failure != nil && (s.State == api.OrgActive || s.State == "") {
 		out.State, out.Reason = api.OrgFailed, s.failure.Error()
+		if crm.CodeOf(s.failure) == crm.CodeRemoved {
+			out.Reason = "its master at this host was removed from the cluster; run `tradepost org delete` at this host only"
+		}
 	}
 	return out
 }

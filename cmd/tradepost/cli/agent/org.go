@@ -259,7 +259,8 @@ redirects browsers to --web-address. If the move is interrupted, repeat the comm
 		if err != nil {
 			return err
 		}
-		c.Note("The host forwards replicas to %s. Start the master on its server, without the host's settings:\n  %s", org.Move.Sync, sf.serveCommandLine(flagsOnly, s.Dir, cmd.Flags()))
+		c.Note("The host forwards replicas to %s. Start the master on its server, without the host's settings:", org.Move.Sync)
+		c.Note("  %s", sf.serveCommandLine(flagsOnly, s.Dir, cmd.Flags()))
 		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to the directory", s.Dir) })
 	})
 	return cmd

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/host"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
@@ -200,12 +201,15 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
 }
 
 // finishRestore saves the master's network addresses from s to node.json, then prints the result of the
-// restore and nextCommand, the command that the user should run next.
+// restore and nextCommand, the command that the user should run next unless the master is hosted.
 func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored, nextCommand string) error {
 	if err := datadir.SaveNetwork(s); err != nil {
 		return err
 	}
 	dir := s.Dir
+	if name, ok := host.OrgOfDir(dir); ok {
+		nextCommand = "tradepost org resume " + name
+	}
 	c.Note("Next: %s", nextCommand)
 	return c.Print(restoreOutput{cli.SchemaVersion, dir, result}, func(w io.Writer) {
 		g := cli.NewGrid("field", "value")
