@@ -73,7 +73,7 @@ type decider struct {
 	reviewBytes    int                                       // total bytes of their values
 	reviewSubjects []*crm.Record                             // the record that each review item is about; nil: none
 	redirectMerge  *crm.Record                               // the merge record through which the current op was redirected; nil: not redirected
-	unseenMerges   []crm.Rev                                 // for the current op; see unseenMerges
+	unseenMerges   []*crm.Record                             // for the current op; see unseenMerges
 	autoMerged     bool                                      // whether matchDuplicates has merged a new record
 	numbers        map[string]int64                          // see Decision.Numbers
 	violation      *crm.Error                                // see Decision.Violation

@@ -21,10 +21,10 @@ func baseVersion(d *decider, op *crm.Op) crm.Version {
 	return v
 }
 
-// unseenMerges returns the revisions at which a merge or unmerge that op's author had not seen put values into r.
+// unseenMerges returns the record of each merge or unmerge that put values into r, and that op's version does not cover.
 // Such a value keeps the node and sequence number of its original edit, so the version's Seq may cover it although
 // the author never saw it in r. Only the masters check this, because it needs committed revisions.
-func unseenMerges(d *decider, r *crm.Record, op *crm.Op) (revs []crm.Rev, err error) {
+func unseenMerges(d *decider, r *crm.Record, op *crm.Op) (merges []*crm.Record, err error) {
 	version := baseVersion(d, op)
 	if r == nil || version.Seq == 0 || r.Stamp.Rev <= version.Rev || d.env.Rev == crm.Pending {
 		return nil, nil
@@ -40,10 +40,36 @@ func unseenMerges(d *decider, r *crm.Record, op *crm.Op) (revs []crm.Rev, err er
 		// An author who missed both a merge and its undoing saw the values that r has again.
 		missedBoth := status.Value.Str() == crm.StatusUndone && !created.Stamp.SeenBy(d.m.Node, version)
 		if !status.Stamp.SeenBy(d.m.Node, version) && !missedBoth {
-			revs = append(revs, status.Stamp.Rev)
+			merges = append(merges, m)
 		}
 	}
-	return revs, nil
+	return merges, nil
+}
+
+// unseenMergeOf returns the one of d.unseenMerges that moved the value stamped s, or nil.
+func unseenMergeOf(d *decider, s crm.Stamp) *crm.Record {
+	for _, m := range d.unseenMerges {
+		if m.Cell(crm.MergeStatus).Stamp.Rev == s.Rev {
+			return m
+		}
+	}
+	return nil
+}
+
+// sawValue is authorSaw for a field that is not a set. For such a field, a replica names exactly the local edit whose
+// value the author saw. If the replica's own merge copied that value, the version therefore does not cover the merge.
+func sawValue(d *decider, cur *crm.Cell, op *crm.Op) bool {
+	m := unseenMergeOf(d, cur.Stamp)
+	if saw := d.authorSaw(cur.Stamp, op); saw || m == nil || d.redirectMerge != nil {
+		return saw
+	}
+	named := func(c *crm.Cell) bool {
+		return c != nil && c.Stamp.Node == d.m.Node && c.Stamp.Seq == baseVersion(d, op).Seq
+	}
+	status := m.Cell(crm.MergeStatus)
+	ownMerge := status.Stamp.Node == d.m.Node && status.Value.Str() == crm.StatusMerged
+	// If the edit also set the survivor's earlier value, the author may have seen that one instead.
+	return ownMerge && named(cur) && !named(m.Cell(cur.Field+crm.PriorCellsOffset))
 }
 
 // nodeHad reports whether the author's node had received the edit with stamp s. An op's record version covers

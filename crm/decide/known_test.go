@@ -47,7 +47,8 @@ func TestMerge_OwnValueInAnotherRecordIsNotSeen(t *testing.T) {
 	}{
 		{"MergedElsewhere", twin, acme, 2, crm.OpPatch, crm.Version{Rev: 2, Seq: 1}, 1},
 		{"MergeReceived", twin, acme, 2, crm.OpPatch, crm.Version{Rev: 4, Seq: 1}, 0},
-		{"PageOlderThanALocalMerge", twin, acme, 1, crm.OpPatch, crm.Version{Rev: 2, Seq: 1}, 1},
+		{"PageOlderThanALocalMerge", twin, acme, 1, crm.OpPatch, crm.Version{Rev: 2}, 1},
+		{"PageShowsTheCopyOfALocalMerge", twin, acme, 1, crm.OpPatch, crm.Version{Rev: 2, Seq: 1}, 0},
 		{"PageAfterALocalMerge", twin, acme, 1, crm.OpPatch, crm.Version{Rev: 2, Seq: 2}, 0},
 		{"Redirected", acme, twin, 2, crm.OpPatch, crm.Version{Rev: 2, Seq: 1}, 1},
 		{"SurvivorTwice", acme, acme, 2, crm.OpPatch, crm.Version{Rev: 2, Seq: 1}, 0},

@@ -78,9 +78,9 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 			return nil
 		}
 		return d.parkTransition(i, e, r, f, op, in.Value)
-	case isMonotonic(e, f) && cur != nil && crm.Compare(in.Value, cur.Value) < 0 && d.authorSaw(cur.Stamp, op):
+	case isMonotonic(e, f) && cur != nil && crm.Compare(in.Value, cur.Value) < 0 && sawValue(d, cur, op):
 		return reject(crm.CodeForbidden, f.Name, "a sign-out or password change cannot be undone: sign in again")
-	case cur == nil || d.authorSaw(cur.Stamp, op):
+	case cur == nil || sawValue(d, cur, op):
 		d.put(r, f.ID, in.Value)
 		return nil
 	}
@@ -102,7 +102,7 @@ func (d *decider) authorSaw(s crm.Stamp, op *crm.Op) bool {
 	if d.redirectMerge != nil {
 		s = originalStamp(d.redirectMerge, s)
 	}
-	return s.SeenBy(d.m.Node, baseVersion(d, op)) && !slices.Contains(d.unseenMerges, s.Rev) || s.Node == d.m.Node && s.Seq == d.m.Seq
+	return s.SeenBy(d.m.Node, baseVersion(d, op)) && unseenMergeOf(d, s) == nil || s.Node == d.m.Node && s.Seq == d.m.Seq
 }
 
 func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Input) error {
@@ -167,7 +167,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 // keepExisting handles a fill of a field that already has a value, which always wins. If the author had
 // not seen that value, the author's value is kept as a conflict.
 func (d *decider) keepExisting(i int, e *crm.Entity, r *crm.Record, f *crm.Field, cur crm.Cell, v crm.Value, op *crm.Op) {
-	if d.authorSaw(cur.Stamp, op) {
+	if sawValue(d, &cur, op) {
 		return
 	}
 	d.completeReview(d.newFieldReview("conflict", i, e, r, f, op), crm.CodeConflict, fmt.Sprintf("%s of %s was already filled in by someone else; the first value was kept", f.Label, e.TitleOf(r)),
