@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // resolveSeen sets each op's BaseVersion to what its author actually saw of the fields that it sets. The
@@ -125,9 +126,12 @@ func (w *writer) oldestReplacedSeq(op crm.Op, rec *crm.Record) crm.Seq {
 // plus whatever its author had seen. If that edit overwrote another local edit without seeing it, no Seq
 // covers one without the other, so both count as unseen.
 func (w *writer) inheritSeen(op crm.Op, c crm.Cell) (crm.Version, error) {
-	e, _, err := w.j.Entry(c.Stamp.Seq)
+	e, location, err := w.j.Entry(c.Stamp.Seq)
 	if err != nil {
 		return crm.Version{}, err
+	}
+	if location == store.Nowhere { // a pending merge or unmerge has moved the value of an old edit
+		return w.storedVersion(crm.Version{Timeline: op.BaseVersion.Timeline}, c.Stamp.Seq), nil
 	}
 	m, err := crm.DecodeMutation(e.Bytes)
 	if err != nil {

@@ -119,3 +119,47 @@ func TestSeen_IncludesVisiblePendingEdits(t *testing.T) {
 		b.wantConsistent()
 	})
 }
+
+// A pending merge copies a value of the branch's own earlier edit. Only the author of a page from after the merge saw it.
+func TestSeen_OwnValueCopiedByAPendingMerge(t *testing.T) {
+	renamed, cleared := text(accName, "Acme Ltd"), crm.Input{Field: accDescription}
+	for name, c := range map[string]struct {
+		backedUp  bool
+		oldPage   bool
+		survivor  crm.Input // the earlier edit's change to the survivor
+		conflicts int
+	}{
+		"recent edit":                   {false, false, renamed, 0},
+		"edit no longer in the journal": {true, false, renamed, 0},
+		"old page":                      {false, true, renamed, 1},
+		"old page with a cleared value": {false, true, cleared, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				m := newScriptedMaster(t)
+				m.edit(account("acme", text(accTerritory, "north")), account("twin", text(accTerritory, "north")))
+				b := start(t, m, t.TempDir())
+				m.set(func() { m.holdFeed = c.oldPage })
+				b.commit(patch(catalog.Account, "twin", b.version("twin"), text(accDescription, "first")), patch(catalog.Account, "acme", b.version("acme"), c.survivor))
+				page := b.version("acme")
+				if synctest.Wait(); c.backedUp {
+					m.set(func() { m.backupRev = m.head() })
+					m.disconnect()
+					m.heal()
+					time.Sleep(5 * time.Minute)
+				}
+				m.set(func() { m.holdFeed = true })
+				b.commit(crm.MergeOp(catalog.Account, id("twin"), id("acme"), b.version("twin")))
+				if !c.oldPage {
+					page = b.version("acme")
+				}
+				b.commit(patch(catalog.Account, "acme", page, text(accDescription, "second")))
+				m.set(func() { m.holdFeed = false })
+				time.Sleep(time.Minute)
+				b.want(b.Status().Outbox.Entries, 0)
+				b.want(b.conflicts(), c.conflicts)
+				b.wantSameAs(m)
+			})
+		})
+	}
+}
