@@ -74,11 +74,11 @@ func (c fieldChange) provablySeen() bool {
 	return authorTimeline == l.Timeline || c.before.Stamp.Rev <= c.timeline.lastCommonRev(authorTimeline)
 }
 
-// causallySeen reports whether the author had seen the value with the given stamp, either directly or
+// causallySeen reports whether the author had seen what shows looks for, either directly or
 // transitively through the author of the value on the screen.
-func (c fieldChange) causallySeen(stamp crm.Stamp) bool {
+func (c fieldChange) causallySeen(shows func(Screen) bool) bool {
 	for screen := c.screen; ; {
-		if screen.Shows(c.field.ID, stamp) {
+		if shows(screen) {
 			return true
 		}
 		e := c.history.Edit(editOfActor(screen.Stamps[c.field.ID].Actor))

@@ -25,7 +25,8 @@ func losingValuesKept(h *History) error {
 			return c.checkRemovedElements(h)
 		}
 		current := c.after.Value(c.field.ID)
-		if c.causallySeen(c.before.Stamp) || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) {
+		seen := c.causallySeen(func(s Screen) bool { return s.Shows(c.field.ID, c.before.Stamp) })
+		if seen || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) {
 			return nil
 		}
 		requested := c.requested
@@ -46,13 +47,17 @@ func losingValuesKept(h *History) error {
 func (c fieldChange) checkRemovedElements(h *History) error {
 	current := c.after.Value(c.field.ID).Set()
 	for i, elem := range c.before.Value.Set() {
+		if slices.Contains(current, elem) {
+			continue
+		}
 		stamp := c.before.Elems[i]
+		seen := c.causallySeen(func(s Screen) bool { return s.ShowsElem(c.field.ID, elem, stamp) })
 		// A patch that lists an element which the branch already shows leaves its stamp as it is there, but adds
 		// it again at the masters if another node has removed it.
 		_, shown := c.screen.Elems[c.field.ID][elem]
 		adder := h.editOf(stamp)
 		readded := shown && adder != nil && adder.Node == c.edit.Node && adder.Disk == c.edit.Disk && adder.At <= c.screen.At
-		if !slices.Contains(current, elem) && !c.screen.ShowsElem(c.field.ID, elem, stamp) && !c.seenSuperseded(stamp) && !c.seenRemovedBeforeResend(h, stamp) && !readded {
+		if !seen && !c.seenSuperseded(stamp) && !c.seenRemovedBeforeResend(h, stamp) && !readded {
 			return fmt.Errorf("edit %d removed %q from %s.%s at rev %d without having seen it", c.edit.ID, elem, c.key, c.field.Name, c.decision.Rev)
 		}
 	}
