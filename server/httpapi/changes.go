@@ -22,6 +22,7 @@ const eventWriteTimeout = 30 * time.Second
 type changesInput struct {
 	records.ChangesInput
 	LastEventID string `header:"Last-Event-ID" doc:"The last event ID of an earlier stream, to resume it"`
+	CallsWithin int    `query:"calls_within_ms" minimum:"0" maximum:"120000" doc:"After a reconnect: also send calls in progress that began to ring up to this many milliseconds ago"`
 }
 
 // streamChanges streams server-sent events: first "ready", then one "change" per change. The stream ends
@@ -53,6 +54,15 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 	}
 	for _, ev := range missed {
 		if !out.sendEvent("change", "", ev) {
+			return nil
+		}
+	}
+	calls, err := pops.Missed(ctx, time.Duration(in.CallsWithin)*time.Millisecond)
+	if err != nil {
+		s.log.Warn("cannot read missed calls for the change stream", "error", err)
+	}
+	for _, call := range calls {
+		if !out.sendEvent("call", "", call) {
 			return nil
 		}
 	}

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import { checkState, removeAfterTest } from "./automation";
-import { newPageAt, signIn, test } from "./browser";
+import { holdRequests, newPageAt, signIn, test } from "./browser";
 import { startCluster } from "./cluster";
 
 const click = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
@@ -81,7 +81,15 @@ test("a call opens the right customer, takes notes and keeps unsaved input", asy
   await tab.getByLabel("Notes").waitFor();
   await tab.close();
 
+  // A change of the agent's user record ends their event stream. The next call rings before it has reconnected.
+  const reconnect = await holdRequests(page, /v1\/changes/);
+  const [agent] = await cluster.list("m1", "user", 'email == "tove@example.com"');
+  await Promise.all([
+    page.waitForRequest(/v1\/changes/),
+    cluster.run("m1", "record", "update", "user", String(agent?.id), "team=phones"),
+  ]);
   await report({ call_id: "3", status: "ringing", number: "0255507732" });
+  reconnect();
   await heading(page, "Select the caller");
   await click(page, "Shareman");
   await page.getByLabel("Notes").fill("Shares a desk");

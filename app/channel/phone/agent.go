@@ -3,6 +3,7 @@ package phone
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -30,6 +32,39 @@ type Pops struct {
 // NewPops returns the Pops for a stream that starts now.
 func NewPops(c *app.Call) *Pops {
 	return &Pops{c, c.App.Now().Truncate(time.Millisecond), map[crm.RecordID]time.Time{}}
+}
+
+// Missed returns the calls in progress that began to ring for the caller up to d before the stream started. Call it
+// once, after subscribing to the changes.
+func (p *Pops) Missed(ctx context.Context, d time.Duration) (calls []*api.Call, err error) {
+	if d <= 0 {
+		return nil, nil
+	}
+	p.since = p.since.Add(-d)
+	var page store.Page
+	err = queue.Read(ctx, p.call, func(rd *store.Reader) error { // For checks the caller's permissions
+		e := rd.Schema().EntityByID(catalog.Activity)
+		if e == nil {
+			return nil
+		}
+		// The period limits the scan. It is long because a call can wait in a queue before it rings for the caller.
+		at := func(d time.Duration) string { return query.Literal(crm.InstantValue(p.call.App.Now().Add(d))) }
+		where, err := query.Parse(rd.Schema(), e, fmt.Sprintf("at > %s && at < %s && call_status in [%q, %q]", at(-time.Hour), at(time.Hour), api.CallRinging, api.CallAnswered))
+		if err == nil {
+			page, err = rd.List(query.List{Entity: e, Where: where, Limit: query.MaxLimit})
+		}
+		return err
+	})
+	for _, r := range page.Records {
+		call, err := p.For(ctx, crm.Change{Entity: r.Entity, Record: r.ID})
+		if err != nil {
+			return nil, err
+		}
+		if call != nil {
+			calls = append(calls, call)
+		}
+	}
+	return calls, err
 }
 
 // For returns the call to open because of a change, or nil. It returns a call once, and only if the caller may read it

@@ -14,11 +14,18 @@ export async function listenForChanges(
   onEvent: (event: StreamEvent) => void,
   isTakeover = false,
 ): Promise<void> {
+  const startedAt = performance.now();
+  const calls = new Set<string>();
+  let query = "";
   for (let missed = isTakeover; !signal.aborted; missed = true) {
-    const source = new EventSource(url);
+    const source = new EventSource(url + query);
     source.addEventListener("ready", (event) => onEvent(missed ? "missed" : { since: event.lastEventId }));
     source.addEventListener("change", (event) => onEvent(JSON.parse(event.data)));
-    source.addEventListener("call", (event) => onEvent({ call: JSON.parse(event.data) }));
+    source.addEventListener("call", (event) => {
+      const call: Call = JSON.parse(event.data);
+      if (!calls.has(call.activity)) onEvent({ call });
+      calls.add(call.activity);
+    });
     for (const eventName of ["reload", "ended"]) source.addEventListener(eventName, () => onEvent("missed"));
     await new Promise((resolve) => {
       signal.onabort = resolve;
@@ -28,6 +35,8 @@ export async function listenForChanges(
       };
     });
     source.close();
+    // A phone may have begun to ring while there was no stream.
+    query = `?calls_within_ms=${Math.min(Math.floor(performance.now() - startedAt), 120_000)}`;
   }
 }
 
