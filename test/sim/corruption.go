@@ -241,7 +241,10 @@ func (b *branchNode) isRepaired(c *Corruption) (repaired bool) {
 		if err != nil {
 			return err
 		}
-		granted := slices.ContainsFunc(membership.Sites[b.site].Grants, func(g syncserver.Grant) bool { return g.Territory == c.Territory && g.Rev > c.BaseRev })
+		granted := slices.ContainsFunc(b.sim.branches, func(n *branchNode) bool { // a relay passes on a territory that it got in full
+			return (n == b || n.name == b.upstreamName) &&
+				slices.ContainsFunc(membership.Sites[n.site].Grants, func(g syncserver.Grant) bool { return g.Territory == c.Territory && g.Rev > c.BaseRev })
+		})
 		lineage, err := tx.Lineage()
 		if err != nil {
 			return err
