@@ -23,7 +23,7 @@ import (
 type BackupInfo api.BackupInfo
 
 const (
-	backupFormat   = 3
+	backupFormat   = 4
 	backupMagic    = "TPBACKUP"
 	footerSize     = 4 + 4 + len(backupMagic)
 	maxTrailerSize = 64 << 10

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"archive/tar"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 func TestInit_RejectsExistingNode(t *testing.T) {
@@ -36,5 +38,33 @@ func TestInit_RejectsExistingNode(t *testing.T) {
 	}
 	if _, err := Open(config.Default(), config.Env{}); err == nil || !strings.Contains(err.Error(), "tradepost init") {
 		t.Fatalf("Open without a node: got %v, want an error that suggests tradepost init", err)
+	}
+}
+
+func TestOlderDirectory_IsRefusedAndUnchanged(t *testing.T) {
+	ctx, s := t.Context(), config.Default()
+	s.Dir = t.TempDir()
+	_, err := Init(ctx, InitOptions{Settings: s, Site: "hq"}, config.Env{})
+	must(t, err)
+	must(t, os.WriteFile(s.Path("node.json"), []byte(`{"format":1,"cluster":"c","role":"master","site":"hq","node":1}`), 0o600))
+	must(t, os.Mkdir(s.Path(datadir.StagingDir), 0o700)) // opening a node removes this
+	archive := func() string {
+		var b strings.Builder
+		must(t, tar.NewWriter(&b).AddFS(os.DirFS(s.Dir)))
+		return b.String()
+	}
+	before := archive()
+	errs := map[string]error{"encrypt": EnableDiskEncryption(ctx, s, config.Env{})}
+	_, errs["open"] = Open(s, config.Env{})
+	_, errs["check"] = CheckDir(ctx, s.Dir, "")
+	_, errs["promote"] = recovery.Promote(ctx, s, config.Env{})
+	_, errs["restore"] = recovery.Restore(ctx, s, "snapshot.db", config.Env{})
+	for op, err := range errs {
+		if crm.CodeOf(err) != crm.CodeFormat {
+			t.Errorf("%s: got %v, want a format error", op, err)
+		}
+	}
+	if archive() != before {
+		t.Error("the directory has changed")
 	}
 }

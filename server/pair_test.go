@@ -309,7 +309,7 @@ func testWrongFiles(t *testing.T, master, replica config.Settings) {
 			return datadir.WriteIdentity(dir, id)
 		}, crm.CodeInvalid, "files of two nodes"},
 		"IdentityWithoutRole": {replica, func(dir string) error {
-			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":1,"cluster":"c","site":"s","node":1}`), 0o600)
+			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":2,"cluster":"c","site":"s","node":1}`), 0o600)
 		}, crm.CodeCorrupt, "neither master nor replica"},
 		"IdentityTruncated": {replica, func(dir string) error { return os.Truncate(filepath.Join(dir, "node.json"), 10) }, crm.CodeCorrupt, "restore it from your saved copy"},
 		"FormatZero": {replica, func(dir string) error {

@@ -117,12 +117,18 @@ func TestReleases_BackupRestores(t *testing.T) {
 	})
 }
 
-// forEachRelease runs test on a copy of each release's files. Virtual time always starts on the same date, so their
-// certificates and leases never expire.
+// forEachRelease runs test on a copy of each release's files, and of those that the current code would pin. Virtual time
+// always starts on the same date, so their certificates and leases never expire.
 func forEachRelease(t *testing.T, test func(*testing.T, releaseSample)) {
 	archives, err := filepath.Glob("testdata/releases/*.zip")
-	if err != nil || len(archives) == 0 {
-		t.Fatalf("found no releases: %v", err)
+	must(t, err)
+	if !testing.Short() {
+		current := filepath.Join(t.TempDir(), "current.zip")
+		writeReleaseArchive(t, current)
+		archives = append(archives, current)
+	}
+	if len(archives) == 0 {
+		t.Skip("no release is pinned")
 	}
 	for _, path := range archives {
 		t.Run(filepath.Base(path), func(t *testing.T) {
@@ -193,15 +199,20 @@ func TestPinRelease(t *testing.T) {
 	if !*pinRelease {
 		t.Skip("pass -pin when you prepare a release")
 	}
+	must(t, os.MkdirAll("testdata/releases", 0o755))
+	writeReleaseArchive(t, "testdata/releases/"+api.Version+".zip")
+}
+
+func writeReleaseArchive(t *testing.T, path string) {
 	dir := t.TempDir()
 	inVirtualTime(t, func(t *testing.T) { writeReleaseSample(t, dir) })
 	if t.Failed() {
-		return
+		t.FailNow()
 	}
 	var b bytes.Buffer
 	archive := zip.NewWriter(&b)
 	must(t, errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close()))
-	must(t, atomicfile.Create("testdata/releases/"+api.Version+".zip", b.Bytes(), 0o644))
+	must(t, atomicfile.Create(path, b.Bytes(), 0o644))
 }
 
 func writeReleaseSample(t *testing.T, dir string) {

@@ -10,7 +10,7 @@ import (
 )
 
 // formatVersion is the version of the manifest and archive formats.
-const formatVersion = 1
+const formatVersion = 2
 
 // Name suffixes of the objects in a target.
 const (
@@ -28,21 +28,29 @@ func backupName(cluster string, at time.Time, node crm.NodeID) string {
 
 // An Inventory lists the contents of a target.
 type Inventory struct {
-	Backups    []backupset.Manifest       // newest first
-	Unreadable []string                   // backups with a corrupt or newer-format manifest, or a missing archive
-	Drills     map[string]backupset.Drill // by cluster
-	orphans    []string                   // objects from failed or in-progress uploads, which have no manifest
+	Backups     []backupset.Manifest       // newest first
+	Unreadable  []string                   // backups in another format, with a corrupt manifest, or without an archive
+	Drills      map[string]backupset.Drill // by cluster
+	otherFormat map[string]int             // the format of those unreadable backups that another version wrote
+	orphans     []string                   // objects from failed or in-progress uploads, which have no manifest
 }
 
 // Find returns the named backup, or the latest if name is "". If the latest is ambiguous, the error has
 // crm.CodeInvalid (several clusters or competing timelines) or crm.CodeCorrupt (a newer backup is
-// unreadable). If the backup is missing, it has crm.CodeNotFound.
+// unreadable). If the backup is missing, it has crm.CodeNotFound, and if it is in another format, crm.CodeFormat.
 func (inv Inventory) Find(name string) (backupset.Manifest, error) {
 	fail := func(code crm.Code, item, reason string) (backupset.Manifest, error) {
 		return backupset.Manifest{}, &crm.Error{Code: code, Op: "find backup", Item: item, Message: reason + "; `tradepost backup list` shows the available backups"}
 	}
 	if i := slices.IndexFunc(inv.Backups, func(m backupset.Manifest) bool { return m.Name == name }); i >= 0 {
 		return inv.Backups[i], nil
+	}
+	if name == "" && len(inv.Backups) == 0 && len(inv.Unreadable) > 0 {
+		name = slices.Max(inv.Unreadable)
+	}
+	if format, ok := inv.otherFormat[name]; ok {
+		const reason = "the backup has format %d, but this build reads only format %d; restore it with the build that wrote it"
+		return fail(crm.CodeFormat, name, fmt.Sprintf(reason, format, formatVersion))
 	}
 	if name != "" || len(inv.Backups) == 0 {
 		return fail(crm.CodeNotFound, name, "the target holds no such backup")

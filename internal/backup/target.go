@@ -67,7 +67,7 @@ func corruptError(m backupset.Manifest, reason any) error {
 
 // Inventory reads every manifest. Unrelated objects are ignored.
 func (t *Target) Inventory(ctx context.Context) (Inventory, error) {
-	inv := Inventory{Drills: map[string]backupset.Drill{}}
+	inv := Inventory{Drills: map[string]backupset.Drill{}, otherFormat: map[string]int{}}
 	objectNames, err := t.objects.list(ctx)
 	if err != nil {
 		return inv, t.wrapError("list backups", err)
@@ -107,6 +107,9 @@ func (t *Target) addObject(ctx context.Context, inv *Inventory, object string, o
 		inv.Backups = append(inv.Backups, m)
 	case err == nil:
 		inv.Unreadable = append(inv.Unreadable, name)
+		if valid && m.Format > 0 && m.Format != formatVersion {
+			inv.otherFormat[name] = m.Format
+		}
 	}
 	return err
 }

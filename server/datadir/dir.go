@@ -56,8 +56,9 @@ func checkNotMoved(op, dir string) error {
 	return Errorf(op, dir, "this node has moved to a host, or its move is unfinished; to finish it, repeat `tradepost org move`")
 }
 
-// identityFormat is the version of node.json.
-const identityFormat = 1
+// directoryFormat is the version of the data directory as a whole. It is stored in node.json, which every command reads
+// before it changes anything.
+const directoryFormat = 2
 
 // An Identity is the content of node.json.
 type Identity struct {
@@ -122,7 +123,7 @@ func MakeDir(dir string) error {
 // WriteIdentity writes node.json durably. Call it last: the file's presence marks the directory as
 // complete.
 func WriteIdentity(dir string, id Identity) error {
-	id.Format = identityFormat
+	id.Format = directoryFormat
 	b, err := json.MarshalIndent(id, "", "  ")
 	if err != nil {
 		return err
@@ -130,7 +131,10 @@ func WriteIdentity(dir string, id Identity) error {
 	return atomicfile.Write(filepath.Join(dir, "node.json"), append(b, '\n'), 0o600)
 }
 
-// ReadIdentity reads a directory's node.json.
+const olderFormat = "the data directory has format %d, but this build reads only format %d; nothing was changed: " +
+	"export the data with the build that wrote it, and import it into a new cluster"
+
+// ReadIdentity reads a directory's node.json. The error has code format if the directory is in an older or newer format.
 func ReadIdentity(dir string) (Identity, error) {
 	const op = "open node"
 	if err := checkPlatform(op); err != nil {
@@ -150,8 +154,10 @@ func ReadIdentity(dir string) (Identity, error) {
 	var id Identity
 	err = json.Unmarshal(b, &id)
 	switch {
-	case err == nil && id.Format > identityFormat:
+	case err == nil && id.Format > directoryFormat:
 		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: path, Message: fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", id.Format)}
+	case err == nil && id.Format > 0 && id.Format < directoryFormat:
+		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: dir, Message: fmt.Sprintf(olderFormat, id.Format, directoryFormat)}
 	case err == nil:
 		err = id.validate()
 	}
@@ -163,7 +169,7 @@ func ReadIdentity(dir string) (Identity, error) {
 
 func (id Identity) validate() error {
 	switch {
-	case id.Format != identityFormat:
+	case id.Format != directoryFormat:
 		return fmt.Errorf("format %d does not exist", id.Format)
 	case id.Role != auth.RoleMaster && id.Role != auth.RoleReplica:
 		return fmt.Errorf("role %q is neither master nor replica", id.Role)

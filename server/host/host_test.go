@@ -49,7 +49,21 @@ func TestLifecycle(t *testing.T) {
 	wantCode(t, getAccount(t, h.add("acme"), id), crm.CodeNotFound)
 }
 
-// A host must keep reading the org.json of version 0.1.0.
+func TestOlderFormat_IsRefusedAndUnchanged(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.add("acme")
+	h.stop()
+	check(t, os.WriteFile(h.settings.Path("orgs", "acme", "node", "node.json"), []byte(`{"format":1}`), 0o600))
+	record := h.settings.Path("orgs", "acme", "org.json")
+	before := string(must(os.ReadFile(record)))
+	h.start()
+	wantCode(t, errOf(h.Resume(t.Context(), "acme")), crm.CodeFormat)
+	if after := string(must(os.ReadFile(record))); after != before {
+		t.Errorf("org.json changed from %s to %s", before, after)
+	}
+}
+
 func TestSettingsFile(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)

@@ -192,6 +192,9 @@ func (o *org) load() error {
 	if err != nil || r.Quota.Validate() != nil || !slices.Contains([]api.OrgState{api.OrgActive, api.OrgSuspended, api.OrgMoving, api.OrgMoved}, r.State) {
 		return &crm.Error{Code: crm.CodeCorrupt, Item: path, Message: "the file is missing or corrupt; see \"Repair an organization\" in docs/operations/hosting.md", Err: err}
 	}
+	if _, err := datadir.ReadIdentity(o.nodeDir()); crm.CodeOf(err) == crm.CodeFormat {
+		return err // without a record, the organization is never opened, so none of its files change
+	}
 	o.setRecord(r)
 	return o.addRoute()
 }

@@ -9,6 +9,7 @@ import (
 	"go/types"
 	"os"
 	"path"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
@@ -16,7 +17,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "add new fields to testdata/formats.txt")
+var update = flag.Bool("update", false, "record the current fields in testdata/formats.txt")
 
 // jsonFormats and gobFormats name the types that nodes store or send to each other. Binary formats have golden
 // files next to their codecs.
@@ -88,7 +89,7 @@ var (
 )
 
 // TestFormats_FieldsAreKept pins the name and type of every field in the JSON and gob formats. Both decoders skip
-// unknown fields, so a rename would lose data without an error. The flag -update never removes a field.
+// unknown fields, so a rename would lose data without an error. Once a release is pinned, -update never removes a field.
 func TestFormats_FieldsAreKept(t *testing.T) {
 	const golden = "test/repo/testdata/formats.txt"
 	l := fieldLister{t: t, files: map[string][]string{}, decls: map[string]typeDecl{}}
@@ -100,9 +101,15 @@ func TestFormats_FieldsAreKept(t *testing.T) {
 		}
 	}
 	pinned := slices.Collect(strings.Lines(readFile(t, golden)))
+	remedy := "restore it, or write a migration and edit " + golden
+	if releases, _ := filepath.Glob("server/testdata/releases/*.zip"); len(releases) == 0 {
+		if remedy = "if that is intended, run this test with -update"; *update {
+			pinned = nil
+		}
+	}
 	for _, line := range pinned {
 		if !slices.Contains(l.lines, line) {
-			t.Errorf("a field was removed or changed; restore it, or write a migration and edit %s: %s", golden, line)
+			t.Errorf("a field was removed or changed; %s: %s", remedy, line)
 		}
 	}
 	added := slices.DeleteFunc(l.lines, func(line string) bool { return slices.Contains(pinned, line) })
@@ -112,7 +119,7 @@ func TestFormats_FieldsAreKept(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if len(added) > 0 {
-		t.Errorf("check that the previous release tolerates these new fields, and run this test with -update:\n%s", strings.Join(added, ""))
+		t.Errorf("check that any previous release tolerates these new fields, and run this test with -update:\n%s", strings.Join(added, ""))
 	}
 }
 

@@ -21,6 +21,9 @@ func TestVersion(t *testing.T) {
 			t.Errorf("%s does not have version %s", file, api.Version)
 		}
 	}
+	if strings.Contains(readFile(t, "CHANGELOG.md"), "\n## "+api.Version+" (unreleased)\n") {
+		return
+	}
 	if _, err := os.Stat("server/testdata/releases/" + api.Version + ".zip"); err != nil {
 		t.Errorf("%v: see \"Release\" in CONTRIBUTING.md", err)
 	}

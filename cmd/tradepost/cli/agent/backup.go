@@ -223,7 +223,7 @@ func backupList(c *cli.Env) *cobra.Command {
 			return err
 		}
 		for _, name := range inv.Unreadable {
-			c.Note("Skipping %s: it is corrupt or was created by a newer version of Tradepost.", name)
+			c.Note("Skipping %s: it is corrupt or was created by another version of Tradepost.", name)
 		}
 		g := cli.NewGrid("created", "timeline", "rev", "size", "drill", "name")
 		g.RightAligned, g.NoTruncate = []int{2, 3}, true
