@@ -94,7 +94,7 @@ func (c *conn) write(p []byte) (int, error) {
 		if n == len(p) {
 			return n, nil
 		}
-		if k := min(c.out.freeWindow(now), len(p)-n, segmentSize); k > 0 {
+		if k := min(c.out.freeWindow(now), len(p)-n, c.out.fwd.maxSegment()); k > 0 {
 			c.send(now, segment{data: append([]byte(nil), p[n:n+k]...)})
 			n += k
 			continue

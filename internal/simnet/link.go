@@ -55,3 +55,20 @@ func (l *link) sampleLoss(n int, rng *rand.Rand) bool {
 	packets := max(1, (n+mss-1)/mss)
 	return rng.Float64() >= math.Pow(1-l.loss, float64(packets))
 }
+
+// dropQueue discards the data that has not been transmitted yet.
+func (l *link) dropQueue(now time.Time) {
+	if l.idleAt.After(now) {
+		l.bytes -= int64(l.idleAt.Sub(now).Seconds() * float64(l.bandwidth))
+		l.idleAt = now
+	}
+}
+
+// maxSegment returns how many bytes of a stream arrive at once. On a slow link that is one packet, so that the
+// reader sees a large write arrive gradually.
+func (l *link) maxSegment() int {
+	if l.bandwidth > 0 && l.bandwidth < 4*segmentSize {
+		return mss
+	}
+	return segmentSize
+}

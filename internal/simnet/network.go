@@ -39,6 +39,7 @@ type Network struct {
 	hosts      map[string]*Host // by name; a revived host replaces the crashed one
 	circuits   map[string]*circuit
 	dialCounts map[string]int // how often each host dialed each address
+	shapes     map[int]Shape  // by site
 }
 
 // New returns a network without hosts. It panics if cfg is invalid.
@@ -61,6 +62,7 @@ func New(cfg Config) *Network {
 		hosts:      map[string]*Host{},
 		circuits:   map[string]*circuit{},
 		dialCounts: map[string]int{},
+		shapes:     map[int]Shape{},
 	}
 }
 

@@ -1,0 +1,67 @@
+package simnet
+
+import (
+	"cmp"
+	"fmt"
+	"syscall"
+	"time"
+)
+
+// A Shape replaces the speed of a site's links. A zero field means the network's own value.
+type Shape struct {
+	Bandwidth int64         // bytes/s of each directed link
+	RTT       time.Duration // round trip to every other site
+}
+
+// SetShape sets the speed of the links between a site and all others, for data that is sent from now on. A link
+// between two shaped sites has the lower bandwidth and the longer round trip. It returns an error if the site is
+// unknown.
+func (n *Network) SetShape(site string, s Shape) error {
+	i, err := n.cfg.Matrix.Index(site)
+	if err != nil {
+		return fmt.Errorf("simnet: %w", err)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.shapes[i] = s
+	for j := range n.links {
+		if j != i {
+			n.applyShapes(i, j)
+			n.applyShapes(j, i)
+		}
+	}
+	return nil
+}
+
+func (n *Network) applyShapes(from, to int) {
+	l, a, b := n.links[from][to], n.shapes[from], n.shapes[to]
+	l.delay = cmp.Or(max(a.RTT, b.RTT), n.cfg.Matrix.At(from, to)) / 2
+	l.bandwidth = cmp.Or(min(a.Bandwidth, b.Bandwidth), a.Bandwidth, b.Bandwidth, n.cfg.Bandwidth)
+}
+
+// ResetSite resets both ends of every connection between a site and other sites, as a modem does when it
+// reconnects. Data in flight is lost, and the links' queues are emptied. It returns an error if the site is unknown.
+func (n *Network) ResetSite(site string) error {
+	i, err := n.cfg.Matrix.Index(site)
+	if err != nil {
+		return fmt.Errorf("simnet: %w", err)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, c := range n.circuits {
+		if (c.ends[0].host.siteIndex == i) == (c.ends[1].host.siteIndex == i) {
+			continue
+		}
+		for _, e := range c.ends {
+			if e.err == nil {
+				e.terminate(syscall.ECONNRESET)
+			}
+		}
+	}
+	now := time.Now()
+	for j := range n.links {
+		n.links[i][j].dropQueue(now)
+		n.links[j][i].dropQueue(now)
+	}
+	return nil
+}
