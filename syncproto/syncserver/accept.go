@@ -10,20 +10,24 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 const (
 	// maxHandshakes limits the concurrent TLS handshakes.
 	maxHandshakes = 256
-	// tlsHandshakeTimeout bounds the TLS handshake.
-	tlsHandshakeTimeout = 10 * time.Second
+	// tlsHandshakeTimeout is the [flow.Conn] timeout of the TLS handshake.
+	tlsHandshakeTimeout = 20 * time.Second
+	// maxTLSHandshakeTime bounds the TLS handshake however many bytes move, because the peer is not known yet.
+	maxTLSHandshakeTime = 2 * time.Minute
 	// acceptRetryDelay is the delay after a failed accept. The most likely cause of the failure is that the
 	// process is out of file descriptors.
 	acceptRetryDelay = 100 * time.Millisecond
 )
 
-// An Acceptor accepts connections on a sync port. Its functions are called concurrently.
+// An Acceptor accepts connections on a sync port. Its functions are called concurrently. Each connection has a
+// [flow.Conn] below TLS, whose timeout is off when Serve is called.
 type Acceptor struct {
 	TLS      *tls.Config
 	Protocol uint16                                                       // the newest protocol version to offer
@@ -65,7 +69,7 @@ func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
 func (a Acceptor) serve(ctx context.Context, raw net.Conn, handshakeDone func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := tls.Server(raw, a.TLS)
+	c := tls.Server(flow.Watch(raw, tlsHandshakeTimeout), a.TLS)
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
 	defer c.Close()
@@ -84,7 +88,8 @@ func (a Acceptor) serve(ctx context.Context, raw net.Conn, handshakeDone func())
 }
 
 func tlsHandshake(ctx context.Context, c *tls.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, tlsHandshakeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, maxTLSHandshakeTime)
 	defer cancel()
+	defer flow.Of(c).SetTimeout(0)
 	return c.HandshakeContext(ctx)
 }
