@@ -1,6 +1,9 @@
 package flow
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	// maxGrowth is the factor by which the limit can grow in one round trip.
@@ -22,6 +25,7 @@ const (
 // Set the exported fields before use. A Window does no I/O and is not safe for concurrent use.
 type Window struct {
 	Delay              time.Duration // target queueing delay
+	ChunkTime          time.Duration // how long a chunk should take the link, at most Delay; 0 means half of Delay
 	MinChunk, MaxChunk int           // bounds of ChunkSize
 
 	chunks    []chunk // in flight, oldest first
@@ -54,9 +58,9 @@ func (w *Window) currentLimit() float64 {
 	return w.limit
 }
 
-// ChunkSize returns the size for the next chunk: what the link carries in half of Delay, within the bounds.
+// ChunkSize returns the size for the next chunk: what the link carries in ChunkTime, within the bounds.
 func (w *Window) ChunkSize() int {
-	size := int(w.limit * float64(w.Delay/2) / float64(w.baseRTT+w.Delay))
+	size := int(w.limit * float64(cmp.Or(w.ChunkTime, w.Delay/2)) / float64(w.baseRTT+w.Delay))
 	return min(max(size, w.MinChunk), w.MaxChunk)
 }
 
@@ -75,6 +79,7 @@ func (w *Window) Acked(n int, now time.Time) {
 	}
 	if w.draining && len(w.chunks) == 0 {
 		w.Reset()
+		w.limit /= 2 // the link is empty, so the whole limit would enter its queue at once
 	}
 }
 
@@ -85,7 +90,7 @@ func (w *Window) adapt(c chunk, now time.Time) {
 		w.baseRTT, w.baseRTTAt = rtt, now
 	}
 	w.draining = now.Sub(w.baseRTTAt) > baseRTTLifetime
-	w.queued = w.queued || rtt > w.baseRTT+w.Delay/8
+	w.queued = w.queued || rtt > w.baseRTT+w.Delay/4
 	ratio := min(float64(w.baseRTT+w.Delay)/float64(rtt), maxGrowth)
 	if !w.queued {
 		ratio = maxGrowth
