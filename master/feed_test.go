@@ -312,8 +312,8 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 			if batch.Final {
 				break
 			}
-			if batch.Upto >= batch.To {
-				t.Errorf("non-final part has Upto %d, want less than To %d", batch.Upto, batch.To)
+			if batch.Upto.CompleteRev() >= batch.To {
+				t.Errorf("non-final part has Upto %d, want less than To %d", batch.Upto.Rev, batch.To)
 			}
 			if parts < len(editsBetweenParts) {
 				editsBetweenParts[parts]()
@@ -324,7 +324,7 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 				r.commit(m, crm.Op{Kind: crm.OpDelete, Entity: entityNote, Record: notes[10], BaseVersion: version})
 				r.setGrants(m, "warsaw", "north", "south")
 				r.awaitHead(m)
-				f = newStubFeed(r, b, &syncproto.Hello{Timeline: b.timeline, NextSeq: 1, Staged: batch.Upto})
+				f = newStubFeed(r, b, &syncproto.Hello{Timeline: b.timeline, NextSeq: 1, Staged: syncproto.Checkpoint{Since: 1, AsOf: batch.To, Upto: batch.Upto}})
 			}
 		}
 		if parts < len(editsBetweenParts) {
@@ -426,7 +426,7 @@ func TestFeed_SlowReplicaCatchesUpWithoutBlockingOthers(t *testing.T) {
 		rev := r.commit(m, createAccount(newID(), "Tejo SA", "south"))
 		fast.applyUntil(rev)
 		fast.assertDigestsMatch(m, crm.Shared, territory(r, "south"))
-		if s := m.server.Sessions()[0]; s.Node != crm.NodeID(slow.cert.Identity.Node) || !s.Sending {
+		if s := m.server.Sessions()[0]; s.Node != crm.NodeID(slow.cert.Identity.Node) || s.RecordsLeft == 0 {
 			t.Error("the slow session is not waiting for its replica")
 		}
 		slow.listen()

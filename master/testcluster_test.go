@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"slices"
 	"sync"
@@ -519,6 +520,7 @@ func (b *branch) apply(batch *syncproto.Batch) {
 	if batch.From != b.cursor || batch.Timeline != b.timeline {
 		b.r.t.Fatalf("batch from %d of timeline %d, cursor %d of %d", batch.From, batch.Timeline, b.cursor, b.timeline)
 	}
+	defer b.acknowledge()
 	b.staged = append(b.staged, batch.Items...)
 	for _, t := range batch.FullTerritories {
 		b.fullTerritories[t] = true
@@ -540,7 +542,11 @@ func (b *branch) apply(batch *syncproto.Batch) {
 	b.staged, b.cursor, b.decidedSeq = nil, batch.To, batch.DecidedSeq
 	clear(b.fullTerritories)
 	b.outcomes = append(b.outcomes, batch.Outcomes...)
-	if err := b.conn.Send(&syncproto.Applied{Cursor: b.cursor}); err != nil && b.r.t.Context().Err() == nil {
+}
+
+// acknowledge reports the cursor, and acknowledges every batch that the master has sent.
+func (b *branch) acknowledge() {
+	if err := b.conn.Send(&syncproto.Applied{Cursor: b.cursor, Batches: math.MaxUint64}); err != nil && b.r.t.Context().Err() == nil {
 		b.r.t.Logf("applied: %v", err)
 	}
 }

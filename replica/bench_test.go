@@ -201,7 +201,7 @@ func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart i
 	r.cfg.PartItems = itemsPerPart
 	p := &pull{r: r}
 	deliver := func(upto crm.Rev, items []syncproto.Item) {
-		if err := p.handleBatch(&syncproto.Batch{To: 1 << 40, Upto: upto, Items: items}); err != nil {
+		if err := p.handleBatch(&syncproto.Batch{To: 1 << 40, Upto: syncproto.EndOfRev(upto), Items: items}); err != nil {
 			b.Fatal(err)
 		}
 	}

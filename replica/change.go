@@ -15,7 +15,8 @@ import (
 // applied, their local effects.
 type change struct {
 	r                *Replica
-	batch            *syncproto.Batch
+	batches          []*syncproto.Batch // those that are not written yet, oldest first
+	batch            *syncproto.Batch   // the last of them
 	items            []syncproto.Item
 	fullTerritories  []crm.TerritoryID
 	outcomes         []crm.Outcome
@@ -23,7 +24,7 @@ type change struct {
 	tracksDownstream bool   // see pull.tracksDownstream
 
 	resentBuckets    buckets // digest buckets that are sent in full
-	requestedBuckets buckets // buckets of the repair request that this final batch responds to
+	requestedBuckets buckets // buckets of the repair request that the batches respond to
 
 	tx                *store.Tx
 	decoded           crm.Record        // scratch space for recordAfter
@@ -89,7 +90,7 @@ func (c *change) applySteps() error {
 	if p.rev != c.batch.From || c.batch.To < p.rev {
 		return badBatch("revision range (%d, %d] does not continue from cursor %d", c.batch.From, c.batch.To, p.rev)
 	}
-	c.hasEarlierParts = p.targetRev > 0
+	c.hasEarlierParts = p.hasStaged()
 	for _, step := range []func(position) error{c.collectPostForkRecords, c.saveCopies, c.dropFullTerritories, c.dropBuckets, c.applyItems, c.trimTombstones, c.dropRevoked, c.checkMergeSurvivors, c.saveDownstream, c.savePosition, c.verifyDigests, c.resolveRepairs, c.saveLosses} {
 		if err := step(p); err != nil {
 			return err

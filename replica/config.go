@@ -52,10 +52,10 @@ type Config struct {
 	Tracer  *tracing.Tracer  // nil disables tracing
 	Store   store.Options    // for the journal and the base; the Replica overrides the logger and the commit and sync-failure callbacks
 
-	HeartbeatEvery time.Duration // heartbeat interval; a session ends after three intervals without a frame. Default 10 s
+	HeartbeatEvery time.Duration // heartbeat interval; a session ends after three intervals without data. Default 10 s
 	BackoffMin     time.Duration // initial limit of the reconnect delay. Default 1 s
 	BackoffMax     time.Duration // maximum reconnect delay. Default 60 s
-	DialTimeout    time.Duration // covers dialing, TLS and the handshake. Default 10 s
+	DialTimeout    time.Duration // how long dialing, TLS and the handshake may go without data; see flow.Conn. Default 10 s
 	CompactEvery   time.Duration // minimum time between compactions after individual records were removed. Default 1 minute
 	PartItems      int           // maximum catch-up items buffered in memory and written in one base transaction. Default 20,000
 	SliceSize      int           // changed records and decided edits per journal transaction of a rebase, unless a local edit is waiting. Default 256

@@ -177,7 +177,6 @@ func (r *Replica) publishChange(c *change) error {
 		r.reportDiscardedCorruptRecords("base", c.losses.mismatched, "the record differed from the masters' history before the fork")
 		r.reportLosses()
 	}
-	notify(r.sendNeeded)
 	if c.batch.From > 0 && len(c.fullTerritories)+len(c.resentBuckets) > 0 {
 		r.disconnectDownstream("this relay's data was resynchronized")
 	}

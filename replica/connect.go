@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -22,11 +24,11 @@ import (
 func (r *Replica) connectLoop(ctx context.Context) error {
 	maxDelay := r.cfg.BackoffMin
 	for ctx.Err() == nil {
-		connected, err := r.connectOnce(ctx)
+		s, err := r.connectOnce(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
-		if connected && !isDivergence(err) {
+		if s != nil && !isDivergence(err) {
 			maxDelay = r.cfg.BackoffMin
 		}
 		if isPermanent(err) {
@@ -36,10 +38,20 @@ func (r *Replica) connectLoop(ctx context.Context) error {
 			continue
 		}
 		r.updateLink(func(l *link) { l.lastError = err })
+		if s != nil && s.state.progressed() && isConnectionLoss(err) {
+			r.cfg.Logger.Info("session ended; reconnecting", "error", err)
+			continue
+		}
 		r.backOff(ctx, maxDelay, err)
 		maxDelay = min(2*maxDelay, r.cfg.BackoffMax)
 	}
 	return nil
+}
+
+// isConnectionLoss reports whether a session ended because of the network, and not by a decision of either node.
+func isConnectionLoss(err error) bool {
+	_, isNetErr := errors.AsType[*net.OpError](err)
+	return isNetErr || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errIdleTimeout)
 }
 
 // isPermanent reports whether a retry cannot succeed until an operator acts. A refusal caused by the
@@ -74,9 +86,9 @@ func (r *Replica) randomDelay(maxDelay time.Duration) time.Duration {
 	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(maxDelay+1))
 }
 
-// connectOnce tries each candidate in turn and runs one session with the first that accepts. It reports
-// whether a session was established.
-func (r *Replica) connectOnce(ctx context.Context) (connected bool, err error) {
+// connectOnce tries each candidate in turn and runs one session with the first that accepts. It returns
+// that session after it has ended, or nil if there was none.
+func (r *Replica) connectOnce(ctx context.Context) (*session, error) {
 	var errs []error
 	for _, addr := range r.rankedAddresses(ctx) {
 		s, err := r.connect(ctx, addr)
@@ -84,7 +96,7 @@ func (r *Replica) connectOnce(ctx context.Context) (connected bool, err error) {
 			s, err = r.connect(ctx, addr)
 		}
 		if err == nil {
-			return true, r.runSession(ctx, s)
+			return s, r.runSession(ctx, s)
 		}
 		r.withSelector(func(c *selector) { c.penalize(addr, r.cfg.Now()) })
 		errs = append(errs, fmt.Errorf("master %s: %w", addr, err))
@@ -93,9 +105,9 @@ func (r *Replica) connectOnce(ctx context.Context) (connected bool, err error) {
 		}
 	}
 	if len(errs) == 0 {
-		return false, errors.New("no master address is known")
+		return nil, errors.New("no master address is known")
 	}
-	return false, errors.Join(errs...)
+	return nil, errors.Join(errs...)
 }
 
 // runSession runs a session until it ends. A peer that closed the connection may be retried at once, but
@@ -127,9 +139,14 @@ func (r *Replica) runSession(ctx context.Context, s *session) error {
 
 // connect dials addr and performs the handshake.
 func (r *Replica) connect(ctx context.Context, addr string) (*session, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.DialTimeout)
-	defer cancel()
-	transport, err := r.dial(ctx, addr, r.cfg.TLS)
+	// The first attempts pass over a hung upstream quickly. If none answered in time, the link itself may be slow.
+	timeout := r.cfg.DialTimeout
+	r.mu.Lock()
+	if errors.Is(r.link.lastError, flow.ErrStalled) {
+		timeout *= 3
+	}
+	r.mu.Unlock()
+	transport, err := r.dial(ctx, addr, r.cfg.TLS, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -143,14 +160,20 @@ func (r *Replica) connect(ctx context.Context, addr string) (*session, error) {
 		_ = transport.Close() // it may be closed already
 		return nil, err
 	}
+	flow.Of(transport).SetTimeout(0) // the session has its own
 	return s, nil
 }
 
-// dial opens a transport to a node that serves replicas.
-func (r *Replica) dial(ctx context.Context, addr string, config *tls.Config) (net.Conn, error) {
-	raw, err := r.cfg.Dial(ctx, addr)
-	if err != nil || config == nil {
-		return raw, err
+// dial opens a transport to a node that serves replicas. The transport has a [flow.Conn] with the given timeout.
+func (r *Replica) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
+	dialCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	raw, err := r.cfg.Dial(dialCtx, addr)
+	if err != nil {
+		return nil, err
+	}
+	if raw = flow.Watch(raw, timeout); config == nil {
+		return raw, nil
 	}
 	c := tls.Client(raw, config)
 	if err := c.HandshakeContext(ctx); err != nil {

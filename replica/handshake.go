@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -27,13 +28,6 @@ func (r *Replica) Hello() (*syncproto.Hello, error) {
 	if err := r.journalErr(); err != nil && r.barrier.switchBlocked.Load() {
 		return nil, fmt.Errorf("cannot switch to the restored masters' timeline: %w", err) // batches from the restored masters could not be saved
 	}
-	if len(r.currentRepairs()) > 0 || r.position().mustDiscardStaged() {
-		// The staged items cannot be used. Either they may belong to a repair, which cannot be resumed, or the
-		// next upstream cannot continue from them.
-		if err := r.discardStaged(); err != nil {
-			return nil, err
-		}
-	}
 	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: r.cfg.Protocol, Cluster: r.cfg.ID.Cluster, Node: r.cfg.ID.Node}
 	err := r.journal.View(func(j *store.JournalTx) error {
 		return r.base.View(func(tx *store.Tx) error {
@@ -45,10 +39,13 @@ func (r *Replica) Hello() (*syncproto.Hello, error) {
 			if err == nil {
 				h.Resend, err = territoriesToResend(tx, p)
 			}
+			if err == nil {
+				h.Staged, err = readCheckpoint(tx)
+			}
 			h.Incarnation, h.NextSeq, h.Chain = id.Incarnation, id.NextSeq, id.Chain
 			err = errors.Join(err, r.truncateHelloAtFork(j, &id, h))
-			h.Timeline, h.Cursor, h.Staged, h.SchemaVersion = p.timeline, p.rev, p.stagedRev, tx.Schema().Version
-			h.Bootstrap = p.rev == 0 && p.stagedRev == 0
+			h.Timeline, h.Cursor, h.SchemaVersion = p.timeline, p.rev, tx.Schema().Version
+			h.Bootstrap = p.rev == 0 && !p.hasStaged()
 			return err
 		})
 	})
@@ -82,13 +79,15 @@ func (r *Replica) truncateHelloAtFork(j *store.JournalTx, id *store.Identity, h 
 // them. Otherwise it is those whose full resend was interrupted, because the next upstream might send only
 // their changes.
 func territoriesToResend(tx *store.Tx, p position) ([]crm.TerritoryID, error) {
-	switch {
-	case p.isSwitching():
-		return allTerritories(tx)
-	case p.rev > 0 && p.stagedRev > 0:
-		return stagedFullTerritories(tx)
+	if p.rev == 0 && !p.isSwitching() {
+		return nil, nil
 	}
-	return nil, nil
+	staged, err := stagedFullTerritories(tx)
+	if err != nil || !p.isSwitching() {
+		return staged, err
+	}
+	held, err := allTerritories(tx)
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(held, staged)))), err
 }
 
 // refusalError returns the error for a frame that rejects a handshake or ends a session.
@@ -208,7 +207,7 @@ func (r *Replica) recordWelcome(state *SessionState, w *syncproto.Welcome, sentA
 			l.lineage = lineage
 		}
 		l.masters = w.Masters
-		l.heads = nil
+		l.heads, l.transfer.ackedSeq = nil, w.LastSeq
 	})
 	r.recordUpstream(w.Head, sentAt, w.AgeMillis, offset, rtt)
 	notify(r.compactionNeeded) // the tail may have been trimmed

@@ -26,9 +26,8 @@ func (l slowLog) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// If the handshake times out after the Welcome was processed but before the session starts, the node must
-// not count as connected.
-func TestSession_HandshakeTimeoutAfterWelcome(t *testing.T) {
+// The handshake's timeout counts only the time spent waiting for the upstream, so a slow node still connects.
+func TestSession_LocalDelayIsNoHandshakeTimeout(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScriptedMaster(t)
 		dialed := 0
@@ -44,10 +43,7 @@ func TestSession_HandshakeTimeoutAfterWelcome(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		b.want(b.Status().Connected, false)
-		if dialed < 2 {
-			t.Error("the node did not retry")
-		}
+		b.want(b.Status().Connected, true)
 	})
 }
 

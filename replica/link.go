@@ -30,6 +30,8 @@ type link struct {
 	repairedTerritories, repairedRecords int           // territories repaired and records changed by repairs since Open
 	discardedCorruptRecords              int           // corrupt records replaced or dropped without a repair since Open
 	abandonedEdits                       int           // edits abandoned as corrupt since Open
+	transfer                             transferLog
+	repairs                              repairTracker // of the last session that has ended
 	verifiedRev                          crm.Rev       // last revision at which the digests matched
 }
 

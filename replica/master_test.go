@@ -359,7 +359,7 @@ func (m *scriptedMaster) push(node crm.NodeID, f *syncproto.Push) syncproto.Fram
 
 // feed sends batches until the session ends.
 func (m *scriptedMaster) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan *syncproto.Repair, done <-chan struct{}) {
-	f := &scriptedFeed{m: m, node: h.Node, cursor: h.Cursor, sentRev: max(h.Cursor, h.Staged), resend: h.Resend, bootstrap: h.Staged == 0 && h.Cursor == 0}
+	f := &scriptedFeed{m: m, node: h.Node, cursor: h.Cursor, sentRev: max(h.Cursor, h.Staged.Upto.Rev), resend: h.Resend, bootstrap: h.Staged.IsZero() && h.Cursor == 0}
 	for {
 		m.mu.Lock()
 		changed, hold := m.changed, m.holdFeed
@@ -429,7 +429,7 @@ func (f *scriptedFeed) read(tx *store.Tx) *syncproto.Batch {
 	}
 	granted, full := f.grants(tx)
 	b := &syncproto.Batch{Timeline: f.m.timeline, From: f.cursor, To: head, Final: true, FullTerritories: full, Repair: f.repairNumber}
-	b.DecidedSeq, b.Upto = f.m.states[f.node].LastSeq, head
+	b.DecidedSeq, b.Upto = f.m.states[f.node].LastSeq, syncproto.EndOfRev(head)
 	part, corruptBatch := f.m.partItems, f.m.corruptBatch
 	var list []itemAtRev
 	for _, t := range granted {
@@ -442,14 +442,14 @@ func (f *scriptedFeed) read(tx *store.Tx) *syncproto.Batch {
 	slices.SortStableFunc(list, func(a, b itemAtRev) int { return int(a.rev) - int(b.rev) })
 	for i, p := range list {
 		if part > 0 && (len(full) == 0 || b.From == 0) && len(b.Items) >= part && p.rev != list[i-1].rev {
-			b.Final, b.Upto = false, p.rev-1
+			b.Final, b.Upto = false, syncproto.EndOfRev(p.rev-1)
 			break
 		}
 		b.Items = append(b.Items, p.it)
 	}
 	if !b.Final {
 		b.DecidedSeq = 0
-		f.sentRev = b.Upto
+		f.sentRev = b.Upto.Rev
 		return b
 	}
 	for o, err := range tx.Outcomes(f.node, 0) {

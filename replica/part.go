@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -13,10 +12,10 @@ import (
 // writePart stages one part of a catch-up, so that readers see the old revision until the catch-up is complete.
 func (c *change) writePart() error {
 	if err := c.r.base.Update(c.stagePart); err != nil {
-		return fmt.Errorf("store items up to revision %d: %w", c.batch.Upto, err)
+		return fmt.Errorf("store items up to revision %d: %w", c.batch.Upto.Rev, err)
 	}
 	c.r.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
-	c.r.updatePosition(func(p *position) { p.stagedRev, p.targetRev = c.batch.Upto, c.batch.To })
+	c.r.updatePosition(func(p *position) { p.stagedRev, p.targetRev = c.batch.Upto.Rev, c.batch.To })
 	return nil
 }
 
@@ -30,8 +29,7 @@ func (c *change) stagePart(tx *store.Tx) error {
 			return err
 		}
 	}
-	progress := binary.BigEndian.AppendUint64(nil, uint64(c.batch.Upto))
-	if err := tx.SetMeta(metaStaged, binary.BigEndian.AppendUint64(progress, uint64(c.batch.To))); err != nil {
+	if err := c.saveCheckpoint(); err != nil {
 		return err
 	}
 	if err := errors.Join(addStagedFullTerritories(tx, c.fullTerritories), addStagedBuckets(tx, c.resentBuckets)); err != nil {
@@ -41,6 +39,23 @@ func (c *change) stagePart(tx *store.Tx) error {
 		return nil
 	}
 	return tx.SetTimeline(c.batch.Timeline) // an empty base has none, and needs one to resume
+}
+
+// saveCheckpoint records where the next session continues.
+func (c *change) saveCheckpoint() error {
+	k, err := readCheckpoint(c.tx)
+	if err != nil {
+		return err
+	}
+	for _, b := range c.batches {
+		k.Advance(b)
+	}
+	k.Repairs = c.requestedBuckets.repairs()
+	v, err := k.MarshalBinary()
+	if err != nil {
+		return err
+	}
+	return c.tx.SetMeta(metaStaged, v)
 }
 
 // stageItems stages the items. A bootstrap stages most of its records for a bulk load instead; see load. Other staged
@@ -66,7 +81,7 @@ func (c *change) stageItems() error {
 // which determines their index rows and which only the final batch completes. An unreadable or invalid record is a
 // divergence, which restarts the bootstrap.
 func (c *change) load() error {
-	if c.batch.From > 0 || c.r.position().targetRev == 0 {
+	if c.batch.From > 0 || !c.r.position().hasStaged() {
 		return nil
 	}
 	err := c.r.base.Update(func(tx *store.Tx) error {

@@ -58,7 +58,7 @@ func TestBootstrap_LoadsAfterTheLastPart(t *testing.T) {
 				time.Sleep(5 * time.Minute)
 				synctest.Wait()
 				b.want(b.Ready(), nil)
-				b.want(m.lastHello().Staged == 0, corrupt)
+				b.want(m.lastHello().Staged.AsOf == 0, corrupt)
 				b.want(b.searchBase("bulk 11"), 11)
 				b.want(b.searchBase("bulk 299"), 1)
 				b.wantSameAs(m)
@@ -152,7 +152,7 @@ func TestBootstrap_RefusesARecordFromTheFuture(t *testing.T) {
 		p, feed := b.connectByHand(m)
 		final := b.receiveParts(p, feed)
 		future := &crm.Record{Territory: crm.Shared, Stamp: crm.Stamp{Rev: final.To + 1}}
-		b.want(p.handleBatch(&syncproto.Batch{Timeline: final.Timeline, To: final.To, Upto: b.position().stagedRev,
+		b.want(p.handleBatch(&syncproto.Batch{Timeline: final.Timeline, To: final.To, Upto: syncproto.EndOfRev(b.position().stagedRev),
 			Items: []syncproto.Item{{Kind: syncproto.ItemRecord, Entity: catalog.Account, ID: id("future"), Body: crm.AppendRecord(nil, future)}}}), nil)
 		if err := p.handleBatch(final); err == nil || !strings.Contains(err.Error(), id("future").String()) {
 			t.Errorf("the final batch: %v, want an error about the record", err)

@@ -41,7 +41,7 @@ func (r *Replica) shouldLeaveIsolated(ageMillis uint32, now time.Time) bool {
 		default: // a probe is already queued
 		}
 	}
-	return leave && r.pos.stagedRev == 0
+	return leave && !r.pos.hasStaged()
 }
 
 // Upstreams returns the upstream addresses without duplicates: the configured ones, then those from the
@@ -114,7 +114,7 @@ func (r *Replica) switchIfNearer() {
 	now := r.cfg.Now()
 	to := ""
 	r.withSelector(func(c *selector) {
-		if r.link.state != nil && r.pos.stagedRev == 0 && r.pos.rev > 0 {
+		if r.link.state != nil && !r.pos.hasStaged() && r.pos.rev > 0 {
 			to = c.switchTarget(now)
 		}
 		if to != "" {

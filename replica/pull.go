@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -16,22 +18,40 @@ const defaultPartItems = 20_000
 // maxPartBytes limits the size of a part in bytes, because records may be large.
 const maxPartBytes = 16 << 20
 
+// stageInterval is how often buffered batches are written while more arrive. A power cut loses no more than what the
+// link carries in this time.
+const stageInterval = time.Second
+
 // A pull applies the feed of one session. It is not safe for concurrent use.
 type pull struct {
 	r                *Replica
 	protocolVersion  uint16 // protocol version from the Welcome
 	repairs          repairTracker
-	tracksDownstream bool             // this session has started to carry downstream node state
-	part             []syncproto.Item // buffered items of non-final batches
-	lastBatch        *syncproto.Batch // the last batch added to part
-	partBytes        int              // size of part in bytes
+	tracksDownstream bool               // this session has started to carry downstream node state
+	part             []syncproto.Item   // buffered items of non-final batches
+	batches          []*syncproto.Batch // the batches added to part
+	writtenAt        time.Time          // when a part or a final batch was last written
+	handled          atomic.Uint64      // batches handled; the sender reads it concurrently
+	progressed       bool               // items were written
+	partBytes        int                // size of part in bytes
 	fullTerritories  []crm.TerritoryID
 	resentBuckets    buckets
 	outcomes         []crm.Outcome
 }
 
-// handleBatch buffers a batch, and writes the buffered part when it is full or the batch is final.
+// handleBatch processes a batch and has it acknowledged. An error ends the session.
 func (p *pull) handleBatch(b *syncproto.Batch) error {
+	if err := p.accept(b); err != nil {
+		p.discardPart()
+		return err
+	}
+	p.handled.Add(1)
+	notify(p.r.sendNeeded)
+	return nil
+}
+
+// accept buffers a batch, and writes the buffered part when it is due or the batch is final.
+func (p *pull) accept(b *syncproto.Batch) error {
 	pos := p.r.position()
 	switch {
 	case b.Repair != p.repairs.lastRequestNumber:
@@ -44,7 +64,7 @@ func (p *pull) handleBatch(b *syncproto.Batch) error {
 	if err := p.r.validateBatch(b, pos); err != nil {
 		return err
 	}
-	if pos.stagedRev > 0 && b.To < pos.targetRev {
+	if b.To < pos.targetRev {
 		// This upstream is behind the one that sent the staged parts. Resuming could miss changes between their
 		// two revisions.
 		return &crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: fmt.Sprintf("the upstream is at revision %d, behind the staged revision %d", b.To, pos.targetRev)}
@@ -52,21 +72,24 @@ func (p *pull) handleBatch(b *syncproto.Batch) error {
 	if err := p.r.checkResumable(b); err != nil {
 		return err
 	}
-	if b.Final && b.From == 0 && pos.stagedRev > 0 && len(p.part) > 0 {
+	if b.Final && b.From == 0 && pos.hasStaged() {
 		// The items of a part are loaded in bulk, which is cheaper than writing them with the final batch.
-		if err := p.takeChange().writePart(); err != nil {
+		if err := p.stage(); err != nil {
 			return err
 		}
 	}
 	p.add(b)
-	if !b.Final && len(p.part) < p.r.cfg.PartItems && p.partBytes < maxPartBytes {
-		return nil
+	if !b.Final {
+		if len(p.part) < p.r.cfg.PartItems && p.partBytes < maxPartBytes && p.r.cfg.Now().Sub(p.writtenAt).Abs() < stageInterval {
+			return nil
+		}
+		return p.stage()
 	}
 	c := p.takeChange()
-	if !b.Final {
-		return c.writePart()
-	}
 	err := c.finish()
+	if err == nil {
+		p.recordWritten(c)
+	}
 	p.tracksDownstream = c.tracksDownstream
 	if errors.Is(err, errDownstreamStateMissing) {
 		return p.r.resyncDownstream(err)
@@ -74,16 +97,40 @@ func (p *pull) handleBatch(b *syncproto.Batch) error {
 	return p.handleResult(c, err)
 }
 
+// stage writes the buffered part, if there is one.
+func (p *pull) stage() error {
+	if len(p.batches) == 0 {
+		return nil
+	}
+	c := p.takeChange()
+	if err := c.writePart(); err != nil {
+		return err
+	}
+	p.recordWritten(c)
+	return nil
+}
+
+// recordWritten records the progress of a change that is on disk.
+func (p *pull) recordWritten(c *change) {
+	moved := len(c.items)+len(c.outcomes) > 0
+	p.writtenAt, p.progressed = p.r.cfg.Now(), p.progressed || moved
+	p.r.updateTransfer(func(t *transferLog) {
+		t.RecordsLeft, t.RecordsReceived = int(c.batch.Remaining), t.RecordsReceived+int64(len(c.items))
+		if moved {
+			t.ProgressAt = p.writtenAt
+		}
+	})
+}
+
 // takeChange empties the buffered part and returns it as a change.
 func (p *pull) takeChange() *change {
 	defer p.discardPart()
-	return &change{r: p.r, batch: p.lastBatch, items: p.part, fullTerritories: p.fullTerritories, resentBuckets: p.resentBuckets, outcomes: p.outcomes, requestedBuckets: p.repairs.requested, protocolVersion: p.protocolVersion, tracksDownstream: p.tracksDownstream}
+	return &change{r: p.r, batches: p.batches, batch: p.batches[len(p.batches)-1], items: p.part, fullTerritories: p.fullTerritories, resentBuckets: p.resentBuckets,
+		outcomes: p.outcomes, requestedBuckets: p.repairs.requested, protocolVersion: p.protocolVersion, tracksDownstream: p.tracksDownstream}
 }
 
 func (p *pull) add(b *syncproto.Batch) {
-	if p.lastBatch = b; p.part == nil && !b.Final {
-		p.part = make([]syncproto.Item, 0, p.r.cfg.PartItems+len(b.Items))
-	}
+	p.batches = append(p.batches, b)
 	p.part = append(p.part, b.Items...)
 	for i := range b.Items {
 		p.partBytes += b.Items[i].Size()
@@ -103,7 +150,7 @@ func (p *pull) add(b *syncproto.Batch) {
 
 // discardPart discards the buffered part.
 func (p *pull) discardPart() {
-	p.part, p.lastBatch, p.partBytes, p.fullTerritories, p.resentBuckets, p.outcomes = nil, nil, 0, nil, nil, nil
+	p.part, p.batches, p.partBytes, p.fullTerritories, p.resentBuckets, p.outcomes = nil, nil, 0, nil, nil, nil
 }
 
 func badBatch(format string, args ...any) error {

@@ -21,7 +21,7 @@ func TestPull_LaggingUpstreamCannotResumeCatchUp(t *testing.T) {
 		t.Fatalf("first part: got staged revision %d, final %t, error %v; want a staged, non-final part", x.r.position().stagedRev, part.Final, err)
 	}
 	behind := *part
-	behind.To, behind.Upto, behind.Final, behind.Items = part.To-1, part.To-1, true, nil
+	behind.To, behind.Final, behind.Items = part.To-1, true, nil
 	if err := (&pull{r: x.r}).handleBatch(&behind); crm.CodeOf(err) != crm.CodeStale {
 		t.Errorf("batch from a lagging upstream: got %v, want code stale", err)
 	}

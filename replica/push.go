@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
@@ -19,7 +20,7 @@ import (
 const maxInFlightPushes = 4
 
 // A push sends the outbox, with several frames in flight. It never removes entries from the outbox; only
-// the feed does.
+// the feed does. It resends only what the upstream has declined: while the connection lasts, every Push is answered.
 type push struct {
 	r              *Replica
 	sessionStart   time.Time     // start of the session
@@ -29,25 +30,26 @@ type push struct {
 	nextSeq        crm.Seq       // next Seq to send
 	highestSentSeq crm.Seq       // highest Seq sent
 	inFlight       []inFlightPush
+	window         flow.Window
+	rewoundTo      crm.Seq   // where the last rewind restarted
+	abandoned      int       // pushes from before a rewind that may still be answered
 	retryAt        time.Time // earliest retry after a Busy frame; zero means now
 }
 
 // An inFlightPush is a Push that was sent and is not acknowledged yet.
 type inFlightPush struct {
 	lastSeq       crm.Seq
+	bytes         int
 	savedAtMillis []int64 // when each mutation was saved locally, in Unix milliseconds
 	sentAt        time.Time
 }
 
-// nextPushes returns new Push frames until maxInFlightPushes are unacknowledged, and treats them as sent.
+// nextPushes returns new Push frames until the window is full, and treats them as sent.
 func (p *push) nextPushes(now time.Time) (out []syncproto.Frame, err error) {
-	if deadline := p.ackDeadline(); !deadline.IsZero() && !now.Before(deadline) {
-		p.rewind(p.ackedSeq + 1)
-	}
 	if !now.Before(p.retryAt) {
 		p.retryAt = time.Time{}
 	}
-	for p.retryAt.IsZero() && len(p.inFlight) < maxInFlightPushes && p.nextSeq <= p.r.position().lastSeq {
+	for p.retryAt.IsZero() && len(p.inFlight) < maxInFlightPushes && p.window.Open() && p.nextSeq <= p.r.position().lastSeq {
 		f, fl, err := p.buildPush()
 		if crm.CodeOf(err) == crm.CodeCorrupt {
 			return out, p.r.tolerateCorruption(err) // later entries are chained to the unreadable one
@@ -56,6 +58,7 @@ func (p *push) nextPushes(now time.Time) (out []syncproto.Frame, err error) {
 			return out, err
 		}
 		fl.sentAt = now
+		p.window.Sent(fl.bytes, now)
 		p.inFlight = append(p.inFlight, fl)
 		p.nextSeq, p.highestSentSeq = fl.lastSeq+1, max(p.highestSentSeq, fl.lastSeq)
 		out = append(out, f)
@@ -63,19 +66,10 @@ func (p *push) nextPushes(now time.Time) (out []syncproto.Frame, err error) {
 	return out, nil
 }
 
-// ackDeadline returns when the oldest unacknowledged Push times out, or zero if there is none.
-func (p *push) ackDeadline() time.Time {
-	if len(p.inFlight) == 0 {
-		return time.Time{}
-	}
-	return p.inFlight[0].sentAt.Add(3*p.r.cfg.HeartbeatEvery + 1)
-}
-
 // buildPush builds the next Push from the outbox, or from the tail if restored masters have lost
-// mutations. It sizes the frame to fit one Raft entry, so that a small remainder does not need an entry of
-// its own.
+// mutations. The window sets its size, but it holds at least one mutation.
 func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
-	f, fl, size := &syncproto.Push{}, inFlightPush{}, 0
+	f, fl := &syncproto.Push{}, inFlightPush{}
 	if err := p.r.journal.RecoverSync(); err != nil {
 		return nil, fl, err // never send a mutation that a crash could still lose
 	}
@@ -93,11 +87,12 @@ func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
 			if crm.CodeOf(err) == crm.CodeCorrupt && len(f.Mutations) > 0 {
 				return nil
 			}
-			if size += len(e.Bytes) + serving.MutationOverhead; err != nil || where == store.Nowhere || size > serving.MaxSubmissionBytes {
+			size := fl.bytes + len(e.Bytes) + serving.MutationOverhead
+			if err != nil || where == store.Nowhere || size > p.window.ChunkSize() && len(f.Mutations) > 0 {
 				return err
 			}
 			f.Mutations = append(f.Mutations, e.Bytes)
-			fl.lastSeq, prevHash = e.Seq, e.Chain
+			fl.lastSeq, fl.bytes, prevHash = e.Seq, size, e.Chain
 			fl.savedAtMillis = append(fl.savedAtMillis, e.SavedAtMillis)
 		}
 	})
@@ -170,7 +165,9 @@ func (p *push) handleReply(f syncproto.Frame, now time.Time) {
 	case *syncproto.Pushed:
 		p.recordAck(min(f.Seq, max(p.highestSentSeq, p.ackedSeq)), now)
 	case *syncproto.Gap:
-		if f.Expected > p.ackedSeq && f.Expected <= p.highestSentSeq+1 {
+		if p.abandoned > 0 && f.Expected == p.rewoundTo { // each Push after a declined one reports the same gap
+			p.abandoned--
+		} else if f.Expected > p.ackedSeq && f.Expected <= p.highestSentSeq+1 {
 			p.rewind(f.Expected)
 		}
 	case *syncproto.Busy:
@@ -184,7 +181,14 @@ func (p *push) handleReply(f syncproto.Frame, now time.Time) {
 func (p *push) recordAck(seq crm.Seq, now time.Time) {
 	for len(p.inFlight) > 0 && p.inFlight[0].lastSeq <= seq {
 		p.observeAck(p.inFlight[0], now)
+		p.window.Acked(p.inFlight[0].bytes, now)
 		p.inFlight = p.inFlight[1:]
+	}
+	if seq > p.ackedSeq {
+		p.abandoned = 0
+		p.r.updateTransfer(func(t *transferLog) {
+			t.ackedSeq, t.EditsSent, t.ProgressAt = seq, t.EditsSent+int64(seq-p.ackedSeq), now
+		})
 	}
 	p.ackedSeq = max(p.ackedSeq, seq)
 	p.nextSeq = max(p.nextSeq, p.ackedSeq+1)
@@ -205,5 +209,12 @@ func (p *push) observeAck(fl inFlightPush, now time.Time) {
 	}
 }
 
-// rewind resends from seq. The master detects duplicates by Seq and chain hash.
-func (p *push) rewind(seq crm.Seq) { p.nextSeq, p.inFlight = seq, nil }
+// rewind resends from seq. The master detects duplicates by Seq and chain hash. The frames start small again,
+// because a relay may have lost its own connection while it forwarded a large one.
+func (p *push) rewind(seq crm.Seq) {
+	p.abandoned = max(0, p.abandoned+len(p.inFlight)-1)
+	p.nextSeq, p.rewoundTo, p.inFlight, p.window = seq, seq, nil, newPushWindow()
+}
+
+// newPushWindow returns a window whose largest frame fits in one Raft entry.
+func newPushWindow() flow.Window { return syncproto.NewWindow(serving.MaxSubmissionBytes) }

@@ -25,7 +25,8 @@ func TestPush_FillsOneEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := push{r: r, nextSeq: 1}
+	p := push{r: r, nextSeq: 1, window: newPushWindow()}
+	p.window.MinChunk = p.window.MaxChunk // as on a fast link
 	out, err := p.nextPushes(time.Now())
 	if err != nil {
 		t.Fatal(err)

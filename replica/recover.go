@@ -12,7 +12,7 @@ import (
 // Metadata keys in the base file.
 const (
 	metaDecided         = "replica/decided"         // highest decided local Seq: 8 bytes
-	metaStaged          = "replica/staged"          // staged revision and target revision of a catch-up: 8 bytes each
+	metaStaged          = "replica/staged"          // the syncproto.Checkpoint of a catch-up
 	metaFullTerritories = "replica/full"            // territories that the catch-up sends in full: 4 bytes each
 	metaBuckets         = "replica/buckets"         // buckets that the catch-up sends in full: territory (4 bytes) and set (32 bytes) each
 	metaPendingRepairs  = "replica/pending_repairs" // pending repairs: see pendingRepair
@@ -133,13 +133,11 @@ func readPosition(tx *store.Tx) (p position, err error) {
 		return p, err
 	}
 	p.decidedSeq = crm.Seq(decided)
-	v, err := tx.Meta(metaStaged)
-	if len(v) == 16 {
-		p.stagedRev, p.targetRev = crm.Rev(binary.BigEndian.Uint64(v)), crm.Rev(binary.BigEndian.Uint64(v[8:]))
-	}
+	staged, err := readCheckpoint(tx)
 	if err != nil {
 		return p, err
 	}
+	p.stagedRev, p.targetRev = staged.Upto.Rev, staged.AsOf
 	next, switching, err := nextLineage(tx)
 	if err != nil || !switching {
 		return p, err

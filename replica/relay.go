@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -43,6 +44,8 @@ func (c *Relay) validate() error {
 }
 
 const (
+	// linkTimeout is the timeout of the upstream link. It can be long, because the link also ends with the session.
+	linkTimeout = time.Minute
 	// reportInterval is the longest time between reports of the downstream nodes' progress.
 	reportInterval = 10 * time.Second
 	// reportCheckInterval is how often a relay checks whether a report is due.
@@ -164,11 +167,12 @@ func (l *relay) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
 
 // openLink opens the upstream link to addr and returns a function that closes it.
 func (l *relay) openLink(addr string) (closeLink func()) {
-	link := &serving.Link{Name: addr, Logger: l.r.cfg.Logger, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
-		c, err := l.r.dial(ctx, addr, l.cfg.Link)
+	link := &serving.Link{Name: addr, Logger: l.r.cfg.Logger, Timeout: linkTimeout, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
+		c, err := l.r.dial(ctx, addr, l.cfg.Link, linkTimeout)
 		if err != nil {
 			return nil, err
 		}
+		flow.Of(c).SetTimeout(0) // the Link has its own
 		conn := syncproto.NewConn(c)
 		conn.SetMaxVersion(l.r.cfg.Protocol)
 		return conn, nil

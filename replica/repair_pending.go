@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -56,6 +57,14 @@ type buckets map[crm.TerritoryID]syncproto.BucketSet
 
 // add adds buckets of a territory.
 func (b buckets) add(t crm.TerritoryID, set syncproto.BucketSet) { b[t] = b[t].Union(set) }
+
+// repairs returns the buckets as requests, ordered by territory.
+func (b buckets) repairs() (list []syncproto.TerritoryRepair) {
+	for _, t := range slices.Sorted(maps.Keys(b)) {
+		list = append(list, syncproto.TerritoryRepair{Territory: t, Buckets: b[t]})
+	}
+	return list
+}
 
 // addBucket adds one bucket of a territory.
 func (b buckets) addBucket(t crm.TerritoryID, bucket byte) {

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"maps"
-	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -28,6 +27,19 @@ type repairTracker struct {
 	needsSums map[crm.TerritoryID]bool
 }
 
+// resume returns the tracker for a new session, given that of the previous one. If parts of a repair are staged, the
+// request is still unanswered, and the attempts before it still count.
+func (q repairTracker) resume(staged syncproto.Checkpoint) repairTracker {
+	if len(staged.Repairs) == 0 {
+		return repairTracker{}
+	}
+	q.lastRequestNumber, q.requested = 0, buckets{}
+	for _, r := range staged.Repairs {
+		q.requested[r.Territory] = r.Buckets
+	}
+	return q
+}
+
 // nextRepair returns the Repair frame to send now, or nil. None is sent during a timeline switch, which
 // resends everything anyway. Buffered and staged items predate the request and are discarded. An error
 // ends the session, because only a new session can request what is needed.
@@ -40,21 +52,17 @@ func (p *pull) nextRepair() (*syncproto.Repair, error) {
 	if len(wants) == 0 || pos.rev == 0 || pos.isSwitching() || maps.Equal(wants, q.requested) {
 		return nil, nil
 	}
+	p.discardPart()
 	if len(wants) > syncproto.MaxTerritoryRepairs {
 		p.r.cfg.Logger.Error("ALARM: the base differs from the masters in too many territories; fetching it again", "territories", len(wants))
 		return nil, errors.Join(&divergence{buckets: wants, cause: "too many territories differ to repair them individually; fetching the base again"}, p.r.resetBase())
 	}
-	p.discardPart()
 	if err := p.r.discardStaged(); err != nil {
 		return nil, err
 	}
 	q.lastRequestNumber++
 	q.requested = wants
-	f := &syncproto.Repair{Number: q.lastRequestNumber, Cursor: pos.rev}
-	for _, t := range slices.Sorted(maps.Keys(wants)) {
-		f.Territories = append(f.Territories, syncproto.TerritoryRepair{Territory: t, Buckets: wants[t]})
-	}
-	return f, nil
+	return &syncproto.Repair{Number: q.lastRequestNumber, Cursor: pos.rev, Territories: wants.repairs()}, nil
 }
 
 // repairDue reports whether nextRepair would return a frame.
@@ -68,7 +76,7 @@ func (q *repairTracker) bucketsToRequest(list []pendingRepair) buckets {
 	out := buckets{}
 	for _, repair := range list {
 		switch {
-		case q.failedAttempts[repair.territory] == maxRepairAttempts-1:
+		case q.failedAttempts[repair.territory] == maxRepairAttempts-1, q.requested[repair.territory] == syncproto.AllBuckets():
 			out[repair.territory] = syncproto.AllBuckets()
 		case q.needsSums[repair.territory]:
 			out[repair.territory] = syncproto.BucketSet{}
@@ -97,10 +105,11 @@ func (p *pull) handleResult(c *change, err error) error {
 	return p.checkRepaired()
 }
 
-// handleRejectedBatch schedules a repair for the divergence that rolled back a batch.
+// handleRejectedBatch schedules a repair for the divergence that rolled back a batch. The staged parts may be
+// the cause, so no session resumes them.
 func (p *pull) handleRejectedBatch(d *divergence) error {
 	failed := p.repairs.recordFailures(d.buckets)
-	if err := p.r.handleDivergence(d); err != nil {
+	if err := errors.Join(p.r.handleDivergence(d), p.r.discardStaged()); err != nil {
 		return err
 	}
 	if len(failed) == 0 {

@@ -65,8 +65,8 @@ type position struct {
 	rev        crm.Rev   // the cursor
 	decidedSeq crm.Seq   // highest decided local Seq
 	lastSeq    crm.Seq   // newest local Seq
-	stagedRev  crm.Rev   // revision up to which the current catch-up is staged; 0 if there is none
-	targetRev  crm.Rev   // revision at which the catch-up ends
+	stagedRev  crm.Rev   // revision up to which the current catch-up is staged
+	targetRev  crm.Rev   // revision at which the catch-up ends; 0 if there is none
 	readPoint  readPoint // what readers see during a timeline switch; zero otherwise
 }
 
@@ -79,12 +79,8 @@ type readPoint struct {
 // isSwitching reports whether the base is switching to another timeline.
 func (p position) isSwitching() bool { return p.readPoint != (readPoint{}) }
 
-// mustDiscardStaged reports whether the staged catch-up cannot be resumed: it covers only territories sent
-// in full, and nothing in it is newer than the cursor. The next upstream will either send those
-// territories from the beginning or not need to send them in full.
-func (p position) mustDiscardStaged() bool {
-	return p.rev > 0 && p.targetRev > 0 && p.stagedRev <= p.rev && !p.isSwitching()
-}
+// hasStaged reports whether parts of a catch-up are staged.
+func (p position) hasStaged() bool { return p.targetRev > 0 }
 
 // visiblePoint returns the state that readers see.
 func (p position) visiblePoint() readPoint {

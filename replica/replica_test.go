@@ -728,7 +728,7 @@ func TestBootstrap_InterruptedAndResumed(t *testing.T) {
 		staged := c.Status().StagedRev
 		m.set(func() { m.down, m.stopAfterParts = false, 0 })
 		c.run(m)
-		c.want(m.lastHello().Staged, staged)
+		c.want(m.lastHello().Staged.Upto.Rev, staged)
 		c.want(m.lastHello().Bootstrap, false)
 		c.want(c.Ready(), nil)
 		c.want(c.field("bulk 0", accName), "-")
@@ -803,7 +803,7 @@ func TestCatchUp_StagedInterruptedAndResumed(t *testing.T) {
 
 		m.set(func() { m.down, m.stopAfterParts = false, 0 })
 		c := start(t, m, dir)
-		if m.lastHello().Staged <= before {
+		if m.lastHello().Staged.Upto.Rev <= before {
 			t.Error("the catch-up restarted instead of resuming")
 		}
 		c.want(c.Status().Cursor, m.head())

@@ -3,7 +3,6 @@ package replica
 import (
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -11,12 +10,15 @@ import (
 // for concurrent use.
 type sender struct {
 	push
-	reportedCursor  crm.Rev   // last cursor reported to the master
-	nextHeartbeatAt time.Time // time of the next heartbeat
+	pull            *pull             // the other half, whose batches the sender acknowledges
+	reported        syncproto.Applied // the last report to the master
+	nextHeartbeatAt time.Time         // time of the next heartbeat
 }
 
-func newSender(r *Replica, w *syncproto.Welcome, now time.Time) sender {
-	return sender{push: push{r: r, sessionStart: now, startSeq: w.LastSeq, startHash: w.LastHash, ackedSeq: w.LastSeq, nextSeq: w.LastSeq + 1}, nextHeartbeatAt: now.Add(r.cfg.HeartbeatEvery)}
+func newSender(p *pull, w *syncproto.Welcome, now time.Time) sender {
+	r := p.r
+	return sender{push: push{r: r, sessionStart: now, startSeq: w.LastSeq, startHash: w.LastHash, ackedSeq: w.LastSeq, nextSeq: w.LastSeq + 1,
+		window: newPushWindow()}, pull: p, nextHeartbeatAt: now.Add(r.cfg.HeartbeatEvery)}
 }
 
 // due returns the frames to send now. It depends only on the state, so a missed wake-up loses nothing.
@@ -31,15 +33,16 @@ func (s *sender) due(now time.Time) ([]syncproto.Frame, error) {
 	return out, nil
 }
 
-// cursorReport returns a frame with the current cursor, or nil if that was already reported.
+// cursorReport returns a frame with the cursor and the number of handled batches, or nil if they were already reported.
 func (s *sender) cursorReport() syncproto.Frame {
+	batches := s.pull.handled.Load()
 	s.r.mu.Lock()
-	f := &syncproto.Applied{Cursor: s.r.pos.rev, MinPendingSeenRev: s.r.minPendingSeenRev}
+	f := &syncproto.Applied{Cursor: s.r.pos.rev, MinPendingSeenRev: s.r.minPendingSeenRev, Batches: batches}
 	s.r.mu.Unlock()
-	if f.Cursor == s.reportedCursor {
+	if f.Cursor == s.reported.Cursor && f.Batches == s.reported.Batches {
 		return nil
 	}
-	s.reportedCursor = f.Cursor
+	s.reported = *f
 	return f
 }
 
@@ -54,11 +57,8 @@ func (s *sender) heartbeatDue(now time.Time) bool {
 
 // wakeAt returns when due must be called again if nothing changes first.
 func (s *sender) wakeAt() time.Time {
-	at := s.nextHeartbeatAt
-	for _, t := range []time.Time{s.retryAt, s.ackDeadline()} {
-		if !t.IsZero() && t.Before(at) {
-			at = t
-		}
+	if !s.retryAt.IsZero() && s.retryAt.Before(s.nextHeartbeatAt) {
+		return s.retryAt
 	}
-	return at
+	return s.nextHeartbeatAt
 }

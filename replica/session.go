@@ -33,7 +33,7 @@ type session struct {
 	asks        chan *syncproto.Ask       // leaderRev → send
 	repairs     chan *syncproto.Repair    // apply → send
 	headNeeded  chan struct{}             // callers of Read → send: request the masters' latest revision now
-	timedOut    atomic.Bool               // no frame arrived for three heartbeat intervals
+	timedOut    atomic.Bool               // no data arrived for three heartbeat intervals
 	keyVersion  atomic.Uint32             // from the upstream's last heartbeat
 	closeReason chan error                // reason for a locally initiated close
 	ended       chan struct{}             // closed when run has returned
@@ -89,17 +89,18 @@ func (s *session) finish() {
 	close(s.ended)
 }
 
-// receive reads frames until the transport closes or the idle timeout expires. Time spent waiting for the
-// disk does not count as idle.
+// receive reads frames until the transport closes or the idle timeout expires. Neither the time spent waiting for
+// the disk nor the time in which a large frame arrives counts as idle.
 func (s *session) receive(ctx context.Context) error {
-	idleTimer := time.AfterFunc(s.r.idleTimeout(), func() {
+	defer close(s.batches)
+	idle := s.conn.NewIdleTimer(s.r.idleTimeout(), s.recordFrameMoved, func() {
 		s.timedOut.Store(true)
 		_ = s.transport.Close()
 	})
-	defer idleTimer.Stop()
 	for {
+		idle.Start()
 		f, err := s.conn.Receive()
-		idleTimer.Stop()
+		idle.Stop()
 		if s.timedOut.Load() {
 			return errIdleTimeout
 		}
@@ -109,8 +110,11 @@ func (s *session) receive(ctx context.Context) error {
 		if err := s.handle(ctx, f); err != nil {
 			return err
 		}
-		idleTimer.Reset(s.r.idleTimeout())
 	}
+}
+
+func (s *session) recordFrameMoved() {
+	s.r.updateTransfer(func(t *transferLog) { t.frameMovedAt = s.r.cfg.Now() })
 }
 
 func (s *session) handle(ctx context.Context, f syncproto.Frame) error {
@@ -121,6 +125,9 @@ func (s *session) handle(ctx context.Context, f syncproto.Frame) error {
 		return enqueue(ctx, s.pushReplies, f)
 	case *syncproto.Heartbeat:
 		s.handleHeartbeat(f)
+		return nil
+	case *syncproto.Receiving:
+		s.recordFrameMoved()
 		return nil
 	case *syncproto.Answer:
 		s.mu.Lock()
@@ -141,7 +148,8 @@ func enqueue[T any](ctx context.Context, c chan<- T, v T) error {
 	}
 }
 
-// apply writes the received batches to the base and requests repairs.
+// apply writes the received batches to the base and requests repairs. Batches that arrived before the
+// connection failed are still written.
 func (s *session) apply(ctx context.Context) error {
 	for {
 		f, err := s.state.pull.nextRepair()
@@ -154,10 +162,11 @@ func (s *session) apply(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-ctx.Done():
-			return ctx.Err()
 		case <-s.r.repairNeeded:
-		case b := <-s.batches:
+		case b, ok := <-s.batches:
+			if !ok {
+				return nil // receive returns the reason
+			}
 			if err := s.state.pull.handleBatch(b); err != nil {
 				return s.r.countRejectedFrame(err)
 			}

@@ -25,7 +25,7 @@ type SessionState struct {
 // CodeSilent is the error code for a session that ended on the idle timeout.
 const CodeSilent crm.Code = "upstream_timeout"
 
-var errIdleTimeout = &crm.Error{Code: CodeSilent, Op: "listen", Message: "no frame from the master for three heartbeat intervals; trying another one"}
+var errIdleTimeout = &crm.Error{Code: CodeSilent, Op: "listen", Message: "no data from the master for three heartbeat intervals; trying another one"}
 
 // NeedsNewHello reports whether an error from StartSession means that the node's state changed, and that
 // it must send a new Hello on a new connection.
@@ -51,7 +51,9 @@ func (r *Replica) StartSession(h *syncproto.Hello, f syncproto.Frame, sentAt tim
 		return nil, err
 	}
 	now := r.cfg.Now()
-	s := &SessionState{r: r, pull: pull{r: r, protocolVersion: w.Proto}, sender: newSender(r, w, now), requests: newRequests(), lastReceived: now}
+	s := &SessionState{r: r, pull: pull{r: r, protocolVersion: w.Proto, writtenAt: now}, requests: newRequests(), lastReceived: now}
+	s.sender = newSender(&s.pull, w, now)
+	r.updateLink(func(l *link) { s.pull.repairs = l.repairs.resume(h.Staged) })
 	r.recordWelcome(s, w, sentAt)
 	return s, nil
 }
@@ -82,6 +84,7 @@ func (s *SessionState) Receive(f syncproto.Frame) error {
 		}
 	case *syncproto.Answer:
 		s.requests.handleAnswer(f)
+	case *syncproto.Receiving:
 	default:
 		return s.r.countRejectedFrame(s.r.handleRefusal(f))
 	}
@@ -143,16 +146,30 @@ func (s *SessionState) NextDueAt() time.Time {
 	return next
 }
 
-// End records that the session is over.
+// End stages the batches that are still buffered, and records that the session is over.
 func (s *SessionState) End() {
+	if err := s.pull.stage(); err != nil {
+		s.r.cfg.Logger.Warn("failed to store the last part of a catch-up; it will be fetched again", "error", err)
+	}
 	s.r.updateLink(func(l *link) {
-		if l.state == s {
-			l.state, l.session, l.endedAt = nil, nil, s.r.cfg.Now()
+		if l.state != s {
+			return
 		}
+		if l.session != nil {
+			l.transfer.BytesIn += l.session.conn.BytesIn()
+			l.transfer.BytesOut += l.session.conn.BytesOut()
+		}
+		l.state, l.session, l.endedAt = nil, nil, s.r.cfg.Now()
+		l.repairs, l.transfer.frameMovedAt = s.pull.repairs, time.Time{}
 	})
 }
 
-// idleTimeout returns how long a session may go without a frame from the master.
+// progressed reports whether the session stored records or had edits acknowledged.
+func (s *SessionState) progressed() bool {
+	return s.pull.progressed || s.sender.ackedSeq > s.sender.startSeq
+}
+
+// idleTimeout returns how long a session may go without data from the master.
 func (r *Replica) idleTimeout() time.Duration { return 3 * r.cfg.HeartbeatEvery }
 
 // heartbeatReply turns a heartbeat that was received at f.T2 into its reply.

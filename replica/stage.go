@@ -99,6 +99,15 @@ func (c *change) putStaged(selected func(crm.EntityID) bool) error {
 	return nil
 }
 
+// readCheckpoint returns how far the current catch-up is staged.
+func readCheckpoint(tx *store.Tx) (k syncproto.Checkpoint, err error) {
+	v, err := tx.Meta(metaStaged)
+	if err == nil && len(v) > 0 {
+		err = k.UnmarshalBinary(v)
+	}
+	return k, err
+}
+
 // stagedFullTerritories returns the territories that the current catch-up sends in full.
 func stagedFullTerritories(tx *store.Tx) ([]crm.TerritoryID, error) {
 	v, err := tx.Meta(metaFullTerritories)

@@ -20,6 +20,8 @@ type Status struct {
 	LastError string     `json:"last_error,omitempty"` // why there is no session
 	Code      crm.Code   `json:"code,omitempty"`       // code of the last error; fenced and frozen need an operator
 
+	Transfer Transfer `json:"transfer"`
+
 	Candidates      []Candidate  `json:"candidates,omitempty"`       // possible upstreams
 	UpstreamChanges int          `json:"upstream_changes,omitempty"` // switches to a nearer upstream since Open
 	Relay           *RelayStatus `json:"relay,omitempty"`            // nil if this node is not a relay
@@ -82,6 +84,7 @@ func (r *Replica) Status() Status {
 	if !l.asOf.IsZero() {
 		s.LagSeconds = max(0, r.cfg.Now().Sub(l.asOf).Seconds())
 	}
+	s.Transfer = l.transferStatus(p, r.outboxDepth.Entries)
 	s.Outbox.Entries, s.Outbox.Bytes = r.outboxDepth.Entries, r.outboxDepth.Bytes
 	for _, seq := range r.announcementSeqs {
 		if seq > p.decidedSeq && s.Outbox.Internal < s.Outbox.Entries {

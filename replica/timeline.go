@@ -75,7 +75,7 @@ func (r *Replica) checkTimeline(h *syncproto.Hello, w *syncproto.Welcome) error 
 	if err := r.leaveTimeline(h.Timeline, next); err != nil {
 		return err
 	}
-	if h.Cursor == 0 && h.Staged == 0 || h.Cursor > 0 && r.baseCorruption() != "" {
+	if h.Cursor == 0 && h.Staged.IsZero() || h.Cursor > 0 && r.baseCorruption() != "" {
 		return nil // the base is empty, or is corrupt and will be reset
 	}
 	r.cfg.Metrics.resync.WithLabelValues("timeline").Inc()

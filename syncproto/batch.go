@@ -26,7 +26,8 @@ type Batch struct {
 	Timeline        uint64
 	From, To        crm.Rev // the batch covers the revisions after From, up to and including To
 	Final           bool
-	Upto            crm.Rev           // in a non-final batch, all changes up to this revision have been sent; at most To
+	Upto            Position          // non-final batches only: every territory has been sent up to here; not after To
+	Remaining       uint32            // non-final batches only: an estimate of the items that follow
 	DecidedSeq      crm.Seq           // as of To, the masters have decided the replica's mutations up to this sequence number
 	Outcomes        []crm.Outcome     // outcomes of those mutations, other than plain acceptance
 	FullTerritories []crm.TerritoryID // territories sent in full: the receiver drops any other records in them
@@ -193,7 +194,10 @@ func (f *Batch) fields(c *codec) {
 	c.rev("from", &f.From)
 	c.rev("to", &f.To)
 	c.flag("final", &f.Final)
-	c.rev("upto", &f.Upto)
+	if !f.Final {
+		f.Upto.fields(c)
+		number(c, "remaining", &f.Remaining)
+	}
 	number(c, "decided", &f.DecidedSeq)
 	walkList(c, "outcomes", &f.Outcomes, maxList, minOutcomeSize, func(o *crm.Outcome) { c.outcome("outcome", o) })
 	walkList(c, "full", &f.FullTerritories, maxList, 1, func(t *crm.TerritoryID) { number(c, "territory", t) })
@@ -203,8 +207,8 @@ func (f *Batch) fields(c *codec) {
 		c.fixed("sum", d.Sum[:])
 	})
 	f.repairAndRelayFields(c)
-	if f.From > f.To || f.Upto > f.To {
-		c.fail("to", "%d is below from %d or upto %d", f.To, f.From, f.Upto)
+	if f.From > f.To || f.Upto.Rev > f.To {
+		c.fail("to", "%d is below from %d or upto %d", f.To, f.From, f.Upto.Rev)
 	}
 }
 
@@ -261,7 +265,7 @@ func (it *Item) Size() int { return minItemSize + 12 + len(it.Body) }
 // Size returns an upper bound on the Batch's encoded size, in bytes. Senders end a Batch when it reaches
 // BatchBudget.
 func (f *Batch) Size() int {
-	n := 85 + 5*len(f.FullTerritories) + (5+16)*len(f.Digests) + (5+256*BucketSumSize)*len(f.Sums) + (5+32)*len(f.Buckets) + (20+16)*len(f.Nodes)
+	n := 115 + 5*len(f.FullTerritories) + (5+16)*len(f.Digests) + (5+256*BucketSumSize)*len(f.Sums) + (5+32)*len(f.Buckets) + (20+16)*len(f.Nodes)
 	for _, o := range f.Outcomes {
 		n += OutcomeSize(o)
 	}
@@ -275,10 +279,11 @@ func (f *Batch) Size() int {
 func OutcomeSize(o crm.Outcome) int { return 32 + len(o.Code) + len(o.Message) }
 
 // Applied reports the replica's cursor, so that the master can garbage-collect tombstones and move-out
-// markers. It is a hint, sent after fsync.
+// markers. The cursor is a hint, sent after fsync. The frame also acknowledges batches, which lets the feed send more.
 type Applied struct {
 	Cursor            crm.Rev
 	MinPendingSeenRev crm.Rev // see Hello.MinPendingSeenRev
+	Batches           uint64  // batches of this session that the replica has processed
 }
 
 // Kind returns KindApplied.
@@ -287,4 +292,5 @@ func (*Applied) Kind() Kind { return KindApplied }
 func (f *Applied) fields(c *codec) {
 	c.rev("cursor", &f.Cursor)
 	c.rev("low_base", &f.MinPendingSeenRev)
+	number(c, "batches", &f.Batches)
 }

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/tradepost-crm/tradepost/internal/flow"
 )
 
 // MaxCompressionWindow is the largest accepted compression window, in bytes. It bounds the memory of a
@@ -38,6 +40,10 @@ type Conn struct {
 	version    atomic.Uint32 // negotiated from the preambles
 	closed     atomic.Bool
 
+	watched        *flow.Conn   // the connection below rw; nil if there is none
+	frames         atomic.Int64 // frames received
+	arrivedAtFrame atomic.Int64 // the result of arrived after the last frame
+
 	sendMu  sync.Mutex // protects w, enc, sent and sendErr; may be held while writing
 	w       *bufio.Writer
 	enc     *zstd.Encoder // nil before the first write and after Close
@@ -55,6 +61,9 @@ func NewConn(rw io.ReadWriter) *Conn {
 	c := &Conn{rw: rw, maxVersion: MaxVersion}
 	c.in.r = bufio.NewReaderSize(rw, 8<<10)
 	c.out.w = rw
+	if transport, ok := rw.(net.Conn); ok {
+		c.watched = flow.Of(transport)
+	}
 	c.w = bufio.NewWriterSize(&c.out, 16<<10)
 	return c
 }
@@ -181,7 +190,10 @@ func (c *Conn) Receive() (Frame, error) {
 		return nil, c.recvErr
 	}
 	f, err := c.read()
-	c.recvErr = err
+	if c.recvErr = err; err == nil {
+		c.frames.Add(1)
+		c.arrivedAtFrame.Store(c.arrived())
+	}
 	return f, err
 }
 

@@ -280,8 +280,8 @@ func TestConn_RefusesForeignPeers(t *testing.T) {
 	}{
 		{"HTTP", `the peer is not a Tradepost node: its stream starts with "GET / HT"`, CodeFrame, []byte("GET / HTTP/1.1\r\n")},
 		{"short", `its stream starts with "SSH"`, CodeFrame, []byte("SSH")},
-		{"newer", "the peer supports versions 5 to 6, this node 4 to 4: upgrade this node", CodeVersion, []byte("TPS1\x00\x05\x00\x06")},
-		{"older", "the peer supports versions 1 to 3, this node 4 to 4: upgrade the peer", CodeVersion, []byte("TPS1\x00\x01\x00\x03")},
+		{"newer", "the peer supports versions 6 to 7, this node 5 to 5: upgrade this node", CodeVersion, []byte("TPS1\x00\x06\x00\x07")},
+		{"older", "the peer supports versions 1 to 3, this node 5 to 5: upgrade the peer", CodeVersion, []byte("TPS1\x00\x01\x00\x03")},
 		{"no range", "the peer supports versions 0 to 0", CodeVersion, []byte("TPS1\x00\x00\x00\x00")},
 		{"not compressed", "the stream is corrupt", CodeFrame, append(preamble(MaxVersion), "plain text here"...)},
 	}

@@ -46,10 +46,11 @@ const (
 	KindAnswer    Kind = 18
 	KindRepair    Kind = 19
 	KindReports   Kind = 20
+	KindReceiving Kind = 21
 )
 
 var kindNames = [...]string{"", "hello", "welcome", "push", "pushed", "batch", "applied", "busy", "gap", "fenced", "frozen",
-	"heartbeat", "refused", "join", "joined", "forward", "forwarded", "ask", "answer", "repair", "reports"}
+	"heartbeat", "refused", "join", "joined", "forward", "forwarded", "ask", "answer", "repair", "reports", "receiving"}
 
 // String returns the kind's name in errors, metrics and docs/internals/protocol.md.
 func (k Kind) String() string {
@@ -108,6 +109,8 @@ func newFrame(k Kind) Frame {
 		return new(Repair)
 	case KindReports:
 		return new(Reports)
+	case KindReceiving:
+		return new(Receiving)
 	}
 	return nil
 }

@@ -29,14 +29,16 @@ func samples() []Frame {
 	id := crm.RecordID{0x01, 0x99, 15: 0xff}
 	return []Frame{
 		&Hello{ProtoMin: 1, ProtoMax: 2, Cluster: "acme", Node: 12, Incarnation: 3, NextSeq: 4001, Chain: chain, Timeline: 1,
-			Cursor: 1 << 40, Staged: 1<<40 + 5, MinPendingSeenRev: 900, SchemaVersion: 40, Resend: []crm.TerritoryID{17, 300}, Bootstrap: true, Sent: 1_760_000_000_123},
+			Cursor: 1 << 40, Staged: Checkpoint{Since: 1<<40 + 6, AsOf: 1<<40 + 7, Upto: Position{1<<40 + 5, 20, id, 17},
+				Outcomes: []LastOutcome{{12, 4000}}, Repairs: []TerritoryRepair{{17, BucketSet{1}}}},
+			MinPendingSeenRev: 900, SchemaVersion: 40, Resend: []crm.TerritoryID{17, 300}, Bootstrap: true, Sent: 1_760_000_000_123},
 		&Hello{NextSeq: 1},
 		&Welcome{Proto: 4, Timeline: 1, Incarnation: 3, LastSeq: 4000, LastHash: chain, Head: 1 << 41, HelloSent: 1_760_000_000_123,
 			Received: 1_760_000_000_223, Sent: 1_760_000_000_224, BackupRev: 77, IsLeader: true, Masters: []string{"oslo:7100", "[::1]:7100"},
 			Lineage: []Fork{{Timeline: 7, Rev: 4000}, {Timeline: 1 << 63, Rev: 1 << 40}}, AgeMillis: 1500, ChainHistory: []crm.ChainHash{{1}, {2, 15: 3}}},
 		&Push{First: 4001, Mutations: [][]byte{m, append(m, 1)}},
 		&Pushed{Seq: 4002},
-		&Batch{Timeline: 1, From: 5, To: 300, Final: true, Upto: 300, DecidedSeq: 4002,
+		&Batch{Timeline: 1, From: 5, To: 300, Final: true, DecidedSeq: 4002,
 			Outcomes:        []crm.Outcome{{Node: 12, Seq: 4001, Rev: 299, Kind: crm.Rejected, Code: crm.CodeGuard, Message: "credit limit"}},
 			FullTerritories: []crm.TerritoryID{17},
 			Items: []Item{{Kind: ItemRecord, Partial: true, Entity: 20, ID: id, Body: []byte{1, 0}},
@@ -47,7 +49,9 @@ func samples() []Frame {
 			Buckets: []FullBuckets{{Territory: 17, Set: BucketSet{1, 31: 0x80}}},
 			Nodes:   []NodeState{{Node: 13, Incarnation: 2, LastSeq: 900, LastHash: crm.ChainHash{4, 15: 5}}}},
 		&Batch{},
-		&Applied{Cursor: 300, MinPendingSeenRev: 5},
+		&Batch{To: 300, Upto: Position{299, 20, id, 17}, Remaining: 20_000},
+		&Receiving{},
+		&Applied{Cursor: 300, MinPendingSeenRev: 5, Batches: 7},
 		&Busy{RetryAfterMillis: 1500, Reason: "the leader is behind"},
 		&Gap{Expected: 4001},
 		&Fenced{Incarnation: 4, Reason: "restored from an old image"},
@@ -191,7 +195,7 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		{"empty", "length: 0 is not in the range 1 to 2097152", CodeFrame, nil},
 		{"too long", "length: 2097153 is not", CodeFrame, make([]byte, MaxFrame+1)},
 		{"kind 0", "frame kind 0 is unknown", CodeVersion, []byte{0}},
-		{"kind 21", "frame kind 21 is unknown", CodeVersion, []byte{21}},
+		{"kind 22", "frame kind 22 is unknown", CodeVersion, []byte{22}},
 		{"kind 42", "frame kind 42 is unknown", CodeVersion, []byte{42, 1}},
 		{"trailing bytes", "pushed: 1 trailing bytes", CodeFrame, append(valid, 0)},
 		{"long number", "pushed.seq: bad number", CodeFrame, []byte{4, 0x81, 0}},
@@ -206,7 +210,7 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		{"count", "push.mutations: count 2 is more than 35 bytes can hold", CodeFrame, append([]byte{3, 1, 2}, make([]byte, 35)...)},
 		{"huge count", "push.mutations: 1048576 exceeds the maximum of", CodeFrame, []byte{3, 1, 0x80, 0x80, 0x40}},
 		{"short mutation", "push.mutations[0].encoding: 1 bytes is below the minimum of 33", CodeFrame, append([]byte{3, 1, 1, 1}, make([]byte, 40)...)},
-		{"outcome", "batch.outcomes[0].outcome: damaged encoding", CodeFrame, append([]byte{5, 1, 0, 9, 1, 9, 0, 1}, make([]byte, 6)...)},
+		{"outcome", "batch.outcomes[0].outcome: damaged encoding", CodeFrame, append([]byte{5, 1, 0, 9, 1, 0, 1}, make([]byte, 6)...)},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -233,12 +237,12 @@ func TestAppendFrame_Refuses(t *testing.T) {
 		{"push.mutations[0].encoding: 65537 exceeds the maximum of 65536", &Push{Mutations: [][]byte{append(big, 0)}}},
 		{"push.mutations[4].encoding: 327680 bytes of mutations exceed the maximum of 262144", &Push{Mutations: [][]byte{big, big, big, big, big}}},
 		{"batch.to: 1 is below from 2", &Batch{From: 2, To: 1}},
-		{"batch.to: 1 is below from 0 or upto 2", &Batch{Upto: 2, To: 1}},
+		{"batch.to: 1 is below from 0 or upto 2", &Batch{Upto: Position{Rev: 2}, To: 1}},
 		{"batch.items[0].kind: 4 is not in the range 1 to 3", &Batch{Items: []Item{{Kind: 4}}}},
 		{"batch.items[0].body (record, deleted): 0 bytes is below the minimum of 1", &Batch{Items: []Item{{Kind: ItemRecord}}}},
 		{"batch.items[0].territory: only a move-out marker", &Batch{Items: []Item{{Kind: ItemRecord, Body: []byte{1}, Territory: 1}}}},
 		{"batch.items[1].partial: a move-out marker", &Batch{Items: []Item{{Kind: ItemLeft}, {Kind: ItemLeft, Partial: true}}}},
-		{"batch: 2949202 bytes is more than 2097152", &Batch{Items: []Item{{Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}}}},
+		{"batch: 2949221 bytes is more than 2097152", &Batch{Items: []Item{{Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}}}},
 		{"forward.offset_ms: -281474976710656 is beyond", &Forward{OffsetMillis: -1 << 48}},
 		{"ask.what: 0 is not", &Ask{}},
 	}
@@ -319,7 +323,9 @@ func anyFrame(t *rapid.T) Frame {
 	case *Hello:
 		f.NextSeq++
 	case *Batch:
-		f.To = max(f.From, f.Upto, f.To)
+		if f.To = max(f.From, f.Upto.Rev, f.To); f.Final {
+			f.Upto, f.Remaining = Position{}, 0
+		}
 	case *Busy:
 		f.RetryAfterMillis %= maxRetryAfterMillis
 	case *Ask:

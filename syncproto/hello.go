@@ -14,7 +14,7 @@ type Hello struct {
 	Chain              crm.ChainHash // chain hash of mutation NextSeq-1
 	Timeline           uint64        // the timeline that Cursor belongs to
 	Cursor             crm.Rev       // everything decided up to here is in the base
-	Staged             crm.Rev       // changes after Cursor and up to this revision are staged; 0 if nothing is staged
+	Staged             Checkpoint    // where an interrupted catch-up continues
 	MinPendingSeenRev  crm.Rev       // lowest revision that any pending op is based on; 0 if none is pending
 	SchemaVersion      crm.Rev       // version of the replica's schema
 	Resend             []crm.TerritoryID
@@ -35,7 +35,7 @@ func (f *Hello) fields(c *codec) {
 	c.fixed("chain", f.Chain[:])
 	number(c, "timeline", &f.Timeline)
 	c.rev("cursor", &f.Cursor)
-	c.rev("staged", &f.Staged)
+	f.Staged.fields(c)
 	c.rev("low_base", &f.MinPendingSeenRev)
 	c.rev("schema", &f.SchemaVersion)
 	walkList(c, "resend", &f.Resend, maxList, 1, func(t *crm.TerritoryID) { number(c, "territory", t) })

@@ -29,13 +29,17 @@ func (*Repair) Kind() Kind { return KindRepair }
 func (f *Repair) fields(c *codec) {
 	number(c, "number", &f.Number)
 	c.rev("cursor", &f.Cursor)
-	walkList(c, "wants", &f.Territories, MaxTerritoryRepairs, 1+32, func(w *TerritoryRepair) {
-		number(c, "territory", &w.Territory)
-		c.fixed("buckets", w.Buckets[:])
-	})
+	c.repairs("wants", &f.Territories)
 	if f.Number == 0 {
 		c.fail("number", "repair numbers start at 1")
 	}
+}
+
+func (c *codec) repairs(name string, v *[]TerritoryRepair) {
+	walkList(c, name, v, MaxTerritoryRepairs, 1+32, func(w *TerritoryRepair) {
+		number(c, "territory", &w.Territory)
+		c.fixed("buckets", w.Buckets[:])
+	})
 }
 
 // Reports sends the progress of downstream nodes to the upstream node. The reports are only hints.

@@ -63,7 +63,7 @@ func (e *editGenerator) group(n int) (*Push, *Batch) {
 		b.Items = append(b.Items, Item{Kind: ItemRecord, Partial: true, Entity: r.Entity, ID: r.ID, Body: crm.AppendRecord(nil, r)})
 		b.To = r.Stamp.Rev
 	}
-	b.Upto, b.DecidedSeq = b.To, e.seq
+	b.DecidedSeq = e.seq
 	var sum [16]byte
 	_, _ = e.random.Read(sum[:])
 	b.Digests = []TerritoryDigest{{17, sum}}

@@ -6,11 +6,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The range of protocol versions that this binary supports, inclusive. Versions 1 to 3 were never
+// The range of protocol versions that this binary supports, inclusive. Versions 1 to 4 were never
 // released. docs/internals/protocol.md explains how to add one.
 const (
-	MinVersion uint16 = 4
-	MaxVersion uint16 = 4
+	MinVersion uint16 = 5
+	MaxVersion uint16 = 5
 )
 
 // Negotiate returns the highest version in both inclusive ranges. Its error has

@@ -17,8 +17,10 @@ import (
 const (
 	// maxHandshakes limits the concurrent TLS handshakes.
 	maxHandshakes = 256
-	// tlsHandshakeTimeout is the [flow.Conn] timeout of the TLS handshake.
-	tlsHandshakeTimeout = 20 * time.Second
+	// tlsHandshakeTimeout is the [flow.Conn] timeout of the TLS handshake, which may wait in the queue of a slow link.
+	tlsHandshakeTimeout = 25 * time.Second
+	// crowdedHandshakeTimeout replaces it while a quarter of maxHandshakes are in progress.
+	crowdedHandshakeTimeout = 10 * time.Second
 	// maxTLSHandshakeTime bounds the TLS handshake however many bytes move, because the peer is not known yet.
 	maxTLSHandshakeTime = 2 * time.Minute
 	// acceptRetryDelay is the delay after a failed accept. The most likely cause of the failure is that the
@@ -62,14 +64,18 @@ func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
 		case <-ctx.Done():
 			return raw.Close()
 		}
-		wg.Go(func() { a.serve(ctx, raw, func() { <-sem }) })
+		timeout := tlsHandshakeTimeout
+		if len(sem) > maxHandshakes/4 {
+			timeout = crowdedHandshakeTimeout
+		}
+		wg.Go(func() { a.serve(ctx, flow.Watch(raw, timeout), func() { <-sem }) })
 	}
 }
 
 func (a Acceptor) serve(ctx context.Context, raw net.Conn, handshakeDone func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := tls.Server(flow.Watch(raw, tlsHandshakeTimeout), a.TLS)
+	c := tls.Server(raw, a.TLS)
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
 	defer c.Close()

@@ -41,7 +41,7 @@ func (s NodeStatus) computeAdmission(h *syncproto.Hello) (a Admission) {
 	edits := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 edits %d %d %x %d", h.Incarnation, h.NextSeq, h.Chain, s.State.LastSeq))
 	copy(a[:admissionHalfLen], edits[:])
 	if !s.ThawPending() {
-		base := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 base %d %d %d %d %d", h.Incarnation, h.Timeline, h.Cursor, h.Staged, s.State.LastSeq))
+		base := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 base %d %d %d %d %d", h.Incarnation, h.Timeline, h.Cursor, h.Staged.Upto.Rev, s.State.LastSeq))
 		copy(a[admissionHalfLen:], base[:])
 	}
 	return a

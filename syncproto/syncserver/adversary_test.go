@@ -207,8 +207,8 @@ func TestAdversary_Replica(t *testing.T) {
 		}), syncproto.KindFenced, "", 0},
 		{"a future incarnation", sendsHello(func(f *attacker, h *syncproto.Hello) { h.Incarnation = 1 << 30 }), syncproto.KindWelcome, "", 0},
 		{"a Cursor above the head", sendsHello(func(f *attacker, h *syncproto.Hello) { h.Timeline, h.Cursor = 7, crm.Pending-1 }), syncproto.KindBusy, "", 0},
-		{"a staged revision above the head", sendsHello(func(f *attacker, h *syncproto.Hello) { h.Timeline, h.Cursor, h.Staged = 7, 1, crm.Pending-1 }), syncproto.KindBusy, "", 0},
-		{"a Cursor of a foreign timeline", open(func(h *syncproto.Hello) { h.Timeline, h.Cursor, h.Staged = 99, crm.Pending-1, crm.Pending-1 }), syncproto.KindBatch, "", 0},
+		{"a staged revision above the head", sendsHello(func(f *attacker, h *syncproto.Hello) { h.Timeline, h.Cursor, h.Staged.AsOf = 7, 1, crm.Pending-1 }), syncproto.KindBusy, "", 0},
+		{"a Cursor of a foreign timeline", open(func(h *syncproto.Hello) { h.Timeline, h.Cursor, h.Staged.AsOf = 99, crm.Pending-1, crm.Pending-1 }), syncproto.KindBatch, "", 0},
 		{"resend of a territory that is not granted", open(func(h *syncproto.Hello) { h.Timeline, h.Resend = 7, []crm.TerritoryID{0, 1, 2, 3, 4, 1 << 31} }), syncproto.KindBatch, "", 0},
 		{"the maximum sequence number", open(func(h *syncproto.Hello) { h.NextSeq = ^crm.Seq(0) }), syncproto.KindBatch, "", 0},
 

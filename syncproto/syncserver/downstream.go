@@ -31,7 +31,10 @@ func (c *downstreamSet) update(r *Membership, n crm.NodeID) {
 	// start over if the relay role changed; a new relay gets its own state again, which marks where the
 	// downstream states start
 	if c.sentStates == nil || isRelay != c.isRelay {
-		c.sentStates, c.sentOutcomeSeqs = map[crm.NodeID]syncproto.NodeState{}, map[crm.NodeID]crm.Seq{}
+		c.sentStates = map[crm.NodeID]syncproto.NodeState{}
+	}
+	if c.sentOutcomeSeqs == nil || c.membership != nil && isRelay != c.isRelay { // keep those of a resumed catch-up
+		c.sentOutcomeSeqs = map[crm.NodeID]crm.Seq{}
 	}
 	c.membership, c.isRelay, c.nodes = r, isRelay, []crm.NodeID{n}
 	if isRelay {
@@ -87,7 +90,7 @@ func (p *packer) addNodeStates(r *Membership) error {
 			return err
 		}
 		if p.remaining < 0 {
-			p.makeNonFinal(p.upto)
+			p.makeNonFinal()
 			return nil
 		}
 		p.batch.Nodes = append(p.batch.Nodes, current)

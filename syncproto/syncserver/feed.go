@@ -1,6 +1,7 @@
 package syncserver
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -9,8 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// defaultPartSize is the size at which a catch-up is split, in bytes. A part must cross a slow link before
-// the replica's idle timeout.
+// defaultPartSize is the largest size at which a catch-up is split, in bytes. On a slow link, parts are smaller.
 const defaultPartSize = 256 << 10
 
 // A Feed brings one replica from its cursor to the latest revision, and keeps it there.
@@ -46,9 +46,9 @@ type Feed struct {
 
 	cursor         crm.Rev // the replica's cursor after it applies everything sent
 	territories    map[crm.TerritoryID]*territoryFeed
-	hasStaged      bool // the replica has staged parts of a catch-up: it has received them but not applied them yet
-	resumeRev      crm.Rev
-	upto           crm.Rev // Batch.Upto of the last part sent, or the revision at which the first part starts
+	resumed        syncproto.Checkpoint // what earlier sessions staged of the current catch-up
+	stagedSince    crm.Rev              // Batch.To of the first part of the current catch-up, in any session; 0 if there is none
+	itemsLeft      int                  // Batch.Remaining as last sent; 0 if it must be counted again
 	resend         map[crm.TerritoryID]bool
 	sentDecidedSeq crm.Seq                                 // Batch.DecidedSeq as last sent
 	sentOutcomeSeq crm.Seq                                 // sequence number up to which the replica's outcomes have been sent in non-final batches
@@ -61,7 +61,7 @@ type Feed struct {
 // A territoryFeed tracks how much of a territory has been sent.
 type territoryFeed struct {
 	grantRev         crm.Rev
-	sentUpTo         position
+	sentUpTo         syncproto.Position
 	sendInFull       bool
 	skipRemovalsUpTo crm.Rev             // skip tombstones and move-out markers up to here: their records were never sent
 	repairBuckets    syncproto.BucketSet // buckets whose records are sent in full
@@ -74,7 +74,13 @@ func NewFeed(memberships *MembershipCache, site string, h *syncproto.Hello, w *s
 	if h.Timeline != w.Timeline {
 		return f // the cursor belongs to another timeline, so send everything in full
 	}
-	f.cursor, f.hasStaged, f.resumeRev, f.upto = h.Cursor, h.Staged > 0, h.Staged, max(h.Cursor, h.Staged)
+	f.cursor, f.resumed, f.stagedSince = h.Cursor, h.Staged, h.Staged.Since
+	f.repairRequests = requestsOf(h.Staged.Repairs)
+	f.downstream.sentOutcomeSeqs = map[crm.NodeID]crm.Seq{}
+	for _, o := range h.Staged.Outcomes {
+		f.downstream.sentOutcomeSeqs[o.Node] = o.Seq
+	}
+	f.sentOutcomeSeq = f.downstream.sentOutcomeSeqs[f.node]
 	for _, t := range h.Resend {
 		f.resend[t] = true
 	}
@@ -87,11 +93,16 @@ func (f *Feed) Cursor() crm.Rev { return f.cursor }
 // Rewind resets the feed to the Repair's cursor. The next final batch answers the Repair, ignoring
 // requests for territories that are not granted.
 func (f *Feed) Rewind(r *syncproto.Repair) {
-	*f = Feed{memberships: f.memberships, node: f.node, site: f.site, relayID: f.relayID, partSize: f.partSize, timeline: f.timeline, cursor: r.Cursor, upto: r.Cursor, repairNumber: r.Number,
-		territories: map[crm.TerritoryID]*territoryFeed{}, pendingDigests: map[crm.TerritoryID]bool{}, repairRequests: map[crm.TerritoryID]syncproto.BucketSet{}}
-	for _, w := range r.Territories {
-		f.repairRequests[w.Territory] = w.Buckets
+	*f = Feed{memberships: f.memberships, node: f.node, site: f.site, relayID: f.relayID, partSize: f.partSize, timeline: f.timeline, cursor: r.Cursor, repairNumber: r.Number,
+		territories: map[crm.TerritoryID]*territoryFeed{}, pendingDigests: map[crm.TerritoryID]bool{}, repairRequests: requestsOf(r.Territories)}
+}
+
+func requestsOf(repairs []syncproto.TerritoryRepair) map[crm.TerritoryID]syncproto.BucketSet {
+	requests := map[crm.TerritoryID]syncproto.BucketSet{}
+	for _, r := range repairs {
+		requests[r.Territory] = r.Buckets
 	}
+	return requests
 }
 
 // dropUngranted removes and returns the territories that a Hello or Repair requested but that are not
@@ -122,7 +133,7 @@ func (f *Feed) IsUrgent(b *syncproto.Batch) bool {
 func (f *Feed) RecordSent(b *syncproto.Batch) {
 	f.downstream.recordSent(b)
 	if !b.Final {
-		f.hasStaged, f.upto = true, b.Upto
+		f.stagedSince = cmp.Or(f.stagedSince, b.To)
 		for _, o := range b.Outcomes {
 			if o.Node == f.node {
 				f.sentOutcomeSeq = max(f.sentOutcomeSeq, o.Seq)
@@ -130,13 +141,14 @@ func (f *Feed) RecordSent(b *syncproto.Batch) {
 		}
 		return
 	}
-	f.cursor, f.sentDecidedSeq, f.sentFinal, f.hasStaged, f.resumeRev, f.upto = b.To, b.DecidedSeq, true, false, 0, b.To
+	f.cursor, f.sentDecidedSeq, f.sentFinal = b.To, b.DecidedSeq, true
+	f.resumed, f.stagedSince, f.itemsLeft = syncproto.Checkpoint{}, 0, 0
 	f.sentTrimmedRev = max(f.sentTrimmedRev, b.TrimmedRev)
 	clear(f.pendingDigests)
 	clear(f.resend)
 	clear(f.repairRequests)
 	for _, w := range f.territories {
-		w.sentUpTo, w.sendInFull, w.skipRemovalsUpTo, w.repairBuckets = endOfRev(b.To), false, 0, syncproto.BucketSet{}
+		w.sentUpTo, w.sendInFull, w.skipRemovalsUpTo, w.repairBuckets = syncproto.EndOfRev(b.To), false, 0, syncproto.BucketSet{}
 	}
 }
 
@@ -177,22 +189,10 @@ func (f *Feed) Next(tx *store.Tx) (*syncproto.Batch, error) {
 		b.TrimmedRev = retained.trimmedRev
 	}
 	p := &packer{Feed: f, tx: tx, batch: b, remaining: f.partSize}
-	if err := p.addNodeStates(s.Membership); err != nil || !b.Final {
-		return b, err
-	}
-	if err := p.addOwnOutcomes(); err != nil || !b.Final {
-		return b, err
-	}
-	if err := p.addItems(); err != nil {
+	if err := p.fill(s.Membership); err != nil {
 		return nil, err
 	}
-	if !b.Final {
-		return b, nil
-	}
-	if err := p.addDigests(); err != nil {
-		return nil, err
-	}
-	return b, p.addBucketSums()
+	return b, nil
 }
 
 // syncGrants updates f.territories to match the current grants. A territory is sent in full if it was
@@ -211,7 +211,7 @@ func (f *Feed) syncGrants(grants []Grant, head crm.Rev, retained retention) {
 	for t, rev := range granted {
 		if w := f.territories[t]; w == nil || w.grantRev != rev {
 			f.territories[t] = f.newTerritoryFeed(t, rev, head, retained.retainedAbove(t, f.cursor))
-			f.pendingDigests[t] = true
+			f.pendingDigests[t], f.itemsLeft = true, 0
 		}
 	}
 }
@@ -224,19 +224,19 @@ func (f *Feed) newTerritoryFeed(t crm.TerritoryID, granted, head, retained crm.R
 	// the territory was granted after its cursor, or its Hello requests a full copy.
 	full := f.cursor == 0 || granted > f.cursor || f.resend[t]
 	w := &territoryFeed{grantRev: granted, sendInFull: full || f.cursor < retained}
-	// The records in the staged parts are up to date as of this revision.
-	current := max(f.cursor, f.resumeRev)
+	// The staged parts include the territory if the last of them was read after the grant.
+	if granted <= f.resumed.AsOf && full == w.sendInFull {
+		w.sentUpTo = f.resumed.Upto
+	}
 	switch {
-	case !w.sendInFull && !f.repairRequests[t].IsEmpty():
-		w.repairBuckets = f.repairRequests[t] // sentUpTo stays zero, so the feed is read from the beginning
-	case !w.sendInFull:
-		w.sentUpTo = endOfRev(current)
-	case full && f.hasStaged && current >= granted && current >= retained:
-		w.sentUpTo = endOfRev(f.resumeRev) // the staged parts were read after the grant, so continue after them
-	case !f.hasStaged:
-		w.skipRemovalsUpTo = head
-	default:
-		w.markersMissing = f.upto < retained
+	case w.sendInFull:
+		// Every staged record was read at this revision or later, so earlier removals concern none of them.
+		w.skipRemovalsUpTo = cmp.Or(f.stagedSince, head)
+		w.markersMissing = max(w.skipRemovalsUpTo, w.sentUpTo.CompleteRev()) < retained
+	case !f.repairRequests[t].IsEmpty():
+		w.repairBuckets = f.repairRequests[t]
+	case w.sentUpTo.Rev <= f.cursor:
+		w.sentUpTo = syncproto.EndOfRev(f.cursor)
 	}
 	return w
 }

@@ -90,6 +90,7 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 	defer s.inboundLinks.unregister(n, c)
 	hellos, sem := make(chan *syncproto.Hello, maxLinkRequests), make(chan struct{}, maxLinkRequests)
 	s.spawn(&work, func() { s.handshakeInOrder(ctx, conn, up, hellos) })
+	s.spawn(&work, func() { conn.ReportReceiving(ctx) }) // if this fails, Receive fails too
 	for {
 		f, err := conn.Receive()
 		if err != nil {

@@ -65,7 +65,8 @@ func TestFeed_ResumesFullTerritoryBelowCursor(t *testing.T) {
 	g.must(g.fsm.DB().View(func(tx *store.Tx) error {
 		north, _, err := tx.TerritoryByCode("north")
 		g.must(err)
-		h := &syncproto.Hello{Node: crm.NodeID(g.id.Node), Cursor: g.fsm.Head(), Staged: staged, Resend: []crm.TerritoryID{north}}
+		h := &syncproto.Hello{Node: crm.NodeID(g.id.Node), Cursor: g.fsm.Head(),
+			Staged: syncproto.Checkpoint{Since: g.fsm.Head(), AsOf: g.fsm.Head(), Upto: syncproto.EndOfRev(staged)}, Resend: []crm.TerritoryID{north}}
 		b, err := syncserver.NewFeed(new(syncserver.MembershipCache), g.id.Site, h, &syncproto.Welcome{}).Next(tx)
 		if err == nil && len(b.Items) != 10 {
 			t.Errorf("the feed resumes with %d records, want 10", len(b.Items))

@@ -3,6 +3,7 @@ package syncserver
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -22,6 +23,7 @@ type intake struct {
 	firstUnacked  crm.Seq  // sequence number of unacked[0]
 	unacked       [][]byte // unacknowledged mutations of the current push
 	inFlight      int      // number of mutations at the start of unacked that have been submitted
+	maxInFlight   int      // limit of inFlight after an unknown outcome, until the end of the push; 0 means none
 	reservedBytes int      // bytes reserved in the backlog
 }
 
@@ -79,8 +81,17 @@ func (i *intake) nextSubmission(offsetMillis int64) *Submission {
 		i.finishPush()
 		return nil
 	}
-	i.inFlight = countFitting(i.unacked)
+	if i.inFlight = countFitting(i.unacked); i.maxInFlight > 0 {
+		i.inFlight = min(i.inFlight, i.maxInFlight)
+	}
 	return &Submission{Node: i.node, Incarnation: i.incarnation, OffsetMillis: offsetMillis, FirstSeq: i.firstUnacked, Mutations: i.unacked[:i.inFlight]}
+}
+
+// retry returns the Submission to send after the outcome of the last one, s, remained unknown. It is half as large,
+// because the link to the leader may not stay up for long enough to carry s.
+func (i *intake) retry(s Submission) *Submission {
+	i.maxInFlight = (i.inFlight + 1) / 2
+	return i.nextSubmission(s.OffsetMillis)
 }
 
 // handleReply processes the result of the last Submission. If the leader accepted only some of it, the
@@ -97,6 +108,7 @@ func (i *intake) handleReply(r Reply, err error, offsetMillis int64) (Action, er
 	}
 	i.firstUnacked, i.unacked = i.firstUnacked+crm.Seq(acked), i.unacked[acked:]
 	i.acked = max(i.acked, r.LastSeq)
+	i.maxInFlight = min(2*i.maxInFlight, len(i.unacked))
 	return Action{Send: frames(&syncproto.Pushed{Seq: r.LastSeq}), Submit: i.nextSubmission(offsetMillis)}, nil
 }
 
@@ -125,7 +137,7 @@ func (i *intake) handleRejection(r Reply, err error) (Action, error) {
 // finishPush drops what remains of the current push and releases its backlog reservation.
 func (i *intake) finishPush() {
 	i.srv.backlog.free(i.reservedBytes)
-	i.unacked, i.reservedBytes = nil, 0
+	i.unacked, i.reservedBytes, i.maxInFlight = nil, 0, 0
 }
 
 func frames(f ...syncproto.Frame) []syncproto.Frame { return f }
@@ -139,6 +151,23 @@ const maxBacklog = 16 << 20
 type queuedPush struct {
 	push *syncproto.Push // nil if the backlog was full
 	size int             // bytes reserved in the backlog
+}
+
+// takePushes removes the first push from a queue, and joins it with those that continue it and fit in the same
+// Submission. Otherwise each would wait for its own round trip to the leader.
+func takePushes(queue []queuedPush) (p queuedPush, rest []queuedPush) {
+	for p, rest = queue[0], queue[1:]; p.push != nil && len(rest) > 0; rest = rest[1:] {
+		next := rest[0]
+		if next.push == nil || next.push.First != p.push.First+crm.Seq(len(p.push.Mutations)) {
+			break
+		}
+		joined := slices.Concat(p.push.Mutations, next.push.Mutations)
+		if countFitting(joined) < len(joined) {
+			break
+		}
+		p = queuedPush{&syncproto.Push{First: p.push.First, Mutations: joined}, p.size + next.size}
+	}
+	return p, rest
 }
 
 // reservePush reserves backlog space for a push. If there is not enough, it drops the push and returns the

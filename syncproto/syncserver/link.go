@@ -1,6 +1,7 @@
 package syncserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,8 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// linkTimeout bounds a call, including dialing. A connection that does not reply in time is closed.
-const linkTimeout = 10 * time.Second
+// defaultLinkTimeout is the default of Link.Timeout.
+const defaultLinkTimeout = 10 * time.Second
 
 // A Link sends requests to one upstream node over a single connection, which it dials on demand. It is the
 // [Upstream] of every node except the leader. It is safe for concurrent use.
@@ -21,6 +22,9 @@ type Link struct {
 	Name   string                                             // names the upstream node in errors
 	Dial   func(ctx context.Context) (*syncproto.Conn, error) // opens a connection to it
 	Logger *slog.Logger
+	// Timeout bounds the dial. A connection is also closed if nothing arrives for this long while a reply is due.
+	// The default is 10 s.
+	Timeout time.Duration
 
 	readers sync.WaitGroup
 	mu      sync.Mutex // protects the fields below
@@ -33,12 +37,14 @@ type linkConn struct {
 	ready      chan struct{}      // closed when conn or err is set
 	cancelDial context.CancelFunc // cancels the dial
 	conn       *syncproto.Conn
-	err        error         // the dial error
-	done       chan struct{} // closed when the connection has ended
+	idle       *syncproto.IdleTimer // closes conn; runs while a reply is due
+	err        error                // the dial error
+	done       chan struct{}        // closed when the connection has ended
 
 	helloMu sync.Mutex // held while queuing and sending a Hello, to keep both in the same order
 	mu      sync.Mutex // protects the fields below
 	lastID  uint64
+	reports int // Reports frames that are being written
 	calls   map[uint64]chan syncproto.Frame
 	hellos  []chan syncproto.Frame
 }
@@ -78,14 +84,14 @@ func (link *Link) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.A
 // Report forwards the progress of replicas. Reports are hints; an error means that they may not have
 // arrived.
 func (link *Link) Report(ctx context.Context, reports []syncproto.Report) error {
-	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
-	defer cancel()
 	lc, err := link.getOrDial(ctx)
 	if err != nil {
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() { lc.conn.Close() })
 	defer stop()
+	lc.update(func() { lc.reports++ })
+	defer lc.update(func() { lc.reports-- })
 	return lc.conn.Send(&syncproto.Reports{Reports: reports})
 }
 
@@ -127,8 +133,6 @@ func (link *Link) call(ctx context.Context, buildFrame func(id uint64) syncproto
 }
 
 func (link *Link) exchange(ctx context.Context, send func(*linkConn) (chan syncproto.Frame, error)) (syncproto.Frame, error) {
-	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
-	defer cancel()
 	lc, err := link.getOrDial(ctx)
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: "reach the leader", Item: link.Name, Message: "the node is unreachable; nothing was changed", Err: err}
@@ -150,9 +154,6 @@ func (link *Link) exchange(ctx context.Context, send func(*linkConn) (chan syncp
 	case <-lc.done:
 		return nil, outcomeUnknown(net.ErrClosed)
 	case <-ctx.Done():
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			lc.conn.Close()
-		}
 		return nil, outcomeUnknown(ctx.Err())
 	}
 }
@@ -167,8 +168,8 @@ func (link *Link) getOrDial(ctx context.Context) (*linkConn, error) {
 	lc := link.current
 	if lc == nil {
 		lc = &linkConn{ready: make(chan struct{}), done: make(chan struct{}), calls: map[uint64]chan syncproto.Frame{}}
-		var dialCtx context.Context
-		dialCtx, lc.cancelDial = context.WithCancel(ctx)
+		var dialCtx context.Context // outlasts the caller, whose deadline may be too short for a slow link
+		dialCtx, lc.cancelDial = context.WithTimeout(context.WithoutCancel(ctx), link.timeout())
 		link.current = lc
 		link.readers.Go(func() { link.run(dialCtx, lc) })
 	}
@@ -181,8 +182,7 @@ func (link *Link) getOrDial(ctx context.Context) (*linkConn, error) {
 	}
 }
 
-// run dials and then reads replies until the connection ends. ctx comes from the first caller and cancels
-// only the dial.
+// run dials and then reads replies until the connection ends. ctx cancels only the dial.
 func (link *Link) run(ctx context.Context, lc *linkConn) {
 	defer close(lc.done)
 	defer link.clearConn(lc)
@@ -192,7 +192,10 @@ func (link *Link) run(ctx context.Context, lc *linkConn) {
 	if err == nil && link.closed {
 		err = errors.Join(net.ErrClosed, conn.Close())
 	}
-	lc.conn, lc.err = conn, err
+	if lc.conn, lc.err = conn, err; err == nil {
+		lc.idle = conn.NewIdleTimer(link.timeout(), func() {}, func() { conn.Close() })
+		defer lc.idle.Stop()
+	}
 	close(lc.ready)
 	link.mu.Unlock()
 	if err != nil {
@@ -205,9 +208,11 @@ func (link *Link) run(ctx context.Context, lc *linkConn) {
 			link.Logger.Debug("upstream link closed", "to", link.Name, "error", err)
 			return
 		}
-		lc.deliver(f)
+		lc.update(func() { lc.idle.Stop(); lc.deliver(f) })
 	}
 }
+
+func (link *Link) timeout() time.Duration { return cmp.Or(link.Timeout, defaultLinkTimeout) }
 
 func (link *Link) clearConn(lc *linkConn) {
 	link.mu.Lock()
@@ -219,11 +224,12 @@ func (link *Link) clearConn(lc *linkConn) {
 
 func (lc *linkConn) sendRequest(buildFrame func(id uint64) syncproto.Frame) (chan syncproto.Frame, error) {
 	answer := newAnswer()
-	lc.mu.Lock()
-	lc.lastID++
-	id := lc.lastID
-	lc.calls[id] = answer
-	lc.mu.Unlock()
+	var id uint64
+	lc.update(func() {
+		lc.lastID++
+		id = lc.lastID
+		lc.calls[id] = answer
+	})
 	return answer, lc.conn.Send(buildFrame(id))
 }
 
@@ -231,20 +237,29 @@ func (lc *linkConn) sendHello(h *syncproto.Hello) (chan syncproto.Frame, error) 
 	answer := newAnswer()
 	lc.helloMu.Lock()
 	defer lc.helloMu.Unlock()
-	lc.mu.Lock()
-	lc.hellos = append(lc.hellos, answer)
-	lc.mu.Unlock()
+	lc.update(func() { lc.hellos = append(lc.hellos, answer) })
 	return answer, lc.conn.Send(h)
+}
+
+// update calls change with the lock held, and then starts or stops the idle timer.
+func (lc *linkConn) update(change func()) {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	change()
+	if len(lc.calls)+len(lc.hellos)+lc.reports > 0 {
+		lc.idle.Start()
+	} else {
+		lc.idle.Stop()
+	}
 }
 
 func newAnswer() chan syncproto.Frame { return make(chan syncproto.Frame, 1) }
 
-// deliver passes a reply to its caller, which may have stopped waiting.
+// deliver passes a reply to its caller, which may have stopped waiting. lc.mu must be held.
 func (lc *linkConn) deliver(f syncproto.Frame) {
-	lc.mu.Lock()
-	defer lc.mu.Unlock()
 	var replyCh chan syncproto.Frame
 	switch f := f.(type) {
+	case *syncproto.Receiving:
 	case *syncproto.Forwarded:
 		replyCh = lc.calls[f.ID]
 		delete(lc.calls, f.ID)

@@ -67,7 +67,7 @@ func (m *SessionMachine) Receive(f syncproto.Frame) (Action, error) {
 		if !m.recordApplied(f) {
 			m.srv.cfg.Observe.Refused(syncproto.CodeFrame)
 		}
-		m.out.dropApplied(m.applied)
+		m.out.window.recordAcked(m.ackedBatches, now)
 		m.srv.cfg.OnProgress(m.in.node, m.applied, m.minPendingSeenRev, now.UnixMilli())
 	case *syncproto.Heartbeat:
 		if f.Reply {
@@ -94,8 +94,8 @@ func (m *SessionMachine) Receive(f syncproto.Frame) (Action, error) {
 // startNextPush starts the next queued push if none is in progress.
 func (m *SessionMachine) startNextPush(act Action) (Action, error) {
 	for m.submission == nil && len(m.queuedPushes) > 0 {
-		p := m.queuedPushes[0]
-		m.queuedPushes = m.queuedPushes[1:]
+		var p queuedPush
+		p, m.queuedPushes = takePushes(m.queuedPushes)
 		next, err := m.in.beginPush(p, m.clockOffset.estimateMillis())
 		m.submission = next.Submit
 		act.Send, act.Submit = append(act.Send, next.Send...), next.Submit
@@ -110,7 +110,7 @@ func (m *SessionMachine) startNextPush(act Action) (Action, error) {
 // schedules a retry. An error ends the session, as in Receive.
 func (m *SessionMachine) HandleReply(r Reply, err error) (Action, error) {
 	if errors.Is(err, ErrOutcomeUnknown) {
-		m.retryAt = m.srv.cfg.Now().Add(resubmitDelay)
+		m.submission, m.retryAt = m.in.retry(*m.submission), m.srv.cfg.Now().Add(resubmitDelay)
 		return Action{}, nil
 	}
 	act, err := m.in.handleReply(r, err, m.clockOffset.estimateMillis())

@@ -458,7 +458,7 @@ func TestSessionMachine_Pushes(t *testing.T) {
 	}{
 		{"acknowledged immediately", nil, 0, 1, 0},
 		{"the outcome is unknown twice", nil, 2, 1, time.Second},
-		{"the acknowledgment is lost but the feed arrives", drop(syncproto.KindPushed, 1), 0, 2, time.Minute},
+		{"the acknowledgment is lost but the feed arrives", drop(syncproto.KindPushed, 1), 0, 1, time.Minute},
 		{"duplicate acknowledgment", func(f syncproto.Frame) []syncproto.Frame {
 			if f.Kind() == syncproto.KindPushed {
 				return []syncproto.Frame{f, f}

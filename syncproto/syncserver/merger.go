@@ -1,35 +1,12 @@
 package syncserver
 
 import (
-	"bytes"
-	"cmp"
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto"
 )
-
-// A position is a point in the merged feed of several territories. Reading resumes with the first entry
-// after it.
-type position struct {
-	rev       crm.Rev
-	entity    crm.EntityID
-	id        crm.RecordID
-	territory crm.TerritoryID
-}
-
-// endOfRev returns the position after all entries at rev.
-func endOfRev(rev crm.Rev) position {
-	p := position{rev: rev, entity: 1<<16 - 1, territory: 1<<32 - 1}
-	for i := range p.id {
-		p.id[i] = 0xff
-	}
-	return p
-}
-
-func (p position) compare(q position) int {
-	return cmp.Or(cmp.Compare(p.rev, q.rev), cmp.Compare(p.entity, q.entity), bytes.Compare(p.id[:], q.id[:]), cmp.Compare(p.territory, q.territory))
-}
 
 // A merger merges the feeds of several territories in position order.
 type merger struct{ iterators []*territoryIterator }
@@ -40,21 +17,17 @@ type territoryIterator struct {
 	pull      func() (store.FeedEntry, error, bool)
 	stop      func()
 	entry     store.FeedEntry
-	at        position
+	at        syncproto.Position
 }
 
 func (p *packer) newMerger() (*merger, error) {
 	m := &merger{}
 	for _, t := range sortedKeys(p.territories) {
 		from := p.territories[t].sentUpTo
-		since := from.rev
-		if since > 0 && from != endOfRev(since) {
-			since-- // the position is partway through the entries of its revision
-		}
 		it := &territoryIterator{territory: t}
-		it.pull, it.stop = iter.Pull2(p.tx.Feed(t, since))
+		it.pull, it.stop = iter.Pull2(p.tx.Feed(t, from.CompleteRev()))
 		m.iterators = append(m.iterators, it)
-		for first := true; first || it.pull != nil && it.at.compare(from) <= 0; first = false {
+		for first := true; first || it.pull != nil && it.at.Compare(from) <= 0; first = false {
 			if err := it.advance(); err != nil {
 				m.stop()
 				return nil, err
@@ -75,7 +48,7 @@ func (it *territoryIterator) advance() error {
 		it.pull = nil
 		return nil
 	}
-	it.entry, it.at = e, position{e.Rev, e.Entity, e.ID, it.territory}
+	it.entry, it.at = e, positionOf(it.territory, e)
 	return nil
 }
 
@@ -88,7 +61,7 @@ func (m *merger) reorder() {
 			continue
 		}
 		active = append(active, it)
-		if n := len(active) - 1; active[n].at.compare(active[0].at) < 0 {
+		if n := len(active) - 1; active[n].at.Compare(active[0].at) < 0 {
 			active[0], active[n] = active[n], active[0]
 		}
 	}
@@ -97,7 +70,9 @@ func (m *merger) reorder() {
 
 func (m *merger) more() bool { return len(m.iterators) > 0 }
 
-func (m *merger) head() (position, store.FeedEntry) { return m.iterators[0].at, m.iterators[0].entry }
+func (m *merger) head() (syncproto.Position, store.FeedEntry) {
+	return m.iterators[0].at, m.iterators[0].entry
+}
 
 func (m *merger) next() error {
 	if err := m.iterators[0].advance(); err != nil {
@@ -111,4 +86,8 @@ func (m *merger) stop() {
 	for _, it := range m.iterators {
 		it.stop()
 	}
+}
+
+func positionOf(t crm.TerritoryID, e store.FeedEntry) syncproto.Position {
+	return syncproto.Position{Rev: e.Rev, Entity: e.Entity, ID: e.ID, Territory: t}
 }

@@ -205,7 +205,7 @@ func (s NodeStatus) forked(h *syncproto.Hello) bool {
 
 // onOtherTimeline reports whether the replica holds data from another timeline.
 func (s NodeStatus) onOtherTimeline(h *syncproto.Hello) bool {
-	return h.Timeline != s.Timeline && (h.Cursor > 0 || h.Staged > 0)
+	return h.Timeline != s.Timeline && (h.Cursor > 0 || !h.Staged.IsZero())
 }
 
 // Cursor returns the replica's cursor in the masters' timeline, or 0 if it is on another timeline.

@@ -15,8 +15,8 @@ func TestNodeStatus_EvaluateLocallyRejectsReplicaAhead(t *testing.T) {
 	for _, c := range []struct {
 		cursor, staged crm.Rev
 		want           crm.Code
-	}{{205, 0, ""}, {252, 0, crm.CodeStale}, {200, 204, ""}, {200, 205, crm.CodeStale}} {
-		h := &syncproto.Hello{Node: 4, Incarnation: 1, NextSeq: 44, Timeline: 1, Cursor: c.cursor, Staged: c.staged}
+	}{{205, 0, ""}, {252, 0, crm.CodeStale}, {200, 205, ""}, {200, 206, crm.CodeStale}} {
+		h := &syncproto.Hello{Node: 4, Incarnation: 1, NextSeq: 44, Timeline: 1, Cursor: c.cursor, Staged: syncproto.Checkpoint{AsOf: c.staged}}
 		if f, err := s.EvaluateLocally(h); crm.CodeOf(err) != c.want || (f == nil) != (err != nil) {
 			t.Errorf("at rev %d, staged %d: %+v, %v, want code %q", c.cursor, c.staged, f, err, c.want)
 		}

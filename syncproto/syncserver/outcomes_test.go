@@ -81,10 +81,10 @@ func TestOutcomes_InTheMiddleOfACatchUp(t *testing.T) {
 	parts := 0
 	w.intercept = func(f syncproto.Frame) []syncproto.Frame {
 		if b, ok := f.(*syncproto.Batch); ok && !b.Final {
-			if parts++; b.Upto < upto {
-				t.Errorf("a part with %d outcomes goes back from %d to %d", len(b.Outcomes), upto, b.Upto)
+			if parts++; b.Upto.Rev < upto {
+				t.Errorf("a part with %d outcomes goes back from %d to %d", len(b.Outcomes), upto, b.Upto.Rev)
 			}
-			if upto = b.Upto; parts == 2 {
+			if upto = b.Upto.Rev; parts == 2 {
 				w.rejectEdits(10_000)
 			}
 		}

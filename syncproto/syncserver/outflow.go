@@ -31,14 +31,15 @@ type outflow struct {
 	reportHeadAt      time.Time // when to report a revision that does not affect the replica; zero if there is none
 	heartbeatAt       time.Time // when the next heartbeat is due
 
-	unappliedBatches
+	window  batchWindow
 	repairs repairLimiter
 }
 
 func newOutflow(s *Server, site string, h *syncproto.Hello, w *syncproto.Welcome, now time.Time) outflow {
 	f := NewFeed(&s.memberships, site, h, w)
-	f.relayID, f.partSize = s.cfg.Relay, s.cfg.PartSize
-	return outflow{srv: s, feed: f, version: w.Proto, maxVersion: min(h.ProtoMax, s.cfg.Protocol), heartbeatAt: now, repairs: repairLimiter{tokens: repairBurst, refilledAt: now}}
+	f.relayID = s.cfg.Relay
+	return outflow{srv: s, feed: f, version: w.Proto, maxVersion: min(h.ProtoMax, s.cfg.Protocol), heartbeatAt: now,
+		window: batchWindow{link: syncproto.NewWindow(s.cfg.PartSize)}, repairs: repairLimiter{tokens: repairBurst, refilledAt: now}}
 }
 
 // due returns the frames to send now: at most one heartbeat and one batch.
@@ -76,18 +77,21 @@ func (o *outflow) checkVersion() error {
 	})
 }
 
-// catchingUp reports whether the next batch may be part of a catch-up.
-func (o *outflow) catchingUp() bool { return !o.hasReadBatch || o.lastBatchNonFinal }
+// catchingUp reports whether a batch that may be part of a catch-up is due.
+func (o *outflow) catchingUp() bool {
+	return (!o.hasReadBatch || o.lastBatchNonFinal) && !o.window.isFull()
+}
 
 // dueBatch returns the next batch and records it as sent. It returns nil if no batch is due.
 func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
-	if !o.lastBatchNonFinal && o.atLimit() {
+	if o.window.isFull() {
 		return nil, nil
 	}
 	headReportDue := !o.reportHeadAt.IsZero() && !now.Before(o.reportHeadAt)
 	if o.hasReadBatch && !o.lastBatchNonFinal && !headReportDue && o.srv.cfg.Head() == o.lastReadRev {
 		return nil, nil
 	}
+	o.feed.partSize = o.window.link.ChunkSize()
 	var b *syncproto.Batch
 	err := o.srv.cfg.DB.View(func(tx *store.Tx) (err error) {
 		b, err = o.feed.Next(tx)
@@ -106,7 +110,7 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 	if o.feed.IsUrgent(b) || headReportDue && b.To > o.feed.Cursor() {
 		o.lastBatchNonFinal, o.reportHeadAt = !b.Final, time.Time{}
 		o.feed.RecordSent(b)
-		o.recordSent(b)
+		o.window.recordSent(b, now)
 		return b, nil
 	}
 	if headReportDue {
@@ -129,16 +133,16 @@ func (o *outflow) rewind(r *syncproto.Repair) {
 	o.srv.cfg.Logger.Warn("replica's data differs from this node's; resending it", "node", o.feed.node, "territories", len(r.Territories), "from", r.Cursor)
 	o.srv.cfg.Observe.Repair(RepairAnswered)
 	o.feed.Rewind(r)
-	o.hasReadBatch, o.lastBatchNonFinal, o.reportHeadAt, o.unappliedBatches = false, false, time.Time{}, unappliedBatches{}
+	o.hasReadBatch, o.lastBatchNonFinal, o.reportHeadAt = false, false, time.Time{}
 }
 
 // next returns when to call due again if nothing changes first.
 func (o *outflow) next(now time.Time) time.Time {
-	if o.lastBatchNonFinal {
+	if o.catchingUp() {
 		return now
 	}
 	next := o.heartbeatAt
-	if !o.reportHeadAt.IsZero() && o.reportHeadAt.Before(next) && !o.atLimit() {
+	if !o.reportHeadAt.IsZero() && o.reportHeadAt.Before(next) && !o.window.isFull() {
 		next = o.reportHeadAt
 	}
 	if at, waiting := o.repairs.next(); waiting && at.Before(next) {

@@ -11,8 +11,22 @@ type packer struct {
 	*Feed
 	tx        *store.Tx
 	batch     *syncproto.Batch
-	remaining int      // remaining space, in bytes
-	reached   position // the last feed entry handled; territoryFeed.sentUpTo catches up when addItems returns
+	remaining int                // remaining space, in bytes
+	reached   syncproto.Position // the last feed entry handled; territoryFeed.sentUpTo catches up when addItems returns
+}
+
+// fill adds as much as fits, and completes the batch as a final or non-final one.
+func (p *packer) fill(m *Membership) error {
+	addNodeStates := func() error { return p.addNodeStates(m) }
+	for _, add := range []func() error{addNodeStates, p.addOwnOutcomes, p.addItems, p.addDigests, p.addBucketSums} {
+		if err := add(); err != nil {
+			return err
+		}
+		if !p.batch.Final {
+			return p.addProgress()
+		}
+	}
+	return nil
 }
 
 // addOwnOutcomes adds the outcomes of the replica's mutations since the cursor, except for mutations that
@@ -26,7 +40,7 @@ func (p *packer) addOwnOutcomes() error {
 			continue
 		}
 		if !p.addOutcome(o) {
-			p.makeNonFinal(p.upto)
+			p.makeNonFinal()
 			return nil
 		}
 	}
@@ -53,18 +67,18 @@ func (p *packer) addItems() error {
 	defer func() { p.markSentUpTo(p.reached) }()
 	for m.more() {
 		at, entry := m.head()
-		it, ok, err := p.item(at.territory, entry)
+		it, ok, err := p.item(at.Territory, entry)
 		if err != nil {
 			return err
 		}
 		if ok {
 			if p.remaining -= it.Size(); p.remaining < 0 && len(p.batch.Items) > 0 {
-				p.makeNonFinal(at.rev - 1)
+				p.makeNonFinal()
 				return nil
 			}
 			p.batch.Items = append(p.batch.Items, it)
 		}
-		p.Feed.pendingDigests[at.territory] = true
+		p.Feed.pendingDigests[at.Territory] = true
 		p.reached = at
 		if err := m.next(); err != nil {
 			return err
@@ -74,25 +88,62 @@ func (p *packer) addItems() error {
 }
 
 // markSentUpTo records that everything up to the given position has been sent, in all territories.
-func (p *packer) markSentUpTo(at position) {
+func (p *packer) markSentUpTo(at syncproto.Position) {
 	for _, state := range p.territories {
-		if state.sentUpTo.compare(at) < 0 {
+		if state.sentUpTo.Compare(at) < 0 {
 			state.sentUpTo = at
 		}
 	}
 }
 
-// makeNonFinal makes the batch non-final, covering all records up to the revision upto. It clears the
-// fields that only a final batch may carry.
-func (p *packer) makeNonFinal(upto crm.Rev) {
-	p.batch.Final, p.batch.Upto, p.batch.Nodes, p.batch.TrimmedRev = false, upto, nil, 0
+// makeNonFinal makes the batch non-final, and clears the fields that only a final batch may carry.
+func (p *packer) makeNonFinal() {
+	p.batch.Final, p.batch.Nodes, p.batch.TrimmedRev = false, nil, 0
+}
+
+// addProgress adds how far a non-final batch reaches, and how many items follow it.
+func (p *packer) addProgress() (err error) {
+	p.batch.Upto = syncproto.EndOfRev(p.batch.To)
+	for _, state := range p.territories {
+		if state.sentUpTo.Compare(p.batch.Upto) < 0 {
+			p.batch.Upto = state.sentUpTo
+		}
+	}
+	if p.itemsLeft -= len(p.batch.Items); p.itemsLeft <= 0 { // counting reads the whole index, so it is done rarely
+		p.itemsLeft, err = p.countUnsent()
+	}
+	p.batch.Remaining = uint32(p.itemsLeft)
+	return err
+}
+
+// countUnsent returns the number of feed entries that are still to be sent.
+func (p *packer) countUnsent() (n int, err error) {
+	for t, state := range p.territories {
+		for entry, err := range p.tx.Feed(t, state.sentUpTo.CompleteRev()) {
+			if err != nil {
+				return 0, err
+			}
+			if p.needs(state, entry) && positionOf(t, entry).Compare(state.sentUpTo) > 0 {
+				n++
+			}
+		}
+	}
+	return n, nil
+}
+
+// needs reports whether the replica may need a feed entry, without reading its record.
+func (p *packer) needs(state *territoryFeed, entry store.FeedEntry) bool {
+	removal := entry.MovedOut || entry.Deleted
+	if entry.Rev <= p.cursor && !state.repairBuckets.IsEmpty() {
+		return !removal && state.repairBuckets.Has(p.tx.BucketOf(entry.ID))
+	}
+	return !removal || entry.Rev > state.skipRemovalsUpTo
 }
 
 // item returns the item to send for a feed entry; ok is false if the replica does not need one.
 func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.Item, ok bool, err error) {
 	state := p.territories[t]
-	beforeCursor, repairing := entry.Rev <= p.cursor && !state.repairBuckets.IsEmpty(), state.repairBuckets.Has(p.tx.BucketOf(entry.ID))
-	if beforeCursor && (entry.MovedOut || !repairing) {
+	if !p.needs(state, entry) {
 		return it, false, nil
 	}
 	it = syncproto.Item{Kind: syncproto.ItemRecord, Entity: entry.Entity, ID: entry.ID}
@@ -107,8 +158,8 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 	}
 	switch {
 	case entry.MovedOut:
-		if entry.Rev <= state.skipRemovalsUpTo || r != nil && p.alreadySent(r) && !p.downstream.isRelay {
-			return it, false, nil // the record was never sent, or its new territory's feed already covered it
+		if r != nil && p.alreadySent(r) && !p.downstream.isRelay {
+			return it, false, nil // its new territory's feed already covered the record
 		}
 		it.Kind, it.Rev = syncproto.ItemLeft, entry.Rev
 		it.Territory = t
@@ -116,14 +167,11 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 	case r == nil:
 		return it, false, &crm.Error{Code: crm.CodeCorrupt, Op: "read feed", Item: entry.ID.String(), Message: "the feed refers to a missing record; run `tradepost node check`"}
 	case r.Deleted:
-		if entry.Rev <= state.skipRemovalsUpTo || beforeCursor {
-			return it, false, nil
-		}
 		it.Kind = syncproto.ItemDeleted
 	}
 	// Always send tombstones in full. Digests do not cover them, so a tombstone merged with the replica's
 	// corrupt data would go undetected.
-	if !state.sendInFull && !repairing && !r.Deleted {
+	if !state.sendInFull && !state.repairBuckets.Has(p.tx.BucketOf(entry.ID)) && !r.Deleted {
 		r, it.Partial = syncproto.Delta(r, p.cursor)
 	}
 	it.Body = crm.AppendRecord(nil, r)
@@ -137,8 +185,8 @@ func (p *packer) alreadySent(r *crm.Record) bool {
 	if state == nil || r.Deleted && r.Stamp.Rev <= state.skipRemovalsUpTo {
 		return false
 	}
-	at := position{r.Stamp.Rev, r.Entity, r.ID, r.Territory}
-	return at.compare(state.sentUpTo) <= 0 || at.compare(p.reached) <= 0
+	at := syncproto.Position{Rev: r.Stamp.Rev, Entity: r.Entity, ID: r.ID, Territory: r.Territory}
+	return at.Compare(state.sentUpTo) <= 0 || at.Compare(p.reached) <= 0
 }
 
 // addDigests adds the digests of the territories that changed since their digest was last sent.

@@ -13,6 +13,8 @@ type progress struct {
 	minPendingSeenRev crm.Rev
 	sent              crm.Rev // Batch.To of the last final batch sent
 	maxSent           crm.Rev // the highest value that sent has had; a repair can lower sent
+	ackedBatches      uint64  // from the last Applied
+	recordsLeft       int     // from the last Batch
 	lastSeen          time.Time
 	clockOffset       offsetEstimator
 }
@@ -35,6 +37,7 @@ func (p *progress) recordSending(to crm.Rev) { p.sent, p.maxSent = to, max(p.max
 // cursor is beyond anything ever sent.
 func (p *progress) recordApplied(f *syncproto.Applied) (valid bool) {
 	p.applied, p.minPendingSeenRev = max(p.applied, min(f.Cursor, p.sent)), f.MinPendingSeenRev
+	p.ackedBatches = f.Batches
 	return f.Cursor <= p.maxSent
 }
 

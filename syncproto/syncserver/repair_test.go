@@ -353,8 +353,8 @@ func (m *repairFixture) tamperWithAccounts(count int, territories ...crm.Territo
 	})
 }
 
-// A repair larger than one batch arrives in parts. If the session is lost at any part, the repair restarts
-// from the mismatches recorded in the base.
+// A repair larger than one batch arrives in parts. If the session is lost at any part, the next one continues
+// after it, also after a restart.
 func TestRepair_SurvivesLostSessions(t *testing.T) {
 	m := newRepairFixture(t, 10)
 	for range 150 {
@@ -369,14 +369,18 @@ func TestRepair_SurvivesLostSessions(t *testing.T) {
 	}
 	parts := 0
 	errCut := errors.New("cut")
-	for failAt := 1; ; failAt++ {
+	const failAt = 6
+	for session := 1; ; session++ {
+		if session > 100 {
+			t.Fatal("the repair makes no progress")
+		}
 		m.resetRecording()
 		m.must(m.connect())
 		received := 0
 		m.recordFrames()
 		record := m.intercept
 		m.intercept = func(f syncproto.Frame) []syncproto.Frame {
-			if b, ok := f.(*syncproto.Batch); ok && b.Repair > 0 {
+			if b, ok := f.(*syncproto.Batch); ok && len(b.Buckets)+len(b.Sums) > 0 {
 				if received++; received == failAt {
 					return []syncproto.Frame{&syncproto.Refused{Code: crm.CodeUnavailable, Message: errCut.Error()}}
 				}
@@ -385,22 +389,21 @@ func TestRepair_SurvivesLostSessions(t *testing.T) {
 		}
 		m.commitAtMaster(m.account("meanwhile"))
 		err := m.advance(time.Second)
-		if err == nil {
-			parts = received
+		if parts += received; err == nil {
 			break
 		}
 		if s := m.branch.Status(); len(s.Diverged) != 1 {
 			t.Fatalf("after a disconnect at batch %d: got %+v, want one diverged territory", failAt, s)
 		}
-		if failAt%2 == 0 { // also restart the process
+		if session%4 == 0 { // also restart the process
 			m.disconnect()
 			m.must(m.branch.Close())
 			m.open()
 		}
 	}
 	m.checkConverged()
-	if parts < 3 {
-		t.Errorf("got %d repair batches, want at least 3", parts)
+	if parts < 4*failAt {
+		t.Errorf("got %d repair batches, want at least %d", parts, 4*failAt)
 	}
 	if n := m.counter("tradepost_state_repaired_total"); n != 1 {
 		t.Errorf("%v repairs", n)

@@ -23,7 +23,7 @@ type Config struct {
 	DB       *store.DB  // the committed records
 	Protocol uint16     // the newest version that this node supports; default syncproto.MaxVersion
 	Relay    crm.NodeID // this node's ID if it is a relay; 0 on a master
-	PartSize int        // size in bytes of one part of a catch-up, at most 256 KiB (the default); a part holds at least one record
+	PartSize int        // largest size in bytes of one part of a catch-up, at most 256 KiB (the default); a part holds at least one record
 	Upstream Upstream
 	Ready    func() error         // relays only: returns an error while the relay cannot serve
 	HeadAge  func() time.Duration // time since Head was known to match the leader's: 0 on the leader, at least 1 ms elsewhere; nil means always 0
@@ -148,7 +148,7 @@ func (s *Server) NodeStatusFor(h *syncproto.Hello) (st NodeStatus, err error) {
 const (
 	// handshakeTimeout bounds how long a handshake waits for the leader and for this node to catch up.
 	handshakeTimeout = 10 * time.Second
-	// firstFrameTimeout bounds the time from the end of the TLS handshake to the first frame.
+	// firstFrameTimeout is the idle timeout from the end of the TLS handshake to the first frame.
 	firstFrameTimeout = 10 * time.Second
 	// relayCatchUpTimeout bounds how long a relay waits to catch up with a connecting node. It is short,
 	// because another server may be further ahead.
@@ -159,14 +159,10 @@ const (
 
 // ReceiveFirstFrame receives a connection's first frame, with a timeout.
 func ReceiveFirstFrame(c net.Conn, conn *syncproto.Conn) (syncproto.Frame, error) {
-	if err := c.SetReadDeadline(time.Now().Add(firstFrameTimeout)); err != nil {
-		return nil, err
-	}
-	f, err := conn.Receive()
-	if err != nil {
-		return nil, err
-	}
-	return f, c.SetReadDeadline(time.Time{})
+	idle := conn.NewIdleTimer(firstFrameTimeout, func() {}, func() { _ = c.SetReadDeadline(time.Now()) })
+	idle.Start()
+	defer idle.Stop()
+	return conn.Receive()
 }
 
 // handshake returns the reply to a replica's Hello, which the Upstream evaluates. Without a leader the
@@ -286,16 +282,12 @@ func (s *Server) EvaluateLocally(h *syncproto.Hello) (syncproto.Frame, error) {
 }
 
 // RequiredRev returns the revision that a serving node must reach before it sends the Welcome. This is the
-// later of the evaluating node's revision and the replica's, because a replica never moves backward. If the
-// replica has staged data, the result is at least h.Staged+1, because the staged data may include some
-// changes of revision h.Staged+1.
+// later of the evaluating node's revision and the replica's, because a replica never moves backward. That
+// includes the revision at which its staged data was read.
 func RequiredRev(h *syncproto.Hello, w *syncproto.Welcome) crm.Rev {
 	required := w.Head
 	if h.Timeline == w.Timeline {
-		required = max(required, h.Cursor)
-		if h.Staged > 0 {
-			required = max(required, h.Staged+1)
-		}
+		required = max(required, h.Cursor, h.Staged.AsOf)
 	}
 	return required
 }
@@ -395,7 +387,7 @@ type SessionStatus struct {
 	LastSeen          time.Time
 	Applied           crm.Rev // cursor that the replica reported
 	MinPendingSeenRev crm.Rev
-	Sending           bool          // a Batch is being sent
+	RecordsLeft       int           // estimate of the records that a catch-up has still to send
 	RTT               time.Duration // round-trip time of the fastest recent heartbeat; 0 before the first reply
 	Offset            time.Duration // how far this node's clock is ahead of the replica's, as measured by that heartbeat
 }

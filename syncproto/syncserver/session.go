@@ -124,7 +124,7 @@ func (sess *session) run(ctx context.Context) error {
 	defer stop()
 
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context) error{sess.receive, sess.watchTimeouts} {
+	for _, loop := range []func(context.Context) error{sess.receive, sess.watchTimeouts, sess.conn.ReportReceiving} {
 		sess.srv.spawn(&wg, func() { sess.end(loop(ctx)) })
 	}
 	for _, loop := range []func(context.Context) error{sess.push, sess.feed} {
@@ -263,7 +263,7 @@ func (sess *session) watchTimeouts(ctx context.Context) error {
 			i, o := sess.conn.BytesIn(), sess.conn.BytesOut()
 			sess.srv.cfg.Observe.Bytes(sess.site, i-in, o-out)
 			in, out = i, o
-			if err := sess.timer.check(sess.srv.cfg.Now(), i, o, sess.sending.Load()); err != nil {
+			if err := sess.timer.check(sess.srv.cfg.Now(), sess.conn.Activity(), o, sess.sending.Load()); err != nil {
 				return err
 			}
 		}
@@ -283,12 +283,12 @@ func (sess *session) feed(ctx context.Context) error {
 			sess.out.queueRepair(r)
 		default:
 		}
+		sess.withProgress(func(p *progress) { sess.out.window.recordAcked(p.ackedBatches, sess.srv.cfg.Now()) })
 		release, err := sess.acquireSlot(ctx)
 		if err != nil || ctx.Err() != nil {
 			release()
 			return err
 		}
-		sess.withProgress(func(p *progress) { sess.out.dropApplied(p.applied) })
 		var sending sync.WaitGroup
 		var sendErr error
 		if previous := part; previous != nil {
@@ -296,7 +296,9 @@ func (sess *session) feed(ctx context.Context) error {
 			sess.srv.spawn(&sending, func() { sendErr = sess.sendAll(previous) })
 		}
 		out, err := sess.out.due(sess.srv.cfg.Now())
-		out, part = cutPart(out)
+		if part = nil; sess.out.catchingUp() {
+			out, part = cutPart(out)
+		}
 		sending.Wait()
 		if sendErr == nil {
 			sendErr = sess.sendAll(out)
@@ -385,7 +387,7 @@ func (sess *session) sendAll(out []syncproto.Frame) error {
 			if b.Final {
 				cursor = b.To
 			}
-			sess.withProgress(func(p *progress) { p.recordSending(cursor) })
+			sess.withProgress(func(p *progress) { p.recordSending(cursor); p.recordsLeft = int(b.Remaining) })
 		}
 		sess.sending.Store(isBatch)
 		err := sess.conn.Send(f)
@@ -400,7 +402,7 @@ func (sess *session) sendAll(out []syncproto.Frame) error {
 	return nil
 }
 
-// push submits the replica's mutations, one push at a time.
+// push submits the replica's mutations, one Submission at a time.
 func (sess *session) push(ctx context.Context) error {
 	defer sess.in.finishPush()
 	defer sess.dropPushes()
@@ -409,15 +411,28 @@ func (sess *session) push(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case p := <-sess.pushes:
-			if ctx.Err() != nil { // select may pick this case even after ctx is canceled
-				sess.srv.backlog.free(p.size)
-				return nil
+			queue := []queuedPush{p}
+			for range len(sess.pushes) {
+				queue = append(queue, <-sess.pushes)
 			}
-			if err := sess.handlePush(ctx, p); err != nil {
+			if err := sess.handlePushes(ctx, queue); err != nil {
 				return err
 			}
 		}
 	}
+}
+
+// handlePushes submits the pushes until one ends the session or ctx ends, and discards the rest.
+func (sess *session) handlePushes(ctx context.Context, queue []queuedPush) (err error) {
+	for len(queue) > 0 && err == nil && ctx.Err() == nil {
+		var p queuedPush
+		p, queue = takePushes(queue)
+		err = sess.handlePush(ctx, p)
+	}
+	for _, p := range queue {
+		sess.srv.backlog.free(p.size)
+	}
+	return err
 }
 
 // handlePush submits one push and sends the result to the replica. An error ends the session.
@@ -457,6 +472,7 @@ func (sess *session) submit(ctx context.Context, sub Submission) (Reply, error) 
 		if !errors.Is(err, ErrOutcomeUnknown) || ctx.Err() != nil {
 			return r, err
 		}
+		sub = *sess.in.retry(sub)
 		select {
 		case <-ctx.Done():
 		case <-changed:
@@ -476,7 +492,8 @@ func (sess *session) status() SessionStatus {
 	sess.mu.Lock()
 	defer sess.mu.Unlock()
 	p := &sess.progress
-	out := SessionStatus{Node: sess.node, Site: sess.site, Since: sess.startedAt, LastSeen: p.lastSeen, Applied: p.applied, MinPendingSeenRev: p.minPendingSeenRev, Sending: sess.sending.Load()}
+	out := SessionStatus{Node: sess.node, Site: sess.site, Since: sess.startedAt, LastSeen: p.lastSeen, Applied: p.applied, MinPendingSeenRev: p.minPendingSeenRev,
+		RecordsLeft: p.recordsLeft}
 	if q, ok := p.clockOffset.fastest(); ok {
 		out.RTT, out.Offset = q.rtt, q.offset
 	}

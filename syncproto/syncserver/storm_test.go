@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"net"
 	"runtime"
 	"runtime/debug"
@@ -181,6 +182,7 @@ func (c *testClient) read(ctx context.Context) {
 		if b, ok := f.(*syncproto.Batch); ok {
 			select {
 			case c.batches <- b:
+				c.conn.Send(&syncproto.Applied{Batches: math.MaxUint64}) // if this fails, Receive fails too
 			case <-ctx.Done():
 				return
 			}

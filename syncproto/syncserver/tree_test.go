@@ -649,10 +649,10 @@ func TestTree_MasterResumesRelayCatchUp(t *testing.T) {
 			}
 			return
 		}
-		old := lisbon.r.Status().StagedRev <= lisbon.r.Status().Cursor
+		staged := lisbon.r.Status().StagedRev
 		w.must(lisbon.connect(nil))
-		if n := lisbon.r.Status().StagedRev; old && n > 0 {
-			t.Errorf("Staged = %d, want 0 so that the master sends the territory in full", n)
+		if n := lisbon.r.Status().StagedRev; n != staged {
+			t.Errorf("staged up to %d at the master, want %d as at the relay", n, staged)
 		}
 		w.converge()
 		w.checkConverged()
@@ -665,14 +665,7 @@ func TestTree_MasterResumesRelayCatchUp(t *testing.T) {
 // A catch-up completes despite repeated disconnects, even though the relay sends a territory in full.
 func TestTree_RelayResumesOwnCatchUp(t *testing.T) {
 	w, lisbon := newTreeWithLateRelay(t)
-	for range 10 {
-		w.must(lisbon.connect(w.peers["porto"]))
-		lisbon.breakAfter = 4
-		if _, err := lisbon.pump(); err == nil {
-			break
-		}
-	}
-	lisbon.breakAfter = 0
+	lisbon.catchUpInShortSessions(w.peers["porto"], 4)
 	w.converge()
 	w.checkConverged()
 	if n := lisbon.r.Status().RepairedTerritories; n > 0 {
@@ -729,6 +722,29 @@ func TestTree_RelayResumesBootstrap(t *testing.T) {
 	w.checkConverged()
 }
 
+// catchUpInShortSessions catches up in sessions that break after the given number of parts. Each must get further
+// than the one before.
+func (p *peer) catchUpInShortSessions(upstream *peer, parts int) {
+	defer func() { p.breakAfter = 0 }()
+	for reached := (syncproto.Position{}); ; {
+		p.w.must(p.connect(upstream))
+		p.breakAfter = parts
+		if _, err := p.pump(); err == nil {
+			return
+		}
+		h, err := p.r.Hello()
+		p.w.must(err)
+		if h.Cursor == p.w.fsm.Head() { // the session broke after the final batch
+			p.w.must(p.connect(upstream))
+			return
+		}
+		if h.Staged.Upto.Compare(reached) <= 0 {
+			p.w.t.Fatalf("a session started at %v and ended at %v", reached, h.Staged.Upto)
+		}
+		reached = h.Staged.Upto
+	}
+}
+
 // interruptCatchUp creates 30 accounts in the territory and disconnects the replica after the first part
 // of the master's catch-up.
 func (w *tree) interruptCatchUp(p *peer, territory string) {
@@ -768,15 +784,9 @@ func TestTree_BootstrapResumesAfterTrim(t *testing.T) {
 		w.commitAtMaster(w.patch(crm.OpPatch, a.Record, accDescription, largeText))
 	}
 	w.apply(master.TrimEntry{Rev: w.fsm.Head()})
-	for range 10 {
-		w.must(lisbon.connect(nil))
-		lisbon.breakAfter = 2
-		if _, err := lisbon.pump(); err == nil {
-			break
-		}
-	}
+	lisbon.catchUpInShortSessions(nil, 2)
 	if got := lisbon.r.Status().Cursor; got != w.fsm.Head() {
-		t.Errorf("after ten sessions the branch is at %d, the masters at %d", got, w.fsm.Head())
+		t.Errorf("the branch is at %d, the masters at %d", got, w.fsm.Head())
 	}
 }
 

@@ -1,6 +1,7 @@
 package hostile
 
 import (
+	"math"
 	"crypto/tls"
 	"flag"
 	"fmt"
@@ -150,9 +151,11 @@ func (b *hostileBranch) receiveUntil(act action, done func(*syncproto.Batch) boo
 					w.checkRecord(act, r)
 				}
 			}
+			applied := &syncproto.Applied{Cursor: f.From, Batches: math.MaxUint64}
 			if f.Final {
-				w.must(b.conn.Send(&syncproto.Applied{Cursor: f.To}))
+				applied.Cursor = f.To
 			}
+			w.must(b.conn.Send(applied))
 			if outcomes = append(outcomes, f.Outcomes...); f.Final && done(f) {
 				return outcomes
 			}

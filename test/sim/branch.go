@@ -227,7 +227,7 @@ func (b *branchNode) handleWelcome(host string, h *syncproto.Hello, f syncproto.
 		b.tryNextHost(err)
 	default:
 		b.session, b.upstreamName, b.backoff = session, host, backoffMin
-		if h.Staged > 0 {
+		if !h.Staged.IsZero() {
 			b.sim.count("other catch-ups resumed")
 		}
 		if b.sim.branchOf(b.sim.node(host)) != nil {
