@@ -179,13 +179,12 @@ func checkCluster(id Identity, ca *x509.Certificate) error {
 	return nil
 }
 
-// tlsCertificate returns n's certificate followed by the CA's. Cluster members already have the CA, but a
-// joining node knows only its pin and gets it from this chain.
-func (n *NodeCert) tlsCertificate(ca *x509.Certificate) *tls.Certificate {
+// tlsCertificate returns n's certificate, followed by issuers.
+func (n *NodeCert) tlsCertificate(issuers ...*x509.Certificate) *tls.Certificate {
 	cert := n.CurrentCert()
-	return &tls.Certificate{
-		Certificate: [][]byte{cert.Raw, ca.Raw},
-		PrivateKey:  n.Key,
-		Leaf:        cert,
+	chain := [][]byte{cert.Raw}
+	for _, issuer := range issuers {
+		chain = append(chain, issuer.Raw)
 	}
+	return &tls.Certificate{Certificate: chain, PrivateKey: n.Key, Leaf: cert}
 }

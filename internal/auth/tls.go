@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
+	"slices"
 	"time"
 )
 
@@ -40,14 +41,19 @@ func serverTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, clientAu
 	roots := x509.NewCertPool()
 	roots.AddCert(ca)
 	return &tls.Config{
-		MinVersion:     tls.VersionTLS13,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return n.tlsCertificate(ca), nil },
-		ClientAuth:     clientAuth,
-		ClientCAs:      roots,
-		NextProtos:     protos,
-		Time:           now,
-		// Disable session resumption. Connections last for days, so it would save nothing, and it would admit
-		// a peer based on an old handshake.
+		MinVersion: tls.VersionTLS13,
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			if slices.Contains(hello.SupportedProtos, ALPNJoin) {
+				return n.tlsCertificate(ca), nil // a joining node knows only the CA's pin
+			}
+			return n.tlsCertificate(), nil
+		},
+		ClientAuth: clientAuth,
+		ClientCAs:  roots,
+		NextProtos: protos,
+		Time:       now,
+		// Disable session resumption. It would admit a peer based on an old handshake, and most of a handshake is
+		// the key exchange, which it repeats.
 		SessionTicketsDisabled: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if len(state.PeerCertificates) == 0 {
@@ -75,7 +81,7 @@ func ClientTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, expect f
 	})
 	// Config.Certificates is not used: crypto/tls would then send no certificate to a server that expects
 	// another CA, and that server would report a missing certificate instead of a wrong CA.
-	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return n.tlsCertificate(ca), nil }
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return n.tlsCertificate(), nil }
 	return config
 }
 

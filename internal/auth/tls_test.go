@@ -315,3 +315,35 @@ func TestTLS_NoResumption(t *testing.T) {
 		t.Error("a certificate that expired meanwhile was accepted")
 	}
 }
+
+type countingConn struct {
+	net.Conn
+	written int
+}
+
+func (c *countingConn) Write(b []byte) (int, error) {
+	c.written += len(b)
+	return c.Conn.Write(b)
+}
+
+// A link that resets pays for a handshake each time.
+func TestTLS_HandshakeSize(t *testing.T) {
+	ca, now := mustCA(t, "acme"), fixedClock(epoch)
+	a, b := net.Pipe()
+	defer a.Close()
+	down, up := &countingConn{Conn: a}, &countingConn{Conn: b}
+	server := tls.Server(down, JoinServerTLS(mustNodeCert(t, ca, RoleMaster, 1), ca.Cert, now, ALPNSync, ALPNJoin))
+	client := tls.Client(up, ClientTLS(mustNodeCert(t, ca, RoleReplica, 7), ca.Cert, now, nil, ALPNSync))
+	served := make(chan error, 1)
+	go func() { served <- server.Handshake() }()
+	if err := errors.Join(client.Handshake(), <-served); err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%d bytes from the client, %d from the server", up.written, down.written)
+	if total := up.written + down.written; total > 4500 {
+		t.Errorf("the handshake has %d bytes, want at most 4500", total)
+	}
+	if got := client.ConnectionState().CurveID; got != tls.X25519MLKEM768 {
+		t.Errorf("the key exchange is %v, which is not post-quantum", got)
+	}
+}
