@@ -17,6 +17,7 @@ type link struct {
 	bandwidth int64         // bytes/s; 0 is unlimited
 	loss      float64       // per-packet probability
 	jitter    float64       // longest extra delay, as a fraction of delay
+	shared    []*link       // links with which it shares the bandwidth of a shaped site
 
 	cut      bool
 	cutCount int       // number of cuts so far; lets a sender detect that its packet was dropped in flight
@@ -37,6 +38,9 @@ func (l *link) setCut(cut bool, now time.Time) {
 func (l *link) send(now time.Time, n int, rng *rand.Rand) time.Time {
 	l.bytes += int64(n)
 	l.idleAt = laterTime(l.idleAt, now)
+	for _, other := range l.shared {
+		l.idleAt = laterTime(l.idleAt, other.idleAt)
+	}
 	if l.bandwidth > 0 {
 		l.idleAt = l.idleAt.Add(time.Duration(int64(n) * int64(time.Second) / l.bandwidth))
 	}

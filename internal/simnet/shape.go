@@ -9,7 +9,7 @@ import (
 
 // A Shape replaces the speed of a site's links. A zero field means the network's own value.
 type Shape struct {
-	Bandwidth int64         // bytes/s of each directed link
+	Bandwidth int64         // bytes/s in each direction, shared by all of the site's links
 	RTT       time.Duration // round trip to every other site
 }
 
@@ -37,6 +37,15 @@ func (n *Network) applyShapes(from, to int) {
 	l, a, b := n.links[from][to], n.shapes[from], n.shapes[to]
 	l.delay = cmp.Or(max(a.RTT, b.RTT), n.cfg.Matrix.At(from, to)) / 2
 	l.bandwidth = cmp.Or(min(a.Bandwidth, b.Bandwidth), a.Bandwidth, b.Bandwidth, n.cfg.Bandwidth)
+	l.shared = nil
+	for other := range n.links {
+		if a.Bandwidth > 0 && other != from {
+			l.shared = append(l.shared, n.links[from][other])
+		}
+		if b.Bandwidth > 0 && other != to {
+			l.shared = append(l.shared, n.links[other][to])
+		}
+	}
 }
 
 // ResetSite resets both ends of every connection between a site and other sites, as a modem does when it

@@ -34,3 +34,15 @@ func TestShapedSite_DeliversPacketsUntilItIsReset(t *testing.T) {
 		}
 	})
 }
+
+func TestShapedSite_LinksShareItsBandwidth(t *testing.T) {
+	n, now := New(Config{}), time.Now()
+	defer n.Close()
+	if err := n.SetShape(n.Matrix().Sites[0].Name, Shape{Bandwidth: mss, RTT: time.Second}); err != nil {
+		t.Fatal(err)
+	}
+	first, second := n.links[0][1].send(now, mss, nil), n.links[0][2].send(now, mss, nil)
+	if got := second.Sub(first); got != time.Second {
+		t.Errorf("packets to two sites arrive %v apart, want 1s", got)
+	}
+}
