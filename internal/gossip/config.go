@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/tradepost-crm/tradepost/internal/traffic"
 )
 
 // KeySize is the length of a cluster's gossip key in bytes (AES-256).
@@ -48,9 +50,11 @@ type Config struct {
 	// Advertise is the IP:port that others use to reach this node if Transport
 	// is nil; empty means Bind, which must then name one IP.
 	Advertise string
+	// Traffic, if set, counts the traffic of the sockets that are opened if Transport is nil.
+	Traffic *traffic.Counter
 
-	// Seeds returns the addresses to join. It is called every 5 s while no other node is known, and otherwise
-	// once a minute to heal partitions. It may be nil for a node that only waits to be joined.
+	// Seeds returns the addresses to join. It is called once a minute to heal partitions, and at first
+	// more often while no other node is known. It may be nil for a node that only waits to be joined.
 	Seeds func(ctx context.Context) []string
 
 	// SkipProbeWait lets Run return as soon as the sockets are closed, without waiting for memberlist's last
@@ -109,6 +113,9 @@ func (c *Config) listen() (*PacketTransport, error) {
 	dialer := net.Dialer{}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		return dialer.DialContext(ctx, "tcp", addr)
+	}
+	if c.Traffic != nil {
+		pc, l, dial = c.Traffic.PacketConn(pc), c.Traffic.Listener(l), c.Traffic.Dialer(dial)
 	}
 	return NewPacketTransport(pc, l, dial, advertise), nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	joinInterval     = 5 * time.Second // how often an isolated node tries to join
+	joinInterval     = 5 * time.Second // how often an isolated node tries to join, for its first rejoinInterval
 	rejoinInterval   = time.Minute     // how often a joined node tries to reach missing nodes
 	maxJoinAddresses = 8               // maximum addresses tried per attempt
 )
@@ -21,11 +21,16 @@ func (g *Gossip) keepJoined(ctx context.Context, list *memberlist.Memberlist) {
 	ticker := time.NewTicker(joinInterval)
 	defer ticker.Stop()
 	var lastAttempt time.Time // when addresses were last tried
+	joinedAt := time.Now()    // when another node was last alive, or the start
 	offset := 0
 	for {
 		now := time.Now()
 		g.members.prune(now)
-		if _, live := g.members.counts(g.cfg.Name); live == 0 || now.Sub(lastAttempt) >= rejoinInterval {
+		_, live := g.members.counts(g.cfg.Name)
+		if live > 0 {
+			joinedAt = now
+		}
+		if live == 0 && now.Sub(joinedAt) < rejoinInterval || now.Sub(lastAttempt) >= rejoinInterval {
 			lastAttempt = now
 			offset = g.join(ctx, list, offset)
 		}

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/internal/flow"
 )
 
 // maxStreamBytes is how much memberlist may read from one stream. A state exchange takes less than 1 KiB
@@ -18,7 +21,7 @@ var (
 // A stream is a tracked connection. At shutdown the transport closes the underlying connection and waits
 // for the owner to close the stream.
 type stream struct {
-	net.Conn
+	*flow.Conn
 	transport *PacketTransport
 	inbound   bool
 	bytesLeft int // bytes that may still be read; needs no lock, because only one goroutine reads
@@ -39,7 +42,7 @@ func (t *PacketTransport) track(conn net.Conn, inbound bool) (*stream, error) {
 	if inbound {
 		t.inboundCount++
 	}
-	s := &stream{Conn: conn, transport: t, inbound: inbound, bytesLeft: maxStreamBytes}
+	s := &stream{Conn: flow.Watch(conn, 0), transport: t, inbound: inbound, bytesLeft: maxStreamBytes}
 	t.open[s] = struct{}{}
 	t.openStreams.Add(1)
 	return s, nil
@@ -53,6 +56,17 @@ func (t *PacketTransport) release(s *stream) {
 		t.inboundCount--
 	}
 	t.openStreams.Done()
+}
+
+// SetDeadline turns memberlist's deadline for a whole exchange into a timeout that counts bytes, so that the exchange
+// also finishes on a slow link.
+func (s *stream) SetDeadline(t time.Time) error {
+	if t.IsZero() {
+		s.SetTimeout(0)
+	} else {
+		s.SetTimeout(max(time.Until(t), time.Nanosecond))
+	}
+	return nil
 }
 
 func (s *stream) Read(b []byte) (int, error) {
