@@ -33,6 +33,11 @@ func (a *App) queueReviewItem(kind, recipient, entity string, record crm.RecordI
 	}
 }
 
+// RaiseAlert adds an alert about the cluster to the admins' review queue. It does not wait for the commit.
+func (a *App) RaiseAlert(code crm.Code, message string) {
+	a.queueReviewItem(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, code, message)
+}
+
 // flushTimeout limits how long a stopping node tries to commit the queued alerts.
 const flushTimeout = time.Second
 

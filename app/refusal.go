@@ -63,7 +63,7 @@ func (a *App) RecordRefusal(channel, source string, code crm.Code, message strin
 	a.metrics.refusals.WithLabelValues(channel).Inc()
 	g := a.refusals.add(refusalKey{channel, source, code}, message, now)
 	if alert && g.alerts.AllowN(now, 1) {
-		a.queueReviewItem(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, code,
+		a.RaiseAlert(code,
 			fmt.Sprintf("node %d refused input for %s %s: %s. Run `tradepost channel refusals` at that node for the counts", a.cfg.Self, channel, source, message))
 	}
 	if a.cfg.Audit == nil || !g.audits.AllowN(now, 1) {

@@ -209,6 +209,11 @@ func (c *Client) SimulatedLinks(ctx context.Context) ([]api.SimulatedLink, error
 // CutWan disconnects a site from the simulated WAN.
 func (c *Client) CutWan(ctx context.Context, site string) error { return c.changeWan(ctx, "cut", site) }
 
+// SatelliteWan puts a site of the simulated WAN on a slow link that resets often.
+func (c *Client) SatelliteWan(ctx context.Context, site string) error {
+	return c.changeWan(ctx, "satellite", site)
+}
+
 // HealWan restores the links of a site, or all links if site is "".
 func (c *Client) HealWan(ctx context.Context, site string) error {
 	return c.changeWan(ctx, "heal", site)

@@ -29,7 +29,7 @@ read_quota:             # hourly quotas of distinct records read per user; see d
   service_accounts: 20000 # read by a service account
 rate_limit: 50000       # rate limit: records scanned per second per user, service account or address, averaged over a minute; 0 disables it
 wan:                    # see docs/operations/placement.md
-  every: 30m            # probe interval; 0s probes only on request
+  every: 4h             # probe interval; 0s probes only on request
   networks: {}          # networks of remote clients, by site or city, e.g. {porto: [10.2.0.0/16]}
 scrub:                  # verifies the node's files in the background
   every: 24h            # duration of one pass over each file; 0s disables the scrub

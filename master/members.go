@@ -45,11 +45,12 @@ type Member struct {
 	LagRevs     crm.Rev         `json:"lag_revs,omitempty"` // replicas only: revisions between Cursor and this master's latest
 	LastSeen    time.Time       `json:"last_seen,omitzero"` // time of the last contact
 
-	Session bool          `json:"session"` // the node has a sync session with this master
-	Since   time.Time     `json:"since,omitzero"`
-	RTT     time.Duration `json:"rtt_ns,omitempty"`
-	Offset  time.Duration `json:"offset_ns,omitempty"` // how far this master's clock is ahead of the node's
-	Gossip  string        `json:"gossip,omitempty"`    // alive, suspect, dead or left
+	Session     bool          `json:"session"` // the node has a sync session with this master
+	Since       time.Time     `json:"since,omitzero"`
+	RTT         time.Duration `json:"rtt_ns,omitempty"`
+	Offset      time.Duration `json:"offset_ns,omitempty"`    // how far this master's clock is ahead of the node's
+	RecordsLeft int           `json:"records_left,omitempty"` // of a catch-up in that session
+	Gossip      string        `json:"gossip,omitempty"`       // alive, suspect, dead or left
 
 	Raft   string `json:"raft,omitempty"` // masters only: voter, nonvoter, or "" if not in the Raft configuration
 	Leader bool   `json:"leader,omitempty"`
@@ -133,6 +134,7 @@ func applySession(dst *Member, s syncserver.SessionStatus) {
 		dst.RTT, dst.Offset = s.RTT, s.Offset
 	}
 	dst.Session, dst.Since, dst.Cursor, dst.LastSeen = true, s.Since, s.Applied, s.LastSeen
+	dst.RecordsLeft = s.RecordsLeft
 }
 
 func (m *Master) addGossipStatus(list []Member) {

@@ -45,51 +45,95 @@ const (
 	maxExchangeSize = 8 << 20
 	// maxReportSize is the maximum size of one report, in bytes of JSON. Larger reports are dropped to keep
 	// forwarded messages small.
-	maxReportSize = 4 << 10
+	maxReportSize = 6 << 10
 )
 
-// A fleetSync exchanges status reports with other nodes. A replica receives the other nodes' reports when it
-// connects and when a client needs them. Otherwise its idle traffic would grow by a report for every node.
+// A fleetSync exchanges status reports with other nodes. A replica receives the other nodes' reports only
+// when a client needs them. Otherwise its idle traffic would grow by a report for every node.
 type fleetSync struct {
 	node       *Node
 	refreshes  chan chan struct{} // refresh → Run, which closes the inner channel when it is done
 	hasReports atomic.Bool        // the last response had whole reports
+
+	// sentState passes the sync state in the last report to Run. Refreshes and rollouts send reports too, and the
+	// state can change during the handshake.
+	sentState atomic.Pointer[api.SyncState]
 }
 
 // Run reports this node's status to the upstream node or to the other masters, until ctx ends.
 func (f *fleetSync) Run(ctx context.Context) error {
+	if f.node.master != nil {
+		f.runAtMaster(ctx)
+	} else {
+		f.runAtReplica(ctx)
+	}
+	return nil
+}
+
+func (f *fleetSync) runAtMaster(ctx context.Context) {
 	n := f.node
+	var reportedAt time.Time
+	var reportedBlocker string
+	for ok := true; ok; ok = sleep(ctx, time.Second) {
+		blocker := n.commands.drainWaitReason() // a change is reported at once, because an admin is waiting
+		if blocker == reportedBlocker && n.env.Now().Sub(reportedAt) < n.nodeReports.masterInterval() {
+			continue
+		}
+		reportedAt, reportedBlocker = n.env.Now(), blocker
+		for _, addr := range n.otherMasterAddrs(ctx) {
+			if err := f.exchange(ctx, addr, replyReports); err != nil {
+				n.log().Debug("status exchange failed", "address", addr, "error", err)
+			}
+		}
+	}
+}
+
+func (f *fleetSync) runAtReplica(ctx context.Context) {
+	n := f.node
+	try := func(retry *backoff, reply replyKind) (ok bool) {
+		addr := n.upstreamAddr()
+		if addr == "" || !retry.ready(n.env.Now()) {
+			return false
+		}
+		err := f.exchange(ctx, addr, reply)
+		if retry.record(err, n.env.Now()); err != nil {
+			n.log().Debug("status exchange failed", "address", addr, "error", err)
+		}
+		return err == nil
+	}
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	var lastExchange time.Time
-	var interval time.Duration
-	var lastUpstream, lastBlocker string
+	var schedule reportSchedule
+	var reportRetry, refreshRetry backoff
 	for {
-		if blocker := n.commands.drainWaitReason(); blocker != lastBlocker { // report immediately, because an admin is waiting for this drain
-			lastBlocker, interval = blocker, 0
-		}
-		if upstream := n.upstreamAddr(); upstream != lastUpstream || n.env.Now().Sub(lastExchange) >= interval {
-			reply := f.periodicReply()
-			if upstream != lastUpstream {
-				interval, reply = 0, replyReports
-			}
-			lastUpstream, lastExchange, interval = upstream, n.env.Now(), n.nodeReports.nextInterval(n.master == nil, interval)
-			addrs := []string{upstream}
-			if n.master != nil {
-				addrs = n.otherMasterAddrs(ctx)
-			}
-			f.exchangeWithEach(ctx, addrs, reply)
-		}
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-tick.C:
+			return
 		case done := <-f.refreshes:
 			if !f.hasReports.Load() {
-				f.exchangeWithEach(ctx, []string{n.upstreamAddr()}, replyReports)
+				try(&refreshRetry, replyReports)
 			}
 			close(done)
+		case <-tick.C:
+			if sent := f.sentState.Swap(nil); sent != nil {
+				schedule.reported.state = *sent
+			}
+			c := f.condition()
+			received, sent := n.syncMonitor.traffic.Total()
+			if schedule.due(c, received+sent, n.env.Now()) && try(&reportRetry, replyAges) {
+				schedule.record(c, received+sent, n.env.Now())
+			}
 		}
+	}
+}
+
+// condition returns this replica's current condition.
+func (f *fleetSync) condition() condition {
+	n := f.node
+	s := n.replica.Status()
+	return condition{
+		upstream: n.keySync.source(), state: n.syncMonitor.status().State, ready: s.Ready, diverged: len(s.Diverged) > 0,
+		drainBlocker: n.commands.drainWaitReason(), downstream: n.nodeReports.downstreamStates(n.env.Now()),
 	}
 }
 
@@ -120,17 +164,6 @@ func (f *fleetSync) refresh(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-func (f *fleetSync) exchangeWithEach(ctx context.Context, addrs []string, reply replyKind) {
-	for _, addr := range addrs {
-		if addr == "" {
-			continue
-		}
-		if err := f.exchange(ctx, addr, reply); err != nil {
-			f.node.log().Debug("status exchange failed", "address", addr, "error", err)
-		}
-	}
-}
-
 // exchange runs the client side of a status exchange with the node at addr.
 func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) error {
 	n := f.node
@@ -144,7 +177,11 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 		if _, err := c.Write([]byte{byte(reply)}); err != nil {
 			return err
 		}
-		if err := f.send(ctx, c, true); err != nil {
+		sent, err := f.reports(ctx, true)
+		if err != nil {
+			return err
+		}
+		if err := writeReports(c, sent); err != nil {
 			return err
 		}
 		list, err := f.receive(ctx, c, crm.NodeID(id.Node))
@@ -156,6 +193,7 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 		} else {
 			n.nodeReports.merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
 		}
+		f.sentState.Store(&sent[len(sent)-1].Health.Sync.State)
 		f.hasReports.Store(reply == replyReports)
 		return nil
 	})
@@ -181,19 +219,31 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 		return writeReports(c, append(n.nodeReports.ages(n.env.Now()), statusReport{Node: n.id.Node}))
 	case replyReports:
 		f.refresh(ctx, exchangeTimeout/2) // a relay may have only the ages
-		return f.send(ctx, c, false)
+		return f.sendAll(ctx, c, from)
 	}
 	return fmt.Errorf("read status reports: reply kind %q is unknown", reply[0])
 }
 
-func (f *fleetSync) send(ctx context.Context, c io.Writer, downstream bool) error {
+// reports returns the reports of all other nodes or only of downstream nodes, and last that of this node.
+func (f *fleetSync) reports(ctx context.Context, onlyDownstream bool) ([]statusReport, error) {
 	n := f.node
 	ownHealth, err := n.health(ctx)
+	now := n.env.Now()
+	return append(n.nodeReports.list(now, onlyDownstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(), Health: ownHealth}), err
+}
+
+// sendAll sends all reports to a node. Only masters get the traffic history, which is most of a report's size.
+func (f *fleetSync) sendAll(ctx context.Context, c io.Writer, to crm.NodeID) error {
+	list, err := f.reports(ctx, false)
 	if err != nil {
 		return err
 	}
-	now := n.env.Now()
-	return writeReports(c, append(n.nodeReports.list(now, downstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(), Health: ownHealth}))
+	if isReplica := f.node.nodeReports.health(to).Upstream != ""; isReplica {
+		for i := range list {
+			list[i].Health.Traffic = nil
+		}
+	}
+	return writeReports(c, list)
 }
 
 func writeReports(c io.Writer, list []statusReport) error {
@@ -278,7 +328,7 @@ func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
 	if r := s.ReplicaStatus; r != nil {
 		health.Connected, health.Upstream, health.UpstreamRTTMillis, health.LastError = r.Connected, r.Master, r.RTTMillis, string(r.Code)
 		health.Pending, health.OldestPending, health.Diverged = r.Outbox.Entries, r.Outbox.Oldest, len(r.Diverged) > 0
-		health.Verified = r.Verified
+		health.Verified, health.Sync, health.Traffic = r.Verified, r.Sync, r.Traffic
 		if r.Lease != nil {
 			health.Lease, health.LeaseSeconds = r.Lease.State, r.Lease.RemainingSeconds
 		}

@@ -125,8 +125,8 @@ func TestFleet_ReplicaFetchesReportsOnDemand(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, lisbon := newPair(t)
 		time.Sleep(3*maxReportInterval + 2*time.Minute) // virtual time
-		if list := lisbon.nodeReports.list(time.Now(), false); len(list) != 1 || list[0].age() < 3*maxReportInterval {
-			t.Errorf("the idle replica has the reports %+v, want only the one that it received when it connected", list)
+		if list := lisbon.nodeReports.list(time.Now(), false); len(list) > 0 {
+			t.Errorf("the idle replica has the reports %+v, want none", list)
 		}
 		if problems := lisbon.nodeProblems(); len(problems) > 0 {
 			t.Errorf("the idle replica sees the problems %v", problems)

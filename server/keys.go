@@ -30,12 +30,14 @@ type keySync struct {
 	node      *Node
 	clientTLS *tls.Config // used to request keys from other nodes
 	erasedMu  sync.Mutex  // held while the list of erased persons is updated
-	lost      bool        // keysLost has returned true; used only by Run
+	openedAt  time.Time
+	lost      bool // keysLost has returned true; used only by Run
 }
 
 // openKeys opens the keyrings. A master stores them in files. A replica fetches them from its upstream
 // node and keeps them in memory only, so that a stolen disk cannot be decrypted.
 func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
+	n.keySync.openedAt = n.env.Now()
 	if n.gossipKeys.keys, err = openGossipKeys(n.settings, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
 		return err
 	}
@@ -69,42 +71,38 @@ func (k *keySync) serve(c net.Conn, peerID crm.NodeID, territories []crm.Territo
 	return k.node.gossipKeys.serve(c, territories == nil)
 }
 
-// fingerprint returns a value that changes with the keyrings that serve reads.
+// fingerprint returns a value that changes with the keyrings that serve reads. It also changes when this node
+// restarts, which is how its replicas tell a restart from a reset connection.
 func (k *keySync) fingerprint() uint64 {
-	return k.node.keys.Fingerprint() ^ k.node.gossipKeys.keys.Fingerprint()
+	return k.node.keys.Fingerprint() ^ k.node.gossipKeys.keys.Fingerprint() ^ uint64(k.openedAt.UnixNano())
 }
 
 const (
 	// keyPollInterval is the interval between checks for key maintenance work.
 	keyPollInterval = time.Second
-	// keyFetchInterval is the interval between requests for new keys if no key version is known, as on a master.
+	// keyFetchInterval is the interval between a master's requests for new keys.
 	keyFetchInterval = 30 * time.Second
 	// keyRefetchInterval is the interval between requests while the upstream's key version stays the same. It is
 	// long because each request costs a TLS handshake. It only covers a change that the version missed.
-	keyRefetchInterval = time.Hour
+	keyRefetchInterval = 12 * time.Hour
 	// keyFetchTimeout bounds one request for keys, including the response.
 	keyFetchTimeout = 20 * time.Second
 )
 
-// A keySource identifies the keys that a replica's upstream offers. It is zero on a master and while offline.
+// A keySource identifies the keys that a replica's upstream offers. It is zero on a master, while offline, and until
+// the first heartbeat of a session.
 type keySource struct {
 	addr    string
-	version uint32 // 0 if unknown
+	version uint32
 }
 
 func (k *keySync) source() keySource {
-	if k.node.replica == nil {
-		return keySource{}
+	if addr := k.node.upstreamAddr(); addr != "" {
+		if version := k.node.replica.KeyVersion(); version != 0 {
+			return keySource{addr, version}
+		}
 	}
-	return keySource{k.node.upstreamAddr(), k.node.replica.KeyVersion()}
-}
-
-// fetchInterval returns the time between requests while the source stays the same.
-func (s keySource) fetchInterval() time.Duration {
-	if s.version == 0 {
-		return keyFetchInterval
-	}
-	return keyRefetchInterval
+	return keySource{}
 }
 
 // Run keeps the keyring up to date until ctx ends. It applies erasures and fetches new keys. On the leader
@@ -116,6 +114,7 @@ func (k *keySync) Run(ctx context.Context) error {
 	var changes <-chan crm.Change
 	var fetchedAt, diskKeyCheckedAt time.Time
 	var fetchedFrom keySource
+	var retry backoff
 	erasuresPending := true // there may be unapplied erasures
 	for {
 		if changes == nil {
@@ -128,8 +127,14 @@ func (k *keySync) Run(ctx context.Context) error {
 				erasuresPending = false
 			}
 		}
-		if source := k.source(); source != fetchedFrom || n.keys.CheckCanEncrypt() != nil || n.env.Now().Sub(fetchedAt) >= source.fetchInterval() {
-			if err := k.fetch(ctx, source.addr); err != nil {
+		source, age := k.source(), n.env.Now().Sub(fetchedAt)
+		due := source != keySource{} && (source != fetchedFrom || age >= keyRefetchInterval) && retry.ready(n.env.Now())
+		if n.master != nil {
+			due = n.keys.CheckCanEncrypt() != nil || age >= keyFetchInterval
+		}
+		if due {
+			err := k.fetch(ctx, source.addr)
+			if retry.record(err, n.env.Now()); err != nil {
 				n.log().Debug("failed to fetch field encryption keys", "error", err)
 			} else {
 				now := n.env.Now()

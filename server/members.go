@@ -10,6 +10,7 @@ import (
 	"time"
 
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
+	"github.com/tradepost-crm/tradepost/app/fleet/syncstate"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
@@ -41,12 +42,16 @@ func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.reportedAt
 		byNode[report.Node] = m
 	}
+	observed := n.siteMonitor.observed()
 	for id, m := range byNode {
-		byNode[id] = withLiveness(m, liveness)
+		m = withLiveness(m, liveness)
+		m.Sync = syncstate.Remote(m.Reachability, n.nodeReports.health(id).Sync, observed[id].status)
+		byNode[id] = m
 	}
 	ownHealth, healthErr := n.health(ctx)
 	self := byNode[n.id.Node]
 	self.Node, self.Status, self.LastReport, self.LastSeen, self.Reachability = n.id.Node, &ownHealth, now, time.Time{}, api.Reachable
+	self.Sync = &ownHealth.Sync
 	byNode[n.id.Node] = self
 	return slices.Collect(maps.Values(byNode)), errors.Join(err, healthErr)
 }
@@ -58,17 +63,20 @@ func (n *Node) liveness(ctx context.Context) syncserver.Liveness {
 	return n.replica.Liveness(ctx)
 }
 
+func reachabilityOf(node crm.NodeID, l syncserver.Liveness) api.Reachability {
+	switch reachable, known := l.Reachable(node); {
+	case reachable:
+		return api.Reachable
+	case known:
+		return api.Unreachable
+	}
+	return api.ReachabilityUnknown
+}
+
 // withLiveness sets the member's reachability and last contact.
 func withLiveness(m appfleet.Member, l syncserver.Liveness) appfleet.Member {
+	m.Reachability = reachabilityOf(m.Node, l)
 	reachable, known := l.Reachable(m.Node)
-	switch {
-	case reachable:
-		m.Reachability = api.Reachable
-	case known:
-		m.Reachability = api.Unreachable
-	default:
-		m.Reachability = api.ReachabilityUnknown
-	}
 	if at, ok := l.LastContact[m.Node]; ok && known {
 		m.LastSeen = at
 	} else {

@@ -37,6 +37,7 @@ func (m nodeMetrics) register() {
 		m.recordGauge("service_accounts", "Service accounts by the state of their API key: active, stopped (disabled) or ended (expired).", m.countServiceAccounts, "state"),
 		m.recordGauge("records", "Live records of the main built-in entities on this node.", countRecords, "entity"),
 	)
+	m.registerSync()
 	if n.replica != nil {
 		n.registry.MustRegister(m.recordGauge("outbox_parked", "Edits from this node that are parked for manual review.", m.countParkedEdits))
 	}

@@ -92,7 +92,9 @@ type Node struct {
 	rollouts           rolloutAgent
 	nodeReports        reportCache
 	fleetSync          fleetSync
-	offers             offerStore // masters only
+	syncMonitor        *syncMonitor // replicas only
+	siteMonitor        *siteMonitor // masters only
+	offers             offerStore   // masters only
 	commands           commandRunner
 	app                *app.App
 	plugins            *plugin.Host
@@ -121,6 +123,12 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.offers.now, n.offers.offers = env.Now, map[crm.NodeID]offer{}
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
+	if id.Role == auth.RoleMaster {
+		n.siteMonitor = newSiteMonitor(n)
+	} else {
+		n.syncMonitor = newSyncMonitor(n)
+		n.env.Dial = n.syncMonitor.traffic.Dialer(env.Dial)
+	}
 	if !env.Hosted {
 		n.registry.MustRegister(ProcessMetrics(s.Dir)...)
 	}
@@ -273,12 +281,12 @@ func (n *Node) runLoop(ctx context.Context, loop func(context.Context) error) er
 // loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.purger().Run, n.offers.Run)
+		loops = append(loops, n.master.Run, n.purger().Run, n.offers.Run, n.siteMonitor.Run)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}
 	} else {
-		loops = append(loops, n.replica.Run, n.lease.Run, offerSender{n}.Run, n.reports.RunAtBranch)
+		loops = append(loops, n.replica.Run, n.lease.Run, n.syncMonitor.Run, offerSender{n}.Run, n.reports.RunAtBranch)
 	}
 	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run)
 	loops = append(loops, n.scrubbers()...)

@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"net"
+	"reflect"
 	"sync"
 	"time"
 
@@ -34,8 +35,10 @@ const (
 )
 
 const (
-	// offerInterval is the interval between the offers of a replica that has copies.
-	offerInterval = 15 * time.Second
+	// offerInterval is how often a replica checks its copies. While they stay the same, the time between its offers
+	// doubles up to maxOfferInterval.
+	maxOfferInterval = 7 * time.Minute
+	offerInterval    = 15 * time.Second
 	// offerTimeout bounds one offer. It allows for the largest offer on a link of 1 Mbit/s.
 	offerTimeout = 10 * time.Minute
 	// offerHandshakeTimeout bounds an offer until the copies are sent.
@@ -51,7 +54,11 @@ type offerSender struct{ node *Node }
 func (o offerSender) Run(ctx context.Context) error {
 	tick := time.NewTicker(offerInterval)
 	defer tick.Stop()
-	for offered := false; ; {
+	var offered []lostdata.Copy
+	var offeredAt time.Time
+	var offeredTo keySource
+	var interval time.Duration
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -62,10 +69,18 @@ func (o offerSender) Run(ctx context.Context) error {
 			o.node.log().Warn("failed to read the copies of lost records; will retry", "error", err)
 			continue
 		}
-		if len(copies) == 0 && !offered || o.node.upstreamAddr() == "" {
+		upstream, now := o.node.keySync.source(), o.node.env.Now()
+		if len(copies)+len(offered) == 0 || upstream == (keySource{}) { // an empty offer withdraws the last one
 			continue
 		}
-		offered = len(copies) > 0 // an empty offer withdraws the last one
+		if upstream != offeredTo || !reflect.DeepEqual(copies, offered) {
+			interval = 0
+		}
+		if now.Sub(offeredAt).Abs() < interval {
+			continue
+		}
+		offered, offeredAt, offeredTo = copies, now, upstream
+		interval = min(max(2*interval, offerInterval), maxOfferInterval)
 		if err := o.send(ctx, lostdata.FitOffer(copies)); err != nil {
 			o.node.log().Debug("failed to offer the copies of lost records", "error", err)
 		}

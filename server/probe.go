@@ -6,11 +6,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -24,6 +27,7 @@ func (n *Node) openProber() (err error) {
 		g, c.RTTHistogram = n.master.Gossip(), n.master.RoundTrips()
 	} else {
 		c.RTTHistogram = n.replica.RoundTrips()
+		c.Busy = func() bool { return n.syncMonitor.status().State == api.SyncCatchingUp }
 	}
 	if g != nil {
 		c.Gossip = g
@@ -52,12 +56,17 @@ func (n *Node) uplinkAddrs(ctx context.Context) []string {
 	return nil
 }
 
+// probeTimeout is how long a probe waits for a connection, or for more bytes on it.
+const probeTimeout = 15 * time.Second
+
 func (n *Node) dialProbe(ctx context.Context, addr string) (net.Conn, error) {
-	raw, err := n.env.Dial(ctx, addr)
+	dialCtx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	raw, err := n.env.Dial(dialCtx, addr)
 	if err != nil {
 		return nil, err
 	}
-	c := tls.Client(raw, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNProbe))
+	c := tls.Client(flow.Watch(raw, probeTimeout), auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNProbe))
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(err, raw.Close())
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -16,8 +17,8 @@ const (
 	baseReportInterval    = 10 * time.Second
 	reportIntervalPerNode = 100 * time.Millisecond
 	// maxReportInterval is the longest interval between a replica's status exchanges. It is long because an
-	// exchange costs 6 kB, while an otherwise idle WAN link carries only 15 B/s.
-	maxReportInterval = 10 * time.Minute
+	// exchange costs as much as five minutes of heartbeats.
+	maxReportInterval = 30 * time.Minute
 	// reportRetention is how long a node's last report is kept.
 	reportRetention = 30 * 24 * time.Hour
 )
@@ -122,16 +123,57 @@ func (c *reportCache) list(now time.Time, onlyDownstream bool) []statusReport {
 	return out
 }
 
-// nextInterval returns the time until this node's next report, given the previous interval. A master uses
-// a constant interval. A replica reports soon after its connection changes and then backs off
-// exponentially.
-func (c *reportCache) nextInterval(isReplica bool, previous time.Duration) time.Duration {
+// health returns a node's last report, which is zero if there is none.
+func (c *reportCache) health(node crm.NodeID) api.NodeHealth {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !isReplica {
-		return c.minInterval()
+	return c.byNode[node].Health
+}
+
+// A savedReport is a report as a master keeps it across restarts.
+type savedReport struct {
+	Report     statusReport `json:"report"`
+	ReportedAt time.Time    `json:"reported_at"`
+}
+
+// replicaReports returns the reports of replicas, which may be offline for long and cannot always repeat them.
+func (c *reportCache) replicaReports() (out []savedReport) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, report := range c.byNode {
+		if report.Health.Upstream != "" {
+			out = append(out, savedReport{report, report.reportedAt})
+		}
 	}
-	return max(c.minInterval(), min(2*previous, maxReportInterval))
+	return out
+}
+
+// restore fills an empty cache with the result of replicaReports.
+func (c *reportCache) restore(list []savedReport) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.byNode = map[crm.NodeID]statusReport{}
+	for _, saved := range list {
+		saved.Report.reportedAt = saved.ReportedAt
+		c.byNode[saved.Report.Node] = saved.Report
+		c.recordTime(saved.Report.Node, saved.ReportedAt)
+	}
+}
+
+// masterInterval returns the interval between a master's reports.
+func (c *reportCache) masterInterval() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.minInterval()
+}
+
+// downstreamStates returns a text that changes with the sync state of any downstream node.
+func (c *reportCache) downstreamStates(now time.Time) string {
+	var b []byte
+	for _, report := range c.list(now, true) {
+		b = fmt.Appendln(b, report.Node, report.Health.Sync.State)
+	}
+	return string(b)
 }
 
 // minInterval returns the interval between a master's reports. The caller must hold mu.

@@ -87,8 +87,15 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 	if !n.servesReplicas() {
 		return nil
 	}
+	listen := func() (net.Listener, error) {
+		l, err := n.env.Listen(n.settings.Listen.Sync)
+		if err != nil {
+			return nil, err
+		}
+		return n.syncMonitor.traffic.Listener(l), nil
+	}
 	return &replica.Relay{
-		Listen:         func() (net.Listener, error) { return n.env.Listen(n.settings.Listen.Sync) },
+		Listen:         listen,
 		Address:        config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
 		TLS:            auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
 		Link:           auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
@@ -180,6 +187,9 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 	if n.servesReplicas() {
 		c.Meta.SyncAddr = config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync)
 	}
+	if n.syncMonitor != nil {
+		c.Traffic = &n.syncMonitor.traffic.Counter
+	}
 	if n.env.ListenPacket == nil {
 		return c, nil
 	}
@@ -196,6 +206,9 @@ func (n *Node) useInjectedGossipTransport(c *gossip.Config) error {
 	l, err := n.env.Listen(n.settings.Listen.Gossip)
 	if err != nil {
 		return errors.Join(err, pc.Close())
+	}
+	if c.Traffic != nil { // env.Dial is already counted
+		pc, l = c.Traffic.PacketConn(pc), c.Traffic.Listener(l)
 	}
 	c.Transport = gossip.NewPacketTransport(pc, l, n.env.Dial, config.Advertised(n.settings.Advertise.Gossip, n.settings.Listen.Gossip))
 	return nil

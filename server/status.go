@@ -23,6 +23,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	} else {
 		r := n.replica.Status()
 		fillReplicaStatus(&s, r)
+		s.Sync, s.Traffic = n.syncMonitor.status(), n.syncMonitor.trafficDays()
 		s.Relay = n.relayStatus(r.Relay)
 		if encDir, err := fscrypt.Find(n.settings.Dir, nil); encDir != nil && err == nil {
 			s.DiskEncryption = encDir.KeyID().String()

@@ -69,17 +69,20 @@ func (m *linkMeter) during(d time.Duration, fn func()) (down, up int64) {
 // median leaves out the samples that include a health report, a probe or a heartbeat.
 func median(samples []int64) int64 { return slices.Sorted(slices.Values(samples))[len(samples)/2] }
 
-func TestTraffic_IdleMinute(t *testing.T) {
+// Package demo measures a whole cluster for longer.
+func TestTraffic_IdleHalfHour(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		_, branch, m := newMeteredPair(t)
-		cursor := branch.replica.Status().Cursor
-		var down, up [11]int64
-		for i := range down {
-			down[i], up[i] = m.during(time.Minute, func() {})
+		_, branch := newPair(t)
+		total := func() int64 {
+			received, sent := branch.syncMonitor.traffic.Total()
+			return received + sent
 		}
-		t.Logf("bytes per minute: down %v, up %v", down, up)
-		if limit := int64(15 * 60); median(down[:]) > limit || median(up[:]) > limit {
-			t.Errorf("an idle minute costs %d bytes down and %d up, want at most %d", median(down[:]), median(up[:]), limit)
+		time.Sleep(10 * time.Minute) // virtual time, for the exchanges that follow a start
+		before, cursor := total(), branch.replica.Status().Cursor
+		time.Sleep(30 * time.Minute) // virtual time
+		perDay := 48 * (total() - before)
+		if t.Logf("%d bytes a day", perDay); perDay > 3_400_000 {
+			t.Error("want at most 3.4 MB a day, which leaves 0.6 MB for probes")
 		}
 		if got := branch.replica.Status().Cursor; got != cursor {
 			t.Errorf("the revision went from %d to %d", cursor, got)

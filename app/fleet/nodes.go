@@ -23,6 +23,7 @@ type Member struct {
 	LastSeen time.Time     // last contact by any channel other than gossip
 
 	Reachability api.Reachability
+	Sync         *api.SyncStatus // ignored for a master
 
 	Status     *api.NodeHealth // its last status report; nil if none was received
 	LastReport time.Time       // time of that report
@@ -87,6 +88,9 @@ func toAPINode(rec *crm.Record, members []Member, now time.Time) api.Node {
 			n.Since, n.FrozenSince, n.ThawedAt = timeOrNil(m.Since), timeOrNil(m.FrozenSince), timeOrNil(m.ThawPendingSince)
 			n.LastSeenSeconds, n.LastReportSeconds = secondsSince(m.LastSeen, now), secondsSince(m.LastReport, now)
 			n.Health, n.Reachability = m.Status, m.Reachability
+			if n.Role == string(auth.RoleReplica) && n.Status != "removed" {
+				n.SyncStatus = m.Sync
+			}
 		}
 	}
 	n.Reachability = cmp.Or(n.Reachability, api.ReachabilityUnknown)

@@ -26,6 +26,7 @@ type Node struct {
 	NodeServices
 
 	Reachability      Reachability `json:"reachability" enum:"reachable,unreachable,unknown"`
+	SyncStatus        *SyncStatus  `json:"sync,omitempty"`                // replicas only; omitted if unknown
 	LastSeenSeconds   *float64     `json:"last_seen_seconds,omitempty"`   // time since the last direct or relayed contact; omitted if there was none
 	Health            *NodeHealth  `json:"health,omitempty"`              // its latest health report
 	LastReportSeconds *float64     `json:"last_report_seconds,omitempty"` // age of that report

@@ -30,6 +30,9 @@ type NodeHealth struct {
 	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"`
 	Clock                time.Time `json:"clock,omitzero"` // the node's own clock, to the second
 
+	Sync    SyncStatus   `json:"sync,omitzero"`     // replicas only
+	Traffic []TrafficDay `json:"traffic,omitempty"` // replicas only: up to 31 days, oldest first; other replicas do not receive it
+
 	Verified       crm.Rev `json:"verified,omitempty"`         // replicas only: the last revision at which its digests matched the masters'
 	StateHashIndex uint64  `json:"state_hash_index,omitempty"` // masters only: the Raft index of its latest state hash
 	StateHash      string  `json:"state_hash,omitempty"`       // the state hash at that index
@@ -88,6 +91,7 @@ type SimulatedLink struct {
 	B         string  `json:"b"`
 	RTTMillis float64 `json:"rtt_ms"`
 	Cut       bool    `json:"cut"`
+	Satellite bool    `json:"satellite,omitempty"`
 	Bytes     int64   `json:"bytes"` // total in both directions
 }
 
@@ -129,10 +133,11 @@ type TransferLeaderRequest struct {
 	To string `json:"to,omitempty" doc:"Raft id of the new leader; by default Raft chooses"`
 }
 
-// A WanChange disconnects a site from the simulated WAN ("cut") or reconnects it ("heal").
+// A WanChange disconnects a site from the simulated WAN ("cut"), puts it on a slow link that resets
+// ("satellite"), or restores its normal link ("heal").
 type WanChange struct {
-	Action string `json:"action" enum:"cut,heal"`
-	Site   string `json:"site,omitempty" doc:"Required for cut. If omitted for heal, all links are restored."`
+	Action string `json:"action" enum:"cut,satellite,heal"`
+	Site   string `json:"site,omitempty" doc:"Required for cut and satellite. If omitted for heal, all links are restored."`
 }
 
 // MaxProfileDuration is the maximum duration of a CPU profile.

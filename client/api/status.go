@@ -63,6 +63,9 @@ type StoreStatus struct {
 
 // A ReplicaStatus is the part of Status that only replicas report.
 type ReplicaStatus struct {
+	Sync    SyncStatus   `json:"sync"`
+	Traffic []TrafficDay `json:"traffic,omitempty"` // up to 31 days, oldest first
+
 	Connected               bool              `json:"connected"`
 	Master                  string            `json:"master,omitempty"`           // address of the current or most recent upstream master or relay
 	Candidates              []CandidateStatus `json:"candidates,omitempty"`       // masters and relays that may serve this node

@@ -265,6 +265,8 @@ var Catalog = []Group{
 	{"Alerts in the review queue", []Info{
 		{"access_anomaly", 0, 0, "A user or service account read an unusual number of records.",
 			"Check the audit log, and ask for the reason."},
+		{"sync_stalled", 0, 0, "A replica connects, but its records, edits or files make no progress.",
+			"Run `tradepost status` on the replica, and follow the runbook SyncStalled."},
 		{"break_glass", 0, 0, "A user was granted break-glass access.",
 			"Check in the audit log what the user did, then dismiss the alert."},
 		{"secret_in_text", 0, 0, "A text field appears to contain a key, a password or a card number.",

@@ -126,7 +126,7 @@ func (d *testNode) serve() {
 		App: core, Jobs: jobRunner, Plugins: plugins, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Authenticator: authenticator}), Sign: d.sign, Registry: prometheus.NewRegistry(),
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status: func(context.Context) (api.Status, error) {
-			s := api.Status{Role: "replica", Site: d.site, Node: testNodeID, Ready: true, Revision: 12, ReplicaStatus: &api.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
+			s := api.Status{Role: "replica", Site: d.site, Node: testNodeID, Ready: true, Revision: 12, ReplicaStatus: &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncUpToDate}, Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
 			if err := d.Ready(); err != nil {
 				s.Ready, s.NotReady = false, err.Error()
 			}

@@ -205,6 +205,14 @@ groups:
           summary: "No master has had contact with the replica of {{ $labels.peer_site }} for 15 minutes"
           impact: "Reports on the masters lack the site's changes since the last contact."
           description: "Check that the site is online and the node is running. After 90 days it must download its base again. If the node is permanently lost, remove it with `tradepost node remove` and join a new one for the site."
+      - alert: SyncStalled
+        expr: max by (peer_site) (tradepost_sync_state{state="stalled"}) == 1
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "The replica of {{ $labels.peer_site }} connects, but its sync makes no progress"
+          impact: "The site's data is getting old, or its edits or files exist on one disk only."
+          description: "Run `tradepost status` on the replica, or `tradepost node status` for it on a master, to see what is stalled. For records or edits, check that the masters have a leader, and whether a firewall or proxy cuts connections early or drops large packets. For uploads or downloads, check the replica's log, the free disk space at both ends, and the masters' file storage. Sync resumes by itself: see docs/operations/slow-links.md."
       - alert: OutboxStuck
         expr: tradepost_outbox_oldest_age_seconds > 300 and on (instance) tradepost_replication_lag_seconds < 60
         for: 5m
@@ -389,9 +397,9 @@ groups:
     rules:
       - record: link:tradepost_wan_rtt_seconds:mean15m
         expr: rate(tradepost_wan_rtt_seconds_sum{proto!="browser"}[15m]) / (rate(tradepost_wan_rtt_seconds_count[15m]) > 0)
-      - alert: PeerRTTShift # uses the last probe until the next one, which takes 30 minutes, or 10 hours with 200 nodes
+      - alert: PeerRTTShift # uses the last probe until the next one, which takes 4 hours, or longer in a large cluster
         expr: last_over_time(link:tradepost_wan_rtt_seconds:mean15m[12h]) > 0.01 + 2 * quantile_over_time(0.5, link:tradepost_wan_rtt_seconds:mean15m[7d:5m])
-        for: 1h
+        for: 5h
         labels: {severity: ticket}
         annotations:
           summary: "The round-trip time from {{ $labels.instance }} to {{ $labels.peer_site }} is twice its 7-day median"
@@ -399,7 +407,7 @@ groups:
           description: "Run `tradepost wan history` to see when it started. The link is saturated or has been rerouted: contact the provider. If the change is permanent, make a new placement plan."
       - alert: WANPacketLoss
         expr: avg by (instance) (tradepost_wan_loss_ratio < 1) > 0.05
-        for: 2h
+        for: 5h
         labels: {severity: ticket}
         annotations:
           summary: "The WAN links of {{ $labels.instance }} lose {{ $value | humanizePercentage }} of probes"

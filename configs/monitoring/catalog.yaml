@@ -719,6 +719,31 @@
   labels: [db]
   roles: [master, replica]
   help: Mutations evaluated in one batch.
+- name: tradepost_sync_backlog_changes
+  type: gauge
+  labels: [dir, peer, peer_site]
+  roles: [master, replica]
+  help: Records that a replica has yet to receive (in), and edits that it has yet to send (out).
+- name: tradepost_sync_backlog_file_bytes
+  type: gauge
+  labels: [dir, peer, peer_site]
+  roles: [master, replica]
+  help: File content that a replica has yet to receive (in) or send (out).
+- name: tradepost_sync_rate_bytes_per_second
+  type: gauge
+  labels: [peer, peer_site]
+  roles: [master, replica]
+  help: Rate of a replica that is catching up, in the busier direction; otherwise 0.
+- name: tradepost_sync_remaining_seconds
+  type: gauge
+  labels: [peer, peer_site]
+  roles: [master, replica]
+  help: Estimated time until a replica has caught up; 0 if there is no estimate.
+- name: tradepost_sync_state
+  type: gauge
+  labels: [peer, peer_site, state]
+  roles: [master, replica]
+  help: '1 for a replica''s current sync state: up_to_date, catching_up, stalled or offline. A replica reports itself, and a master all replicas.'
 - name: tradepost_trace_spans_total
   type: counter
   labels: [result]
@@ -768,7 +793,12 @@
   type: gauge
   labels: [peer_site]
   roles: [master, replica]
-  help: Download rate of the last 256 KiB sample from the peer.
+  help: Download rate of the last sample from the peer. Absent until an admin requests one.
+- name: tradepost_wan_traffic_today_bytes
+  type: gauge
+  labels: [dir, peer, peer_site]
+  roles: [master, replica]
+  help: A replica's traffic with other nodes since midnight UTC, including estimated packet headers.
 - name: tradepost_write_ack_duration_seconds
   type: histogram
   labels: [level]

@@ -832,6 +832,30 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
     - input_series:
+        - series: tradepost_sync_state{job="tradepost",instance="a",peer="4",peer_site="lisbon",state="stalled"}
+          values: 1+0x6
+        - series: tradepost_sync_state{job="tradepost",instance="a",peer="5",peer_site="porto",state="catching_up"}
+          values: 1+0x6
+      interval: 1m
+      name: SyncStalled fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="SyncStalled",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_sync_state{job="tradepost",instance="a",peer="4",peer_site="lisbon",state="stalled"}
+          values: 1 1 1 0 0 0 0
+        - series: tradepost_sync_state{job="tradepost",instance="a",peer="5",peer_site="porto",state="catching_up"}
+          values: 1+0x6
+      interval: 1m
+      name: SyncStalled is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="SyncStalled",alertstate="firing"}) or vector(0)
+    - input_series:
         - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
           values: 400+0x6
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
@@ -1409,89 +1433,89 @@ tests:
           expr: count(ALERTS{alertname="UpstreamFlaps",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 11+0x29 14+0x29
+          values: 1+0x239 2+0x239 3+0x239 4+0x239 5+0x239 8+0x239 11+0x239 14+0x239
         - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x29 60+0x29 70+0x29 80+0x29
+          values: 10+0x239 20+0x239 30+0x239 40+0x239 50+0x239 60+0x239 70+0x239 80+0x239
       interval: 1m
       name: PeerRTTShift fires
       promql_expr_test:
-        - eval_time: 235m
+        - eval_time: 1560m
           exp_samples:
             - value: 1
           expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 9+0x29 12+0x29
+          values: 1+0x239 2+0x239 3+0x239 4+0x239 5+0x239 8+0x239 9+0x239 12+0x239
         - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x29 60+0x29 70+0x29 80+0x29
+          values: 10+0x239 20+0x239 30+0x239 40+0x239 50+0x239 60+0x239 70+0x239 80+0x239
       interval: 1m
       name: PeerRTTShift is silent
       promql_expr_test:
-        - eval_time: 235m
+        - eval_time: 1560m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 1+0x29 2+0x29 3+0x29 4+0x29 7+0x119
+          values: 1+0x239 2+0x239 3+0x239 4+0x239 7+0x479
         - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x119
+          values: 10+0x239 20+0x239 30+0x239 40+0x239 50+0x479
       interval: 1m
       name: PeerRTTShift fires
       promql_expr_test:
-        - eval_time: 235m
+        - eval_time: 1320m
           exp_samples:
             - value: 1
           expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 3+0x29 6+0x29 9+0x29 12+0x29 15+0x119
+          values: 3+0x239 6+0x239 9+0x239 12+0x239 15+0x479
         - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x119
+          values: 10+0x239 20+0x239 30+0x239 40+0x239 50+0x479
       interval: 1m
       name: PeerRTTShift is silent
       promql_expr_test:
-        - eval_time: 235m
+        - eval_time: 1320m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 0.1+0x121
+          values: 0.1+0x301
       interval: 1m
       name: WANPacketLoss fires
       promql_expr_test:
-        - eval_time: 121m
+        - eval_time: 301m
           exp_samples:
             - value: 1
           expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 0.02+0x121
+          values: 0.02+0x301
       interval: 1m
       name: WANPacketLoss is silent
       promql_expr_test:
-        - eval_time: 121m
+        - eval_time: 301m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 0.9+0x121
+          values: 0.9+0x301
       interval: 1m
       name: WANPacketLoss fires
       promql_expr_test:
-        - eval_time: 121m
+        - eval_time: 301m
           exp_samples:
             - value: 1
           expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
-          values: 1+0x121
+          values: 1+0x301
       interval: 1m
       name: WANPacketLoss is silent
       promql_expr_test:
-        - eval_time: 121m
+        - eval_time: 301m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)

@@ -290,6 +290,18 @@ groups:
           impact: Reports on the masters lack the site's changes since the last contact.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#replicaunreachable
           summary: No master has had contact with the replica of {{ $labels.peer_site }} for 15 minutes
+      - alert: SyncStalled
+        expr: |-
+          max by (peer_site) (tradepost_sync_state{state="stalled"}) == 1
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="SyncStalled",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          description: 'Run `tradepost status` on the replica, or `tradepost node status` for it on a master, to see what is stalled. For records or edits, check that the masters have a leader, and whether a firewall or proxy cuts connections early or drops large packets. For uploads or downloads, check the replica''s log, the free disk space at both ends, and the masters'' file storage. Sync resumes by itself: see docs/operations/slow-links.md.'
+          impact: The site's data is getting old, or its edits or files exist on one disk only.
+          runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#syncstalled
+          summary: The replica of {{ $labels.peer_site }} connects, but its sync makes no progress
       - alert: OutboxStuck
         expr: |-
           tradepost_outbox_oldest_age_seconds > 300 and on (instance) tradepost_replication_lag_seconds < 60
@@ -563,7 +575,7 @@ groups:
           last_over_time(link:tradepost_wan_rtt_seconds:mean15m[12h]) > 0.01 + 2 * quantile_over_time(0.5, link:tradepost_wan_rtt_seconds:mean15m[7d:5m])
           or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="PeerRTTShift",alertstate="firing"})
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
-        for: 1h
+        for: 5h
         labels: {severity: ticket}
         annotations:
           description: 'Run `tradepost wan history` to see when it started. The link is saturated or has been rerouted: contact the provider. If the change is permanent, make a new placement plan.'
@@ -575,7 +587,7 @@ groups:
           avg by (instance) (tradepost_wan_loss_ratio < 1) > 0.05
           or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="WANPacketLoss",alertstate="firing"})
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
-        for: 2h
+        for: 5h
         labels: {severity: ticket}
         annotations:
           description: Run `tradepost wan probe` on the node to see the loss per link. If all links lose packets, check the site's uplink and router. Peers that never respond are not counted.

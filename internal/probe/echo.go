@@ -12,44 +12,49 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 )
 
 // Request types, one byte each.
 const (
 	requestEcho     = 'e' // the reply is the same byte
-	requestSample   = 's' // the reply is sampleBytes bytes, then the connection closes
+	requestSample   = 's' // the reply is minSampleBytes long, and doubles with each request up to maxSampleBytes
 	requestExchange = 'x' // followed by a message; the reply is a message
 )
 
 const (
-	echoInterval = 50 * time.Millisecond // time between echoes; each is sent without waiting for the previous reply
-	sampleBytes  = 256 << 10
-	replyTimeout = 10 * time.Second // timeout for dialing; also the timeout for one burst of echoes
-	connTimeout  = 2 * time.Minute  // limits a whole connection; enough for a throughput sample at 20 kbit/s
+	echoInterval      = 50 * time.Millisecond // minimum time between echoes
+	maxEchoesInFlight = 4                     // about one second of a link of 2.4 kbit/s
+
+	minSampleBytes = 256
+	maxSampleBytes = 128 << 10
+	sampleDuration = 400 * time.Millisecond // a sample that takes this long is the last one
+
+	serveTimeout = 30 * time.Second // how long Serve waits for more bytes
+	fetchTimeout = 20 * time.Second // how long a client waits for the reports of other nodes
 )
 
 // withConn dials the node at addr and runs fn on the connection, which is closed when fn returns or ctx
 // ends.
 func (p *Prober) withConn(ctx context.Context, addr string, fn func(net.Conn) error) error {
-	dialCtx, cancel := context.WithTimeout(ctx, replyTimeout)
-	defer cancel()
-	c, err := p.cfg.Dial(dialCtx, addr)
+	c, err := p.cfg.Dial(ctx, addr)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
-	if err := c.SetDeadline(time.Now().Add(connTimeout)); err != nil {
-		return err
-	}
 	return fn(c)
 }
 
 // Serve handles probe requests from the given node until it disconnects or reaches the request limit for
 // one probe. The caller must have verified the node's certificate and membership.
-func (p *Prober) Serve(ctx context.Context, c net.Conn, from uint32) error {
-	err := c.SetDeadline(time.Now().Add(connTimeout))
-	r := bufio.NewReader(c)
+func (p *Prober) Serve(ctx context.Context, c net.Conn, from uint32) (err error) {
+	if watched := flow.Of(c); watched != nil {
+		watched.SetTimeout(serveTimeout)
+	} else {
+		c = flow.Watch(c, serveTimeout)
+	}
+	r, sampleBytes := bufio.NewReader(c), minSampleBytes
 	for n := 0; n <= wan.EchoesPerProbe && err == nil; n++ {
 		var request byte
 		switch request, err = r.ReadByte(); {
@@ -60,7 +65,9 @@ func (p *Prober) Serve(ctx context.Context, c net.Conn, from uint32) error {
 			_, err = c.Write([]byte{requestEcho})
 		case request == requestSample:
 			_, err = c.Write(make([]byte, sampleBytes))
-			return err
+			if sampleBytes *= 2; sampleBytes > maxSampleBytes {
+				return err
+			}
 		case request == requestExchange:
 			err = p.answerExchange(ctx, r, c, from)
 		default:
@@ -70,9 +77,15 @@ func (p *Prober) Serve(ctx context.Context, c net.Conn, from uint32) error {
 	return err
 }
 
-// burst calls send once per echo, at fixed intervals, until ctx ends.
-func burst(ctx context.Context, send func(i int)) {
+// burst calls send once per echo, at fixed intervals, until ctx ends. It adds an element to inFlight for each echo,
+// which the caller removes when the echo returns or is lost.
+func burst(ctx context.Context, inFlight chan<- struct{}, send func(i int)) {
 	for i := range wan.EchoesPerProbe {
+		select {
+		case <-ctx.Done():
+			return
+		case inFlight <- struct{}{}:
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -85,17 +98,14 @@ func burst(ctx context.Context, send func(i int)) {
 // measureEchoes sends a burst on c and returns the round-trip times, measured with the monotonic clock. On
 // error it returns those measured so far.
 func measureEchoes(ctx context.Context, c net.Conn) (rtts []time.Duration, err error) {
-	if err := c.SetDeadline(time.Now().Add(replyTimeout)); err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	var sender sync.WaitGroup
 	defer sender.Wait()
 	defer cancel()
-	sent := make(chan time.Time, wan.EchoesPerProbe)
+	sent, inFlight := make(chan time.Time, wan.EchoesPerProbe), make(chan struct{}, maxEchoesInFlight)
 	sender.Go(func() {
 		defer close(sent)
-		burst(ctx, func(int) {
+		burst(ctx, inFlight, func(int) {
 			sent <- time.Now()
 			_, _ = c.Write([]byte{requestEcho}) // on failure, reading the reply fails too
 		})
@@ -105,6 +115,7 @@ func measureEchoes(ctx context.Context, c net.Conn) (rtts []time.Duration, err e
 			return rtts, err
 		}
 		rtts = append(rtts, time.Since(at))
+		<-inFlight
 	}
 	return rtts, nil
 }
@@ -115,7 +126,13 @@ func measurePings(ctx context.Context, ping func() (time.Duration, error)) (rtts
 	var elapsed [wan.EchoesPerProbe]time.Duration
 	var errs [wan.EchoesPerProbe]error
 	var wg sync.WaitGroup
-	burst(ctx, func(i int) { wg.Go(func() { elapsed[i], errs[i] = ping() }) })
+	inFlight := make(chan struct{}, maxEchoesInFlight)
+	burst(ctx, inFlight, func(i int) {
+		wg.Go(func() {
+			elapsed[i], errs[i] = ping()
+			<-inFlight
+		})
+	})
 	wg.Wait()
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -128,15 +145,20 @@ func measurePings(ctx context.Context, ping func() (time.Duration, error)) (rtts
 	return rtts, cmp.Or(errs[:]...)
 }
 
-// measureThroughput downloads a sample and returns the throughput in bytes per second, excluding the round
-// trip of the request.
+// measureThroughput downloads growing samples and returns the throughput of the last one in bytes per second,
+// excluding the round trip of the request. It stops early on a slow link, so that it delays sync by about a second
+// at most.
 func measureThroughput(c net.Conn, rtt time.Duration) (float64, error) {
-	start := time.Now()
-	if _, err := c.Write([]byte{requestSample}); err != nil {
-		return 0, err
+	for size := int64(minSampleBytes); ; size *= 2 {
+		start := time.Now()
+		if _, err := c.Write([]byte{requestSample}); err != nil {
+			return 0, err
+		}
+		if _, err := io.CopyN(io.Discard, c, size); err != nil {
+			return 0, err
+		}
+		if elapsed := max(time.Since(start)-rtt, time.Millisecond); elapsed >= sampleDuration || size == maxSampleBytes {
+			return math.Round(float64(size) / elapsed.Seconds()), nil
+		}
 	}
-	if _, err := io.CopyN(io.Discard, c, sampleBytes); err != nil {
-		return 0, err
-	}
-	return math.Round(sampleBytes / max(time.Since(start)-rtt, time.Millisecond).Seconds()), nil
 }

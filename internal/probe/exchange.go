@@ -53,7 +53,7 @@ func (p *Prober) Fetch(ctx context.Context) (complete bool, err error) {
 	if err != nil || dir.Nodes[p.cfg.Node].Master {
 		return err == nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*replyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	return slices.ContainsFunc(p.cfg.Uplinks(ctx), func(addr string) bool { return p.exchange(ctx, addr, true) == nil }), nil
 }

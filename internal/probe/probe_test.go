@@ -53,11 +53,13 @@ func must(t *testing.T, err error) {
 
 // withFleet runs a test against probers on a simulated WAN. Each prober's clock is 30 days ahead of the
 // previous one's.
-func withFleet(t *testing.T, fn func(*testing.T, fleet)) {
+func withFleet(t *testing.T, fn func(*testing.T, fleet)) { withFleetOn(t, simnet.Config{}, fn) }
+
+func withFleetOn(t *testing.T, cfg simnet.Config, fn func(*testing.T, fleet)) {
 	synctest.Test(t, func(t *testing.T) {
 		var serving sync.WaitGroup
 		defer serving.Wait()
-		network := simnet.New(simnet.Config{Matrix: wan.World()})
+		network := simnet.New(cfg)
 		defer network.Close()
 		f := fleet{}
 		for node, peer := range testDirectory.Nodes {
@@ -269,14 +271,28 @@ func TestPings_ExcludesLostPacketsFromRTT(t *testing.T) {
 func TestRound_RotatesPeersWithinBudget(t *testing.T) {
 	withFleet(t, func(t *testing.T, f fleet) {
 		for range 6 {
-			must(t, f[lagos].runRound(t.Context(), budget{tcpPeers: 1, throughputSamples: 2, period: day}))
+			must(t, f[lagos].runRound(t.Context(), budget{tcpPeers: 1, concurrency: 1}))
 		}
 		var got []string
 		for _, l := range f[lagos].ownLinks() {
 			got = append(got, fmt.Sprint(l.Probes, l.Throughput > 0))
 		}
-		if want := []string{"2 true", "2 true", "2 false"}; !slices.Equal(got, want) {
+		if want := []string{"2 false", "2 false", "2 false"}; !slices.Equal(got, want) {
 			t.Errorf("probes and samples %q, want %q", got, want)
 		}
 	})
+}
+
+func TestProbe_KeepsTheQueueOfASlowLinkShort(t *testing.T) {
+	for _, bandwidth := range []int64{300, 8000} {
+		withFleetOn(t, simnet.Config{Bandwidth: bandwidth}, func(t *testing.T, f fleet) {
+			f.probe(t, lagos)
+			start := time.Now()
+			f[lagos].sampleThroughput(t.Context(), f[lagos].ownLinks()[0], testDirectory.Nodes[f[lagos].ownLinks()[0].ToNode])
+			got := f[lagos].ownLinks()[0].Throughput / float64(bandwidth)
+			if elapsed := time.Since(start); got < 0.9 || got > 1.1 || elapsed > 3*time.Second {
+				t.Errorf("measured %.2f of %d B/s in %s", got, bandwidth, elapsed)
+			}
+		})
+	}
 }

@@ -23,7 +23,7 @@ type Settings struct {
 }
 
 // DefaultEvery is the default interval between rounds. The documented traffic budget assumes it.
-const DefaultEvery = 30 * time.Minute
+const DefaultEvery = 4 * time.Hour
 
 // Validate returns an error for the first invalid setting.
 func (s Settings) Validate() error {
@@ -85,14 +85,15 @@ type Gossip interface {
 	EstimateRTT(a, b uint32) (time.Duration, bool)
 }
 
-// Config configures a Prober. All fields except Gossip are required.
+// Config configures a Prober. All fields except Gossip and Busy are required.
 type Config struct {
 	Settings
 	Node          uint32
 	LoadDirectory func(ctx context.Context) (Directory, error)
 	Uplinks       func(ctx context.Context) []string                       // sync addresses of the upstream node, or of the other masters
-	Dial          func(ctx context.Context, addr string) (net.Conn, error) // opens an authenticated connection to a node's [Prober.Serve]
+	Dial          func(ctx context.Context, addr string) (net.Conn, error) // opens an authenticated connection to a node's [Prober.Serve], which fails if it stalls
 	Gossip        Gossip                                                   // nil: no UDP echoes and no estimates
+	Busy          func() bool                                              // reports whether sync needs the link, which postpones scheduled rounds
 
 	StateFile       string                            // path of the persisted state
 	WriteFileAtomic func(path string, b []byte) error // writes the file atomically
@@ -139,12 +140,22 @@ func (p *Prober) Run(ctx context.Context) error {
 	if p.cfg.Every == 0 {
 		return nil
 	}
-	for pause := p.cfg.Every / 32; ; pause = min(2*pause, p.cfg.Every) {
+	first := min(p.cfg.Every/32, time.Minute)
+	for pause, interval := first, first; ; {
 		select {
 		case <-ctx.Done():
+			if err := p.save(); err != nil { // the demand counted since the last round
+				p.cfg.Logger.Warn("cannot save WAN measurements", "error", err)
+			}
 			return nil
 		case <-time.After(pause + pause/1000*time.Duration(p.cfg.Node%100)): // desynchronize nodes that start together
 		}
+		if p.cfg.Busy != nil && p.cfg.Busy() {
+			pause = first
+			continue
+		}
+		interval = min(8*interval, p.cfg.Every)
+		pause = interval
 		if err := p.runRound(ctx, scheduledBudget); err != nil {
 			p.cfg.Logger.Debug("WAN probe round failed", "error", err)
 		}

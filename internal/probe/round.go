@@ -16,16 +16,16 @@ import (
 
 // A budget limits the traffic of a round.
 type budget struct {
-	tcpPeers, udpPeers int // number of peers that get a burst of echoes
-	throughputSamples  int // throughput samples per period, at most one per peer
-	period             time.Duration
+	tcpPeers, udpPeers int  // number of peers that get a burst of echoes
+	concurrency        int  // number of bursts at a time
+	throughput         bool // also measures the throughput of each TCP link
 }
 
 // scheduledBudget is the budget of periodic rounds. docs/operations/placement.md lists the resulting
 // traffic in bytes.
-var scheduledBudget = budget{tcpPeers: 3, udpPeers: 10, throughputSamples: 3, period: day}
+var scheduledBudget = budget{tcpPeers: 3, udpPeers: 10, concurrency: 1}
 
-// maxConcurrentBursts keeps probe traffic below about 20 kB/s in each direction. More traffic would queue on
+// maxConcurrentBursts keeps a requested probe below about 20 kB/s in each direction. More traffic would queue on
 // a slow link and distort the measurements.
 const maxConcurrentBursts = 8
 
@@ -33,10 +33,7 @@ const maxConcurrentBursts = 8
 // publishes and returns the results. An unreachable node is reported in the results and does not cause an
 // error.
 func (p *Prober) Probe(ctx context.Context, throughput bool) ([]wan.Link, error) {
-	all := budget{tcpPeers: math.MaxInt, udpPeers: math.MaxInt}
-	if throughput {
-		all.throughputSamples = math.MaxInt
-	}
+	all := budget{tcpPeers: math.MaxInt, udpPeers: math.MaxInt, concurrency: maxConcurrentBursts, throughput: throughput}
 	if err := p.runRound(ctx, all); err != nil {
 		return nil, err
 	}
@@ -55,15 +52,17 @@ func (p *Prober) runRound(ctx context.Context, b budget) error {
 		return err
 	}
 	var bursts errgroup.Group
-	bursts.SetLimit(maxConcurrentBursts)
+	bursts.SetLimit(b.concurrency)
 	for _, key := range slices.Concat(p.dueLinks(dir, wan.TCP, b.tcpPeers), p.dueLinks(dir, wan.UDP, b.udpPeers)) {
 		bursts.Go(func() error { return p.measure(ctx, key, dir.Nodes[key.to]) })
 	}
 	if err := bursts.Wait(); err != nil {
 		return err
 	}
-	for _, l := range p.linksToSample(b) { // sequentially and after the echoes, because each sample saturates the link
-		p.sampleThroughput(ctx, l, dir.Nodes[l.ToNode])
+	for _, l := range p.ownLinks() { // sequentially and after the echoes, because each sample saturates the link
+		if b.throughput && l.Source == wan.TCP && l.Loss == 0 {
+			p.sampleThroughput(ctx, l, dir.Nodes[l.ToNode])
+		}
 	}
 	if err := p.publish(ctx); err != nil {
 		p.cfg.Logger.Warn("cannot save WAN measurements", "error", err)
@@ -134,21 +133,7 @@ func (p *Prober) measure(ctx context.Context, key linkKey, peer Peer) error {
 	return nil
 }
 
-// linksToSample returns the links that are due for a throughput sample.
-func (p *Prober) linksToSample(b budget) (out []wan.Link) {
-	for _, l := range p.ownLinks() {
-		if p.cfg.Now().Sub(l.Sampled) < b.period {
-			b.throughputSamples--
-		} else if l.Source == wan.TCP && l.Loss == 0 {
-			out = append(out, l)
-		}
-	}
-	slices.SortStableFunc(out, func(a, b wan.Link) int { return a.Sampled.Compare(b.Sampled) })
-	return out[:min(len(out), max(0, b.throughputSamples))]
-}
-
-// sampleThroughput measures the throughput of a link. A failure also counts against the budget, because
-// the bytes may have been sent.
+// sampleThroughput measures the throughput of a link.
 func (p *Prober) sampleThroughput(ctx context.Context, link wan.Link, peer Peer) {
 	var rate float64
 	err := p.withConn(ctx, peer.SyncAddr, func(c net.Conn) (err error) {

@@ -43,6 +43,8 @@ func (m *Member) demoRoutes() *httpapi.Demo {
 	}
 	if m.Role == auth.RoleReplica {
 		d.Online, d.SetOnline = m.online, m.setOnline
+		d.Satellite = func() bool { return m.c.satellites.has(m.Location.Name) }
+		d.SetSatellite = func(on bool) error { return m.c.satellites.set(m.Location.Name, on) }
 	}
 	return d
 }
@@ -60,7 +62,7 @@ func (m *Member) online() bool {
 
 func (m *Member) setOnline(online bool) error {
 	if online {
-		return m.c.Heal(m.Name)
+		return m.c.net.HealSite(m.Location.Name)
 	}
 	if err := m.c.Cut(m.Name); err != nil {
 		return err

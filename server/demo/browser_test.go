@@ -62,6 +62,10 @@ func TestSignInLinks_WorkAtTwoNodesAndOffline(t *testing.T) {
 	want("PUT", branch.URL()+"/demo/wan", `{"online":false}`, 204, "")
 	want("GET", branch.signInLink(sample.Salesperson), "", 302, "/app/")
 	want("GET", branch.URL()+"/demo/wan", "", 200, `"online":false`)
+	for _, state := range []string{`"satellite":true`, `"satellite":false`} {
+		want("PUT", branch.URL()+"/demo/wan", "{"+state+"}", 204, "")
+		want("GET", branch.URL()+"/demo/wan", "", 200, `"online":false,`+state)
+	}
 	want("PUT", branch.URL()+"/demo/wan", `{"online":true}`, 204, "")
 	want("GET", branch.URL()+"/demo/wan", "", 200, `"online":true`)
 

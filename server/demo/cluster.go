@@ -26,6 +26,7 @@ type Cluster struct {
 	opts             Options
 	env              config.Env // shared by all nodes
 	net              *simnet.Network
+	satellites       *satellites
 	dir              string
 	removeDirOnClose bool           // Close removes dir
 	running          sync.WaitGroup // tracks each node's Run goroutine
@@ -60,6 +61,7 @@ func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 		opts: o, env: env, failed: make(chan error, 1),
 		net: simnet.New(simnet.Config{Matrix: m, Seed: o.Seed, Bandwidth: o.Bandwidth, Loss: o.Loss}),
 	}
+	c.satellites = &satellites{net: c.net, seed: o.Seed, stops: map[string]func(){}}
 	if o.SignInLinks {
 		if c.signInKeys, err = newSignInKeys(c.random()); err != nil {
 			return nil, errors.Join(err, c.Close())
@@ -101,7 +103,7 @@ func (c *Cluster) Close() error {
 	if c.mail != nil {
 		c.mail.Close()
 	}
-	errs = append(errs, c.net.Close())
+	errs = append(errs, c.satellites.clear(), c.net.Close())
 	if c.removeDirOnClose {
 		errs = append(errs, os.RemoveAll(c.dir))
 	}

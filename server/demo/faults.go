@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -21,17 +22,27 @@ func (c *Cluster) Cut(name string) error {
 	return c.net.Isolate(m.Location.Name)
 }
 
+// Satellite connects the named node's city by a link of 64 kbit/s each way, with a round trip of 700 ms and a reset of
+// all connections every 20 to 40 s.
+func (c *Cluster) Satellite(name string) error {
+	m, err := c.Member(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.satellites.set(m.Location.Name, true), c.net.HealSite(m.Location.Name))
+}
+
 // Heal restores all links of the named node's city. An empty name restores every link of the WAN.
 func (c *Cluster) Heal(name string) error {
 	if name == "" {
 		c.net.HealAll()
-		return nil
+		return c.satellites.clear()
 	}
 	m, err := c.Member(name)
 	if err != nil {
 		return err
 	}
-	return c.net.HealSite(m.Location.Name)
+	return errors.Join(c.satellites.set(m.Location.Name, false), c.net.HealSite(m.Location.Name))
 }
 
 // ApplyFaultBetween applies a fault of [simnet.Network] to the link between the cities of two nodes.
@@ -50,16 +61,18 @@ func (c *Cluster) ApplyFaultBetween(a, b string, fault func(a, b string) error) 
 // wanControls returns the hooks through which the HTTP API controls the simulated WAN.
 func (c *Cluster) wanControls() *httpapi.WAN {
 	return &httpapi.WAN{
-		Links: func(context.Context) ([]api.SimulatedLink, error) { return c.links(), nil },
-		Cut:   func(_ context.Context, site string) error { return c.Cut(site) },
-		Heal:  func(_ context.Context, site string) error { return c.Heal(site) },
+		Links:     func(context.Context) ([]api.SimulatedLink, error) { return c.links(), nil },
+		Cut:       func(_ context.Context, site string) error { return c.Cut(site) },
+		Satellite: func(_ context.Context, site string) error { return c.Satellite(site) },
+		Heal:      func(_ context.Context, site string) error { return c.Heal(site) },
 	}
 }
 
 func (c *Cluster) links() []api.SimulatedLink {
 	var out []api.SimulatedLink
 	for _, l := range c.net.Links() {
-		out = append(out, api.SimulatedLink{A: l.A, B: l.B, RTTMillis: millis(l.RTT), Cut: l.CutAB || l.CutBA, Bytes: l.BytesAB + l.BytesBA})
+		out = append(out, api.SimulatedLink{A: l.A, B: l.B, RTTMillis: millis(l.RTT), Cut: l.CutAB || l.CutBA, Bytes: l.BytesAB + l.BytesBA,
+			Satellite: c.satellites.has(l.A) || c.satellites.has(l.B)})
 	}
 	return out
 }

@@ -35,6 +35,8 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		branch, err := c.Branches()[0].Node()
 		check(err)
 		<-time.After(90 * time.Second)
+		_, err = api.ProbeWan(ctx, true)
+		check(err)
 
 		links, err := api.WanLinks(ctx)
 		check(err)

@@ -105,9 +105,10 @@ type Peers struct {
 
 // WAN holds the operations on a simulated WAN.
 type WAN struct {
-	Links func(ctx context.Context) ([]api.SimulatedLink, error)
-	Cut   func(ctx context.Context, site string) error
-	Heal  func(ctx context.Context, site string) error // restores a site's links; an empty site restores all links
+	Links     func(ctx context.Context) ([]api.SimulatedLink, error)
+	Cut       func(ctx context.Context, site string) error
+	Satellite func(ctx context.Context, site string) error
+	Heal      func(ctx context.Context, site string) error // restores a site's links; an empty site restores all links
 }
 
 // Masters manages voters, cluster versions and the gossip key. These operations work on any master, not only

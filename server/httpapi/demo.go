@@ -20,12 +20,16 @@ type Demo struct {
 	Online    func() bool             // reports whether this branch's WAN is up; nil at a master
 	SetOnline func(online bool) error // restores or cuts this branch's WAN; nil at a master
 
+	Satellite    func() bool         // reports whether this branch is on a satellite link; nil at a master
+	SetSatellite func(on bool) error // nil at a master
+
 	MailCatcher string // secret URL of the mail catcher; optional
 }
 
-// demoWAN is the state of the web app's switch that takes the branch offline and online.
+// demoWAN is the state of the web app's switches for the branch's link. A request may omit one.
 type demoWAN struct {
-	Online *bool `json:"online"`
+	Online    *bool `json:"online"`
+	Satellite *bool `json:"satellite"`
 }
 
 func (s *Server) demoRoutes() []route {
@@ -94,10 +98,15 @@ func (d *Demo) openMailCatcher(x *exchange, _ app.None) error {
 }
 
 func (d *Demo) showWAN(*exchange, app.None) (demoWAN, error) {
-	return demoWAN{Online: new(d.Online())}, nil
+	return demoWAN{Online: new(d.Online()), Satellite: new(d.Satellite())}, nil
 }
 
 func (d *Demo) setWAN(_ *exchange, in demoWAN) error {
+	if in.Satellite != nil {
+		if err := d.SetSatellite(*in.Satellite); err != nil || in.Online == nil {
+			return err
+		}
+	}
 	if in.Online == nil {
 		return app.Invalid("online", "must be true or false")
 	}

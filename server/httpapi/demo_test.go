@@ -19,6 +19,7 @@ func enableDemo(t *testing.T, s *signInServer) (online *bool) {
 	t.Helper()
 	online = new(true)
 	s.setup.Demo = &Demo{Users: map[string]crm.RecordID{}, Online: func() bool { return *online }, SetOnline: func(v bool) error { *online = v; return nil }}
+	s.setup.Demo.Satellite = func() bool { return false }
 	for key, user := range map[string]string{"ana-key": s.ana, "rui-key": s.rui} {
 		id, err := crm.ParseRecordID(user)
 		must(t, err)

@@ -105,8 +105,10 @@ func (w *WAN) change(x *exchange, in api.WanChange) error {
 	switch {
 	case in.Action == "cut" && in.Site != "":
 		return w.Cut(x.ctx(), in.Site)
+	case in.Action == "satellite" && in.Site != "":
+		return w.Satellite(x.ctx(), in.Site)
 	case in.Action == "heal":
 		return w.Heal(x.ctx(), in.Site)
 	}
-	return app.Invalid("action", "must be cut (with a site) or heal")
+	return app.Invalid("action", "must be cut or satellite (with a site), or heal")
 }

@@ -27,7 +27,7 @@ func (s *Server) KeyTerritories(id auth.Identity) ([]crm.TerritoryID, error) {
 }
 
 // keyVersion returns Heartbeat.KeyVersion for a replica: a hash of this node's keys and of the replica's
-// territories. After an error it returns 0, so the replica requests the keys and that request reports it.
+// territories. It returns 0 if the replica cannot get keys from this node.
 func (s *Server) keyVersion(id auth.Identity) uint32 {
 	if s.cfg.KeyFingerprint == nil {
 		return 0
@@ -41,5 +41,5 @@ func (s *Server) keyVersion(id auth.Identity) uint32 {
 		b = binary.BigEndian.AppendUint32(b, uint32(t))
 	}
 	sum := sha256.Sum256(b)
-	return binary.BigEndian.Uint32(sum[:])
+	return max(1, binary.BigEndian.Uint32(sum[:]))
 }

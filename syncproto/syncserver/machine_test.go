@@ -657,8 +657,8 @@ func TestSessionMachine_Heartbeats(t *testing.T) {
 	w := newFixture(t)
 	w.must(w.connect())
 	w.must(w.advance(65 * time.Second))
-	if replicaSession, serverSession := w.count("↑heartbeat"), w.count("↓heartbeat"); replicaSession != 6+3 || serverSession != 6+3 {
-		t.Errorf("%d heartbeats up and %d down; want six requests from the replica, three from the master, and their replies", replicaSession, serverSession)
+	if replicaSession, serverSession := w.count("↑heartbeat"), w.count("↓heartbeat"); replicaSession != 6+2 || serverSession != 6+2 {
+		t.Errorf("%d heartbeats up and %d down; want six requests from the replica, two from the master, and their replies", replicaSession, serverSession)
 	}
 	if s := w.branch.Status(); s.AsOf.Before(w.clock.Add(-11 * time.Second)) {
 		t.Errorf("as of %v, now %v", s.AsOf, w.clock)

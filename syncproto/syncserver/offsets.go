@@ -5,7 +5,7 @@ import "time"
 // An offsetEstimator estimates how far the local clock is ahead of a peer's clock. Slow round trips are
 // imprecise, so it uses the recent sample with the shortest round trip.
 type offsetEstimator struct {
-	samples       [8]offsetSample
+	samples       [4]offsetSample // four minutes of heartbeats
 	sampleCount   int
 	initialMillis int64 // initial estimate in milliseconds, used until there is a sample
 }

@@ -11,7 +11,7 @@ import (
 
 const (
 	// heartbeatInterval is the time between heartbeats to a replica.
-	heartbeatInterval = 30 * time.Second
+	heartbeatInterval = time.Minute
 	// headReportDelay is how long a new revision that does not affect a replica may go unreported. This limits
 	// the traffic to an idle replica while others are busy.
 	headReportDelay = 200 * time.Millisecond

@@ -174,6 +174,11 @@
   series:
     - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 400+0x11}
     - {name: 'tradepost_raft_is_leader', firing: 1+0x11, silent: 0+0x11}
+- alert: SyncStalled # a stall that ends is no alert, and neither is a long catch-up
+  at: 6
+  series:
+    - {name: 'tradepost_sync_state{peer="4",peer_site="lisbon",state="stalled"}', firing: 1+0x6, silent: 1 1 1 0 0 0 0}
+    - {name: 'tradepost_sync_state{peer="5",peer_site="porto",state="catching_up"}', firing: 1+0x6}
 - alert: OutboxStuck
   at: 6
   series:
@@ -292,24 +297,24 @@
   at: 6
   series:
     - {name: 'tradepost_upstream_changes_total{reason="nearer"}', firing: 0+1x6, silent: 0 1 1 2 2 2 2}
-- alert: PeerRTTShift # a probe every 30 minutes; single slow ones are no shift
-  at: 235
+- alert: PeerRTTShift # a probe every 4 hours; single slow ones are no shift
+  at: 1560
   series:
-    - {name: 'tradepost_wan_rtt_seconds_sum{peer_site="lisbon",proto="tcp"}', firing: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 11+0x29 14+0x29, silent: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 9+0x29 12+0x29}
-    - {name: 'tradepost_wan_rtt_seconds_count{peer_site="lisbon",proto="tcp"}', firing: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x29 60+0x29 70+0x29 80+0x29}
+    - {name: 'tradepost_wan_rtt_seconds_sum{peer_site="lisbon",proto="tcp"}', firing: 1+0x239 2+0x239 3+0x239 4+0x239 5+0x239 8+0x239 11+0x239 14+0x239, silent: 1+0x239 2+0x239 3+0x239 4+0x239 5+0x239 8+0x239 9+0x239 12+0x239}
+    - {name: 'tradepost_wan_rtt_seconds_count{peer_site="lisbon",proto="tcp"}', firing: 10+0x239 20+0x239 30+0x239 40+0x239 50+0x239 60+0x239 70+0x239 80+0x239}
 - alert: PeerRTTShift # in a large fleet the next probe is hours away
-  at: 235
+  at: 1320
   series:
-    - {name: 'tradepost_wan_rtt_seconds_sum{peer_site="lisbon",proto="tcp"}', firing: 1+0x29 2+0x29 3+0x29 4+0x29 7+0x119, silent: 3+0x29 6+0x29 9+0x29 12+0x29 15+0x119}
-    - {name: 'tradepost_wan_rtt_seconds_count{peer_site="lisbon",proto="tcp"}', firing: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x119}
+    - {name: 'tradepost_wan_rtt_seconds_sum{peer_site="lisbon",proto="tcp"}', firing: 1+0x239 2+0x239 3+0x239 4+0x239 7+0x479, silent: 3+0x239 6+0x239 9+0x239 12+0x239 15+0x479}
+    - {name: 'tradepost_wan_rtt_seconds_count{peer_site="lisbon",proto="tcp"}', firing: 10+0x239 20+0x239 30+0x239 40+0x239 50+0x479}
 - alert: WANPacketLoss
-  at: 121
+  at: 301
   series:
-    - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.1+0x121, silent: 0.02+0x121}
+    - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.1+0x301, silent: 0.02+0x301}
 - alert: WANPacketLoss
-  at: 121
+  at: 301
   series:
-    - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.9+0x121, silent: 1+0x121}
+    - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.9+0x301, silent: 1+0x301}
 - alert: ApplyPaused
   at: 31
   series:

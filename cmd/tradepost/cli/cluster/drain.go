@@ -46,7 +46,8 @@ func nodeStatus(c *cli.Env) *cobra.Command {
 		Short: "Show a node's services, health and drain status",
 		Long: `Show a node's services (application for the web app, platform for the API), client URL,
 drain or restart progress and last health report, as known to the node at --addr. NODE is
-a node number, Raft ID, site name or host name.`,
+a node number, Raft ID, site name or host name. For a replica, also show its sync status
+and its traffic on each of the last 31 days.`,
 		Example:           `  tradepost node status lisbon`,
 		Args:              cli.WantArgs("NODE"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
@@ -69,6 +70,9 @@ func writeNodeStatus(w io.Writer, n api.Node) {
 	writeRow("node", fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
 	writeRow("status", nodeState(n))
 	writeRow("last seen", formatLastSeen(n))
+	if n.SyncStatus != nil {
+		writeRow("sync", formatSync(*n.SyncStatus))
+	}
 	writeRow("url", cmp.Or(n.URL, "none (receives no clients)"))
 	for _, role := range discovery.Roles {
 		writeRow(string(role), n.Services[role].String())
@@ -92,6 +96,7 @@ func writeNodeStatus(w io.Writer, n api.Node) {
 	writeRow("connection", map[bool]string{true: "online, connected to " + health.Upstream, false: "offline " + health.LastError}[health.Connected])
 	writeRow("outbox", cli.FormatCount(health.Pending, "pending edit"))
 	writeRow("digests", map[bool]string{true: "mismatch, repair in progress", false: "no mismatch found"}[health.Diverged])
+	writeTraffic(w, health.Traffic)
 }
 
 func formatCommandProgress(o discovery.Command) string {

@@ -83,7 +83,10 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	}
 	if r := s.ReplicaStatus; r != nil {
 		switch {
-		case r.Connected:
+		case r.Sync.State == api.SyncStalled:
+			add(preflight.Failure, "sync", stallRemedy, "%s", formatSync(r.Sync))
+		case r.Sync.State != api.SyncOffline:
+			add(preflight.Good, "sync", "", "%s", formatSync(r.Sync))
 		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code):
 			add(preflight.Failure, "connection to masters", "Edits stay pending until an admin intervenes. See NodeRejected in docs/operations/runbooks.md.", "rejected by the masters: %s", r.LastError)
 		default:

@@ -21,8 +21,8 @@ func TestStatusFindings_ReadyNode(t *testing.T) {
 		want   preflight.Severity
 		status api.Status
 	}{
-		{"connection to masters", preflight.Warning, replicaStatus(api.ReplicaStatus{})},
-		{"connection to masters", preflight.Failure, replicaStatus(api.ReplicaStatus{Code: crm.CodeFrozen})},
+		{"connection to masters", preflight.Warning, replicaStatus(api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncOffline}})},
+		{"connection to masters", preflight.Failure, replicaStatus(api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncOffline}, Code: crm.CodeFrozen})},
 		{"lease", preflight.Warning, replicaStatus(api.ReplicaStatus{Connected: true, Lease: &api.LeaseStatus{State: "expiring"}})},
 		{"lease", preflight.Failure, replicaStatus(api.ReplicaStatus{Lease: &api.LeaseStatus{State: "read_only"}})},
 		{"data", preflight.Warning, replicaStatus(api.ReplicaStatus{Diverged: []crm.TerritoryID{3}})},

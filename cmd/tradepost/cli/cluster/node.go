@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +21,8 @@ func nodeCommand(c *cli.Env) *cobra.Command {
 	listCmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the nodes in the cluster",
-		Long: `List the nodes in the cluster, with their status and last contact.
+		Long: `List the nodes in the cluster, with their status and last contact, and each replica's
+sync state and traffic since midnight UTC.
 
 A node is unreachable if no master has heard from it for 25 seconds. A replica asks a
 master for this. If it gets no answer, the status of the other nodes is unknown.`,
@@ -38,7 +40,7 @@ master for this. If it gets no answer, the status of the other nodes is unknown.
 			for _, note := range nodeNotes(nodes) {
 				c.Note("%s", note)
 			}
-			return c.Print(cli.NewListing(nodes), nodeGrid(nodes).Render)
+			return c.Print(cli.NewListing(nodes), nodeGrid(nodes, c.Now()).Render)
 		},
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"}, listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
@@ -80,14 +82,15 @@ func withReachability(nodes []api.Node, r api.Reachability) []api.Node {
 }
 
 // nodeGrid returns the node table, as seen by the node that served the request.
-func nodeGrid(nodes []api.Node) *cli.Grid {
-	g := cli.NewGrid("node", "site", "role", "city", "status", "last seen", "rtt", "http")
+func nodeGrid(nodes []api.Node, now time.Time) *cli.Grid {
+	g := cli.NewGrid("node", "site", "role", "city", "status", "last seen", "sync", "traffic today", "rtt", "http")
 	for _, n := range nodes {
 		rtt := ""
 		if n.RTTMillis > 0 {
 			rtt = fmt.Sprintf("%.1f ms", n.RTTMillis)
 		}
-		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n), rtt, n.HTTP)
+		sync, traffic := formatSyncState(syncStateOf(n)), formatTrafficToday(healthOf(n).Traffic, now)
+		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n), sync, traffic, rtt, n.HTTP)
 	}
 	return g
 }
@@ -96,7 +99,7 @@ func nodeGrid(nodes []api.Node) *cli.Grid {
 // the masters is active.
 func nodeState(n api.Node) string {
 	state, connection := administrativeState(n), string(n.Reachability)
-	if n.Self && n.Role == "replica" && n.Health != nil && !n.Health.Connected {
+	if n.Self && syncStateOf(n) == api.SyncOffline {
 		connection = "offline"
 	}
 	switch {

@@ -20,7 +20,8 @@ func statusCommand(c *cli.Env) *cobra.Command {
 		Use:   "status",
 		Short: "Show the status of a node",
 		Long: `Show the status of the node at --addr, including its role, readiness and replication
-progress, and which other nodes are unreachable.`,
+progress, and which other nodes are unreachable. A replica shows whether it is up to date,
+catching up, stalled or offline, and its traffic with other nodes.`,
 		Example: `  tradepost status
   tradepost status --addr https://lisbon.example.com -o json`,
 		Args: cli.WantArgs(),
@@ -92,7 +93,7 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 		addReplicaRows(g, s, now)
 	}
 	if !s.AsOf.IsZero() {
-		g.Add("up to date", fmt.Sprintf("as of %s, %s ago", s.AsOf.UTC().Format("2006-01-02 15:04:05 UTC"), formatSeconds(s.LagSeconds)))
+		g.Add("data", fmt.Sprintf("current as of %s, %s ago", s.AsOf.UTC().Format("2006-01-02 15:04:05 UTC"), formatSeconds(s.LagSeconds)))
 	}
 	return g
 }
@@ -116,6 +117,17 @@ func addNodeRows(g *cli.Grid, s clusterStatus) {
 		}
 	}
 	g.Add("other nodes", cmp.Or(strings.Join(counts, ", "), "none"))
+	for _, state := range []api.SyncState{api.SyncStalled, api.SyncCatchingUp} {
+		var sites []string
+		for _, n := range others {
+			if syncStateOf(n) == state {
+				sites = append(sites, n.Site)
+			}
+		}
+		if len(sites) > 0 {
+			g.Add(formatSyncState(state), strings.Join(sites, ", ")+" (run tradepost node status SITE)")
+		}
+	}
 	unreachable := withReachability(others, api.Unreachable)
 	for i, n := range unreachable {
 		if i == maxUnreachableRows {
@@ -184,7 +196,11 @@ func formatLeaderContact(raft string) string {
 }
 
 func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
+	g.Add("sync", formatSync(s.Sync))
 	g.Add("connection", formatConnection(s.ReplicaStatus))
+	if len(s.Traffic) > 0 {
+		g.Add("traffic", formatTraffic(s.Traffic, now))
+	}
 	if len(s.Candidates) > 1 {
 		g.Add("upstreams", formatCandidates(s.Candidates))
 	}
@@ -287,6 +303,9 @@ func formatConnection(r *api.ReplicaStatus) string {
 	if !r.Connected {
 		if r.Master == "" {
 			return "offline"
+		}
+		if r.Sync.State != api.SyncOffline {
+			return "reconnecting; last upstream was " + r.Master
 		}
 		return "offline; last upstream was " + r.Master
 	}

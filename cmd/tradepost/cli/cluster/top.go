@@ -25,7 +25,7 @@ A node is unreachable if no master has heard from it for 25 seconds. A replica t
 ask a master shows the other nodes as unknown.
 
 RTT is measured by the node at --addr. The columns after LAST REPORT come from each node's
-last health report. Masters report every 10 seconds, and an idle replica every 10 minutes.
+last health report. Masters report every 10 seconds, and an idle replica every 30 minutes.
 For details on one node, use "tradepost node top".
 
 Keys: ` + liveKeyHelp,
@@ -96,7 +96,7 @@ func (f fleetFrame) leaderSummary() string {
 		return "NO LEADER"
 	case s.MasterStatus != nil:
 		return fmt.Sprintf("leader: node %d", s.Leader)
-	case s.ReplicaStatus != nil && s.Connected:
+	case s.ReplicaStatus != nil && s.Sync.State != api.SyncOffline:
 		return "connected to " + s.Master
 	}
 	return "OFFLINE: showing last known state"
@@ -156,10 +156,11 @@ func (f fleetFrame) problems(n api.Node) (out []string) {
 	addIf(unreachable, "unreachable")
 	addIf(unreachable && n.State == "alive" && (n.LastSeenSeconds == nil || *n.LastSeenSeconds > gossipDetectionTime.Seconds()), "gossip only")
 	addIf(unreachable && n.State != "" && n.State != "alive", n.State) // gossip is slower to notice that a node is back
+	addIf(syncStateOf(n) == api.SyncStalled, "stalled")
 	addIf(n.FrozenReason != "", "frozen")
 	if health := n.Health; health != nil && n.Reachability == api.Reachable {
 		addIf(health.NotReady != "", "not ready")
-		addIf(n.Role == "replica" && !health.Connected, "offline")
+		addIf(syncStateOf(n) == api.SyncOffline, "offline")
 		addIf(health.Diverged, "digest mismatch")
 		addIf(health.LagSeconds > 30, "lagging")
 		addIf(health.Lease != "" && health.Lease != "open", health.Lease)

@@ -14,12 +14,13 @@ func wanCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "wan",
 		Short: "Measure WAN links and simulate outages",
-		Long: `Measure the network links between sites. The cut, heal and show commands control the
-simulated WAN of "tradepost dev".`,
+		Long: `Measure the network links between sites. The cut, satellite, heal and show commands
+control the simulated WAN of "tradepost dev".`,
 	},
 		wanProbe(c), wanMatrix(c), wanLinks(c), wanHistory(c), wanDemand(c), wanImport(c), wanExport(c),
 		simulatedWANCommand(c, "cut SITE", "Disconnect a site from the simulated WAN", "  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", (*client.Client).CutWan),
-		simulatedWANCommand(c, "heal [SITE]", "Reconnect one or all sites to the simulated WAN", "  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", (*client.Client).HealWan),
+		simulatedWANCommand(c, "satellite SITE", "Simulate a link of 64 kbit/s and 700 ms that resets every 20 to 40 s", "  tradepost wan satellite lagos", cli.WantArgs("SITE"), "slowed", (*client.Client).SatelliteWan),
+		simulatedWANCommand(c, "heal [SITE]", "Restore the simulated links of one or all sites", "  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", (*client.Client).HealWan),
 		wanShow(c))
 }
 
@@ -61,6 +62,8 @@ func wanShow(c *cli.Env) *cobra.Command {
 				state := "online"
 				if l.Cut {
 					state = "offline"
+				} else if l.Satellite {
+					state = "satellite"
 				}
 				g.Add(l.A, l.B, fmt.Sprintf("%.1f ms", l.RTTMillis), state, l.Bytes)
 			}

@@ -33,7 +33,7 @@ an office that has no node.`,
 		Example: "  tradepost wan probe --throughput\n  tradepost wan probe --from-here --as Porto",
 		Args:    cli.WantArgs(),
 	}
-	cmd.Flags().BoolVar(&throughput, "throughput", false, "also measure throughput by downloading 256 KiB over each TCP link")
+	cmd.Flags().BoolVar(&throughput, "throughput", false, "also measure throughput by downloading up to 256 KiB over each TCP link")
 	cmd.Flags().BoolVar(&fromHere, "from-here", false, "measure from this machine instead of the node")
 	cmd.Flags().StringVar(&location, "as", "", "site or city to store this machine's results under")
 	cmd.MarkFlagsMutuallyExclusive("throughput", "from-here")
