@@ -23,7 +23,7 @@ test("a demo link opens the home page, and an edit made with the WAN off syncs l
   await headOffice.close();
 
   await wan.press("Space");
-  await page.locator("header button[data-offline]").waitFor({ timeout: 10_000 }); // must appear before a heartbeat would time out
+  await page.locator("header button[data-sync=offline]").waitFor({ timeout: 10_000 }); // must appear before a heartbeat would time out
   await page.goto("/app/account/new");
   await page.getByLabel("Name").first().fill("Offline Florists");
   await page.keyboard.press("Control+Enter");
@@ -38,6 +38,9 @@ test("a demo link opens the home page, and an edit made with the WAN off syncs l
   await wan.press("Space");
   await expect.poll(atHeadOffice).toContain("Offline Florists");
   await pending.waitFor({ state: "detached" });
+
+  await page.getByRole("switch", { name: "Satellite" }).press("Space");
+  await expect.poll(() => cluster.run("m1", "wan", "show")).toContain("satellite");
 });
 
 test("a reply written in the mail catcher appears on the sample opportunity", async ({ browser }) => {

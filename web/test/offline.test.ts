@@ -50,7 +50,7 @@ test("an offline branch is shown as offline, with its pending changes", async ({
   const page = await open(offlineBranch);
   await page.goto("/app/fleet");
   const local = page.getByRole("row", { name: /\(this node\)/ });
-  await local.getByText("Healthy", { exact: true }).waitFor();
+  await local.getByText("Up to date", { exact: true }).waitFor();
   await cluster.run("m1", "wan", "cut", offlineBranch);
   try {
     await cluster.run(offlineBranch, "record", "create", "account", "name=Made alone");
@@ -64,7 +64,7 @@ test("an offline branch is shown as offline, with its pending changes", async ({
   } finally {
     await cluster.run("m1", "wan", "heal", offlineBranch);
   }
-  await local.getByText("Healthy", { exact: true }).waitFor({ timeout: 60_000 });
+  await local.getByText("Up to date", { exact: true }).waitFor({ timeout: 60_000 });
   await page.getByRole("status").getByText("All nodes healthy").waitFor({ timeout: 30_000 });
   expect(await axeViolations(page)).toEqual([]);
 });

@@ -2,6 +2,11 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { parseProblem } from "./client";
 import { queryClient } from "./hooks";
 
+interface DemoWan {
+  online: boolean;
+  satellite: boolean;
+}
+
 const queryKey = ["demo", "wan"];
 
 // fetchDemoWan calls /demo/wan, which exists only at the branches that `tradepost dev` starts.
@@ -11,24 +16,24 @@ async function fetchDemoWan(init: RequestInit): Promise<Response> {
   return response;
 }
 
-// useDemoWan reports whether the branch's simulated WAN is online. It polls, because the CLI can also
-// disconnect the WAN.
+// useDemoWan reports the state of the branch's simulated WAN. It polls, because the CLI can also
+// change it.
 export const useDemoWan = () =>
   useQuery({
     queryKey,
-    queryFn: async ({ signal }): Promise<{ online: boolean }> =>
+    queryFn: async ({ signal }): Promise<DemoWan> =>
       (await fetchDemoWan({ signal, headers: { "Tradepost-Unattended": "1" } })).json(),
     refetchInterval: 2_000,
   });
 
-// useSetDemoWan connects (true) or disconnects (false) the branch's simulated WAN.
+// useSetDemoWan changes the branch's simulated WAN.
 export const useSetDemoWan = () =>
   useMutation({
-    mutationFn: (online: boolean) =>
+    mutationFn: (change: Partial<DemoWan>) =>
       fetchDemoWan({
         method: "PUT",
         headers: { "Content-Type": "application/json" },
-        body: JSON.stringify({ online }),
+        body: JSON.stringify(change),
       }),
     onSettled: () => Promise.all([queryKey, ["status"]].map((key) => queryClient.invalidateQueries({ queryKey: key }))),
   });

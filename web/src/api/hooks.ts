@@ -37,7 +37,10 @@ export const useStatus = () =>
   useQuery({
     queryKey: ["status"],
     queryFn: ({ signal }) => get("status", {}, signal),
-    refetchInterval: 5_000,
+    refetchInterval: ({ state: { data } }) => {
+      const reconnecting = data?.connected === false && data.sync?.state !== "offline";
+      return reconnecting || data?.sync?.state === "catching_up" ? 1_000 : 5_000;
+    },
     retry: false,
   });
 

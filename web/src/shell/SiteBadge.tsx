@@ -4,14 +4,15 @@ import { useStatus } from "../api/hooks";
 import type { Status } from "../api/types";
 import { formatRelativeTime } from "../ui/relativeTime";
 import classes from "./shell.module.css";
+import { formatTrafficToday, progressRows } from "./syncProgress";
 import { pendingChanges, syncStatus } from "./syncStatus";
 
 // SiteBadge shows this node's sync status in the header. Clicking it shows details.
 export function SiteBadge() {
   const { data: s, isError: unreachable } = useStatus();
   if (!s) return null;
-  const { online, pending, label, sentences } = syncStatus(s, unreachable);
-  const isLagging = !online || (s.lag_seconds ?? 0) >= 60;
+  const { state, pending, label, sentences } = syncStatus(s, unreachable);
+  const isLagging = state === "offline" || (s.lag_seconds ?? 0) >= 60;
   const lagTexts = [
     isLagging && s.as_of && i18n.t("Last synced: {when}", { when: formatRelativeTime(s.as_of) }),
     isLagging && s.outbox?.oldest && i18n.t("Oldest pending: {when}", { when: formatRelativeTime(s.outbox.oldest) }),
@@ -20,15 +21,15 @@ export function SiteBadge() {
   return (
     <Popover width={340} position="bottom-end" withArrow trapFocus shadow="md">
       <Popover.Target>
-        <UnstyledButton className={classes.badge} data-offline={!online || undefined}>
+        <UnstyledButton className={classes.badge} data-sync={state}>
           <VisuallyHidden>
             {[locationOf(s), label, pending > 0 ? pendingText : "", ...lagTexts].filter(Boolean).join(", ")}
           </VisuallyHidden>
-          <span className={classes.dot} data-offline={!online || undefined} />
+          <span className={classes.dot} data-sync={state} />
           <Text span size="sm" fw={500} visibleFrom="xs" aria-hidden="true">
             {locationOf(s)}
           </Text>
-          {!online && (
+          {state !== "up_to_date" && (
             <Text span size="sm" visibleFrom="sm" aria-hidden="true">
               {label}
             </Text>
@@ -49,7 +50,7 @@ export function SiteBadge() {
       <Popover.Dropdown>
         <Stack gap="sm">
           <Group gap="xs">
-            <span className={classes.dot} data-offline={!online || undefined} />
+            <span className={classes.dot} data-sync={state} />
             <Text fw={600}>
               {locationOf(s)}, {label}
             </Text>
@@ -68,10 +69,15 @@ export function SiteBadge() {
 
 function SyncDetails({ status: s }: { status: Status }) {
   const detailRows: [string, string | undefined][] = [
+    ...progressRows(s.sync),
     [i18n.t("Pending changes"), pendingChanges(s).toLocaleString(i18n.locale)],
     [i18n.t("Oldest pending change"), s.outbox?.oldest && formatRelativeTime(s.outbox.oldest)],
     [i18n.t("Last synced"), s.as_of && formatRelativeTime(s.as_of)],
-    [i18n.t("Latency to head office"), s.connected && s.rtt_ms ? `${Math.round(s.rtt_ms)} ms` : undefined],
+    [
+      i18n.t("Latency to head office"),
+      s.sync?.state !== "offline" && s.rtt_ms ? `${Math.round(s.rtt_ms)} ms` : undefined,
+    ],
+    [i18n.t("Traffic today"), formatTrafficToday(s.traffic)],
     [i18n.t("Node"), `${s.node} · ${s.version}`],
   ];
   return (

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { Status } from "../api/types";
+import { progressRows } from "./syncProgress";
 import { syncStatus } from "./syncStatus";
 
 beforeAll(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
@@ -18,22 +19,22 @@ const branch: Status = {
   field_encryption: true,
   lag_seconds: 0,
   ready: true,
-  connected: true,
+  sync: { state: "up_to_date" },
   outbox: { entries: 0, bytes: 0 },
   lease: { ...lease, state: "open" },
 };
 
 test("a branch with no pending changes only reports that it is synced", () => {
   expect(syncStatus(branch)).toMatchObject({
-    online: true,
+    state: "up_to_date",
     pending: 0,
     sentences: [expect.stringContaining("synced")],
   });
 });
 
 test("an offline branch reports how long it can keep working", () => {
-  const offline = syncStatus({ ...branch, connected: false, outbox: { entries: 3, bytes: 900 } });
-  expect(offline).toMatchObject({ online: false, pending: 3 });
+  const offline = syncStatus({ ...branch, sync: { state: "offline" }, outbox: { entries: 3, bytes: 900 } });
+  expect(offline).toMatchObject({ state: "offline", pending: 3 });
   expect(offline.sentences).toHaveLength(2);
   expect(offline.sentences[1]).toContain("29 more days");
 });
@@ -45,7 +46,7 @@ test("the node's own entries do not count as pending changes", () => {
 test("a branch with an expired lease reports that it is read-only", () => {
   const expired = syncStatus({
     ...branch,
-    connected: false,
+    sync: { state: "offline" },
     lease: { ...lease, state: "read_only", remaining_seconds: -5 },
   });
   expect(expired.sentences.at(-1)).toContain("read-only");
@@ -55,12 +56,29 @@ test("a branch with an expired lease reports that it is read-only", () => {
 test("a locked branch does not claim to be readable", () => {
   const locked = syncStatus({
     ...branch,
-    connected: false,
+    sync: { state: "offline" },
     lease: { ...lease, state: "locked", remaining_seconds: -5 },
   });
   expect(locked.sentences).toEqual([expect.stringContaining("is locked")]);
 });
 
 test("an unreachable node is not reported as online", () => {
-  expect(syncStatus(branch, true)).toMatchObject({ online: false, label: "Not responding" });
+  expect(syncStatus(branch, true)).toMatchObject({ state: "offline", label: "Not responding" });
+});
+
+test("a branch that is reconnecting still shows its progress", () => {
+  const sync = {
+    state: "catching_up",
+    records: 1200,
+    uploads: { files: 1, bytes: 2e6 },
+    remaining_seconds: 250,
+  } as const;
+  expect(syncStatus({ ...branch, connected: false, sync }).label).toBe("Catching up");
+  expect(progressRows(sync).map(([, value]) => value)).toEqual(["1,200 records", "1 file (2 MB)", "about 4 minutes"]);
+});
+
+test("a stall says whether it affects only files", () => {
+  const sentence = (stalled: string[]) => syncStatus({ ...branch, sync: { state: "stalled", stalled } }).sentences[0];
+  expect(sentence(["uploads"])).toMatch(/^Files are not/);
+  expect(sentence(["edits", "uploads"])).toMatch(/^Changes are not/);
 });

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
 import type { Status } from "../api/types";
 import { formatRelativeTime } from "../ui/relativeTime";
+import { type Sync, syncLabel } from "./syncProgress";
 
 interface SyncStatus {
-  online: boolean; // connected to the masters
+  state: Sync["state"];
   pending: number; // number of user edits that have not synced
   label: string; // short status
   sentences: string[]; // explanation for the user
@@ -20,23 +21,29 @@ export function syncStatus(status: Status, unreachable = false): SyncStatus {
   const pending = pendingChanges(status);
   if (unreachable) {
     const sentence = i18n.t("The server is not responding. Keep this page open and it will reconnect automatically.");
-    return { online: false, pending, label: i18n.t("Not responding"), sentences: [sentence] };
+    return { state: "offline", pending, label: i18n.t("Not responding"), sentences: [sentence] };
   }
   if (status.role === "master") {
     return {
-      online: true,
+      state: "up_to_date",
       pending,
       label: i18n.t("Online"),
       sentences: [i18n.t("You are connected directly to head office. Changes sync immediately.")],
     };
   }
-  const online = status.connected === true;
+  const state = status.sync?.state ?? "offline";
   const sentences: string[] = [];
-  if (online) {
+  if (state === "up_to_date") {
+    sentences.push(i18n.t("All changes are synced with head office."));
+  } else if (state === "catching_up") {
+    sentences.push(i18n.t("Your branch is syncing with head office. You can keep working."));
+  } else if (state === "stalled") {
+    const onlyFiles = status.sync?.stalled?.every((queue) => queue === "uploads" || queue === "downloads");
     sentences.push(
-      pending === 0
-        ? i18n.t("All changes are synced with head office.")
-        : i18n.t("Syncing {count, plural, one {# change} other {# changes}} with head office.", { count: pending }),
+      onlyFiles
+        ? i18n.t("Files are not syncing, although your branch can reach head office.")
+        : i18n.t("Changes are not syncing, although your branch can reach head office."),
+      i18n.t("Your work is saved locally. If this continues, tell your administrator."),
     );
   } else {
     if (!status.lease || status.lease.remaining_seconds > 0) {
@@ -51,8 +58,9 @@ export function syncStatus(status: Status, unreachable = false): SyncStatus {
       sentences.push(i18n.t("Changes from other branches were last received {when}.", { when }));
     }
   }
-  if (status.lease && (!online || status.lease.state !== "open")) sentences.push(leaseSentence(status.lease));
-  return { online, pending, label: online ? i18n.t("Online") : i18n.t("Offline"), sentences };
+  if (status.lease && (state === "offline" || status.lease.state !== "open"))
+    sentences.push(leaseSentence(status.lease));
+  return { state, pending, label: syncLabel(state), sentences };
 }
 
 export type Lease = NonNullable<Status["lease"]>;

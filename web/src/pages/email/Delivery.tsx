@@ -22,7 +22,7 @@ type Action = [label: string, onClick: () => void];
 // useOfflineNotice explains, at an offline branch, that messages wait.
 export function useOfflineNotice(): string | undefined {
   const status = useStatus().data;
-  if (!status || status.role === "master" || status.connected) return undefined;
+  if (!status || status.role === "master" || status.sync?.state !== "offline") return undefined;
   return i18n.t("Your branch is offline. The message will be sent when the connection is restored.");
 }
 

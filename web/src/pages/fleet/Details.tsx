@@ -1,6 +1,8 @@
 import { i18n } from "@lingui/core";
+import { Table } from "@mantine/core";
 import { Fragment } from "react";
 import type { FleetNode } from "../../api/fleet";
+import { formatSize } from "../record/uploads";
 import css from "./fleet.module.css";
 import { formatAge, upstreamOf } from "./health";
 
@@ -52,5 +54,35 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
           ),
       )}
     </dl>
+  );
+}
+
+// TrafficByDay shows a branch's traffic with other nodes, newest day first.
+export function TrafficByDay({ node }: { node: FleetNode }) {
+  const days = node.health?.traffic;
+  if (!days) return null;
+  return (
+    <Table maw={520} mt="sm" aria-label={i18n.t("Traffic by day (UTC)")}>
+      <Table.Thead>
+        <Table.Tr>
+          <Table.Th>{i18n.t("Traffic by day (UTC)")}</Table.Th>
+          <Table.Th ta="right">{i18n.t("Data received")}</Table.Th>
+          <Table.Th ta="right">{i18n.t("Data sent")}</Table.Th>
+          <Table.Th ta="right">{i18n.t("Total")}</Table.Th>
+        </Table.Tr>
+      </Table.Thead>
+      <Table.Tbody>
+        {[...days].reverse().map((day) => (
+          <Table.Tr key={day.date}>
+            <Table.Td>
+              {new Date(day.date).toLocaleDateString(i18n.locale, { dateStyle: "medium", timeZone: "UTC" })}
+            </Table.Td>
+            <Table.Td ta="right">{formatSize(day.received)}</Table.Td>
+            <Table.Td ta="right">{formatSize(day.sent)}</Table.Td>
+            <Table.Td ta="right">{formatSize(day.received + day.sent)}</Table.Td>
+          </Table.Tr>
+        ))}
+      </Table.Tbody>
+    </Table>
   );
 }

@@ -4,11 +4,12 @@ import { Suspense, useState } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import { type FleetNode, useFleet } from "../../api/fleet";
 import { useStatus } from "../../api/hooks";
+import { formatTrafficToday, progressRows } from "../../shell/syncProgress";
 import { pendingChanges } from "../../shell/syncStatus";
 import { lazy } from "../../ui/lazy";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { locateCity } from "./cities";
-import { NodeDetails } from "./Details";
+import { NodeDetails, TrafficByDay } from "./Details";
 import css from "./fleet.module.css";
 import { formatAge, healthOf, isOffline } from "./health";
 
@@ -17,7 +18,12 @@ const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Pla
 
 const severityOrder = ["red", "yellow", "gray", "green"];
 
-const asUnknown = (n: FleetNode): FleetNode => ({ ...n, reachability: "unknown", last_seen_seconds: undefined });
+const asUnknown = (n: FleetNode): FleetNode => ({
+  ...n,
+  reachability: "unknown",
+  last_seen_seconds: undefined,
+  sync: undefined,
+});
 
 // FleetPage shows the health of every node and its last contact.
 export function FleetPage() {
@@ -60,6 +66,7 @@ export function FleetPage() {
                 <Table.Th ta="right">{i18n.t("Pending changes")}</Table.Th>
                 <Table.Th ta="right">{i18n.t("Lag")}</Table.Th>
                 <Table.Th ta="right">{i18n.t("Latency")}</Table.Th>
+                <Table.Th ta="right">{i18n.t("Traffic today")}</Table.Th>
                 <Table.Th>{i18n.t("Last seen")}</Table.Th>
                 <Table.Td />
               </Table.Tr>
@@ -115,12 +122,18 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
               {health.advice}
             </Text>
           )}
+          {progressRows(n.sync).map(([label, value]) => (
+            <Text key={label} size="xs">
+              {label}: {value}
+            </Text>
+          ))}
         </Table.Td>
         <Table.Td ta="right">{report && n.role === "replica" && <PendingChanges node={n} />}</Table.Td>
         <Table.Td ta="right">
           {report && n.role === "replica" && i18n.t("{seconds} s", { seconds: Math.round(report.lag_seconds ?? 0) })}
         </Table.Td>
         <Table.Td ta="right">{rtt !== undefined && i18n.t("{ms} ms", { ms: Math.round(rtt) })}</Table.Td>
+        <Table.Td ta="right">{formatTrafficToday(n.health?.traffic)}</Table.Td>
         <Table.Td>
           {n.self && reachable ? i18n.t("now") : n.last_seen_seconds !== undefined && formatAge(n.last_seen_seconds)}
         </Table.Td>
@@ -138,8 +151,9 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
       </Table.Tr>
       {open && (
         <Table.Tr>
-          <Table.Td colSpan={7}>
+          <Table.Td colSpan={8}>
             <NodeDetails node={n} nodes={nodes} />
+            <TrafficByDay node={n} />
           </Table.Td>
         </Table.Tr>
       )}

@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { FleetNode } from "../../api/fleet";
+import { syncLabel } from "../../shell/syncProgress";
 
 export interface Health {
   text: string;
@@ -11,14 +12,13 @@ export interface Health {
 const red = (text: string, advice?: string): Health => ({ text, advice, color: "red", sign: "!" });
 const yellow = (text: string, advice?: string): Health => ({ text, advice, color: "yellow", sign: "?" });
 const gray = (text: string, advice?: string): Health => ({ text, advice, color: "gray", sign: "–" });
+const catchingUp = (): Health => ({ text: syncLabel("catching_up"), color: "yellow", sign: "…" });
 
-const syncDelaySeconds = 10 * 60; // seconds after which pending changes count as delayed
 const lowDiskBytes = 2 * 2 ** 30;
 const expiryWarningMs = 30 * 86_400_000;
 
 // isOffline reports whether a node is a replica that is disconnected from the masters.
-export const isOffline = (n?: FleetNode): boolean =>
-  n?.role === "replica" && n.health !== undefined && !n.health.connected;
+export const isOffline = (n?: FleetNode): boolean => n?.sync?.state === "offline";
 
 // formatPastTime formats the time that was the given number of seconds ago, with the date unless it is
 // today.
@@ -51,6 +51,12 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
       ),
     );
   }
+  if (n.sync?.state === "stalled") {
+    return red(
+      syncLabel("stalled"),
+      i18n.t("The branch connects but makes no progress. Check its network, disk space and log."),
+    );
+  }
   const lastSeen = n.last_seen_seconds;
   if (n.reachability === "unknown") {
     if (lastSeen === undefined || !isOffline(currentNode)) return gray(i18n.t("Unknown"));
@@ -69,6 +75,7 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
         : i18n.t("Check that this server is running. Users are not affected while a majority of masters is available."),
     );
   }
+  if (!health && n.sync?.state === "catching_up") return catchingUp();
   if (!health) return { text: i18n.t("Online"), color: "green", sign: "✓" };
   if (health.not_ready) return red(i18n.t("Not ready"), health.not_ready);
   if (health.lease === "locked" || health.lease === "read_only") {
@@ -79,9 +86,6 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
   }
   if (health.diverged)
     return yellow(i18n.t("Repairing records that differ from head office"), i18n.t("No action is needed."));
-  if (health.oldest_pending && now - Date.parse(health.oldest_pending) > syncDelaySeconds * 1000) {
-    return yellow(i18n.t("Sync delayed"), i18n.t("The connection may be slow. Check again in a few minutes."));
-  }
   if (health.disk_free !== undefined && health.disk_free < lowDiskBytes) {
     return yellow(i18n.t("Disk almost full"), i18n.t("Free up disk space, or this node will stop accepting changes."));
   }
@@ -91,7 +95,8 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
       i18n.t("The certificate was not renewed automatically. Check the log on this node."),
     );
   }
-  return { text: i18n.t("Healthy"), color: "green", sign: "✓" };
+  if (n.sync?.state === "catching_up") return catchingUp();
+  return { text: n.sync ? syncLabel(n.sync.state) : i18n.t("Healthy"), color: "green", sign: "✓" };
 }
 
 // upstreamOf returns the node that n replicates from. For a replica, that is a master or a relay. For a
