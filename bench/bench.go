@@ -28,7 +28,7 @@ type options struct {
 	auditEntries   int            // entries in the audit log that is verified
 	rtts           []time.Duration
 	edits          int           // requests or edits per WAN benchmark
-	idleDuration   time.Duration // how long to measure an idle link
+	idleDuration   time.Duration // how long to measure an idle node
 	quietPeriod    time.Duration // how long a link must carry no traffic to count as quiet
 	replicas       int           // replicas connected to the master whose metrics are scraped
 	growthRecords  []int         // sizes of the growth benchmark, ascending

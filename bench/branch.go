@@ -21,7 +21,7 @@ const opBootstrap = "bootstrap of an empty replica over loopback"
 var branch = section{
 	name:       "node",
 	title:      "Bootstrap, traffic and memory",
-	operations: []string{opBootstrap, opWireField, opWireActivity, opIdle, opRestart, opMemory, opMemoryReports},
+	operations: []string{opBootstrap, opWireField, opWireActivity, opRestart, opMemory, opMemoryReports},
 	measure:    (*bench).measureBranch,
 }
 
@@ -56,9 +56,6 @@ func (b *bench) measureBranch(ctx context.Context) (err error) {
 		return err
 	}
 	if err := f.measureWire(ctx); err != nil {
-		return err
-	}
-	if err := f.measureIdle(ctx); err != nil {
 		return err
 	}
 	if err := f.member.stop(); err != nil {

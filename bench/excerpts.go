@@ -33,7 +33,7 @@ var (
 	rateFigure     = regexp.MustCompile(`([\d,]+(?: \w+)?/s)`)
 	durationFigure = regexp.MustCompile(`([\d.]+ [nµm]?s)\b`) // the first duration, which is the p50 of a comparison
 	p99Figure      = regexp.MustCompile(`p99 ([\d.]+ [nµm]?s)\b`)
-	bytesFigure    = regexp.MustCompile(`^([\d.]+ (?:B|B/s|MiB))(?:[ ;,]|$)`)
+	bytesFigure    = regexp.MustCompile(`^([\d.]+ (?:B|MB a day|MiB))(?:[ ;,]|$)`)
 )
 
 var excerpts = []excerpt{
@@ -64,7 +64,7 @@ var excerpts = []excerpt{
 		{"Memory of that node after reports", opMemoryReports, 0, bytesFigure},
 		{"Restart of that node", opRestart, 0, durationFigure},
 		{"Initial sync of that node over loopback", opBootstrap, 1, durationFigure},
-		{"WAN traffic to an idle replica", opIdle, 0, bytesFigure},
+		{"WAN traffic of an idle replica", opIdle, 0, bytesFigure},
 		{"WAN traffic to a replica for one changed field", opWireField + ", alone", 0, bytesFigure},
 		{"Start of a replica with 100,000 pending edits", opReopen, 0, durationFigure},
 		{"Sync of those edits over loopback", opCatchUp, 0, durationFigure},

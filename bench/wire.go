@@ -15,7 +15,6 @@ import (
 const (
 	opWireField    = "bytes to a branch for one field changed, TCP/IP included"
 	opWireActivity = "bytes to a branch for an activity of 250 B created, TCP/IP included"
-	opIdle         = "bytes to a branch on an idle link, TCP/IP included"
 )
 
 // measureWire measures the bytes needed to replicate changes from the master to a branch.
@@ -140,22 +139,4 @@ func wait(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// measureIdle measures the traffic on the link while there are no edits.
-func (f *largeBranch) measureIdle(ctx context.Context) error {
-	if !f.selected(opIdle) {
-		return nil
-	}
-	if err := f.awaitQuiet(ctx); err != nil {
-		return err
-	}
-	before, began := f.link.read(), time.Now()
-	if err := wait(ctx, f.bench.idleDuration); err != nil {
-		return err
-	}
-	t, s := f.link.read().minus(before), time.Since(began).Seconds()
-	down, up := float64(t.down.wireBytes())/s, float64(t.up.wireBytes())/s
-	f.add(atMost(row{operation: opIdle, ours: fmt.Sprintf("%.1f B/s; upstream %.1f B/s, over %.0f s without gossip", down, up, s)}, max(down, up), 30, 15, inUnit("B/s each way")))
-	return nil
 }
