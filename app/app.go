@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 // readTimeout limits how long a read waits for the requested consistency level.
@@ -29,12 +30,13 @@ type Config struct {
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
 	// It is nil if the node needs no lease.
 	CheckLease   func() error
-	MaxFileBytes int64             // size limit of an attachment, in bytes; 0 means DefaultMaxFile
-	Hook         Hook              // runs the plug-ins before an edit; may be nil
-	Validators   []Validator       // run in order on every edit
-	Keys         *keyring.Keeper   // encrypts the values of encrypted fields; nil: values pass unchanged
-	Audit        *audit.Log        // nil: nothing is logged
-	Anomalies    *anomaly.Detector // enforces the hourly read quota of each user; nil: no quota
+	Blobs        *blobsync.Replicator // stores the content of files; required to use them
+	MaxFileBytes int64                // size limit of an attachment, in bytes; 0 means DefaultMaxFile
+	Hook         Hook                 // runs the plug-ins before an edit; may be nil
+	Validators   []Validator          // run in order on every edit
+	Keys         *keyring.Keeper      // encrypts the values of encrypted fields; nil: values pass unchanged
+	Audit        *audit.Log           // nil: nothing is logged
+	Anomalies    *anomaly.Detector    // enforces the hourly read quota of each user; nil: no quota
 	Mail         Mailer
 	EgressAllow  []netip.Prefix   // private networks that the node may call
 	Logger       *slog.Logger     // nil: slog.Default
@@ -82,7 +84,7 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 func (a *App) Env() Env {
 	c := &a.cfg
 	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
-		MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
+		Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
 
 // Env is the part of a [Config] that use cases may use. It lacks the Node, so that they cannot
@@ -98,6 +100,7 @@ type Env struct {
 	Rand      io.Reader
 
 	EgressAllow  []netip.Prefix
+	Blobs        *blobsync.Replicator // checks no permissions, so read the record first
 	MaxFileBytes int64
 }
 

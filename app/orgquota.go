@@ -70,7 +70,7 @@ func needsStorage(req crm.Request) bool {
 	if req.Actor != "admin" && !access.NeedsAuthorization(req.Actor) || slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == crm.EntityErasure }) {
 		return false
 	}
-	exempt := []crm.EntityID{catalog.FilePart, catalog.User, crm.EntityCredential, crm.EntityPermission, crm.EntityServiceAccount, crm.EntityNode, crm.EntitySite}
+	exempt := []crm.EntityID{catalog.User, crm.EntityCredential, crm.EntityPermission, crm.EntityServiceAccount, crm.EntityNode, crm.EntitySite}
 	return slices.ContainsFunc(req.Ops, func(op crm.Op) bool {
 		return op.Kind != crm.OpDelete && !slices.Contains(exempt, op.Entity) && (op.Entity != catalog.File || op.Kind.MayCreate())
 	})

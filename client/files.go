@@ -38,7 +38,7 @@ func (c *Client) Attach(ctx context.Context, entity, id string, info FileInfo, c
 		if _, err = c.do(ctx, request{method: "PUT", path: path("file", out.ID, "content"), query: url.Values{"offset": {strconv.FormatInt(out.Offset, 10)}}, body: io.LimitReader(content, info.Size-out.Offset)}, &out); err != nil {
 			return out, err
 		}
-		if !out.Done && out.Offset <= prevOffset {
+		if !out.Done && out.Offset == prevOffset {
 			return out, &crm.Error{Code: crm.CodeInvalid, Op: "attach", Item: info.Name, Message: "the file became shorter while it was read; try again"}
 		}
 	}

@@ -22,7 +22,7 @@ sql:                    # read-only PostgreSQL-protocol endpoint for BI tools; s
   max_connections: 20
   memory_mb: 1024
 egress_allow: []        # private networks the node may connect to, e.g. for your OpenID provider; see docs/administration/authentication.md
-file_mb: 10             # maximum attachment size on this node, up to 100
+file_mb: 100            # maximum attachment size on this node, up to 4096
 pdf_fonts: []           # font files for Chinese, Japanese, Korean, Thai and other scripts in PDF reports
 audit_mb: 4096          # maximum audit log size; the oldest events are deleted first
 read_quota:             # hourly quotas of distinct records read per user; see docs/administration/audit.md

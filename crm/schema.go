@@ -57,6 +57,7 @@ type Entity struct {
 	Layout       *Layout      `json:"layout,omitempty"`       // nil: the default from LayoutOf
 	Translations Translations `json:"translations,omitempty"` // translations of the entity's and its fields' labels
 	Reference    *Reference   `json:"reference,omitempty"`    // nil unless the entity is a reference table
+	Blob         *BlobFields  `json:"blob,omitempty"`         // nil unless its records own blobs
 	Fields       []*Field     `json:"-"`                      // sorted by ID
 	Secret       bool         `json:"-"`                      // its records, and their existence, are hidden from all users
 

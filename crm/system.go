@@ -48,6 +48,9 @@ const (
 	SiteLeaseHours  FieldID = 21 // how many hours the site may rely on cached permissions while offline; empty: 720
 	SiteLanguage    FieldID = 22 // BCP 47 tag of the language by which the site's nodes sort lists; empty: no language
 	SiteTimeZone    FieldID = 23 // IANA name; applies to users who have no time zone of their own
+
+	SiteFileCacheMB  FieldID = 24 // MiB of files that the site keeps after downloading them on demand; empty or 0: it prefetches all
+	SiteFileRateKbps FieldID = 25 // limit for file transfers in each direction, in kbit/s; empty or 0: none
 )
 
 // Fields of a node.
@@ -183,6 +186,8 @@ func systemEntities() []*Entity {
 			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
 			field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
 			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
+			field(SiteFileCacheMB, "file_cache_mb", "File cache (MB)", Integer),
+			field(SiteFileRateKbps, "file_rate_kbps", "File transfer limit (kbit/s)", Integer),
 			field(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}, siteSignInFields()...)},
 		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"number"}, Fields: append([]*Field{
 			field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
@@ -204,7 +209,7 @@ func systemEntities() []*Entity {
 			field(JoinTokenSite, "site", "Site", Text).with(required), field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
-		pluginEntity(), pluginPartEntity(), phoneLineEntity(), modelEntity(),
+		pluginEntity(), phoneLineEntity(), modelEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), campaignClaimEntity(),
 	}, slices.Concat(workflowEntities(), mailboxEntities())...)

@@ -446,3 +446,12 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 	}
 	return false, nil
 }
+
+// Node returns the ID of the master.
+func (p Peer) Node() crm.NodeID { return nodeOf(raft.ServerID(p.ID)) }
+
+// Membership returns the cluster membership as this master knows it.
+func (m *Master) Membership() (*syncserver.Membership, error) {
+	s, err := m.nodeStatus(m.node)
+	return s.Membership, err
+}

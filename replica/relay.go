@@ -23,13 +23,13 @@ import (
 type Relay struct {
 	Listen  func() (net.Listener, error) // opens the sync port, without TLS
 	Address string                       // host:port at which other nodes reach the sync port
-	TLS     *tls.Config                  // server configuration for auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet and auth.ALPNProbe
+	TLS     *tls.Config                  // server configuration for auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, and the protocols of ServeFleet
 	Link    *tls.Config                  // client TLS configuration for the link that forwards requests upstream
 
 	// ServeKeys sends the field encryption keys of the given territories to an authorized node. If it is nil,
 	// this node serves no keys.
 	ServeKeys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
-	// ServeFleet handles a downstream node's status report or network probe. If it is nil, these are ignored.
+	// ServeFleet handles a downstream node's status report, network probe or blobs. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
 	KeyFingerprint func() uint64 // as in syncserver.Config
@@ -127,7 +127,7 @@ func (l *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		l.r.cfg.Logger.Debug("rejected a peer that is not a replica", "from", c.RemoteAddr(), "peer", id, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		l.serveKeys(c, id)
-	case state.NegotiatedProtocol == auth.ALPNFleet, state.NegotiatedProtocol == auth.ALPNProbe:
+	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob}, state.NegotiatedProtocol):
 		l.serveFleet(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNLink:
 		err := l.server.ServeRelay(ctx, conn, id, forwarder{l})

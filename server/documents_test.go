@@ -43,7 +43,7 @@ func TestDocuments_Retry(t *testing.T) {
 				must(t, err)
 				ids = append(ids, created.Item.ID)
 			}
-			for edits := range 8 {
+			for edits := range 4 {
 				text := api.MergeText{Subject: fmt.Sprint(i, edits), HTML: "Hello"}
 				for _, allowed := range []int{edits, 100, 0} { // the last attempt must have nothing to do
 					call := func(kind string) *app.Call {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -32,6 +33,7 @@ type emailTest struct {
 	t                *testing.T
 	mail             *mailserver.Server
 	sales            *client.Client
+	elapsed          *atomic.Int64 // nanoseconds on the node's clock, which otherwise stands still
 	salesID          string
 	account, contact string
 }
@@ -48,11 +50,11 @@ func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
 	s := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
 	s.EgressAllow, s.WebAddress, s.FileMB = []string{"127.0.0.1"}, "https://crm.example.com", 1
 	s.Mail = mail.Settings{Server: cmp.Or(smtpAddr, server.SMTPAddr), From: "crm@example.com", Plain: true}
-	env, start := testEnv, time.Now()
-	env.Now = func() time.Time { return start } // the limits per sender restart on the hour
+	env, start, elapsed := testEnv, time.Now(), new(atomic.Int64)
+	env.Now = func() time.Time { return start.Add(time.Duration(elapsed.Load())) } // the limits per sender restart on the hour
 	_, err = Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)
-	e := &emailTest{testNode: startNodeWithEnv(t, s, env), t: t, mail: server}
+	e := &emailTest{testNode: startNodeWithEnv(t, s, env), t: t, mail: server, elapsed: elapsed}
 	eventually(t, e.app.Ready)
 	eventually(t, e.keys.CheckCanEncrypt)
 	e.salesID, e.sales = e.user("ana@example.com", "sales")
@@ -437,11 +439,9 @@ func TestEmail_QuotePDFIsHiddenFromRolesWithoutQuotes(t *testing.T) {
 			t.Errorf("got %v, %v, want %d attachments", m.Attachments, err, want)
 		}
 	}
-	file, err := crm.ParseRecordID(e.one("file", "").ID)
-	must(t, err)
-	part := "/api/v1/file_part/" + catalog.PartID(file, 0).String()
-	must(t, e.sales.Do(ctx, "GET", part, nil, nil))
-	e.wantCode(crm.CodeNotFound)(nil, service.Do(ctx, "GET", part, nil, nil))
+	file := e.one("file", "").ID
+	must(t, e.sales.Download(ctx, file, io.Discard))
+	e.wantCode(crm.CodeNotFound)(nil, service.Download(ctx, file, io.Discard))
 	e.wantCode("")(service.Emails().Correct(ctx, id, api.EmailCorrection{To: []string{"sam@example.com"}, Subject: "For me"}))
 	e.wantCode("")(service.Emails().Send(ctx, id))
 	e.awaitDelivery(id, "failed", "access")

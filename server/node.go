@@ -50,6 +50,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 var (
@@ -74,6 +75,7 @@ type Node struct {
 	cert               *auth.NodeCert    // this node's certificate and key, for connections with other nodes
 	ca                 *x509.Certificate
 	lease              *lease // replicas only
+	blobs              *blobsync.Replicator
 	prober             *probe.Prober
 	jobs               *jobs.Jobs
 	jobsLoaded         atomic.Bool
@@ -187,7 +189,8 @@ func (n *Node) open() error {
 		}
 	}
 	if err == nil {
-		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
+		n.blobs = blobsync.New(blobNode{n}.config())
+		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
 		n.workflows.Plugins = n.plugins
 		n.registry.MustRegister(n.plugins.Metrics())
 		n.app = app.New(n.appConfig())
@@ -288,7 +291,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run, n.syncMonitor.Run, offerSender{n}.Run, n.reports.RunAtBranch)
 	}
-	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run)
+	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)
@@ -383,6 +386,9 @@ func (n *Node) Master() *master.Master { return n.master }
 
 // Replica returns the replica, or nil on a master.
 func (n *Node) Replica() *replica.Replica { return n.replica }
+
+// Blobs returns the replicator of the node's file content.
+func (n *Node) Blobs() *blobsync.Replicator { return n.blobs }
 
 // Registry returns the registry of the node's metrics.
 func (n *Node) Registry() *prometheus.Registry { return n.registry }

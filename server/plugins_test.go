@@ -15,7 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/wasmtest"
 )
 
@@ -198,23 +197,6 @@ func TestPlugin_InstallUpgradeAndRemove(t *testing.T) {
 		const manifest = `entities: [{name: machine, fields: [{name: serial, kind: text}]}]
 permissions: {machine: {}}
 hooks: [{entity: machine, events: [create]}]`
-		wantParts := func(want int) {
-			t.Helper()
-			catchUp(t, branch)
-			_, err := branch.backend().Read(ctx, app.Local, func(rd *store.Reader) error {
-				got := 0
-				for r, err := range rd.Recent(false, nil) {
-					if must(t, err); r.Entity == crm.EntityPluginPart && !r.Value(crm.PluginPartContent).IsNull() {
-						got++
-					}
-				}
-				if got != want {
-					t.Errorf("%d parts or their tombstones have content, want %d", got, want)
-				}
-				return nil
-			})
-			must(t, err)
-		}
 		create := func() error {
 			catchUp(t, branch)
 			_, err := branch.api.Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
@@ -223,27 +205,26 @@ hooks: [{entity: machine, events: [create]}]`
 		wantCode(t, installPlugin(t, master.api, manifest, []byte("not a module")), crm.CodeInvalid)
 		wantCode(t, create(), crm.CodeUnknownEntity)
 
-		padding := make([]byte, 2*crm.PluginPartSize)
+		padding := make([]byte, 100<<10)
 		rand.Read(padding)
 		must(t, installPlugin(t, master.api, manifest, wasmtest.Module(wasmtest.Const(0)+wasmtest.Const(2)+wasmtest.CallOutput, "{}"+string(padding))))
-		wantParts(3)
 		must(t, create())
 		must(t, installPlugin(t, master.api, manifest, wasmtest.Reply(`{"reject":"second version"}`)))
-		wantParts(1)
 		wantPluginError(t, create(), api.CodePluginRejected, "second version")
+		must(t, branch.blobs.Collect(ctx))
+		if got := storedBlobs(t, branch); len(got) != 1 {
+			t.Errorf("the branch has the packages %v, want only the second version", got)
+		}
 		newBranch := startRelay(t, master)
 		catchUp(t, newBranch)
 		_, err := newBranch.api.Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
 		wantPluginError(t, err, api.CodePluginRejected, "second version")
 
 		wantCode(t, installPlugin(t, branch.api, manifest, writingModule()), crm.CodeNotFound)
-		for _, e := range []crm.EntityID{crm.EntityPlugin, crm.EntityPluginPart} {
-			_, err := branch.backend().Commit(ctx, crm.Request{Actor: "admin", Intent: "plugin.install", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: e, Record: branch.app.NewID()}}})
-			wantCode(t, err, crm.CodeForbidden)
-		}
+		_, err = branch.backend().Commit(ctx, crm.Request{Actor: "admin", Intent: "plugin.install", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityPlugin, Record: branch.app.NewID()}}})
+		wantCode(t, err, crm.CodeForbidden)
 
 		must(t, master.api.Plugins().Remove(ctx, "p"))
-		wantParts(0)
 		must(t, create())
 		wantCount(t, branch, "machine", "", 2)
 		must(t, installPlugin(t, master.api, manifest, writingModule()))

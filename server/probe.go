@@ -73,13 +73,15 @@ func (n *Node) dialProbe(ctx context.Context, addr string) (net.Conn, error) {
 	return c, nil
 }
 
-// servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe or
-// auth.ALPNOffer.
+// servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe,
+// auth.ALPNBlob or auth.ALPNOffer.
 func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
 	if t, ok := c.(*tls.Conn); ok {
 		switch t.ConnectionState().NegotiatedProtocol {
 		case auth.ALPNProbe:
 			return n.prober.Serve(ctx, c, uint32(from))
+		case auth.ALPNBlob:
+			return n.blobs.Serve(ctx, c, from)
 		case auth.ALPNOffer:
 			return n.offers.serve(c, from)
 		}

@@ -97,7 +97,7 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 	return &replica.Relay{
 		Listen:         listen,
 		Address:        config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
-		TLS:            auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
+		TLS:            auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob),
 		Link:           auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
 		ServeKeys:      n.keySync.serve,
 		KeyFingerprint: n.keySync.fingerprint,
@@ -123,7 +123,7 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 	return err
 }
 
-// purgeOutsideStore removes the data of purged or erased records that is kept outside the store: job files
+// purgeOutsideStore removes the data of purged or erased records that is kept outside the store: blobs, job files
 // and field encryption keys. A node that is not ready yet skips the keys. That is safe, because only a ready
 // node acknowledges an erasure, and it removes the keys first.
 func (n *Node) purgeOutsideStore(ctx context.Context) error {
@@ -137,8 +137,8 @@ func (n *Node) purgeOutsideStore(ctx context.Context) error {
 			return err
 		}
 	}
-	if n.jobs == nil {
-		return nil
+	if err := n.blobs.Collect(ctx); err != nil || n.jobs == nil {
+		return err
 	}
 	return n.jobs.Purge(ctx)
 }

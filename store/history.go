@@ -37,8 +37,6 @@ func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
 		return nil
 	case r.Entity.BelongsToQueue(): // its frequent changes would displace the history of business records
 		return nil
-	case r.Entity == crm.EntityPluginPart: // it is cleared to free its space
-		return nil
 	case old.Stamp.Rev >= r.Stamp.Rev, // old is from another timeline
 		r.ErasureRev() > old.Stamp.Rev:
 		return tx.eraseHistory(k, old.Stamp.Rev)

@@ -165,8 +165,10 @@ func siteCells(rd *app.Reader, s api.SiteSettings, granted []string) (cells []cr
 	if s.SignInFor != nil {
 		cells = append(cells, crm.Input{Field: crm.SiteSignInFor, Value: crm.ChoicesValue(*s.SignInFor...)})
 	}
-	if s.LeaseHours != nil {
-		cells = append(cells, crm.Input{Field: crm.SiteLeaseHours, Value: crm.IntegerValue(int64(*s.LeaseHours))})
+	for f, n := range map[crm.FieldID]*int{crm.SiteLeaseHours: s.LeaseHours, crm.SiteFileCacheMB: s.FileCacheMB, crm.SiteFileRateKbps: s.FileRateKbps} {
+		if n != nil {
+			cells = append(cells, crm.Input{Field: f, Value: crm.IntegerValue(int64(*n))})
+		}
 	}
 	return cells, nil
 }

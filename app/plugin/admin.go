@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -18,8 +19,6 @@ import (
 const (
 	maxPlugins     = 20
 	installTimeout = 10 * time.Minute
-	// abandonedAfter is the age at which a part that no plug-in uses cannot belong to a running installation.
-	abandonedAfter = 6 * installTimeout
 )
 
 // List returns the plug-ins, sorted by name. A caller who is not an administrator gets only the enabled ones, with the
@@ -102,7 +101,7 @@ func (h *Host) Install(ctx context.Context, c *app.Call, in InstallInput) (out a
 			return out, err
 		}
 	}
-	return out, save(ctx, c, out, owns, pkg)
+	return out, h.save(ctx, c, old, out, owns, pkg)
 }
 
 func readPackage(r io.Reader) (pkg []byte, m manifest, err error) {
@@ -116,54 +115,38 @@ func readPackage(r io.Reader) (pkg []byte, m manifest, err error) {
 	return pkg, m, err
 }
 
-// save commits the parts of a package, and then switches to it in one edit.
-func save(ctx context.Context, c *app.Call, p api.Plugin, owns []string, pkg []byte) error {
+// save stores a package, and then switches to it in one edit. old is nil for a new plug-in.
+func (h *Host) save(ctx context.Context, c *app.Call, old *installed, p api.Plugin, owns []string, pkg []byte) error {
 	manifestJSON, err := json.Marshal(storedManifest{p.PluginManifest, owns})
 	if err != nil {
 		return err
 	}
-	upload, parts := c.App.NewID(), 0
-	for content := range slices.Chunk(pkg, crm.PluginPartSize) {
-		op := queue.Values{crm.PluginPartContent: crm.FileValue(content)}.Op(crm.OpCreate, crm.EntityPluginPart, partID(upload, parts))
-		if _, err := c.Commit(ctx, crm.Request{Intent: "plugin.upload", Ops: []crm.Op{op}}); err != nil {
-			return err
-		}
-		parts++
+	id := c.App.NewID()
+	if old != nil {
+		id = old.record.ID
 	}
-	v := queue.Values{crm.PluginManifest: crm.TextValue(string(manifestJSON)), crm.PluginHash: crm.TextValue(p.SHA256),
-		crm.PluginUpload: crm.TextValue(upload.String()), crm.PluginParts: crm.IntegerValue(int64(parts))}
+	defer h.cfg.Blobs.Hold(id)()
+	content, err := h.cfg.Blobs.Put(ctx, id, bytes.NewReader(pkg))
+	if err == nil {
+		err = h.cfg.Blobs.Replicate(ctx, content)
+	}
+	if err != nil {
+		return err
+	}
+	v := queue.Values{crm.PluginManifest: crm.TextValue(string(manifestJSON)), crm.PluginHash: crm.TextValue(content.Hash()),
+		crm.PluginSize: crm.IntegerValue(content.Size)}
 	return queue.Edit(ctx, c, "plugin.install", func(rd *store.Reader, req *crm.Request) error {
-		old, _ := find(rd, p.Name)
-		if old != nil {
-			queue.Update(rd, req, old.record, v)
-		} else {
+		switch current, _ := find(rd, p.Name); {
+		case current != nil && current.record.ID == id:
+			queue.Update(rd, req, current.record, v)
+		case current == nil && old == nil:
 			v[crm.PluginName], v[crm.PluginEnabled] = crm.TextValue(p.Name), crm.BoolValue(true)
-			req.Ops = append(req.Ops, v.Op(crm.OpCreate, crm.EntityPlugin, c.App.NewID()))
+			req.Ops = append(req.Ops, v.Op(crm.OpCreate, crm.EntityPlugin, id))
+		default:
+			return &crm.Error{Code: crm.CodeConflict, Item: p.Name, Message: "someone else installed or removed the plug-in at the same time; try again"}
 		}
-		return deleteParts(rd, req, old, c.App.Now())
+		return nil
 	})
-}
-
-// deleteParts adds to req the deletion of the parts of old, which may be nil, and of those that interrupted
-// installations left. Parts that do not fit in the edit are left for the next one.
-func deleteParts(rd *store.Reader, req *crm.Request, old *installed, now time.Time) error {
-	owners := map[crm.RecordID]*installed{}
-	for _, p := range installedIn(rd) {
-		for _, id := range p.parts {
-			owners[id] = p
-		}
-	}
-	for part, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityPluginPart)) {
-		if err != nil || len(req.Ops) > crm.MaxOps/2 {
-			return err
-		}
-		if owner, used := owners[part.ID]; used && owner == old || !used && now.Sub(part.Stamp.HLC.Time()) > abandonedAfter {
-			req.Ops = append(req.Ops, // a tombstone would keep the content
-				crm.Op{Kind: crm.OpPatch, Entity: part.Entity, Record: part.ID, BaseVersion: rd.Version(part), Cells: []crm.Input{{Field: crm.PluginPartContent}}},
-				crm.Op{Kind: crm.OpDelete, Entity: part.Entity, Record: part.ID, BaseVersion: rd.Version(part)})
-		}
-	}
-	return nil
 }
 
 // ByName is the input of a use case about one plug-in.
@@ -206,7 +189,7 @@ func (h *Host) Remove(ctx context.Context, c *app.Call, in ByName) (app.None, er
 			return err
 		}
 		req.Ops = []crm.Op{{Kind: crm.OpDelete, Entity: crm.EntityPlugin, Record: p.record.ID, BaseVersion: rd.Version(p.record)}}
-		req.Guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityPlugin, Record: p.record.ID, Field: crm.PluginUpload, Value: p.record.Value(crm.PluginUpload)}}
-		return deleteParts(rd, req, p, c.App.Now())
+		req.Guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityPlugin, Record: p.record.ID, Field: crm.PluginHash, Value: p.record.Value(crm.PluginHash)}}
+		return nil
 	})
 }

@@ -24,12 +24,17 @@ type cachedModule struct {
 func (c *moduleCache) acquire(hash string, load func() ([]byte, error)) (*cachedModule, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m := c.byHash[hash]
-	if m == nil {
-		pkg, err := load()
-		if err != nil {
+	var pkg []byte
+	if c.byHash[hash] == nil {
+		c.mu.Unlock() // load may wait for the network
+		loaded, err := load()
+		c.mu.Lock()
+		if pkg = loaded; err != nil {
 			return nil, err
 		}
+	}
+	m := c.byHash[hash]
+	if m == nil {
 		m = new(cachedModule)
 		m.compile = sync.OnceValues(func() (*sandbox.Module, error) {
 			wasm, err := unpack(pkg, moduleFile, maxModule)

@@ -102,7 +102,7 @@ func (c call) denial(reason string) error {
 }
 
 func (c call) send(ctx context.Context, in request) (out response, err error) {
-	cached, err := c.host.modules.acquire(c.plugin.hash, c.plugin.loader(c.rd))
+	cached, err := c.host.acquire(ctx, c.plugin)
 	if err != nil {
 		return out, err
 	}

@@ -20,8 +20,10 @@ import (
 	"github.com/tradepost-crm/tradepost/app/plugin/sandbox"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 // preloadInterval is how often a node looks for modules to compile. A subscription would add work to every edit.
@@ -30,7 +32,8 @@ const preloadInterval = time.Second
 // Config holds the dependencies of a Host. All are required.
 type Config struct {
 	Node      app.Node // only read
-	Interpret bool     // use the interpreter even if the compiler is available
+	Blobs     *blobsync.Replicator
+	Interpret bool // use the interpreter even if the compiler is available
 	Logger    *slog.Logger
 	Now       func() time.Time
 	Rand      io.Reader
@@ -77,17 +80,16 @@ func (h *Host) Run(ctx context.Context) error {
 // preload ignores errors, because the call that needs the module reports them.
 func (h *Host) preload(ctx context.Context) {
 	var enabled []*cachedModule
-	_, err := h.cfg.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
-		for _, p := range installedIn(rd) {
-			if !p.enabled {
-				continue
-			}
-			if m, err := h.modules.acquire(p.hash, p.loader(rd)); err == nil {
-				enabled = append(enabled, m)
-			}
+	var plugins []*installed
+	_, err := h.cfg.Node.Read(ctx, app.Local, func(rd *store.Reader) error { plugins = installedIn(rd); return nil })
+	for _, p := range plugins {
+		if !p.enabled {
+			continue
 		}
-		return nil
-	})
+		if m, err := h.acquire(ctx, p); err == nil {
+			enabled = append(enabled, m)
+		}
+	}
 	if err == nil {
 		h.modules.closeUnused()
 	}
@@ -124,7 +126,7 @@ type installed struct {
 	record  *crm.Record
 	hash    string
 	enabled bool
-	parts   []crm.RecordID
+	pkg     blob.ID
 }
 
 type installedKey struct{}
@@ -140,21 +142,14 @@ func installedIn(rd *store.Reader) []*installed {
 		for _, r := range s.Plugins {
 			p := &installed{record: r, hash: r.Value(crm.PluginHash).Str(), enabled: r.Value(crm.PluginEnabled).Bool()}
 			// Neither can fail: only save writes these fields, and the store verifies their checksum.
-			upload, _ := crm.ParseRecordID(r.Value(crm.PluginUpload).Str())
+			p.pkg, _ = blobsync.IDOf(s.EntityByID(r.Entity), r)
 			_ = json.Unmarshal([]byte(r.Value(crm.PluginManifest).Str()), &p.storedManifest)
 			p.Name = r.Value(crm.PluginName).Str()
-			for i := range int(r.Value(crm.PluginParts).Int()) {
-				p.parts = append(p.parts, partID(upload, i))
-			}
 			out = append(out, p)
 		}
 		slices.SortFunc(out, func(a, b *installed) int { return strings.Compare(a.Name, b.Name) })
 		return out
 	}).([]*installed)
-}
-
-func partID(upload crm.RecordID, number int) crm.RecordID {
-	return upload.Derive(fmt.Sprint("part ", number))
 }
 
 func find(rd *store.Reader, name string) (*installed, error) {
@@ -166,19 +161,18 @@ func find(rd *store.Reader, name string) (*installed, error) {
 	return nil, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: "no such plug-in; run `tradepost plugin list`"}
 }
 
-// loader returns a function that reads the plug-in's package.
-func (p *installed) loader(rd *store.Reader) func() ([]byte, error) {
-	return func() (pkg []byte, err error) {
-		for _, id := range p.parts {
-			content, err := rd.PluginPart(id)
-			if err != nil {
-				return nil, err
-			}
-			pkg = append(pkg, content...)
+// packageWait is how long a call waits for a package that is being downloaded. It holds a read transaction meanwhile.
+const packageWait = 10 * time.Second
+
+// acquire returns the module of a plug-in, which the caller must release.
+func (h *Host) acquire(ctx context.Context, p *installed) (*cachedModule, error) {
+	return h.modules.acquire(p.hash, func() ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, packageWait)
+		defer cancel()
+		pkg, err := h.cfg.Blobs.ReadAll(ctx, p.pkg)
+		if crm.CodeOf(err) == crm.CodeFileUnavailable || errors.Is(err, context.DeadlineExceeded) {
+			err = &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: "this node has not received the whole plug-in yet; retry when it has caught up with the masters"}
 		}
-		if hashOf(pkg) != p.hash {
-			return nil, &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: "this node has not received the whole plug-in yet; retry when it has caught up with the masters"}
-		}
-		return pkg, nil
-	}
+		return pkg, err
+	})
 }

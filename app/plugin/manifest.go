@@ -41,7 +41,7 @@ var (
 	hookEvents = []string{"create", "update", "delete", "restore"}
 	// offLimits lists the entities that no plug-in may use, besides system entities. They grant access, erase data, or
 	// are written in several edits.
-	offLimits = []string{"user", "share", "retention_rule", "report_schedule", "file", "file_part", "mass_update", "mass_update_part"}
+	offLimits = []string{"user", "share", "retention_rule", "report_schedule", "file", "mass_update", "mass_update_part"}
 )
 
 // A manifest is the content of plugin.yaml.

@@ -4,29 +4,27 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 const (
-	resumeWindow    = 24 * time.Hour   // how long a partial upload can be resumed
-	maxPendingParts = 4                // unconfirmed parts allowed in the outbox, which limits the delay for other edits
-	partTimeout     = 20 * time.Second // how long to wait for the masters' decision on one part
+	uploadChunk  = 1 << 20  // bytes of a request body that are stored at a time
+	bytesPerCost = 48 << 10 // bytes of a file that count as one record toward the rate limit
 )
 
-// Files attaches files to records. A file is stored and replicated in parts.
+// Files attaches files to records. A file's content is a blob; see package blobsync.
 type Files struct {
 	// DetectType detects the media type of content from its first bytes.
 	DetectType func(content []byte) string
@@ -102,10 +100,11 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 		return nil, err
 	}
 	rd.RecordsScanned += 1 + len(files)
-	out := []api.Attachment{}
+	out, blobs := []api.Attachment{}, rd.App.Env().Blobs
 	for _, f := range files {
-		if f.isComplete() {
+		if content, ok := blobsync.IDOf(f.e, f.Record); ok {
 			out = append(out, api.Attachment{ID: rd.Disclose("file", f.ID), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
+				State: string(blobs.State(content)), Local: blobs.IsLocal(content),
 				AttachedAt: f.Value(crm.FieldCreatedAt).Time(), AttachedBy: f.Value(crm.FieldCreatedBy).Str(), ETag: rd.Version(f.Record).String()})
 		}
 	}
@@ -182,7 +181,7 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 	for _, old := range files {
 		switch {
 		case old.isComplete():
-		case rd.App.Now().Sub(old.Value(crm.FieldCreatedAt).Time()) > resumeWindow:
+		case rd.App.Now().Sub(old.Value(crm.FieldCreatedAt).Time()) > blobsync.UploadLifetime:
 			ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: f.e.ID, Record: old.ID, BaseVersion: rd.Version(old.Record)})
 		case !modified.IsNull() && old.Value(crm.FieldCreatedBy).Str() == rd.Actor && old.value("name").Str() == name && old.size() == size && old.value("modified_at").Equal(modified):
 			partialID = old.ID
@@ -192,39 +191,25 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 	return partialID, nil
 }
 
-// loadFile returns a file that the caller can see, and the number of its parts on this node.
-func loadFile(ctx context.Context, c *app.Call, id crm.RecordID) (f file, parts int, err error) {
-	err = c.Read(ctx, func(rd *app.Reader) error {
-		e, rec, err := app.LiveRecord(rd.Reader, "file", id)
-		if err != nil {
-			return err
-		}
-		f, parts = file{e, rec}, 0
-		if f.isComplete() {
-			parts = app.PartCount(f.size())
-			return nil
-		}
-		part, err := app.EntityOf(rd.Schema(), "file_part")
-		for err == nil && parts < app.PartCount(f.size()) {
-			var p *crm.Record
-			if p, err = rd.Record(part.ID, catalog.PartID(id, parts)); p == nil || err != nil {
-				break
-			}
-			parts++
-		}
+// loadFile returns a file that the caller can see.
+func loadFile(ctx context.Context, c *app.Call, id crm.RecordID) (f file, err error) {
+	err = c.Read(ctx, func(rd *app.Reader) (err error) {
+		f.e, f.Record, err = app.LiveRecord(rd.Reader, "file", id)
 		return err
 	})
-	return f, parts, err
+	return f, err
 }
 
-func (f file) storedBytes(parts int) int64 { return min(int64(parts)*catalog.PartSize, f.size()) }
-
 func uploadStatus(ctx context.Context, c *app.Call, id crm.RecordID) (api.UploadStatus, error) {
-	f, parts, err := loadFile(ctx, c, id)
+	f, err := loadFile(ctx, c, id)
 	if err != nil {
 		return api.UploadStatus{}, err
 	}
-	return api.UploadStatus{ID: c.Disclose("file", id), Offset: f.storedBytes(parts), Done: f.isComplete()}, nil
+	out := api.UploadStatus{ID: c.Disclose("file", id), Offset: f.size(), Done: f.isComplete()}
+	if !out.Done {
+		out.Offset, err = c.App.Env().Blobs.Upload(id).Size()
+	}
+	return out, err
 }
 
 // StoreInput is the input of Store.
@@ -235,122 +220,114 @@ type StoreInput struct {
 }
 
 // Store appends the request body to an upload, and returns the upload's status, including how many bytes
-// are durable. If the body ends early, the complete parts received so far are kept.
+// are durable. If the body ends early, the bytes received so far are kept.
 func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.UploadStatus, err error) {
 	id := in.ID
-	f, parts, err := loadFile(ctx, c, id)
+	f, err := loadFile(ctx, c, id)
 	if err != nil {
 		return out, err
 	}
 	if f.Value(crm.FieldCreatedBy).Str() != c.Actor {
 		return out, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "this upload was started by another user; start your own upload"}
 	}
-	if f.isComplete() || in.Offset != f.storedBytes(parts) {
-		return uploadStatus(ctx, c, id)
+	if out, err = uploadStatus(ctx, c, id); err != nil || out.Done || out.Offset != in.Offset {
+		return out, err
 	}
-	var partSeqs []crm.Seq
-	for ; parts < app.PartCount(f.size()); parts++ {
-		b := make([]byte, f.storedBytes(parts+1)-f.storedBytes(parts))
-		if _, err := io.ReadFull(in.Body, b); err != nil {
-			return uploadStatus(ctx, c, id)
-		}
-		if parts == app.PartCount(f.size())-1 {
-			if extra, _ := io.ReadFull(in.Body, make([]byte, 1)); extra > 0 {
-				return out, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("the upload exceeds the declared size of %d bytes; attach the file again with the correct size", f.size())}
-			}
-		}
-		receipt, err := c.Commit(ctx, crm.Request{Intent: "file.part", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: catalog.FilePart, Record: catalog.PartID(id, parts), Cells: []crm.Input{
-			{Field: catalog.PartFile, Value: crm.LinkValue(id)}, {Field: catalog.PartNumber, Value: crm.IntegerValue(int64(parts))}, {Field: catalog.PartContent, Value: crm.FileValue(b)}}}}})
-		if err != nil {
-			return out, err
-		}
-		if partSeqs = append(partSeqs, receipt.Seq); len(partSeqs) > maxPendingParts {
-			if err := throttleUpload(ctx, c, partSeqs[len(partSeqs)-1-maxPendingParts]); err != nil {
-				return out, err
-			}
-		}
-	}
-	if err := fs.finish(ctx, c, f); err != nil {
+	if err := fs.receive(ctx, c, f, in.Offset, in.Body); err != nil && !errors.Is(err, blobsync.ErrOffset) {
 		return out, err
 	}
 	return uploadStatus(ctx, c, id)
 }
 
-// A NewFile is a file that the node has received or generated.
-type NewFile struct {
-	ID      crm.RecordID
-	Name    string
-	Content []byte // not empty
-	Source  string // the entity that it was generated from, which its readers must be allowed to read; may be empty
+// receive appends body to the upload of f, and completes the file if nothing is missing then.
+func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, body io.Reader) error {
+	blobs := c.App.Env().Blobs
+	defer blobs.Hold(f.ID)()
+	upload := blobs.Upload(f.ID)
+	chunk := make([]byte, min(f.size(), uploadChunk)+1)
+	for offset < f.size() {
+		want := int64(uploadChunk)
+		if left := f.size() - offset; left <= want {
+			want = left + 1
+		}
+		n, readErr := io.ReadFull(body, chunk[:want])
+		if offset+int64(n) > f.size() {
+			return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("the upload exceeds the declared size of %d bytes; attach the file again with the correct size", f.size())}
+		}
+		if err := c.CheckAccess(); err != nil {
+			return err
+		}
+		if err := upload.Append(offset, chunk[:n]); err != nil {
+			return err
+		}
+		c.AddCost(n / bytesPerCost)
+		if offset += int64(n); readErr != nil && offset < f.size() {
+			return nil // the status says where to continue
+		}
+	}
+	content, head, err := upload.Commit(ctx, f.size())
+	if err != nil {
+		return err
+	}
+	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID}, content, fs.mediaType(f.value("name").Str(), head))
 }
 
-// Put attaches a file to a record. Each part is an edit of its own, so other edits are not held up. Repeating the call
-// continues an interrupted one, and does nothing if the file is complete or was deleted.
+// complete commits op together with the type and checksum of stored content, which makes the file visible.
+func (f file) complete(ctx context.Context, c *app.Call, op crm.Op, content blob.ID, mediaType string) error {
+	if err := c.App.Env().Blobs.Replicate(ctx, content); err != nil {
+		return err
+	}
+	op.Cells = append(op.Cells, f.input("type", crm.TextValue(mediaType)), f.input("sha256", crm.TextValue(content.Hash())))
+	_, err := c.Commit(ctx, crm.Request{Intent: "file.complete", Ops: []crm.Op{op}})
+	return err
+}
+
+// A NewFile is a file that the node has received or generated.
+type NewFile struct {
+	ID       crm.RecordID
+	Name     string
+	Content  []byte // not empty
+	Source   string // the entity that it was generated from, which its readers must be allowed to read; may be empty
+	Prefetch bool   // even a site with a file cache keeps it
+}
+
+// Put attaches a file to a record in one edit. It does nothing if the file exists or was deleted.
 func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) error {
-	id, name, content := in.ID, in.Name, in.Content
 	defer func(key *app.IdempotencyKey) { c.IdempotencyKey = key }(c.IdempotencyKey)
 	c.IdempotencyKey = nil // the ID makes it idempotent
 	var f file
 	err := c.Read(ctx, func(rd *app.Reader) (err error) {
 		if f.e, err = app.EntityOf(rd.Schema(), "file"); err == nil {
-			f.Record, err = rd.Record(f.e.ID, id)
+			f.Record, err = rd.Record(f.e.ID, in.ID)
 		}
 		return err
 	})
-	switch {
-	case err != nil || f.Record != nil && (f.Deleted || f.isComplete()):
-		return err
-	case f.Record == nil:
-		op := f.createOp(id, to, name, int64(len(content)))
-		if in.Source != "" {
-			op.Cells = append(op.Cells, f.input("source", crm.TextValue(in.Source)))
-		}
-		if _, err := c.Commit(ctx, crm.Request{Intent: "file.attach", Ops: []crm.Op{op}}); err != nil {
-			return err
-		}
-	case f.size() != int64(len(content)):
-		return &crm.Error{Code: crm.CodeExists, Item: name, Message: "the file has changed since its upload started; start again"}
-	}
-	status, err := uploadStatus(ctx, c, id)
-	if err == nil {
-		_, err = fs.Store(ctx, c, StoreInput{ByID: app.ByID{ID: id}, Offset: status.Offset, Body: bytes.NewReader(content[status.Offset:])})
-	}
-	return err
-}
-
-// throttleUpload waits for the masters' decision on a part while the node is online, so that other users'
-// edits queue behind only a few parts.
-func throttleUpload(ctx context.Context, c *app.Call, seq crm.Seq) error {
-	if err := c.CheckAccess(); err != nil {
+	if err != nil || f.Record != nil && (f.Deleted || f.isComplete()) {
 		return err
 	}
-	if online, err := c.Online(ctx); err != nil || !online || c.Freshness.Pending <= maxPendingParts {
-		return err
-	}
-	waitCtx, cancel := context.WithTimeout(ctx, partTimeout)
-	defer cancel()
-	_, _ = c.App.Await(waitCtx, seq) // the part is already durable on this node, so ignore the result
-	return ctx.Err()
-}
-
-// finish sets the type and checksum of a complete file, which makes it visible.
-func (fs Files) finish(ctx context.Context, c *app.Call, f file) error {
-	content, err := readContent(ctx, c, f)
+	blobs := c.App.Env().Blobs
+	defer blobs.Hold(in.ID)()
+	content, err := blobs.Put(ctx, in.ID, bytes.NewReader(in.Content))
 	if err != nil {
 		return err
 	}
-	mediaType, _, _ := strings.Cut(fs.DetectType(content), ";")
-	if types := containerTypes[strings.ToLower(filepath.Ext(f.value("name").Str()))]; types[0] == mediaType {
-		mediaType = types[1]
+	op := f.createOp(in.ID, to, in.Name, content.Size)
+	if in.Source != "" {
+		op.Cells = append(op.Cells, f.input("source", crm.TextValue(in.Source)))
 	}
-	_, err = c.Commit(ctx, crm.Request{Intent: "file.complete", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID,
-		Cells: []crm.Input{f.input("type", crm.TextValue(mediaType)), f.input("sha256", crm.TextValue(checksum(content)))}}}})
-	return err
+	if in.Prefetch {
+		op.Cells = append(op.Cells, f.input("prefetch", crm.BoolValue(true)))
+	}
+	return f.complete(ctx, c, op, content, fs.mediaType(in.Name, in.Content))
 }
 
-func checksum(content []byte) string {
-	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:])
+// mediaType returns the type of a file, given its name and its first bytes.
+func (fs Files) mediaType(name string, head []byte) string {
+	detected, _, _ := strings.Cut(fs.DetectType(head), ";")
+	if types := containerTypes[strings.ToLower(filepath.Ext(name))]; types[0] == detected {
+		return types[1]
+	}
+	return detected
 }
 
 // containerTypes maps a file extension to the media type detected from the content and the more specific
@@ -368,50 +345,42 @@ var containerTypes = map[string][2]string{
 	".eml":  {"text/plain", "message/rfc822"},
 }
 
-// readContent returns the content of a fully uploaded file. The content is buffered in memory before it is sent,
-// so that a slow client does not hold a read transaction open and prevent the store from reusing pages.
-func readContent(ctx context.Context, c *app.Call, f file) (content []byte, err error) {
-	err = c.Read(ctx, func(rd *app.Reader) error {
-		e, err := app.EntityOf(rd.Schema(), "file_part")
-		if err != nil {
-			return err
-		}
-		content = make([]byte, 0, f.size())
-		for n := range app.PartCount(f.size()) {
-			p, err := rd.Record(e.ID, catalog.PartID(f.ID, n))
-			if err != nil {
-				return err
-			}
-			if p == nil || p.Deleted {
-				return &crm.Error{Code: crm.CodeUnavailable, Op: "read file", Item: f.value("name").Str(), Message: "part of the file has not synced to this node yet; try again in a moment"}
-			}
-			if p.Value(catalog.PartFile).Link() != f.ID { // part IDs are predictable, so another file may use this one
-				return &crm.Error{Code: crm.CodeExists, Op: "read file", Item: f.value("name").Str(), Message: "the ID of one of its parts is in use by another file; attach the file again"}
-			}
-			content = append(content, p.Value(catalog.PartContent).File()...)
-		}
-		return nil
-	})
-	return content, err
+// A Download is an open file, which the caller must close.
+type Download struct {
+	Name, Type string
+	blob.Reader
 }
 
-// FileContent returns a fully uploaded file. The error has crm.CodeCorrupt if its checksum does not match.
-func FileContent(ctx context.Context, c *app.Call, in app.ByID) (app.File, error) {
-	f, _, err := loadFile(ctx, c, in.ID)
-	if err == nil && !f.isComplete() {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "the file has not finished uploading"}
+// OpenFile opens a fully uploaded file, and first downloads it if this node lacks it. Besides those of the record, the
+// errors are those of [blobsync.Replicator.Open].
+func OpenFile(ctx context.Context, c *app.Call, in app.ByID) (out Download, err error) {
+	f, err := loadFile(ctx, c, in.ID)
+	if err != nil {
+		return out, err
 	}
+	content, ok := blobsync.IDOf(f.e, f.Record)
+	if !ok {
+		return out, &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "the file has not finished uploading"}
+	}
+	out = Download{Name: f.value("name").Str(), Type: f.value("type").Str()}
+	if out.Reader, err = c.App.Env().Blobs.Open(ctx, content); crm.CodeOf(err) == crm.CodeCorrupt {
+		return out, &crm.Error{Code: crm.CodeCorrupt, Op: "read file", Item: out.Name,
+			Message: "the content does not match its checksum, and no other copy is reachable; download the file from another node"}
+	} else if err != nil {
+		return out, err
+	}
+	c.DiscloseIDString(f.value("entity").Str(), f.value("record").Str()) // downloading a file counts as reading the record that it is attached to
+	c.AddCost(int(content.Size / bytesPerCost))
+	return out, nil
+}
+
+// FileContent is like [OpenFile], and reads the whole file into memory.
+func FileContent(ctx context.Context, c *app.Call, in app.ByID) (app.File, error) {
+	f, err := OpenFile(ctx, c, in)
 	if err != nil {
 		return app.File{}, err
 	}
-	out := app.File{Name: f.value("name").Str(), Type: f.value("type").Str()}
-	if out.Content, err = readContent(ctx, c, f); err != nil {
-		return out, err
-	}
-	if checksum(out.Content) != f.value("sha256").Str() {
-		return out, &crm.Error{Code: crm.CodeCorrupt, Op: "read file", Item: out.Name, Message: "the content does not match its checksum; download the file from another node, and run `tradepost node check` on this one"}
-	}
-	c.DiscloseIDString(f.value("entity").Str(), f.value("record").Str()) // downloading a file counts as reading the record that it is attached to
-	c.AddCost(len(out.Content) / catalog.PartSize)
-	return out, nil
+	defer f.Close()
+	content, err := io.ReadAll(f)
+	return app.File{Name: f.Name, Type: f.Type, Content: content}, err
 }

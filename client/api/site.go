@@ -9,6 +9,8 @@ type SiteSettings struct {
 	TimeZone      *string   `json:"time_zone,omitempty"`      // IANA name
 	HomeTerritory *string   `json:"home_territory,omitempty"` // code of the territory for new records that belong to no account
 	LeaseHours    *int      `json:"lease_hours,omitempty"`    // 1 to 1440
+	FileCacheMB   *int      `json:"file_cache_mb,omitempty"`  // download files on demand and keep this many MiB; 0: prefetch all
+	FileRateKbps  *int      `json:"file_rate_kbps,omitempty"` // limit for files in each direction, in kbit/s; 0: none
 	SignInFor     *[]string `json:"signin_for,omitempty"`     // names of the sites whose users may also sign in at this site
 }
 

@@ -30,6 +30,8 @@ var Catalog = []Group{
 			"Close streams or wait for a request to finish, then retry. See [Limits](limits.md)."},
 		{"job_quota_exceeded", 409, ExitFailed, "The caller has too many open jobs, or their files take too much space.",
 			"Remove jobs with `tradepost job remove`. See [Limits](limits.md)."},
+		{"file_unavailable", 409, ExitFailed, "The content of the file has not reached this node yet.",
+			"Try again later. The node that it was attached at and this node must both be online for the transfer."},
 		{"file_quota_exceeded", 409, ExitFailed, "The attachments that the user has uploaded take too much space.",
 			"Delete attachments and unfinished uploads that are no longer needed. See [Limits](limits.md#attachments)."},
 		{"file_type", 415, ExitUsage, "The file format cannot be imported.",

@@ -199,7 +199,6 @@ var validFieldValues = map[string]inputRow{
 	"favorite":        {"entity": "account", "record": "+account"},
 	"follow":          {"entity": "account", "record": "+account"},
 	"web_form":        {"form_fields": "last_name"},
-	"file_part":       {"file": "+file"},
 	"saved_view":      {"entity": "account"},
 	"saved_report":    {"entity": "account", "measure": "count"},
 	"exchange_rate":   {"base": "EUR", "currency": "USD"},

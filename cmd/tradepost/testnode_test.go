@@ -29,9 +29,11 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 // testLineage is the timeline history of a cluster that was never restored.
@@ -108,7 +110,8 @@ func (d *testNode) serve() {
 	keys, err := keyring.Open(keyring.Config{Now: d.clock})
 	must(d.tb, err)
 	must(d.tb, keys.AddRoot())
-	core := app.New(app.Config{Node: d, Self: testNodeID, Master: true, Audit: d.audit, Anomalies: d.anomalies, Keys: keys, Logger: slog.New(slog.DiscardHandler),
+	blobs := blobsync.New(blobsync.Config{Dir: blob.Dir(d.tb.TempDir())})
+	core := app.New(app.Config{Node: d, Blobs: blobs, Self: testNodeID, Master: true, Audit: d.audit, Anomalies: d.anomalies, Keys: keys, Logger: slog.New(slog.DiscardHandler),
 		Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
 	jobRunner, err := jobs.Open(jobs.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), App: core, Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }, MinFreeBytes: 1})
@@ -120,7 +123,7 @@ func (d *testNode) serve() {
 	sessions, err := auth.LoadSessions(d.tb.TempDir(), time.Hour, time.Hour)
 	must(d.tb, err)
 	authenticator := identity.New(identity.Config{Node: core.TrustedNode(app.SignIn), Sessions: sessions, Keys: keys, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
-	plugins := plugin.NewHost(plugin.Config{Node: core.TrustedNode(app.System), Logger: core.Env().Logger, Now: core.Now, Rand: core.Env().Rand})
+	plugins := plugin.NewHost(plugin.Config{Blobs: blobs, Node: core.TrustedNode(app.System), Logger: core.Env().Logger, Now: core.Now, Rand: core.Env().Rand})
 	d.tb.Cleanup(plugins.Close)
 	s, err := httpapi.New(httpapi.Config{
 		App: core, Jobs: jobRunner, Plugins: plugins, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Authenticator: authenticator}), Sign: d.sign, Registry: prometheus.NewRegistry(),

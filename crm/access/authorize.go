@@ -23,7 +23,7 @@ func MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
 // total, need no permission. If the branch allowed the edit under older permissions, the masters park it
 // instead of rejecting it.
 func Authorize(d *decide.Draft) error {
-	for _, check := range []func(*decide.Draft) error{checkPermissions, checkLeases, checkSiteRemoval, checkSignInSites, checkServiceAccounts, checkBreakGlass, checkBranchLimits} {
+	for _, check := range []func(*decide.Draft) error{checkPermissions, checkLeases, checkFileSettings, checkSiteRemoval, checkSignInSites, checkServiceAccounts, checkBreakGlass, checkBranchLimits} {
 		if err := check(d); err != nil {
 			return err
 		}
@@ -244,7 +244,7 @@ func checkPermissions(d *decide.Draft) error {
 		if (e == nil || e.Secret) && (name != crm.EveryEntity || len(fields) > 0) {
 			return d.Refuse(&crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "a permission must name an existing entity, or * for all other entities; a permission for * cannot list fields"})
 		}
-		if isAttachment[name] {
+		if name == attachmentEntity {
 			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: "files inherit the permissions of their record; grant a permission on the record's entity instead"})
 		}
 		if e != nil && (slices.Contains(publicSystemEntities, e.ID) || referenceSpecs[name] != nil && len(fields) > 0) {

@@ -156,7 +156,7 @@ func compileRoles(s *crm.Schema, names []string, action Action) *roles {
 			out.grants[e.ID] = &grant{}
 			continue
 		}
-		if isAttachment[e.Name] {
+		if e.Name == attachmentEntity {
 			out.grants[e.ID] = attachmentGrant(names, byRole, action)
 			continue
 		}

@@ -76,7 +76,7 @@ func checkSettingAttachments(d *decide.Draft) error {
 	}
 	for _, op := range d.Mutation().Ops {
 		e := d.Schema().EntityByID(op.Entity)
-		if e == nil || !isAttachment[e.Name] {
+		if e == nil || e.Name != attachmentEntity {
 			continue
 		}
 		r, err := d.Record(e.ID, op.Record)

@@ -61,8 +61,7 @@ const (
 	DashboardCard  crm.EntityID = 69
 	ReportSchedule crm.EntityID = 70
 
-	File     crm.EntityID = 71
-	FilePart crm.EntityID = 72
+	File crm.EntityID = 71
 
 	Message crm.EntityID = 73
 
@@ -90,7 +89,7 @@ func Entities() []*crm.Entity {
 		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),
 		savedView(), favorite(), massUpdate(), massUpdatePart(), duplicateDismissal(), share(),
 		exchangeRate(), consent(), campaignMember(), retentionRule(), processingActivity(),
-		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), filePart(), letterhead(),
+		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), letterhead(),
 		follow(), notificationState(), savedReply(),
 		messageTemplate(), suppression(), webForm(),
 	}

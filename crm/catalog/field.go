@@ -99,11 +99,6 @@ func encrypted(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Fie
 	return field(id, name, label, crm.Encrypted, opts)
 }
 
-// fileContent defines a field that holds file data.
-func fileContent(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
-	return field(id, name, label, crm.File, opts)
-}
-
 func iban(f *crm.Field) { f.Format = crm.FormatIBAN }
 
 func required(f *crm.Field)   { f.Required = true }

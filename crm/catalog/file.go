@@ -1,26 +1,13 @@
 package catalog
 
-import (
-	"fmt"
+import "github.com/tradepost-crm/tradepost/crm"
 
-	"github.com/tradepost-crm/tradepost/crm"
-)
-
-// PartSize is the size in bytes of every file part except the last. One part fits in a mutation.
-const PartSize = 48 << 10
-
-// Field IDs of a file part.
-const (
-	PartFile    crm.FieldID = 18
-	PartNumber  crm.FieldID = 19
-	PartContent crm.FieldID = 20
-)
-
-// file is an attachment to a record of any entity. Its checksum is set last, so a file without one is
-// still uploading. Package access makes it visible to users who can see the record, and package derive
+// file is an attachment to a record of any entity. It gets its checksum when a node has received all
+// its content. Package access makes it visible to users who can see the record, and package derive
 // keeps it in the record's territory.
 func file() *crm.Entity {
 	return &crm.Entity{ID: File, Name: "file", Label: "File", Plural: "Files", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"name"},
+		Blob: &crm.BlobFields{Hash: 24, Size: 23, Prefetch: 27},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -33,22 +20,6 @@ func file() *crm.Entity {
 			text(24, "sha256", "SHA-256", maxBytes(64)),
 			instant(25, "modified_at", "Last modified", immutable),
 			text(26, "source", "Source", immutable, maxBytes(64)), // the entity of the record that the file was generated from
+			yesNo(27, "prefetch", "Always available offline", immutable),
 		}}
-}
-
-// filePart is one chunk of a file. See [PartID] for its ID.
-func filePart() *crm.Entity {
-	return &crm.Entity{ID: FilePart, Name: "file_part", Label: "File part", Plural: "File parts", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "file", Owned: true, Title: []string{"number"},
-		Fields: []*crm.Field{
-			externalID(),
-			owner(),
-			link(PartFile, "file", "File", "file", required, immutable),
-			integer(PartNumber, "number", "Number", required, immutable),
-			fileContent(PartContent, "content", "Content", required, immutable, maxBytes(PartSize)),
-		}}
-}
-
-// PartID returns the ID of the file part with the given zero-based number.
-func PartID(file crm.RecordID, number int) crm.RecordID {
-	return file.Derive(fmt.Sprintf("part %d", number))
 }

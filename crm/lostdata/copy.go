@@ -106,14 +106,14 @@ func Decode(b []byte, limit int64) ([]Copy, error) {
 }
 
 // FitOffer returns the copies that fit into one offer. The others follow once these are recovered. The records
-// of an account stay together, so that a document keeps its lines, and the content of files comes last.
+// of an account stay together, so that a document keeps its lines.
 func FitOffer(copies []Copy) []Copy {
 	const maxFixedSize = 300 // of a copy's JSON, without names and the record
 	type group struct {
 		copies []Copy
 		size   int
 	}
-	var accounts, parts []*group
+	var accounts []*group
 	byRoot := map[crm.RecordID]*group{}
 	for _, c := range copies {
 		rec, err := c.decode(0)
@@ -121,11 +121,7 @@ func FitOffer(copies []Copy) []Copy {
 			continue
 		}
 		g := byRoot[rec.Root]
-		switch {
-		case c.Entity == "file_part":
-			g = new(group)
-			parts = append(parts, g)
-		case g == nil:
+		if g == nil {
 			g = new(group)
 			accounts, byRoot[rec.Root] = append(accounts, g), g
 		}
@@ -136,7 +132,7 @@ func FitOffer(copies []Copy) []Copy {
 	}
 	var out []Copy
 	room := MaxOffer
-	for _, g := range slices.Concat(accounts, parts) {
+	for _, g := range accounts {
 		if g.size <= room {
 			out, room = append(out, g.copies...), room-g.size
 		}

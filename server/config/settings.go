@@ -87,7 +87,7 @@ func Default() Settings {
 	return Settings{
 		Dir: "tradepost-data", RaftTiming: "single-region", RaftLog: "wal", LogLevel: "info", LogFormat: "text", Backup: backup.DefaultSettings(), Traces: Traces{Sample: 0.01},
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
-		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 10, ReadQuota: anomaly.DefaultPolicy(),
+		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 100, ReadQuota: anomaly.DefaultPolicy(),
 		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, Company: Company{Name: "Tradepost"}, WAN: probe.Settings{Every: probe.DefaultEvery},
 		SQL:  SQL{Timeout: 30 * time.Second, MaxConnections: 20, MemoryMB: 1024},
 		Host: Host{IdleTimeout: 5 * time.Minute, MaxOpen: 100, Quota: api.OrgQuota{Users: 100, StorageMB: 10240, RequestsPerSecond: 100, Jobs: 32}},
@@ -163,7 +163,7 @@ const (
 	minRateLimit = 5_000
 	maxRateLimit = 10_000_000
 
-	maxFileMB = 100
+	maxFileMB = crm.MaxBlob >> 20
 )
 
 // Validate checks the settings that do not depend on the node's role.
@@ -196,7 +196,7 @@ func (s *Settings) Validate() error {
 		return Invalid("rate_limit", "got %d; must be between %d and %d records per second, or 0 for no limit", s.RateLimit, minRateLimit, maxRateLimit)
 	}
 	if s.FileMB < 1 || s.FileMB > maxFileMB {
-		return Invalid("file_mb", "got %d; must be between 1 and %d, because attachments replicate to every node that holds the record and a slow link transfers 1 MB per minute", s.FileMB, maxFileMB)
+		return Invalid("file_mb", "got %d; must be between 1 and %d", s.FileMB, maxFileMB)
 	}
 	if s.Scrub.Every < 0 || s.Scrub.Every > 0 && s.Scrub.Every < time.Minute {
 		return Invalid("scrub.every", "got %v; must be at least 1m, or 0s to disable the scrub", s.Scrub.Every)

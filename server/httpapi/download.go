@@ -80,10 +80,11 @@ var inlineImageTypes = map[string]bool{"image/png": true, "image/jpeg": true, "i
 const sandboxPolicy = "default-src 'none'; sandbox"
 
 func downloadAttachment(x *exchange, in app.ByID) error {
-	f, err := records.FileContent(x.ctx(), &x.call, in)
+	f, err := records.OpenFile(x.ctx(), &x.call, in)
 	if err != nil {
 		return err
 	}
+	defer f.Close()
 	if !inlineImageTypes[f.Type] {
 		f.Type = mediaBytes
 	}
@@ -92,7 +93,7 @@ func downloadAttachment(x *exchange, in app.ByID) error {
 	h.Set("Content-Security-Policy", sandboxPolicy)
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Content-Disposition", cmp.Or(mime.FormatMediaType("attachment", map[string]string{"filename": f.Name}), "attachment"))
-	http.ServeContent(x, x.r, "", time.Time{}, bytes.NewReader(f.Content))
+	http.ServeContent(x, x.r, "", time.Time{}, f) // after a read error, the client gets less than Content-Length
 	return nil
 }
 

@@ -37,8 +37,6 @@ func TestFiles_QuotaPerCaller(t *testing.T) {
 	m.do(t, "rui@example.com", "POST", attach, large, 201)
 	wantError("/api/v1/file/"+first+"/restore", "", "file_quota_exceeded")
 
-	part := fmt.Sprintf(`{"file":%q,"number":0,"content":"eA=="}`, createdID(t, m.do(t, "rui@example.com", "POST", "/api/v1/file", file(1), 201)))
-	m.do(t, "system", "POST", "/api/v1/file_part", part, 403)
-	m.do(t, "rui@example.com", "POST", "/api/v1/file_part", part, 201)
-	wantError("/api/v1/file_part", part, "too_large")
+	withHash := strings.Replace(file(1), "{", `{"sha256":"`+strings.Repeat("a", 64)+`",`, 1)
+	wantError("/api/v1/file", withHash, "read_only_field")
 }

@@ -257,7 +257,7 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 // customers have no access to files.
 func (m *permissionMatrix) accessLevel(role string, e *crm.Entity, f crm.FieldID) string {
 	name := e.Name
-	if strings.HasPrefix(name, "file") {
+	if name == "file" {
 		if name = "account"; f == crm.PermissionExport || role == "customer" {
 			return "none"
 		}

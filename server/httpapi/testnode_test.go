@@ -27,7 +27,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 // The territory and node ID of a testNode, and the ID of another node.
@@ -396,6 +398,9 @@ func (s *testServer) restart(edit func(*setup)) {
 	s.tb.Helper()
 	if edit != nil {
 		edit(&s.setup)
+	}
+	if s.setup.Core.Blobs == nil {
+		s.setup.Core.Blobs = blobsync.New(blobsync.Config{Dir: blob.Dir(s.tb.TempDir())})
 	}
 	cfg, access := s.setup.Config, s.setup.Access
 	cfg.App, cfg.Registry = app.New(s.setup.Core), prometheus.NewRegistry()

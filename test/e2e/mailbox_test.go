@@ -214,6 +214,7 @@ func TestMailbox_SyncSurvivesKillsAndUIDValidityChange(t *testing.T) {
 
 func TestMailbox_LargeAttachmentDoesNotStallEdits(t *testing.T) {
 	ctx, m := startMailboxTest(t, 3)
+	m.configure(ctx, "file_mb: 10")
 	must(t, m.connect(ctx, api.MailConnection{Password: dovecotPassword}))
 	m.await(ctx, syncedWith(0))
 	// editUntil measures one edit for each poll of the status.
@@ -239,7 +240,7 @@ func TestMailbox_LargeAttachmentDoesNotStallEdits(t *testing.T) {
 
 	raw, file := customerEmail(t, "See the drawing.", 50<<20)
 	m.dovecot.add(t, raw)
-	editUntil("default file_mb", syncedWith(1))
+	editUntil("file_mb 10", syncedWith(1))
 	email := m.list(ctx, "activity")[0]
 	if m.checkFile(ctx, email.ID, nil); email.Text("body") != "See the drawing." || !strings.Contains(email.Text("delivery_note"), "drawing.bin") {
 		t.Errorf("got %s, want the text and a note about the attachment", email.Fields)

@@ -100,8 +100,7 @@ func (r Renderer) log(ctx context.Context, c *app.Call, e entry) error {
 	if err != nil {
 		return err
 	}
-	// The file's ID depends on its content, so that an upload is never continued with different bytes.
 	files := records.Files{DetectType: func([]byte) string { return MediaType }}
 	return files.Put(ctx, c, app.Ref{Entity: "activity", ID: e.id},
-		records.NewFile{ID: e.id.Derive(string(file.Content)), Name: file.Name, Content: file.Content, Source: e.source})
+		records.NewFile{ID: e.id.Derive("document"), Name: file.Name, Content: file.Content, Source: e.source})
 }

@@ -20,9 +20,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 const (
@@ -131,7 +133,7 @@ type delivery struct {
 	box      *mailbox // nil: the company's address is the sender
 	from     netmail.Address
 	message  mail.Message
-	files    []crm.RecordID
+	files    []blob.ID
 	claimed  bool // by this attempt
 }
 
@@ -162,6 +164,10 @@ func send(ctx context.Context, a *queue.Attempt) error {
 		return d.end(ctx, catalog.DeliverySent, nil)
 	case errors.Is(err, errChanged):
 		return a.End(ctx, queue.Result{ContinueAt: a.Call.App.Now()})
+	case errors.Is(err, errFilesPending):
+		now := a.Call.App.Now()
+		waited := now.Sub(d.activity.Cell(catalog.ActivityDelivery).Stamp.HLC.Time())
+		return a.End(ctx, queue.Result{ContinueAt: now.Add(min(max(waited/10, fileWait), maxFileDelay))})
 	case mail.MayBeDelivered(err):
 		return d.end(ctx, catalog.DeliveryUnknown, errAnswerLost)
 	case a.Backoff(err) > 0:
@@ -213,7 +219,7 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 
 // checkAuthor returns the files of a queued message. It fails if whoever queued the message can no longer read all of
 // it, or if someone else has changed it since.
-func checkAuthor(rd *store.Reader, r *crm.Record) (files []crm.RecordID, err error) {
+func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 	queued := r.Cell(catalog.ActivityDelivery).Stamp
 	isForeign := func(s crm.Stamp) bool { return s.Rev > queued.Rev && access.AuthorOf(s) != access.AuthorOf(queued) }
 	denied := &crm.Error{Code: crm.CodeForbidden, Message: "someone else changed the message after it was queued, or its author no longer has access to it; check it and send it again"}
@@ -234,11 +240,11 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []crm.RecordID, err err
 		if err != nil {
 			return nil, err
 		}
-		if complete := f.Cell(e.Field("sha256").ID); complete != nil {
-			if visible, err := scoped.Record(f.Entity, f.ID); visible == nil || isForeign(complete.Stamp) {
+		if content, ok := blobsync.IDOf(e, f); ok {
+			if visible, err := scoped.Record(f.Entity, f.ID); visible == nil || isForeign(f.Cell(e.Blob.Hash).Stamp) {
 				return nil, cmp.Or(err, error(denied))
 			}
-			files, size = append(files, f.ID), size+channel.Get(rd, f, "size").Int()
+			files, size = append(files, content), size+content.Size
 		}
 	}
 	if size > maxSentFileBytes {
@@ -312,22 +318,42 @@ func (d *delivery) transmit(ctx context.Context) error {
 	if server == nil {
 		return errNoServer
 	}
+	if err := d.loadFiles(ctx); err != nil {
+		return err
+	}
 	conn, err := server.Dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	for _, id := range d.files {
-		f, err := records.FileContent(ctx, d.Call, app.ByID{ID: id})
+	if err := d.claim(ctx); err != nil {
+		return err
+	}
+	return conn.Send(d.message)
+}
+
+const (
+	fileWait     = 5 * time.Second // how long an attempt waits for attachments that a branch is uploading
+	maxFileDelay = 5 * time.Minute // between such attempts, which do not count as failures
+)
+
+var errFilesPending = errors.New("an attachment is still uploading")
+
+func (d *delivery) loadFiles(ctx context.Context) error {
+	blobs := d.Call.App.Env().Blobs
+	waitCtx, cancel := context.WithTimeout(ctx, fileWait)
+	defer cancel()
+	for _, content := range d.files {
+		if !blobs.IsLocal(content) && blobs.Fetch(waitCtx, content) != nil {
+			return errFilesPending
+		}
+		f, err := records.FileContent(ctx, d.Call, app.ByID{ID: content.Owner})
 		if err != nil {
 			return err
 		}
 		d.message.Attachments = append(d.message.Attachments, mail.Attachment{Name: f.Name, Type: f.Type, Data: f.Content})
 	}
-	if err := d.claim(ctx); err != nil {
-		return err
-	}
-	return conn.Send(d.message)
+	return nil
 }
 
 var errChanged = errors.New("the message has changed")

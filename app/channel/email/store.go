@@ -103,7 +103,10 @@ func (s *syncer) commit(ctx context.Context, plans []*plan) error {
 		effects = crm.Request{}
 	}
 	for _, f := range last.files {
-		if err := s.Files.Put(ctx, s.call, app.Ref{Entity: "activity", ID: last.message.activity}, records.NewFile{ID: f.id, Name: f.Name, Content: f.Data}); isRejection(err) {
+		activity := last.message.activity
+		isBody := f.id == activity.Derive(htmlFile) || f.id == activity.Derive(textFile)
+		file := records.NewFile{ID: f.id, Name: f.Name, Content: f.Data, Prefetch: isBody}
+		if err := s.Files.Put(ctx, s.call, app.Ref{Entity: "activity", ID: activity}, file); isRejection(err) {
 			last.refusals = append(last.refusals, refusal(err, "an attachment is only on the mail server"))
 		} else if err != nil {
 			return err

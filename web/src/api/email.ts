@@ -3,6 +3,7 @@ import { callApi, get } from "./client";
 import { attachFile, retryWhileUnreachable } from "./files";
 import { queryClient } from "./hooks";
 import { removeRecord } from "./records";
+import { pollTransfers } from "./sidebar";
 import type { Api } from "./types";
 
 export type Email = Api["Email"];
@@ -26,6 +27,7 @@ export const useEmail = (id: string) =>
     queryKey: ["item", "activity", id, "email"],
     queryFn: ({ signal }) => get(`emails/${id}`, {}, signal),
     meta: { dependsOn: ["file"] },
+    refetchInterval: (query) => pollTransfers(query.state.data?.attachments),
   });
 
 // Mailboxes produce no change events.

@@ -4,7 +4,7 @@ import { sidebarKey } from "./sidebar";
 
 export const fileContentUrl = (file: string) => `/api/v1/file/${file}/content`;
 
-const chunkSize = 480 << 10; // bytes per request, a multiple of the 48 KiB file part; progress updates after each request
+const chunkSize = 1 << 20; // bytes per request; progress updates after each request
 
 // attachFile uploads a file to a record and reports the fraction stored on the node's disk. If the node is
 // unreachable, it retries and resumes where it stopped.

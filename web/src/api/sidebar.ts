@@ -12,12 +12,16 @@ const emptySidebar: SidebarData = { files: [], reviews: [], can_edit: true };
 
 export const sidebarKey = (entity: string, id: string) => ["list", "review", "of", entity, id];
 
+// pollTransfers returns the refetch interval of a list of files, because transfers produce no change events.
+export const pollTransfers = (files: Attachment[] = []) => files.some((file) => file.state !== "available") && 5000;
+
 // useSidebar returns empty lists while loading, so the page can render without waiting for it.
 export function useSidebar(entity: string, id: string): SidebarData & { error: Error | null } {
   const { data = emptySidebar, error } = useQuery({
     queryKey: sidebarKey(entity, id),
     queryFn: ({ signal }) => get(`${entity}/${id}/sidebar`, {}, signal),
     meta: { dependsOn: ["file"] },
+    refetchInterval: (query) => pollTransfers(query.state.data?.files),
   });
   return { ...data, error };
 }

@@ -21,6 +21,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Allocation", message: "Allocation" });
   i18n.t({ id: "label/Allocations", message: "Allocations" });
   i18n.t({ id: "label/Allow sign-in for users of sites", message: "Allow sign-in for users of sites" });
+  i18n.t({ id: "label/Always available offline", message: "Always available offline" });
   i18n.t({ id: "label/Amount", message: "Amount" });
   i18n.t({ id: "label/Amounts", message: "Amounts" });
   i18n.t({ id: "label/Annual revenue", message: "Annual revenue" });
@@ -172,8 +173,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Field", message: "Field" });
   i18n.t({ id: "label/Fields", message: "Fields" });
   i18n.t({ id: "label/File", message: "File" });
-  i18n.t({ id: "label/File part", message: "File part" });
-  i18n.t({ id: "label/File parts", message: "File parts" });
+  i18n.t({ id: "label/File cache (MB)", message: "File cache (MB)" });
+  i18n.t({ id: "label/File transfer limit (kbit/s)", message: "File transfer limit (kbit/s)" });
   i18n.t({ id: "label/Files", message: "Files" });
   i18n.t({ id: "label/Filter", message: "Filter" });
   i18n.t({ id: "label/First contact date", message: "First contact date" });

@@ -54,6 +54,14 @@ func settingsFlags(c *cli.Env, cmd *cobra.Command) func() api.SiteSettings {
 	f.String("time-zone", "", "time zone for users who have none, such as Europe/Lisbon")
 	f.String("default-territory", "", "code of the territory for new records that do not belong to an account")
 	c.CompleteFlagFromNode(cmd, "default-territory", cli.CompleteFieldValues("territory", "code"))
+	cacheMB := f.Int("file-cache-mb", 0, "download files on demand and keep this many MB; 0 prefetches all files")
+	rateKbps := f.Int("file-rate-kbps", 0, "limit for file transfers in each direction, in kbit/s; 0 means no limit")
+	passedInt := func(name string, n *int) *int {
+		if !f.Changed(name) {
+			return nil
+		}
+		return n
+	}
 	passed := func(name string) *string {
 		if !f.Changed(name) {
 			return nil
@@ -61,7 +69,8 @@ func settingsFlags(c *cli.Env, cmd *cobra.Command) func() api.SiteSettings {
 		return new(f.Lookup(name).Value.String())
 	}
 	return func() api.SiteSettings {
-		return api.SiteSettings{City: passed("city"), Country: passed("country"), Language: passed("language"), TimeZone: passed("time-zone"), HomeTerritory: passed("default-territory")}
+		return api.SiteSettings{City: passed("city"), Country: passed("country"), Language: passed("language"), TimeZone: passed("time-zone"), HomeTerritory: passed("default-territory"),
+			FileCacheMB: passedInt("file-cache-mb", cacheMB), FileRateKbps: passedInt("file-rate-kbps", rateKbps)}
 	}
 }
 
@@ -73,10 +82,14 @@ func siteUpdate(c *cli.Env) *cobra.Command {
 value clears the setting. When the language changes, the site's nodes rebuild the indexes
 by which they sort lists, and apply no other edits until they are done.
 
+A site downloads all files of its territories in the background. With --file-cache-mb, it
+downloads a file only when someone opens it, so other files are not available offline.
+
 With --signin-for, every user who may sign in at one of the listed sites may also sign in
 at this site, which then stores their credentials. A relay needs this for each site that
 it serves.`,
 		Example: `  tradepost site update stockholm --country SE --language sv
+  tradepost site update aurora --file-cache-mb 500 --file-rate-kbps 32
   tradepost site update singapore --signin-for sydney,auckland`,
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
@@ -90,7 +103,7 @@ it serves.`,
 			change.SignInFor = signInFor
 		}
 		if change.SiteSettings == (api.SiteSettings{}) {
-			return cli.UsageError("site update", "pass --city, --country, --language, --time-zone, --default-territory or --signin-for")
+			return cli.UsageError("site update", "pass --city, --country, --language, --time-zone, --default-territory, --file-cache-mb, --file-rate-kbps or --signin-for")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.ChangeSite(ctx, args[0], change, w)

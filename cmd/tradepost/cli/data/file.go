@@ -13,7 +13,8 @@ func fileCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use: "file", Short: "Manage files attached to records",
 		Long: `Manage files attached to records of any entity. Anyone who can read a record can read its
-files, at every branch that holds the record, even offline.
+files, at every branch that holds the record. Content moves between nodes in the
+background, and is available offline once it has arrived.
 
 To delete or restore a file, run "tradepost record delete file FILE" or "tradepost record
 restore file FILE".`,
@@ -45,6 +46,8 @@ func fileAdd(c *cli.Env) *cobra.Command {
 	}
 }
 
+var fileStates = map[string]string{"available": "available", "uploading": "uploading", "not_downloaded": "not yet downloaded"}
+
 func fileList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list ENTITY ID", Short: "List the files of a record, newest first", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -58,9 +61,9 @@ func fileList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := cli.NewGrid("id", "name", "type", "bytes", "attached", "attached by")
+			g := cli.NewGrid("id", "name", "type", "bytes", "state", "attached", "attached by")
 			for _, f := range files {
-				g.Add(f.ID, f.Name, f.Type, f.Size, f.AttachedAt.Local().Format("2006-01-02 15:04"), f.AttachedBy)
+				g.Add(f.ID, f.Name, f.Type, f.Size, fileStates[f.State], f.AttachedAt.Local().Format("2006-01-02 15:04"), f.AttachedBy)
 			}
 			return c.Print(cli.NewListing(files), g.Render)
 		},

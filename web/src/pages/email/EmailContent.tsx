@@ -7,6 +7,7 @@ import { fileContentUrl } from "../../api/files";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
+import { FileState } from "../record/FileState";
 import { formatSize } from "../record/uploads";
 
 export const MailBody = lazy(() => import("../../ui/MailBody").then((m) => ({ default: m.MailBody })));
@@ -44,6 +45,7 @@ export function EmailContent({ id }: { id: string }) {
             leftSection={<Icon name="attachment" size={14} />}
           >
             {file.name} · {formatSize(file.size)}
+            <FileState file={file} />
           </Button>
         ))}
       </Group>

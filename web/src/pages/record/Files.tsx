@@ -20,6 +20,7 @@ import { fileContentUrl } from "../../api/files";
 import { queryClient } from "../../api/hooks";
 import { removeRecord, restoreDeletedRecord, useUserName } from "../../api/records";
 import { type Attachment, sidebarKey, useSidebar } from "../../api/sidebar";
+import { FileState } from "./FileState";
 import css from "./record.module.css";
 import { formatSize, useUploads } from "./uploads";
 
@@ -163,7 +164,7 @@ function FileRow({ file, onOpen, onRemove }: { file: Attachment; onOpen: () => v
   });
   return (
     <Group component="li" gap="xs" wrap="nowrap" className={css.file}>
-      {isImage(file) && (
+      {isImage(file) && file.local && (
         <UnstyledButton onClick={onOpen} aria-label={i18n.t("Preview {name}", { name: file.name })}>
           <Image src={fileContentUrl(file.id)} alt="" w={48} h={48} fit="cover" radius="sm" loading="lazy" />
         </UnstyledButton>
@@ -172,6 +173,7 @@ function FileRow({ file, onOpen, onRemove }: { file: Attachment; onOpen: () => v
         <Anchor href={fileContentUrl(file.id)} download={file.name} size="sm" style={{ overflowWrap: "anywhere" }}>
           {file.name}
         </Anchor>
+        <FileState file={file} />
         <Text size="xs" c="dimmed">
           {[formatSize(file.size), userName(file.attached_by), attachedAt].join(" · ")}
         </Text>

@@ -16,7 +16,7 @@ interface Relation {
   field: Field;
 }
 
-const shownSeparately = new Set(["file", "file_part"]); // shown in their own section of the page
+const shownSeparately = new Set(["file"]); // shown in their own section of the page
 
 // The related lists that are expanded when a record opens.
 const openByDefault: Record<string, string[]> = {

@@ -1,0 +1,99 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+)
+
+// backlogBytes is the size of the outbox from which file transfers yield to edits.
+const backlogBytes = 16 << 10
+
+// A blobNode adapts a node to package blobsync.
+type blobNode struct{ *Node }
+
+func (n blobNode) config() blobsync.Config {
+	c := blobsync.Config{
+		Dir: blob.Dir(n.settings.DataPath("blobs")), Records: n.backend(), Logger: n.log(),
+		Cluster: n.masterCluster, Access: n.access,
+	}
+	expect := auth.ExpectMaster
+	if n.replica != nil {
+		c.Replica, c.Cluster, expect = true, n.replicaCluster, nil
+		c.Resendable = func() (map[crm.RecordID]bool, error) { return replica.ResendableBlobs(n.replica) }
+	}
+	clientTLS := auth.ClientTLS(n.cert, n.ca, n.env.Now, expect, auth.ALPNBlob)
+	c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		return peer.Dial(ctx, n.env.Dial, addr, clientTLS)
+	}
+	return c
+}
+
+func (n blobNode) replicaCluster() (blobsync.Cluster, error) {
+	s := n.replica.Status()
+	c := blobsync.Cluster{Quorum: 1, PendingEdits: s.Outbox.Entries > 0}
+	if s.Cursor > 0 && !s.SwitchingTimeline {
+		c.Position = blobsync.Position{Timeline: s.Timeline, Rev: s.Cursor}
+	}
+	if s.Connected {
+		c.Peers = map[crm.NodeID]blobsync.Peer{0: {Addr: s.Master, Voter: true}}
+		c.Backlog = s.TargetRev > 0 || s.Outbox.Bytes > backlogBytes
+	}
+	return c, nil
+}
+
+// masterCluster takes the voters from the Raft configuration, so that content has the same quorum as an edit.
+func (n blobNode) masterCluster() (c blobsync.Cluster, err error) {
+	members, err := n.master.Membership()
+	if err != nil {
+		return c, err
+	}
+	masters, err := n.master.ListPeers(context.Background())
+	if err != nil {
+		return c, err
+	}
+	s := n.master.Status()
+	c.Position, c.Peers = blobsync.Position{Timeline: s.Timeline, Rev: s.Revision}, map[crm.NodeID]blobsync.Peer{}
+	voters, ownVote := 0, 0
+	for _, m := range masters {
+		votes := m.Suffrage == "voter"
+		if votes {
+			voters++
+		}
+		if m.Node() != n.id.Node {
+			c.Peers[m.Node()] = blobsync.Peer{Addr: members.Nodes[m.Node()].SyncAddr, Voter: votes}
+		} else if votes {
+			ownVote = 1
+		}
+	}
+	c.Quorum = voters/2 + 1 - ownVote
+	return c, nil
+}
+
+func (n blobNode) access(id crm.NodeID) (a blobsync.Access, err error) {
+	membership := n.master.Membership
+	if n.replica != nil {
+		membership = n.replica.Membership
+	}
+	members, err := membership()
+	if err != nil {
+		return a, err
+	}
+	node := members.Nodes[id]
+	if !node.Active || n.replica != nil && !members.MayServe(n.id.Node, id) {
+		return a, &crm.Error{Code: crm.CodeForbidden, Message: fmt.Sprintf("node %d does not serve node %d", n.id.Node, id)}
+	}
+	a.Master, a.Territories = node.Role == auth.RoleMaster, []crm.TerritoryID{crm.Shared}
+	for _, g := range members.Sites[node.Site].Grants {
+		a.Territories = append(a.Territories, g.Territory)
+	}
+	a.ActsFor = func(author crm.NodeID) bool { return author == id || members.MayServe(id, author) }
+	return a, nil
+}
