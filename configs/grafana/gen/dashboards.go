@@ -198,6 +198,11 @@ func wanPage() page {
 			chart("Last probe age", "s", maxBy("tradepost_wan_probe_age_seconds", linkLabels...).top10()),
 			chart("Gossip members", "none", maxBy("tradepost_gossip_members", "state")),
 		}},
+		{"Sync by site (top 10)", []panel{
+			chart("Traffic today", "bytes", maxBy("tradepost_wan_traffic_today_bytes", "peer_site", "dir").top10()),
+			chart("Stalled", "none", maxBy(`tradepost_sync_state{state="stalled"}`, "peer_site").top10()),
+			chart("Time to catch up", "s", maxBy("tradepost_sync_remaining_seconds", "peer_site").top10()),
+		}},
 		{"Placement", []panel{
 			stat("Placement drift", "none", "max(tradepost_placement_layout_drift)").badAtOrAbove(1),
 			stat("Plan optimality gap", "percentunit", "max(tradepost_placement_gap_ratio)"),
