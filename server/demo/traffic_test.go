@@ -11,12 +11,12 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-var idleFor = flag.Duration("idle", 2*time.Hour, "virtual time over which TestTraffic_IdleBranch measures")
+var idleFor = flag.Duration("idle", time.Hour, "virtual time over which TestTraffic_IdleBranch measures")
 
 // The first hours have more probes and reports than later ones, so a shorter time overestimates a day.
 func TestTraffic_IdleBranch(t *testing.T) {
 	if testing.Short() {
-		t.Skip("slow: runs six nodes for hours of virtual time")
+		t.Skip("slow: runs six nodes for an hour of virtual time")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		o := Options{Dir: t.TempDir(), Virtual: true, ProbeInterval: probe.DefaultEvery}
