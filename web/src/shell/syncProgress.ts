@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { Status } from "../api/types";
-import { formatSize } from "../pages/record/uploads";
+import { formatSize } from "../ui/size";
 
 export type Sync = NonNullable<Status["sync"]>;
 

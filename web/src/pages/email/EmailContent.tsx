@@ -7,8 +7,8 @@ import { fileContentUrl } from "../../api/files";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
+import { formatSize } from "../../ui/size";
 import { FileState } from "../record/FileState";
-import { formatSize } from "../record/uploads";
 
 export const MailBody = lazy(() => import("../../ui/MailBody").then((m) => ({ default: m.MailBody })));
 

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Table } from "@mantine/core";
 import { Fragment } from "react";
 import type { FleetNode } from "../../api/fleet";
-import { formatSize } from "../record/uploads";
+import { formatSize } from "../../ui/size";
 import css from "./fleet.module.css";
 import { formatAge, upstreamOf } from "./health";
 

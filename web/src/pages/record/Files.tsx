@@ -20,9 +20,10 @@ import { fileContentUrl } from "../../api/files";
 import { queryClient } from "../../api/hooks";
 import { removeRecord, restoreDeletedRecord, useUserName } from "../../api/records";
 import { type Attachment, sidebarKey, useSidebar } from "../../api/sidebar";
+import { formatSize } from "../../ui/size";
 import { FileState } from "./FileState";
 import css from "./record.module.css";
-import { formatSize, useUploads } from "./uploads";
+import { useUploads } from "./uploads";
 
 const isImage = (file: Attachment) => /^image\/(png|jpeg|gif|webp|bmp)$/.test(file.type);
 
