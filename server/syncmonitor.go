@@ -57,11 +57,12 @@ func (m *syncMonitor) status() (status api.SyncStatus) {
 		Failed: slices.Contains([]crm.Code{replica.CodeSilent, crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code),
 		Behind: r.Cursor < r.Revision || r.SwitchingTimeline || len(r.Diverged) > 0 || r.AsOf.IsZero() || r.LagSeconds > maxLag.Seconds(),
 	}
-	t := r.Transfer
+	t, files := r.Transfer, m.node.blobs.Status()
 	s.Behind = s.Behind || r.Outbox.Entries > t.EditsLeft // the outcomes of acknowledged edits have not arrived
 	s.Records = syncstate.Queue{Left: int64(t.RecordsLeft), Done: t.RecordsReceived}
 	s.Edits = syncstate.Queue{Left: int64(t.EditsLeft), Done: t.EditsSent}
-	s.ProgressAt, s.BytesIn, s.BytesOut = t.ProgressAt, t.BytesIn, t.BytesOut
+	s.Downloads, s.Uploads = api.FileBacklog(files.Download), api.FileBacklog(files.Upload)
+	s.ProgressAt, s.BytesIn, s.BytesOut = t.ProgressAt, t.BytesIn+files.Received, t.BytesOut+files.Sent
 	status, m.history = syncstate.Next(m.history, s)
 	return status
 }
@@ -79,6 +80,9 @@ func (m *syncMonitor) Run(ctx context.Context) error {
 		m.trafficDays()
 		if stalled := m.status().Stalled; alert.due(len(stalled) > 0, n.env.Now()) {
 			raiseStallAlert(n, n.id.Node, n.id.Site, stalled)
+			if err := n.blobs.Status().LastError; err != nil {
+				n.log().Warn("the last file transfer failed", "error", err)
+			}
 		}
 	}
 	return nil

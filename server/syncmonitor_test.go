@@ -179,6 +179,30 @@ func TestSync_StallIsShownAndRaisesAlerts(t *testing.T) {
 	})
 }
 
+// The sync session stays open, but no other connection gets through.
+func TestSync_FilesStallAlone(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch, link := newLinkedPair(t)
+		account, err := branch.api.Create(t.Context(), "account", api.Fields{"name": "Gull"}, 0)
+		must(t, err)
+		link.refuse(true)
+		attachRandom(t, branch, "account", account.Item.ID, 50_000)
+		time.Sleep(8 * time.Minute) // virtual time
+		got := branch.syncMonitor.status()
+		if !slices.Equal(got.Stalled, []string{"uploads"}) || got.Uploads != (api.FileBacklog{Files: 1, Bytes: 50_000}) {
+			t.Errorf("got %+v, want one stalled upload", got)
+		}
+		if got := countStallAlerts(t, hq); got != 1 {
+			t.Errorf("head office has %d alerts, want 1", got)
+		}
+		link.refuse(false)
+		time.Sleep(2 * time.Minute) // virtual time
+		if got := branch.syncMonitor.status(); got.State != api.SyncUpToDate {
+			t.Errorf("after the link recovered: %+v", got)
+		}
+	})
+}
+
 func syncStateMetric(t *testing.T, n *testNode) (state string) {
 	families, err := n.registry.Gather()
 	must(t, err)

@@ -90,6 +90,26 @@ func TestTraffic_IdleHalfHour(t *testing.T) {
 	})
 }
 
+func TestTraffic_EditInAnotherTerritory(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		_, err := hq.api.AddTerritory(t.Context(), "nordic", "Nordic", 0)
+		must(t, err)
+		var sizes []int64
+		for i := range 11 {
+			received, sent := branch.syncMonitor.traffic.Total()
+			_, err := hq.api.Create(t.Context(), "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "nordic"}, 0)
+			must(t, err)
+			time.Sleep(time.Second) // virtual time
+			r, s := branch.syncMonitor.traffic.Total()
+			sizes = append(sizes, r+s-received-sent)
+		}
+		if t.Logf("bytes per edit: %v", sizes); median(sizes) > 250 {
+			t.Error("want at most the 250 bytes that docs/operations/slow-links.md states")
+		}
+	})
+}
+
 func TestTraffic_JoinRecordsProtocol(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		_, branch, _ := newMeteredPair(t)

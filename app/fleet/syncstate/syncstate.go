@@ -51,9 +51,8 @@ type Sample struct {
 	Cursor     crm.Rev
 	ProgressAt time.Time // of the last progress, also within a frame; it goes back if a reset loses that frame
 
-	Records, Edits             Queue
-	Downloads, Uploads         Queue // in bytes
-	DownloadFiles, UploadFiles int   // files left
+	Records, Edits     Queue
+	Downloads, Uploads api.FileBacklog
 
 	BytesIn, BytesOut int64 // cumulative, without TLS handshakes
 }
@@ -90,9 +89,8 @@ func Next(h History, s Sample) (api.SyncStatus, History) {
 	h.add(s)
 	status := api.SyncStatus{
 		Records: int(s.Records.Left), Edits: int(s.Edits.Left),
-		Downloads: api.FileBacklog{Files: s.DownloadFiles, Bytes: s.Downloads.Left},
-		Uploads:   api.FileBacklog{Files: s.UploadFiles, Bytes: s.Uploads.Left},
-		Stalled:   h.stalled(),
+		Downloads: s.Downloads, Uploads: s.Uploads,
+		Stalled: h.stalled(),
 	}
 	reconnect := min(max(reconnectRoundTrips*s.RTT, minReconnect), maxReconnect)
 	switch {
@@ -133,13 +131,14 @@ func (h *History) add(s Sample) {
 	h.records.update(s.At, s.Behind || s.Records.Left > 0, received, partial || applied)
 	h.edits.update(s.At, s.Edits.Left > 0, sent, partial)
 
-	// Files have a lower priority, so they may wait while a backlog of records or edits moves.
+	// Files have a lower priority, so they may wait while a backlog of records or edits moves. Only a shrinking
+	// backlog is progress, because a peer that cannot store content receives the same bytes again and again.
 	backlog := min(s.Records.Left, last.Records.Left) > 0 || min(s.Edits.Left, last.Edits.Left) > 0
 	yielding := backlog && (partial || received > 0 || sent > 0)
-	h.downloads.update(s.At, s.DownloadFiles > 0, s.Downloads.Done-last.Downloads.Done, yielding)
-	h.uploads.update(s.At, s.UploadFiles > 0, s.Uploads.Done-last.Uploads.Done, yielding)
+	h.downloads.update(s.At, s.Downloads.Files > 0, last.Downloads.Bytes-s.Downloads.Bytes, yielding)
+	h.uploads.update(s.At, s.Uploads.Files > 0, last.Uploads.Bytes-s.Uploads.Bytes, yielding)
 
-	if !s.Behind && s.Records.Left+s.Edits.Left == 0 && s.DownloadFiles+s.UploadFiles == 0 {
+	if !s.Behind && s.Records.Left+s.Edits.Left == 0 && s.Downloads.Files+s.Uploads.Files == 0 {
 		h.busySince, h.in, h.out = time.Time{}, flow.Meter{}, flow.Meter{}
 		return
 	}
@@ -172,8 +171,8 @@ func (h *History) estimate() (bytesPerSecond, seconds int64) {
 	}
 	in, out := h.in.Rate(s.At), h.out.Rate(s.At)
 	left := max(
-		secondsLeft(s.Records.Left, h.records.rate.Rate(s.At), s.Downloads.Left, h.downloads.rate.Rate(s.At), in),
-		secondsLeft(s.Edits.Left, h.edits.rate.Rate(s.At), s.Uploads.Left, h.uploads.rate.Rate(s.At), out))
+		secondsLeft(s.Records.Left, h.records.rate.Rate(s.At), s.Downloads.Bytes, h.downloads.rate.Rate(s.At), in),
+		secondsLeft(s.Edits.Left, h.edits.rate.Rate(s.At), s.Uploads.Bytes, h.uploads.rate.Rate(s.At), out))
 	if left > maxEstimate.Seconds() {
 		left = 0
 	}

@@ -56,9 +56,9 @@ func TestNext_States(t *testing.T) {
 			s.Edits.Left, s.Cursor, s.ProgressAt = 1, crm.Rev(i), s.At
 		}},
 		{"uploads stall alone, then move", "0 catching_up, 120 stalled uploads, 301 catching_up", func(i int64, s *Sample) {
-			s.UploadFiles, s.Uploads, s.Edits.Done = 1, Queue{1e6, max(0, i-300)}, i
+			s.Uploads, s.Edits.Done = api.FileBacklog{Files: 1, Bytes: 1e6 - max(0, i-300)}, i
 		}},
-		{"files wait for records", "0 catching_up", func(i int64, s *Sample) { s.DownloadFiles, s.Records = 1, Queue{1000 - i, i} }},
+		{"files wait for records", "0 catching_up", func(i int64, s *Sample) { s.Downloads.Files, s.Records = 1, Queue{1000 - i, i} }},
 	} {
 		if got, _ := run(c.fill); !slices.Equal(got, strings.Split(c.want, ", ")) {
 			t.Errorf("%s: got %q, want %s", c.name, got, c.want)
@@ -68,9 +68,9 @@ func TestNext_States(t *testing.T) {
 
 func TestNext_EstimatesTheSlowerDirection(t *testing.T) {
 	_, got := run(func(i int64, s *Sample) {
-		s.Records, s.BytesIn = Queue{4000, 40 * i}, 8000*i // 100 s
-		s.DownloadFiles, s.Downloads.Left = 1, 1_600_000   // then 200 s
-		s.Edits, s.BytesOut = Queue{500, 10 * i}, 2000*i   // meanwhile 50 s
+		s.Records, s.BytesIn = Queue{4000, 40 * i}, 8000*i  // 100 s
+		s.Downloads.Files, s.Downloads.Bytes = 1, 1_600_000 // then 200 s
+		s.Edits, s.BytesOut = Queue{500, 10 * i}, 2000*i    // meanwhile 50 s
 	})
 	if got.RemainingSeconds < 294 || got.RemainingSeconds > 306 || got.BytesPerSecond/200 != 40 {
 		t.Errorf("got %+v, want 300 s at 8000 B/s", got)
