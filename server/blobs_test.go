@@ -141,6 +141,9 @@ func TestBlobs_FollowTheirRecords(t *testing.T) {
 			must(t, offline.download(t, d.porto))
 		}
 
+		changeSite(t, d.hq, d.porto, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(160)}})
+		attachRandom(t, d.hq, "account", account, 100_000)
+		time.Sleep(2 * time.Second) // it is partly downloaded
 		changeSite(t, d.hq, d.porto, api.SiteChange{Revoke: []string{"iberia"}})
 		d.hq.awaitRecords(t, "purge", 0)
 		if left, _ := filepath.Glob(d.porto.settings.DataPath("blobs", "*", "*_*")); len(left) > 0 {
@@ -157,7 +160,7 @@ func TestBlobs_FollowTheirRecords(t *testing.T) {
 		for _, step := range []struct {
 			age  time.Duration
 			want int
-		}{{time.Minute, 2}, {2 * time.Hour, 1}} {
+		}{{time.Minute, 3}, {2 * time.Hour, 2}} {
 			for _, f := range []testFile{offline, {ID: orphan}} {
 				must(t, os.Chtimes(f.path(d.hq), time.Time{}, time.Now().Add(-step.age)))
 			}
@@ -221,6 +224,36 @@ func TestBlobs_UploadOutlivesMoveAndRestore(t *testing.T) {
 			t.Errorf("100 kB at 80 kbit/s took %v", took)
 		}
 		moved.await(t, blobsync.NotDownloaded, d.lisbon)
+	})
+}
+
+func TestBlobs_ParkedUploadIsKept(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
+		hq, branch := newPair(t)
+		account := branch.mustCreate(t, "account", api.Fields{"name": "Harbor"})
+		hq.stop()
+		f := attachRandom(t, branch, "account", account, 1000)
+		branch.stop()
+		hq = startNode(t, hq.settings)
+		eventually(t, hq.app.Ready)
+		rule := hq.mustCreate(t, "rule", api.Fields{"name": "small", "entity": "file", "kind": "validation", "expression": "size < 10", "message": "Too large"})
+		branch = startNode(t, branch.settings)
+		branch.awaitRecords(t, "review", 1)
+		must(t, branch.blobs.Collect(ctx))
+		time.Sleep(20 * time.Second)
+		must(t, branch.blobs.Collect(ctx))
+		if s := branch.blobs.Status(); s.Waiting.Files != 1 || s.Upload.Files != 0 {
+			t.Errorf("got %+v, want one file that waits", s)
+		}
+		hq.mustPatch(t, "rule", rule, api.Fields{"active": false})
+		for _, intent := range []string{"file.attach", "file.complete"} {
+			for item, err := range hq.api.List(ctx, "review", client.Query{Filter: fmt.Sprintf(`intent == %q && status == "open"`, intent)}) {
+				must(t, err)
+				must(t, hq.api.Do(ctx, "POST", "/api/v1/reviews/"+item.ID+"/resolve", api.ResolveRequest{Action: "apply"}, nil))
+			}
+		}
+		must(t, f.download(t, hq))
 	})
 }
 

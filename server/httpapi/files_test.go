@@ -63,6 +63,9 @@ func TestFiles(t *testing.T) {
 		t.Errorf("downloaded %d bytes, want %d: %v", got.Len(), len(content), err)
 	}
 
+	s.run(t, scenario{name: "range", method: "GET", path: "/api/v1/file/" + completed.ID + "/content",
+		header: map[string]string{"Range": "bytes=8-15"}, status: 206, want: []string{"alert(1)"}, notWant: []string{"<", ">"}})
+
 	_, err = s.client.Attach(t.Context(), "account", account, client.FileInfo{Name: "film", Size: 2 << 20, ModifiedAt: noon}, bytes.NewReader(nil))
 	if err == nil || !strings.Contains(err.Error(), "1048576") {
 		t.Errorf("oversized file: got %v, want an error with the size limit", err)

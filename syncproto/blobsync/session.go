@@ -33,15 +33,16 @@ type session struct {
 	wg      sync.WaitGroup // the goroutines of the session and its streams
 	flush   chan struct{}
 
-	mu       sync.Mutex // protects the rest
-	streams  map[int64]*stream
-	unsent   []byte
-	sender   sender
-	expected int  // streams that are owed a frame
-	pinged   bool // a framePace is unanswered
-	watching bool // the stall timeout is on
-	heardAt  time.Time
-	movedAt  time.Time // when content last moved or a request succeeded; zero if never
+	mu          sync.Mutex // protects the rest
+	streams     map[int64]*stream
+	unsent      [][]byte // each is one write
+	unsentBytes int
+	sender      sender
+	expected    int  // streams that are owed a frame
+	pinged      bool // a framePace is unanswered
+	watching    bool // the stall timeout is on
+	heardAt     time.Time
+	movedAt     time.Time // when content last moved or a request succeeded; zero if never
 }
 
 // startSession starts a session, which the caller must close. accept handles requests, and is nil at the client.
@@ -83,24 +84,31 @@ func (s *session) update(fn func()) {
 // send queues a frame without blocking.
 func (s *session) send(f frame) { s.update(func() { s.sendLocked(f) }) }
 
+// sendLocked combines only small frames. TLS delivers a write at once, so chunks that shared one would also be
+// acknowledged together, and the link would be idle for a round trip.
 func (s *session) sendLocked(f frame) {
-	if s.unsent = f.append(s.unsent); len(s.unsent) > maxUnsent {
+	b := f.append(nil)
+	if last := len(s.unsent) - 1; last >= 0 && len(s.unsent[last]) < minChunk {
+		s.unsent[last] = append(s.unsent[last], b...)
+	} else {
+		s.unsent = append(s.unsent, b)
+	}
+	if s.unsentBytes += len(b); s.unsentBytes > maxUnsent {
 		s.end(protocolError("it does not read"))
 	}
 	notify(s.flush)
 }
 
 func (s *session) writeLoop() error {
-	var b []byte
-	for wait(s.ctx, s.flush, time.Time{}); s.ctx.Err() == nil; wait(s.ctx, s.flush, time.Time{}) {
+	for ; s.ctx.Err() == nil; wait(s.ctx, s.flush, time.Time{}) {
 		s.mu.Lock()
-		b, s.unsent = s.unsent, b[:0]
+		writes := s.unsent
+		s.unsent, s.unsentBytes = nil, 0
 		s.mu.Unlock()
-		if len(b) == 0 {
-			continue
-		}
-		if _, err := s.conn.Write(b); err != nil {
-			return err
+		for _, b := range writes {
+			if _, err := s.conn.Write(b); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

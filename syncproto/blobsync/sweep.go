@@ -140,8 +140,10 @@ func (s *sweep) has(id blob.ID) bool {
 	return ok
 }
 
+// inUse reports whether a blob must stay for now. At a replica, a download does not delay the purge of its blob.
 func (s *sweep) inUse(id blob.ID) bool {
-	return s.kept[id] || s.uploads[id] != nil || s.r.holds.has(id.Owner) || s.r.inbox.inUse(id)
+	mayStream := !s.r.cfg.Replica || s.refs[id].exists() || s.r.tasks.find(taskKey{id, up}) != nil
+	return s.kept[id] || s.uploads[id] != nil || s.r.holds.has(id.Owner) || mayStream && s.r.inbox.inUse(id)
 }
 
 // schedule makes the downloads match the records.
@@ -158,7 +160,8 @@ func (s *sweep) schedule(ctx context.Context) {
 			case t.direction == up:
 			case s.refs[t.id].exists():
 				missing = append(missing, t.id)
-			default:
+			case t.required || t.requested:
+				notify(s.r.tracker.sweepNeeded) // in case its last bytes are just arriving
 				t.required, t.requested = false, false
 				q.reviewLocked(t)
 			}
@@ -290,7 +293,7 @@ func (s *sweep) isUnusedPartial(file fs.FileInfo) bool {
 	switch erased, known := s.erased[owner]; {
 	case erased:
 		return true
-	case s.r.holds.has(owner) || s.r.inbox.inUse(id):
+	case s.r.holds.has(owner) || s.inUse(id):
 		return false
 	case s.refs[id].exists():
 		return s.has(id)

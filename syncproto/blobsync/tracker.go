@@ -108,7 +108,7 @@ func (k *tracker) sweepLoop(ctx context.Context) {
 			wait(ctx, nil, time.Now().Add(min(max(pollInterval, 10*time.Since(start)), time.Minute)))
 			wait(ctx, k.sweepNeeded, start.Add(sweepInterval))
 		case errors.Is(err, errIncomplete):
-			wait(ctx, nil, start.Add(pollInterval))
+			wait(ctx, k.sweepNeeded, start.Add(pollInterval))
 		case ctx.Err() == nil:
 			k.r.cfg.Logger.Warn("failed to compare file content with the records; will retry", "error", err)
 			retry.fail(time.Minute)
@@ -120,6 +120,9 @@ func (k *tracker) sweepLoop(ctx context.Context) {
 func (k *tracker) follow(ctx context.Context, changes <-chan crm.Change) {
 	for ; ctx.Err() == nil; notify(k.sweepNeeded) {
 		for c := range changes {
+			if k.timeline.Load() == 0 {
+				notify(k.sweepNeeded) // the first records have arrived
+			}
 			switch {
 			case c.Entity == crm.EntityEntity || c.Entity == crm.EntitySite && k.r.cfg.Replica:
 				k.watched = nil

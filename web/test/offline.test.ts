@@ -87,6 +87,7 @@ test("a file attached offline reaches the masters after the branch reconnects", 
     };
     await page.locator("input[type=file]").setInputFiles(file);
     await page.getByRole("link", { name: "tides <img" }).waitFor();
+    await page.getByText("Uploading", { exact: true }).waitFor();
     expect(JSON.stringify(await files("m1"))).not.toContain("tides");
   } finally {
     await cluster.run("m1", "wan", "heal", offlineBranch);
@@ -94,6 +95,7 @@ test("a file attached offline reaches the masters after the branch reconnects", 
   await expect.poll(async () => JSON.stringify(await files("m1")), { timeout: 30_000 }).toContain("tides");
   const [, file = ""] = /"id": *"([^"]+)"/.exec(JSON.stringify(await files("m1"))) ?? [];
   expect(await cluster.run("m1", "file", "get", file)).toBe(content);
+  await page.getByText("Uploading", { exact: true }).waitFor({ state: "detached" });
 
   await page.getByRole("button", { name: "Delete tides" }).click();
   await page.getByRole("link", { name: "tides <img" }).waitFor({ state: "detached" });
