@@ -15,6 +15,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 	"github.com/tradepost-crm/tradepost/test/wasmtest"
 )
 
@@ -59,6 +61,7 @@ func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
 		eventually(t, branch.keys.CheckCanEncrypt)
 		must(t, installPlugin(t, master.api, accountPlugin, writingModule(setOnAccount("description", "hook"), createLead)))
 		catchUp(t, branch)
+		testFile{ID: storedBlobs(t, master)[0]}.await(t, blobsync.Available, branch)
 		master.stop()
 		branch.stop()
 		branch = startNode(t, branch.settings)
@@ -116,6 +119,28 @@ func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
 		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Echo("")))
 		_, err = createAccount(t, master, app.Caller{Actor: "workflow:w", Channel: app.Workflow}, false, map[string]string{"name": "X"})
 		wantPluginError(t, err, api.CodePluginRejected, "'actor':'workflow:w'")
+	})
+}
+
+func TestPlugin_HookIsNotSkippedWhileItsPackageIsMissing(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		changeSite(t, master, branch, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(8)}})
+		padding := make([]byte, 15_000) // takes longer than one call waits, but not two
+		rand.Read(padding)
+		module := wasmtest.Module(wasmtest.Const(0)+wasmtest.Const(15)+wasmtest.CallOutput, `{"reject":"no"}`+string(padding))
+		must(t, installPlugin(t, master.api, accountPlugin, module))
+		catchUp(t, branch)
+		var list api.Items[api.Plugin]
+		must(t, branch.api.Do(t.Context(), "GET", "/api/v1/plugins", nil, &list))
+		if !strings.Contains(list.Items[0].LastError, "downloading") {
+			t.Errorf("got %+v, want a package that is downloading", list.Items[0])
+		}
+		for _, want := range []crm.Code{crm.CodeUnavailable, api.CodePluginRejected} {
+			op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Account, Record: branch.app.NewID()}
+			_, err := branch.API().Commit(t.Context(), crm.Request{Actor: "admin", Intent: "account.create", Ops: []crm.Op{op}})
+			wantCode(t, err, want)
+		}
 	})
 }
 

@@ -28,6 +28,9 @@ func (h *Host) List(rd *app.Reader, _ app.None) (api.Items[api.Plugin], error) {
 	isHidden := func(f api.PluginFeature) bool { return rd.Schema().Entity(f.Entity) == nil }
 	for _, p := range installedIn(rd.Reader) {
 		item := h.toAPI(p.PluginManifest, p.hash, p.enabled)
+		if !h.cfg.Blobs.IsLocal(p.pkg) {
+			item.LastError = "this node is still downloading the package"
+		}
 		if rd.Restricted() {
 			if !p.enabled {
 				continue
