@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -27,11 +28,8 @@ const (
 )
 
 const (
-	// joinTimeout limits a join, from its first frame to the response.
+	// joinTimeout limits the work between a request and its response.
 	joinTimeout = 20 * time.Second
-	// joinReplyTimeout is the extra time for writing the response. It is limited because the caller is
-	// unauthenticated.
-	joinReplyTimeout = 10 * time.Second
 	// maxJoins is the maximum number of concurrent join connections.
 	maxJoins = 64
 )
@@ -46,9 +44,7 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 		m.cfg.Metrics.joins.WithLabelValues(string(crm.CodeUnavailable)).Inc()
 		return
 	}
-	if err := c.SetWriteDeadline(time.Now().Add(joinTimeout + joinReplyTimeout)); err != nil {
-		return
-	}
+	defer time.AfterFunc(peer.MaxAnonymousTime, func() { c.NetConn().Close() }).Stop()
 	f, err := syncserver.ReceiveFirstFrame(c, conn)
 	if err != nil {
 		m.log.Debug("failed to read join request", "from", c.RemoteAddr(), "error", err)
@@ -79,12 +75,13 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 	m.cfg.Metrics.joins.WithLabelValues("joined").Inc()
 	m.log.Info("node joined", "node", joined.Node, "role", req.Role, "site", joined.Site, "from", c.RemoteAddr())
 	if err := conn.Send(joined); err != nil {
-		m.log.Warn("node joined but did not receive the response; remove it and join it again", "node", joined.Node, "error", err)
+		m.log.Debug("failed to send the join response", "node", joined.Node, "error", err)
 	}
 }
 
 // join consumes the token and creates the node record in one mutation, so concurrent requests cannot share
-// a token. It then signs the node's certificate.
+// a token. It then signs the node's certificate. A node that missed the response may repeat its request until
+// the token expires.
 func (m *Master) join(ctx context.Context, req *syncproto.Join) (*syncproto.Joined, error) {
 	// Catch up with the leader first: this master may not have applied the token yet.
 	if rev, err := m.leaderRev(ctx); err != nil {
@@ -96,6 +93,9 @@ func (m *Master) join(ctx context.Context, req *syncproto.Join) (*syncproto.Join
 	if err != nil {
 		return nil, err
 	}
+	if plan.repeated {
+		return m.joinResponse(plan, req)
+	}
 	// Sign a trial certificate, so that an invalid CSR does not consume the token.
 	trial := auth.Identity{Cluster: m.id.Cluster, Role: plan.role, Site: plan.site, Node: 1}
 	if _, err := m.cfg.CA.Sign(req.CSR, trial, m.now(), auth.NodeCertTTL); err != nil {
@@ -106,16 +106,21 @@ func (m *Master) join(ctx context.Context, req *syncproto.Join) (*syncproto.Join
 		return nil, err
 	}
 	if err := plan.checkOutcome(*r.Outcome); err != nil {
+		if again, planErr := m.planJoin(req); planErr == nil && again.repeated { // its previous request was still in progress
+			return m.joinResponse(again, req)
+		}
 		return nil, err
 	}
 	return m.joinResponse(plan, req)
 }
 
-// A joinPlan is a validated join that has not been committed yet.
+// A joinPlan is a validated join.
 type joinPlan struct {
 	role         auth.Role
 	isVoter      bool // whether a master joins as a voter
 	site         string
+	actor        string // see joinActor
+	repeated     bool   // the join is already committed, so request is empty
 	nodeRecordID crm.RecordID
 	request      crm.Request
 }
@@ -127,7 +132,13 @@ func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 		if err != nil {
 			return err
 		}
-		if err := m.checkToken(tok, req); err != nil {
+		if plan.actor, err = joinActor(req); err != nil {
+			return err
+		}
+		if plan.nodeRecordID, plan.repeated, err = findJoinedNode(tx, plan.actor); err != nil {
+			return err
+		}
+		if err := m.checkToken(tok, req, plan.repeated); err != nil {
 			return err
 		}
 		membership, err := m.server.MembershipCache().At(tx)
@@ -135,6 +146,9 @@ func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 			return err
 		}
 		plan.role, plan.isVoter, plan.site = auth.Role(req.Role).AssignedRole(), auth.Role(req.Role) != auth.RoleNonvoter, tok.Value(crm.JoinTokenSite).Str()
+		if plan.repeated {
+			return nil
+		}
 		if plan.nodeRecordID, err = m.newNodeRecordID(membership, plan.role, plan.site); err != nil {
 			return err
 		}
@@ -143,6 +157,28 @@ func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 		return err
 	})
 	return plan, err
+}
+
+// joinActor returns the creator of a joining node's record, which names the token and the node's key.
+func joinActor(req *syncproto.Join) (string, error) {
+	key, err := auth.CSRFingerprint(req.CSR)
+	if err != nil {
+		return "", wrapAuthError(err)
+	}
+	return "join:" + req.TokenID + ":" + key, nil
+}
+
+// findJoinedNode returns the record of the active node that actor created, if there is one.
+func findJoinedNode(tx *store.Tx, actor string) (id crm.RecordID, found bool, err error) {
+	for rec, err := range tx.Scan(crm.EntityNode) {
+		if err != nil {
+			return id, false, err
+		}
+		if rec.Value(crm.FieldCreatedBy).Str() == actor && rec.Value(crm.NodeStatus).Str() == "active" {
+			return rec.ID, true, nil
+		}
+	}
+	return id, false, nil
 }
 
 func findToken(tx *store.Tx, id string) (*crm.Record, error) {
@@ -156,7 +192,7 @@ func findToken(tx *store.Tx, id string) (*crm.Record, error) {
 
 // checkToken validates a join token; tok is nil if the ID is unknown. Only a caller that has the correct
 // secret learns why the token was rejected.
-func (m *Master) checkToken(tok *crm.Record, req *syncproto.Join) error {
+func (m *Master) checkToken(tok *crm.Record, req *syncproto.Join, repeated bool) error {
 	refuse := func(code crm.Code, message string) error {
 		return &crm.Error{Code: code, Op: "join", Item: "token " + truncateInput(req.TokenID), Message: message}
 	}
@@ -168,7 +204,7 @@ func (m *Master) checkToken(tok *crm.Record, req *syncproto.Join) error {
 	switch {
 	case tok.Value(crm.JoinTokenStatus).Str() == "revoked":
 		return refuse(CodeJoinRevoked, "the token was revoked; create a new one with `tradepost token create`")
-	case tok.Value(crm.JoinTokenStatus).Str() != "open":
+	case tok.Value(crm.JoinTokenStatus).Str() != "open" && !repeated:
 		return refuse(CodeJoinUsed, "the token was already used; create a new one with `tradepost token create`")
 	case m.now().After(expiresAt):
 		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; create a new one with `tradepost token create`", expiresAt.Format(time.RFC3339)))
@@ -230,7 +266,7 @@ func (plan joinPlan) buildRequest(tok *crm.Record, version crm.Version, req *syn
 	if !plan.isVoter {
 		cells = append(cells, crm.Input{Field: crm.NodeSuffrage, Value: crm.ChoiceValue("nonvoter")})
 	}
-	return crm.Request{Actor: "join:" + req.TokenID, Intent: "node.join",
+	return crm.Request{Actor: plan.actor, Intent: "node.join",
 		Guards: []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityJoinToken, Record: tok.ID, Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("open")}},
 		Ops: []crm.Op{
 			{Kind: crm.OpPatch, Entity: crm.EntityJoinToken, Record: tok.ID, BaseVersion: version,

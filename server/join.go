@@ -7,12 +7,18 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -21,7 +27,8 @@ import (
 // Join creates a node in s.Dir using a single-use join token. It tries the masters listed in the token
 // in order, trusting only the pinned cluster CA, and writes the identity that it receives. The role
 // [auth.RoleNonvoter] creates a non-voting master. If the directory already contains a node, Join fails
-// without consuming the token.
+// without consuming the token. It retries if a connection breaks, and a failed Join can be repeated with the
+// same directory and token.
 func Join(ctx context.Context, s config.Settings, role auth.Role, joinString string, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
 	parsed, err := auth.ParseJoinString(joinString)
@@ -31,7 +38,7 @@ func Join(ctx context.Context, s config.Settings, role auth.Role, joinString str
 	if err := datadir.Prepare("join", s.Dir); err != nil {
 		return datadir.Identity{}, err
 	}
-	key, err := auth.NewKey()
+	key, err := auth.JoinKey(s.Dir, parsed.Token)
 	if err != nil {
 		return datadir.Identity{}, err
 	}
@@ -47,7 +54,7 @@ func Join(ctx context.Context, s config.Settings, role auth.Role, joinString str
 	if role.AssignedRole() == auth.RoleMaster {
 		req.Raft = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
 	}
-	resp, err := joinAnyMaster(ctx, parsed, req, env)
+	resp, err := joinAnyMaster(ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
 	if err != nil {
 		return datadir.Identity{}, err
 	}
@@ -58,36 +65,57 @@ func Join(ctx context.Context, s config.Settings, role auth.Role, joinString str
 	return writeJoinedNodeFiles(s, role.AssignedRole(), resp, nodeCert, env)
 }
 
-// joinAnyMaster tries the token's endpoints until one responds. It stops at the first rejection, because
-// every master would reject the request too.
-func joinAnyMaster(ctx context.Context, parsed auth.JoinString, req *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
-	var unreachable []string
-	for _, addr := range parsed.Endpoints {
-		resp, err := sendJoin(ctx, addr, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
-		if err == nil {
-			return resp, nil
+const (
+	// joinAttempts limits how often each master is tried after an interrupted request.
+	joinAttempts   = 10
+	joinRetryDelay = time.Second
+)
+
+// joinAnyMaster tries the masters at addrs until one responds. It stops at the first rejection, because every
+// master would reject the request too. It tries again only after an interruption, so a wrong address fails at once.
+func joinAnyMaster(ctx context.Context, addrs []string, cfg *tls.Config, req *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
+	for attempt, interrupted := 1, false; ; attempt++ {
+		var failures []string
+		for _, addr := range addrs {
+			resp, err := sendJoin(ctx, addr, cfg, req, env)
+			if err == nil {
+				return resp, nil
+			}
+			if isInterruption(err) {
+				interrupted = true
+			} else if e, ok := errors.AsType[*crm.Error](err); ok && e.Code != crm.CodeNoLeader && e.Code != crm.CodeUnavailable {
+				return nil, err
+			}
+			failures = append(failures, addr+": "+strings.TrimPrefix(err.Error(), "join: "))
 		}
-		if crmErr := new(crm.Error); errors.As(err, &crmErr) && crmErr.Code != crm.CodeNoLeader && crmErr.Code != crm.CodeUnavailable {
-			return nil, err
+		if interrupted && attempt < joinAttempts {
+			select {
+			case <-time.After(joinRetryDelay):
+				continue
+			case <-ctx.Done():
+			}
 		}
-		unreachable = append(unreachable, addr+": "+strings.TrimPrefix(err.Error(), "join: "))
+		const advice = "no master is available; check the network and that a master is running, then try again: "
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: advice + strings.Join(failures, "; ")}
 	}
-	return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: "no master is available; check the network and that a master is running: " + strings.Join(unreachable, "; ")}
+}
+
+// isInterruption reports whether err means that a master was reached, but its decision did not arrive.
+func isInterruption(err error) bool {
+	if e, ok := errors.AsType[*net.OpError](err); ok {
+		return e.Op == "read" || e.Op == "write" || errors.Is(err, syscall.ECONNRESET)
+	}
+	ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	return ended || errors.Is(err, flow.ErrStalled) || crm.CodeOf(err) == crm.CodeTimeout
 }
 
 // sendJoin sends the request to the master at addr, which cfg authenticates.
 func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
-	raw, err := env.Dial(ctx, addr)
+	tc, err := peer.Dial(ctx, env.Dial, addr, cfg)
 	if err != nil {
 		return nil, err
 	}
-	defer raw.Close()
-	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	defer stop()
-	tc := tls.Client(raw, cfg)
-	if err := tc.HandshakeContext(ctx); err != nil {
-		return nil, err
-	}
+	defer context.AfterFunc(ctx, func() { tc.NetConn().Close() })()
 	conn := syncproto.NewConn(tc)
 	defer conn.Close()
 	if err := conn.Send(req); err != nil {
@@ -127,7 +155,10 @@ func writeJoinedNodeFiles(s config.Settings, role auth.Role, resp *syncproto.Joi
 	if _, err := datadir.NewAdminToken(dir, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
-	return id, datadir.WriteIdentity(dir, id)
+	if err := datadir.WriteIdentity(dir, id); err != nil {
+		return datadir.Identity{}, err
+	}
+	return id, auth.RemoveJoinKeys(dir)
 }
 
 // writeCA stores the cluster's CA certificate. A master also stores the CA key, so that it can admit other

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"crypto/x509"
-	"errors"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -11,12 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-const (
-	// renewCheckInterval is the interval between checks of whether the node's certificate is due for renewal.
-	renewCheckInterval = time.Hour
-	// renewTimeout bounds one renewal attempt.
-	renewTimeout = time.Minute
-)
+// renewCheckInterval is the interval between checks of whether the node's certificate is due for renewal.
+const renewCheckInterval = time.Hour
 
 // A certRenewer renews the node's certificate before it expires.
 type certRenewer struct {
@@ -56,8 +51,6 @@ func (r *certRenewer) Run(ctx context.Context) error {
 // renew obtains a new certificate for the node's existing key. A master signs its own, and a replica
 // requests one from a master.
 func (r *certRenewer) renew(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
-	defer cancel()
 	csr, err := auth.NewCSR(r.cert.Key)
 	if err != nil {
 		return err
@@ -88,13 +81,9 @@ func (r *certRenewer) sign(ctx context.Context, csr []byte) ([]byte, error) {
 		return ca.Sign(csr, r.cert.Identity, r.env.Now(), auth.NodeCertTTL)
 	}
 	config := auth.ClientTLS(r.cert, r.ca, r.env.Now, auth.ExpectMaster, auth.ALPNJoin)
-	errs := []error{errors.New("no master could sign the node's certificate")}
-	for _, addr := range r.masterAddrs() {
-		resp, err := sendJoin(ctx, addr, config, &syncproto.Join{CSR: csr, Role: syncproto.RoleRenew}, r.env)
-		if err == nil {
-			return resp.Cert, nil
-		}
-		errs = append(errs, err)
+	resp, err := joinAnyMaster(ctx, r.masterAddrs(), config, &syncproto.Join{CSR: csr, Role: syncproto.RoleRenew}, r.env)
+	if err != nil {
+		return nil, err
 	}
-	return nil, errors.Join(errs...)
+	return resp.Cert, nil
 }

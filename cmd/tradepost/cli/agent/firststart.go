@@ -39,8 +39,6 @@ func createNodeIfMissing(ctx context.Context, c *cli.Env, ff firstStartFlags, s 
 	if err != nil {
 		return err
 	}
-	ctx, cancel := cli.WithTimeout(ctx, c)
-	defer cancel()
 	_, err = server.Join(ctx, s, auth.Role(ff.role), joinToken, env)
 	return err
 }

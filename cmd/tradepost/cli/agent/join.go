@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -47,8 +48,12 @@ nearby replicas and does not vote until you run "tradepost node promote".`,
 		if err != nil {
 			return err
 		}
-		ctx, cancel := cli.WithTimeout(cmd.Context(), c)
-		defer cancel()
+		ctx := cmd.Context()
+		if cmd.Flags().Changed("timeout") { // the default is too short for a slow link
+			var cancel context.CancelFunc
+			ctx, cancel = cli.WithTimeout(ctx, c)
+			defer cancel()
+		}
 		id, err := server.Join(ctx, s, auth.Role(role), joinToken, config.Env{Now: c.Now, Logger: newLogger(c, s)})
 		if err != nil {
 			return err
