@@ -1,8 +1,10 @@
 package master
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"sync"
 	"testing"
@@ -126,10 +128,10 @@ func newBareRaft(t *testing.T, host *simnet.Host, n int, o bareOptions) *bareRaf
 		t.Fatal(err)
 	}
 	cfg := raftNodeConfig{Address: string(b.addr), Dial: host.Dial}.withDefaults()
-	transportConfig := &raft.NetworkTransportConfig{Stream: newStream(cfg, lis, nil), MaxPool: 3, MaxRPCsInFlight: o.inFlight, Timeout: rpcTimeout, Logger: newRaftLogger(cfg.Logger)}
+	transportConfig := &raft.NetworkTransportConfig{Stream: newPlainStream(t, cfg, lis), MaxPool: 3, MaxRPCsInFlight: o.inFlight, Timeout: rpcTimeout, Logger: newRaftLogger(cfg.Logger)}
 	b.transport = &holdingTransport{out: make(chan raft.RPC), closed: make(chan struct{})}
 	if o.useOurTransport {
-		own := newTransport(transportConfig)
+		own := newTransport(transportConfig, func() {})
 		b.transport.Transport = own
 		defer func() { own.raft.Store(b.Raft) }()
 	} else {
@@ -297,3 +299,26 @@ func (w *recordingFSM) applied() []string {
 
 func (w *recordingFSM) Snapshot() (raft.FSMSnapshot, error) { return localSnapshot{}, nil }
 func (w *recordingFSM) Restore(io.ReadCloser) error         { return nil }
+
+// A plainStream gives Raft bare connections. Its pipelines read and write at once, which a peer.Stream does not allow.
+type plainStream struct {
+	net.Listener
+	cfg raftNodeConfig
+	ctx context.Context // ends the dialed connections
+}
+
+func newPlainStream(t *testing.T, cfg raftNodeConfig, lis net.Listener) plainStream {
+	ctx, cancel := context.WithCancel(context.Background())
+	t.Cleanup(cancel)
+	return plainStream{lis, cfg, ctx}
+}
+
+func (s plainStream) Addr() net.Addr { return address(s.cfg.Address) }
+
+func (s plainStream) Dial(addr raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	c, err := s.cfg.Dial(s.ctx, string(addr))
+	if err == nil {
+		context.AfterFunc(s.ctx, func() { c.Close() })
+	}
+	return c, err
+}

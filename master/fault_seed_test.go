@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -34,7 +35,7 @@ func (p *flakyLink) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if _, err := c.Write([]byte{connSeed}); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	return &flakyConn{Conn: c, link: p, breakAfter: p.breakAfter}, nil
+	return flow.Watch(&flakyConn{Conn: c, link: p, breakAfter: p.breakAfter}, 0), nil
 }
 
 type flakyConn struct {

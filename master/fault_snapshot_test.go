@@ -19,14 +19,8 @@ func TestSnapshots_UnderLoad(t *testing.T) {
 	for name, scenario := range map[string]func(w *faultGroup, leader, offline int, installs *counter){
 		"undisturbed": func(*faultGroup, int, int, *counter) {},
 		"interrupted": func(w *faultGroup, leader, offline int, installs *counter) {
-			old := w.nodes[offline].head()
 			w.injectors[leader].breakAllAfter(30000)
-			for range 5 {
-				time.Sleep(2 * time.Second)
-				if got := w.nodes[offline].head(); got != old || installs.value() != 0 {
-					w.t.Errorf("an interrupted transfer took master %d from rev %d to %d, %d installed", offline, old, got, installs.value())
-				}
-			}
+			w.waitFor("the snapshot to arrive in parts", func() bool { return installs.value() > 0 })
 			w.injectors[leader].breakAllAfter(-1)
 		},
 		"two in a row": func(w *faultGroup, _, offline int, installs *counter) {

@@ -3,7 +3,6 @@ package master
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -18,8 +17,6 @@ func (l *raftNode) forward(ctx context.Context, addr string, e Entry) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
-	defer cancel()
 	return l.stream.sendEntry(ctx, addr, b)
 }
 
@@ -41,19 +38,18 @@ func (s *stream) sendEntry(ctx context.Context, addr string, entry []byte) error
 }
 
 // handleEntry reads a request from sendEntry and responds to it.
-func (s *stream) handleEntry(ctx context.Context, c *trackedConn) error {
-	if err := applyDeadline(ctx, c); err != nil {
-		return err
-	}
+func (s *stream) handleEntry(c *trackedConn) error {
 	b, err := readLengthPrefixed(c, MaxEntry)
 	if err != nil {
 		return err
 	}
 	e, err := DecodeEntry(b)
 	if err == nil {
+		ctx, cancel := context.WithTimeout(s.ctx, proposeTimeout)
+		defer cancel()
 		err = s.streamHooks.logForwarded(ctx, e)
 	}
-	return writeResponse(ctx, c, err)
+	return writeResponse(c, err)
 }
 
 // askRemoved returns an error with code node_removed if the master at the given address reports that this
@@ -81,9 +77,7 @@ func (s *stream) exchange(ctx context.Context, addr string, purpose byte, limit 
 		return nil, err
 	}
 	defer c.Close()
-	if err := applyDeadline(ctx, c); err != nil {
-		return nil, err
-	}
+	defer context.AfterFunc(ctx, func() { c.Close() })()
 	if err := writeRequest(c); err != nil {
 		return nil, err
 	}
@@ -95,24 +89,12 @@ const maxResponseSize = 4 << 10
 
 // writeResponse writes a 4-byte length, followed by err's code, a zero byte and its message. The body is
 // empty if err is nil.
-func writeResponse(ctx context.Context, c net.Conn, err error) error {
-	if err := applyDeadline(ctx, c); err != nil {
-		return err
-	}
+func writeResponse(c net.Conn, err error) error {
 	var b []byte
 	if err != nil {
 		b = append(append([]byte(crm.CodeOf(err)), 0), err.Error()...)
 	}
 	return writeLengthPrefixed(c, b[:min(len(b), maxResponseSize)])
-}
-
-// applyDeadline sets the connection's deadline to that of ctx.
-func applyDeadline(ctx context.Context, c net.Conn) error {
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		return errors.New("no deadline")
-	}
-	return c.SetDeadline(deadline)
 }
 
 func writeLengthPrefixed(w io.Writer, b []byte) error {

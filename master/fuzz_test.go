@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -212,7 +213,9 @@ func FuzzFetchSeed(f *testing.F) {
 	f.Fuzz(func(t *testing.T, response []byte) {
 		dir := t.TempDir()
 		s := &seeder{dir: dir, peers: []string{"m1"}, log: slog.New(slog.DiscardHandler)}
-		s.dial = func(context.Context, string) (net.Conn, error) { return &cannedConn{r: bytes.NewReader(response)}, nil }
+		s.dial = func(context.Context, string) (net.Conn, error) {
+			return flow.Watch(&cannedConn{r: bytes.NewReader(response)}, 0), nil
+		}
 		for range 2 { // the second attempt resumes the partial download
 			if err := s.fetch(t.Context(), "m1", false); err == nil {
 				t.Errorf("response %x was accepted as a database", response)

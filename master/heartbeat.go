@@ -21,6 +21,8 @@ type transport struct {
 	raft atomic.Pointer[raft.Raft] // nil until Raft is running; until then every term counts as new
 	rpcs chan raft.RPC             // for Raft's main loop
 
+	dropSuspended func() // ends the transfers that wait for their sender to reconnect
+
 	followers  followers
 	onResponse func(raft.ServerID, time.Duration) // see observer.AppendResponse
 
@@ -30,8 +32,9 @@ type transport struct {
 }
 
 // newTransport starts forwarding RPCs. Raft closes the transport.
-func newTransport(config *raft.NetworkTransportConfig) *transport {
+func newTransport(config *raft.NetworkTransportConfig, dropSuspended func()) *transport {
 	t := &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(config), rpcs: make(chan raft.RPC), closing: make(chan struct{})}
+	t.dropSuspended = dropSuspended
 	t.forwarder.Go(t.forwardRPCs)
 	return t
 }
@@ -50,11 +53,19 @@ func (t *transport) forwardRPCs() {
 	}
 }
 
+// sendToMainLoop waits until the main loop takes rpc. That loop also reads snapshots, and one whose sender has
+// disappeared must not keep this master from electing or following another leader.
 func (t *transport) sendToMainLoop(rpc raft.RPC) {
-	select {
-	case t.rpcs <- rpc:
-	case <-t.closing:
-		rpc.Respond(nil, raft.ErrTransportShutdown)
+	for {
+		select {
+		case t.rpcs <- rpc:
+			return
+		case <-t.closing:
+			rpc.Respond(nil, raft.ErrTransportShutdown)
+			return
+		case <-time.After(time.Second):
+			t.dropSuspended()
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -95,8 +96,10 @@ func TestJoin_TwoAtOnceForOneSite(t *testing.T) {
 		r.awaitHead(m)
 		var plans []joinPlan
 		for _, js := range tokens {
-			p, err := m.planJoin(&syncproto.Join{TokenID: js.Token.ID, Secret: js.Token.Secret, Role: "replica"})
-			if err != nil {
+			key, keyErr := auth.NewKey()
+			csr, csrErr := auth.NewCSR(key)
+			p, err := m.planJoin(&syncproto.Join{TokenID: js.Token.ID, Secret: js.Token.Secret, CSR: csr, Role: "replica"})
+			if err := errors.Join(keyErr, csrErr, err); err != nil {
 				t.Fatal(err)
 			}
 			plans = append(plans, p)

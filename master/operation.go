@@ -96,10 +96,7 @@ func (s *stream) sendOperation(ctx context.Context, addr string, o operation) (r
 }
 
 // handleOperation reads a request from sendOperation and responds to it.
-func (s *stream) handleOperation(ctx context.Context, c *trackedConn) error {
-	if err := applyDeadline(ctx, c); err != nil {
-		return err
-	}
+func (s *stream) handleOperation(c *trackedConn) error {
 	b, err := readLengthPrefixed(c, maxOperationSize)
 	if err != nil {
 		return err
@@ -108,6 +105,8 @@ func (s *stream) handleOperation(ctx context.Context, c *trackedConn) error {
 	if err := json.Unmarshal(b, &o); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(s.ctx, rpcTimeout)
+	defer cancel()
 	r, err := s.streamHooks.runOperation(ctx, o)
 	if e, ok := errors.AsType[*crm.Error](err); ok {
 		r = operationResult{Code: e.Code, Item: e.Item, Message: e.Message}

@@ -42,7 +42,7 @@ var presetTimings = map[timingPreset]struct{ heartbeat, lease, commit time.Durat
 }
 
 const (
-	// rpcTimeout limits one Raft RPC, and each 256 KiB of a snapshot transfer.
+	// rpcTimeout is the flow.Conn timeout on the Raft port. It also limits a dial and an operation.
 	rpcTimeout = 10 * time.Second
 	// proposeTimeout limits how long a proposal waits for Raft to enqueue it.
 	proposeTimeout = 10 * time.Second
@@ -295,8 +295,8 @@ func (l *raftNode) startRaft() error {
 	config := l.cfg.raftConfig()
 	config.Logger = newRaftLoggerQuietOnClose(l.cfg.Logger, l.closing)
 	l.transport = newTransport(&raft.NetworkTransportConfig{
-		Stream: l.stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: rpcTimeout, Logger: config.Logger,
-	})
+		Stream: l.stream, MaxPool: 3, MaxRPCsInFlight: 1, Logger: config.Logger,
+	}, l.stream.resumable.DropSuspended)
 	l.transport.onResponse = l.cfg.Observe.AppendResponse
 	l.log = raftlog.NewVerified(l.log, l.isCheckpoint, l.cfg.Observe.verified, l.fatal)
 	log := &guardedLog{Store: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, isLeader: l.transport.isLeader, fatal: l.fatal}

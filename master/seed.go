@@ -3,7 +3,6 @@ package master
 import (
 	"context"
 	"crypto/sha256"
-	"crypto/tls"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -20,12 +19,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A joining master fetches a copy of the database from another master before it starts Raft, which then
 // only has to send the latest entries. Raft could send a snapshot itself, but it restarts the transfer
-// whenever the connection breaks, and the follower is blocked meanwhile.
+// after a restart, a long outage or an election, and the follower is blocked meanwhile.
 //
 //	request   only 1 ‖ sum 32 ‖ offset 8      only = 1: accept only the copy with this sum
 //	response  1 ‖ sum 32 ‖ size 8 ‖ offset 8 ‖ bytes from offset on, or
@@ -43,8 +44,6 @@ const (
 )
 
 const (
-	seedChunkSize         = 256 << 10
-	seedChunkTimeout      = 30 * time.Second // timeout for one chunk
 	seedCopyTimeout       = 10 * time.Minute // timeout for the first response byte; the sender may have to make a copy first
 	maxSeedAttempts       = 6                // maximum consecutive retries that receive no new bytes
 	maxSeedResumeAttempts = 3                // how many of those retries only try to resume the partial download
@@ -54,7 +53,7 @@ const (
 type seeder struct {
 	dir   string
 	peers []string
-	dial  func(ctx context.Context, addr string) (net.Conn, error) // connects and sends connSeed
+	dial  func(ctx context.Context, addr string) (net.Conn, error) // connects through a flow.Conn and sends connSeed
 	log   *slog.Logger
 }
 
@@ -70,17 +69,12 @@ func Seed(ctx context.Context, cfg Config, peers []string) error {
 	config := auth.ClientTLS(cfg.Node, cfg.CA.Cert, cfg.Now, auth.ExpectMaster, auth.ALPNRaft)
 	s := &seeder{dir: cfg.Dir, peers: peers, log: cfg.Logger}
 	s.dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		raw, err := cfg.Dial(ctx, addr)
+		c, err := peer.Dial(ctx, cfg.Dial, addr, config)
 		if err != nil {
 			return nil, err
 		}
-		c := tls.Client(raw, config)
-		err = c.HandshakeContext(ctx)
-		if err == nil {
-			_, err = c.Write([]byte{connSeed})
-		}
-		if err != nil {
-			return nil, errors.Join(err, raw.Close())
+		if _, err := c.Write([]byte{connSeed}); err != nil {
+			return nil, errors.Join(err, c.Close())
 		}
 		return c, nil
 	}
@@ -105,7 +99,7 @@ func (s *seeder) run(ctx context.Context) error {
 		}
 		s.log.Info("database download incomplete; retrying", "bytes", s.partialDownload().size, "error", err)
 		select {
-		case <-time.After(time.Duration(2+failures) * time.Second):
+		case <-time.After(time.Duration(1+failures) * time.Second):
 		case <-ctx.Done():
 		}
 	}
@@ -186,9 +180,8 @@ func (s *seeder) fetch(ctx context.Context, addr string, resumeOnly bool) error 
 // requestSeed sends the request and reads the response header. It returns the checksum and the total size
 // of the copy that the master will send.
 func (s *seeder) requestSeed(c net.Conn, have partialSeed, resumeOnly bool) (sum [sha256.Size]byte, size int64, err error) {
-	if err := c.SetDeadline(time.Now().Add(seedCopyTimeout)); err != nil {
-		return sum, 0, err
-	}
+	flow.Of(c).SetTimeout(seedCopyTimeout)
+	defer flow.Of(c).SetTimeout(peer.Timeout)
 	request := make([]byte, 1, seedRequestSize)
 	if resumeOnly {
 		request[0] = 1
@@ -244,15 +237,8 @@ func receiveSeed(c net.Conn, path string, size int64) (err error) {
 	if err != nil {
 		return err
 	}
-	for received := st.Size(); received < size; {
-		if err := c.SetReadDeadline(time.Now().Add(seedChunkTimeout)); err != nil {
-			return err
-		}
-		n, err := io.CopyN(f, c, min(seedChunkSize, size-received))
-		received += n
-		if err != nil {
-			return fmt.Errorf("after %d of %d bytes: %w", received, size, err)
-		}
+	if n, err := io.CopyN(f, c, size-st.Size()); err != nil {
+		return fmt.Errorf("after %d of %d bytes: %w", st.Size()+n, size, err)
 	}
 	return f.Sync()
 }

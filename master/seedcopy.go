@@ -14,10 +14,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// seedCopyTTL is how long a database copy is kept for joining masters. After that, the next request makes
+// seedCopyTTL is how long a database copy is kept after it was last read. After that, the next request makes
 // a new copy. Raft sends the entries that are newer than the copy.
 const seedCopyTTL = time.Hour
 
@@ -90,9 +91,7 @@ func (s *seedStore) drop() {
 
 // serveSeed sends the database copy to a joining master; see seed.go.
 func (l *raftNode) serveSeed(c *trackedConn) error {
-	if err := c.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return err
-	}
+	c.raw.SetTimeout(peer.Timeout)
 	var request [seedRequestSize]byte
 	if _, err := io.ReadFull(c, request[:]); err != nil {
 		return err
@@ -114,7 +113,7 @@ func (l *raftNode) serveSeed(c *trackedConn) error {
 	if _, err := c.Write(response); err != nil {
 		return err
 	}
-	return sendSeed(c, io.NewSectionReader(f, offset, size-offset))
+	return l.seeds.send(c, io.NewSectionReader(f, offset, size-offset))
 }
 
 // checkSeedRequest returns an error if this master cannot or must not serve the request.
@@ -156,17 +155,22 @@ func refuseSeed(c *trackedConn, cause error) error {
 	return err
 }
 
-func sendSeed(c *trackedConn, r io.Reader) error {
+// send writes r, a part of the copy, to w. It keeps the copy meanwhile, however slow the link is.
+func (s *seedStore) send(w io.Writer, r io.Reader) error {
 	for {
-		if err := c.SetDeadline(time.Now().Add(seedChunkTimeout)); err != nil {
-			return err
-		}
-		n, err := io.CopyN(c, r, seedChunkSize)
-		if errors.Is(err, io.EOF) && n < seedChunkSize {
+		s.postponeExpiry()
+		if _, err := io.CopyN(w, r, 256<<10); errors.Is(err, io.EOF) {
 			return nil
-		}
-		if err != nil {
+		} else if err != nil {
 			return err
 		}
+	}
+}
+
+func (s *seedStore) postponeExpiry() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.size > 0 {
+		s.expiry.Reset(seedCopyTTL)
 	}
 }

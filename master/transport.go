@@ -16,6 +16,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 )
 
 // The first byte on a connection between masters identifies its purpose. In a restored cluster it is
@@ -31,10 +33,6 @@ const (
 	connTimeline   = 'T' // a timeline follows (8 bytes, big-endian), then one of the bytes above
 )
 
-// handshakeTimeout limits the time from accepting a connection to the end of its TLS handshake and
-// preamble.
-const handshakeTimeout = 10 * time.Second
-
 // A stream manages the connections between masters and implements raft.StreamLayer. Raft receives only
 // Raft connections, and only after the handshake, so unauthenticated clients cannot tie it up. Removed
 // masters are rejected; see peerfilter.go.
@@ -47,10 +45,11 @@ type stream struct {
 	logger      *slog.Logger
 	streamHooks *streamHooks
 
-	accepted chan net.Conn
-	ctx      context.Context // canceled when the stream closes, which aborts all dials and handshakes
-	cancel   context.CancelFunc
-	tasks    sync.WaitGroup // the accept loop and the handshakes
+	resumable peer.Server // for connRaft and connJobs
+	accepted  chan net.Conn
+	ctx       context.Context // canceled when the stream closes, which aborts all dials and handshakes
+	cancel    context.CancelFunc
+	tasks     sync.WaitGroup // the accept loop and the handshakes
 
 	mu    sync.Mutex // protects conns, and keeps ctx from being canceled between a check and a use
 	conns map[*trackedConn]struct{}
@@ -77,7 +76,7 @@ func newStream(cfg raftNodeConfig, lis net.Listener, c *streamHooks) *stream {
 		c = &streamHooks{timeline: func() (uint64, bool) { return 0, true }, isAbandoned: func(uint64) bool { return false }, authorizePeer: func(crm.NodeID) error { return nil }, verifyPeer: func(string, crm.NodeID) error { return nil }}
 	}
 	s := &stream{addr: cfg.Address, lis: lis, dial: cfg.Dial, serverTLS: cfg.ServerTLS, clientTLS: cfg.ClientTLS, logger: cfg.Logger, streamHooks: c,
-		accepted: make(chan net.Conn), conns: map[*trackedConn]struct{}{}}
+		resumable: peer.Server{Pooled: true}, accepted: make(chan net.Conn), conns: map[*trackedConn]struct{}{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.tasks.Go(s.acceptLoop)
 	return s
@@ -124,16 +123,21 @@ func (s *stream) closeAll() {
 	s.tasks.Wait()
 }
 
-// Dial connects Raft to another master.
-func (s *stream) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, timeout)
-	defer cancel()
-	return s.open(ctx, string(addr), connRaft)
+// Dial connects Raft to another master. It ignores Raft's timeout, which would apply to whole messages.
+func (s *stream) Dial(addr raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return s.openResumable(s.ctx, string(addr), connRaft, rpcTimeout)
+}
+
+// openResumable opens a [peer.Stream] that lasts until it is closed or ctx ends.
+func (s *stream) openResumable(ctx context.Context, addr string, purpose byte, timeout time.Duration) (net.Conn, error) {
+	return peer.Open(ctx, timeout, func(ctx context.Context) (net.Conn, error) { return s.open(ctx, addr, purpose) })
 }
 
 // open dials a master, performs the TLS handshake and sends the connection's purpose.
 func (s *stream) open(ctx context.Context, addr string, purpose byte) (net.Conn, error) {
-	raw, err := s.dial(ctx, addr)
+	dialCtx, cancel := context.WithTimeout(ctx, rpcTimeout)
+	defer cancel()
+	raw, err := s.dial(dialCtx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -179,56 +183,61 @@ func (s *stream) acceptLoop() {
 
 // handleConn performs the handshake on an incoming connection and serves it.
 func (s *stream) handleConn(c *trackedConn) {
-	ctx, cancel := context.WithTimeout(s.ctx, handshakeTimeout)
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(s.ctx, peer.MaxAnonymousTime)
 	defer cancel()
 	var purpose byte
 	err := c.handshake(ctx, s.serverTLS, tls.Server, func() (err error) {
 		purpose, err = s.readPreamble(c)
 		return err
 	})
-	handedOff := false
 	if err == nil {
-		handedOff, err = s.serve(ctx, c, purpose)
+		err = s.serve(c, purpose)
 	}
 	if err != nil {
 		s.logger.Debug("rejected a connection on the raft port", "from", c.raw.RemoteAddr(), "node", c.peer, "error", err)
 	}
-	if !handedOff {
-		c.Close()
-	}
 }
 
-// serve dispatches a connection by purpose, and reports whether it was handed to Raft.
-func (s *stream) serve(ctx context.Context, c *trackedConn, purpose byte) (handedOff bool, err error) {
+// serve dispatches a connection by purpose, and returns when it is no longer needed.
+func (s *stream) serve(c *trackedConn, purpose byte) (err error) {
 	if purpose == connSeed && s.streamHooks.serveSeed != nil {
-		return false, s.streamHooks.serveSeed(c) // it does its own authorization
+		return s.streamHooks.serveSeed(c) // it does its own authorization
 	}
 	if c.peer != 0 {
 		err = s.streamHooks.authorizePeer(c.peer)
 	}
+	caller := peer.Caller{Node: uint32(c.peer), Protocol: string(purpose)}
 	switch {
 	case purpose == connAskRemoved:
-		return false, writeResponse(ctx, c, err)
+		return writeResponse(c, err)
 	case err != nil:
-		return false, err
+		return err
 	case purpose == connVote && s.streamHooks.recordVote != nil:
-		return false, s.handleVote(ctx, c)
+		return s.handleVote(c)
 	case purpose == connEntry && s.streamHooks.logForwarded != nil:
-		return false, s.handleEntry(ctx, c)
+		return s.handleEntry(c)
 	case purpose == connOperation && s.streamHooks.runOperation != nil:
-		return false, s.handleOperation(ctx, c)
+		return s.handleOperation(c)
 	case purpose == connJobs && s.streamHooks.serveJobs != nil:
-		s.streamHooks.serveJobs(s.ctx, c)
-		return false, nil
-	case purpose != connRaft:
-		return false, nil
+		return s.resumable.Serve(s.ctx, c, caller, func(c *peer.Stream) error {
+			s.streamHooks.serveJobs(s.ctx, c)
+			return nil
+		})
+	case purpose == connRaft:
+		return s.resumable.Serve(s.ctx, c, caller, s.passToRaft)
 	}
+	return nil
+}
+
+// passToRaft returns when c has ended.
+func (s *stream) passToRaft(c *peer.Stream) error {
 	select {
 	case s.accepted <- c:
-		return true, nil
-	case <-s.ctx.Done():
-		return false, net.ErrClosed
+	case <-c.Done():
 	}
+	<-c.Done()
+	return nil
 }
 
 // disconnectRemoved closes the connections of every master for which authorize returns code node_removed.
@@ -261,7 +270,8 @@ func (s *stream) track(raw net.Conn) *trackedConn {
 		raw.Close()
 		return nil
 	}
-	c := &trackedConn{Conn: raw, raw: raw, stream: s}
+	watched := flow.Watch(raw, rpcTimeout)
+	c := &trackedConn{Conn: watched, raw: watched, stream: s}
 	s.conns[c] = struct{}{}
 	return c
 }
@@ -269,10 +279,13 @@ func (s *stream) track(raw net.Conn) *trackedConn {
 // A trackedConn is a connection that is closed with its stream.
 type trackedConn struct {
 	net.Conn // raw, or TLS over raw
-	raw      net.Conn
+	raw      *flow.Conn
 	stream   *stream
 	peer     crm.NodeID // from the peer's certificate, set under stream.mu; 0 during the handshake and without TLS
 }
+
+// NetConn returns the connection below TLS, for [flow.Of].
+func (c *trackedConn) NetConn() net.Conn { return c.raw }
 
 // Close closes the connection without sending a TLS close_notify, which could block.
 func (c *trackedConn) Close() error {
@@ -283,13 +296,9 @@ func (c *trackedConn) Close() error {
 }
 
 // handshake performs the TLS handshake, unless config is nil, and then calls afterHandshake. Both must
-// finish by ctx's deadline.
+// finish before ctx ends.
 func (c *trackedConn) handshake(ctx context.Context, config *tls.Config, wrapTLS func(net.Conn, *tls.Config) *tls.Conn, afterHandshake func() error) error {
-	if deadline, ok := ctx.Deadline(); ok {
-		if err := c.raw.SetDeadline(deadline); err != nil {
-			return err
-		}
-	}
+	defer context.AfterFunc(ctx, func() { c.raw.Close() })()
 	if config != nil {
 		tlsConn := wrapTLS(c.raw, config)
 		if err := tlsConn.HandshakeContext(ctx); err != nil {
@@ -303,10 +312,7 @@ func (c *trackedConn) handshake(ctx context.Context, config *tls.Config, wrapTLS
 		c.Conn, c.peer = tlsConn, crm.NodeID(id.Node)
 		c.stream.mu.Unlock()
 	}
-	if err := afterHandshake(); err != nil {
-		return err
-	}
-	return c.raw.SetDeadline(time.Time{})
+	return afterHandshake()
 }
 
 // preamble returns the first bytes to send on a connection.
@@ -363,11 +369,7 @@ func (s *stream) sendVote(ctx context.Context, addr string, v voteMessage) error
 		return err
 	}
 	defer c.Close()
-	if deadline, ok := ctx.Deadline(); ok {
-		if err := c.SetDeadline(deadline); err != nil {
-			return err
-		}
-	}
+	defer context.AfterFunc(ctx, func() { c.Close() })()
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteSize), v.raftIndex)
 	b = append(binary.BigEndian.AppendUint32(b, uint32(v.Node)), v.StateHash[:]...)
 	if _, err := c.Write(b); err != nil {
@@ -379,11 +381,7 @@ func (s *stream) sendVote(ctx context.Context, addr string, v voteMessage) error
 }
 
 // handleVote reads a vote from sendVote. A master may vote only for itself.
-func (s *stream) handleVote(ctx context.Context, c *trackedConn) error {
-	deadline, _ := ctx.Deadline()
-	if err := c.SetDeadline(deadline); err != nil {
-		return err
-	}
+func (s *stream) handleVote(c *trackedConn) error {
 	var b [voteSize]byte
 	if _, err := io.ReadFull(c, b[:]); err != nil {
 		return err

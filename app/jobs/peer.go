@@ -8,15 +8,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
-
-// peerTimeout limits each read and write on a connection between masters.
-const peerTimeout = 30 * time.Second
 
 // A request is a message to another master. Without a Command or an Update, it asks for the status of that master's copy.
 type request struct {
@@ -44,16 +40,6 @@ func newPeerConn(c net.Conn) *peerConn {
 	p.in = bufio.NewReader(p)
 	p.enc, p.dec = gob.NewEncoder(p), gob.NewDecoder(p.in)
 	return p
-}
-
-func (p *peerConn) Read(b []byte) (int, error) {
-	_ = p.SetReadDeadline(time.Now().Add(peerTimeout)) // fails only if the read will
-	return p.Conn.Read(b)
-}
-
-func (p *peerConn) Write(b []byte) (int, error) {
-	_ = p.SetWriteDeadline(time.Now().Add(peerTimeout))
-	return p.Conn.Write(b)
 }
 
 // call sends a request followed by content. The connection is unusable after an error.
