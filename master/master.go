@@ -64,7 +64,7 @@ type Config struct {
 
 	// SendKeys sends a node the field encryption keys for the given territories, or for all territories if the
 	// slice is nil. SendKeys is nil if this master has no keys.
-	SendKeys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	SendKeys func(ctx context.Context, c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
 	// KeyFingerprint is as in syncserver.Config.
 	KeyFingerprint func() uint64
 	// ServeJobs handles a connection that another master opened with [Master.DialJobs]. It may be nil.
@@ -324,7 +324,7 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	case err != nil:
 		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
-		m.serveKeys(c, id)
+		m.serveKeys(ctx, c, id)
 	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob}, state.NegotiatedProtocol):
 		m.serveFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
@@ -339,13 +339,13 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 }
 
 // serveKeys sends a node the field encryption keys that it is entitled to.
-func (m *Master) serveKeys(c *tls.Conn, id auth.Identity) {
+func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	if m.cfg.SendKeys == nil {
 		return
 	}
 	territories, err := m.server.KeyTerritories(id)
 	if err == nil {
-		err = m.cfg.SendKeys(c, crm.NodeID(id.Node), territories)
+		err = m.cfg.SendKeys(ctx, c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
 		m.log.Warn("failed to send field encryption keys", "node", id.Node, "error", err)

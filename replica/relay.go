@@ -28,7 +28,7 @@ type Relay struct {
 
 	// ServeKeys sends the field encryption keys of the given territories to an authorized node. If it is nil,
 	// this node serves no keys.
-	ServeKeys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	ServeKeys func(ctx context.Context, c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
 	// ServeFleet handles a downstream node's status report, network probe or blobs. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
@@ -126,7 +126,7 @@ func (l *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	case err != nil || id.Role != auth.RoleReplica:
 		l.r.cfg.Logger.Debug("rejected a peer that is not a replica", "from", c.RemoteAddr(), "peer", id, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
-		l.serveKeys(c, id)
+		l.serveKeys(ctx, c, id)
 	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob}, state.NegotiatedProtocol):
 		l.serveFleet(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNLink:
@@ -138,13 +138,13 @@ func (l *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 }
 
 // serveKeys sends a downstream node the field encryption keys that it is entitled to.
-func (l *relay) serveKeys(c *tls.Conn, id auth.Identity) {
+func (l *relay) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	if l.cfg.ServeKeys == nil {
 		return
 	}
 	territories, err := l.server.KeyTerritories(id)
 	if err == nil {
-		err = l.cfg.ServeKeys(c, crm.NodeID(id.Node), territories)
+		err = l.cfg.ServeKeys(ctx, c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
 		l.r.cfg.Logger.Warn("failed to send field encryption keys to a downstream node", "node", id.Node, "error", err)

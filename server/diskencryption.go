@@ -23,8 +23,6 @@ import (
 )
 
 const (
-	// diskKeyTimeout bounds a request to one master for the disk key.
-	diskKeyTimeout = 5 * time.Second
 	// unlockRetryInterval is the interval between attempts to unlock the encrypted directory.
 	unlockRetryInterval = 2 * time.Second
 	// unlockWarnInterval is the interval between warnings that the directory is still locked.
@@ -64,9 +62,7 @@ func withKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Iden
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, diskKeyTimeout)
 		err = fetchKeys(ctx, addr, auth.ClientTLS(cert, ca, env.Now, auth.ExpectMaster, auth.ALPNKeys), env, keys)
-		cancel()
 		if err == nil && len(keys.Ring().Roots()) > 0 {
 			if err = use(keys.Ring()); err == nil {
 				return nil
@@ -75,7 +71,7 @@ func withKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Iden
 		switch {
 		case err == nil:
 			err = errors.New("the master has no keys; they are created when the cluster first starts, and after a restore they must be imported")
-		case errors.Is(err, io.EOF):
+		case errors.Is(err, io.ErrUnexpectedEOF):
 			err = errors.New("the master is reachable but sent no keys; if this node was removed, its data stays locked")
 		}
 		failures = append(failures, fmt.Sprintf("%s: %v", addr, err))

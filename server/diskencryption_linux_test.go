@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,7 +24,9 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -68,12 +71,16 @@ func startStaleMaster(t *testing.T, master *testNode) (addr string) {
 	t.Helper()
 	keys, err := keyring.Open(keyring.Config{})
 	must(t, errors.Join(err, keys.AddRoot()))
-	l, err := tls.Listen("tcp", "127.0.0.1:0", auth.ServerTLS(master.cert, master.ca, master.env.Now, auth.ALPNKeys))
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	var running sync.WaitGroup
 	running.Go(func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			if err := errors.Join(keys.Serve(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring { return r.Restrict(2, nil) }), c.Close()); err != nil {
+			c := tls.Server(flow.Watch(c, 0), auth.ServerTLS(master.cert, master.ca, master.env.Now, auth.ALPNKeys))
+			err := new(peer.Server).Serve(context.Background(), c, peer.Caller{}, func(s *peer.Stream) error {
+				return keys.Serve(s, func(r *fieldcrypt.Ring) *fieldcrypt.Ring { return r.Restrict(2, nil) })
+			})
+			if err != nil {
 				t.Error(err)
 			}
 		}

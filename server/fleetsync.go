@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"compress/gzip"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -39,8 +39,6 @@ const (
 const (
 	// refreshTimeout is how long a client of a replica waits for the other nodes' reports.
 	refreshTimeout = 2 * time.Second
-	// exchangeTimeout bounds one exchange.
-	exchangeTimeout = 20 * time.Second
 	// maxExchangeSize is the maximum size of one message, in bytes of JSON.
 	maxExchangeSize = 8 << 20
 	// maxReportSize is the maximum size of one report, in bytes of JSON. Larger reports are dropped to keep
@@ -57,7 +55,8 @@ type fleetSync struct {
 
 	// sentState passes the sync state in the last report to Run. Refreshes and rollouts send reports too, and the
 	// state can change during the handshake.
-	sentState atomic.Pointer[api.SyncState]
+	sentState      atomic.Pointer[api.SyncState]
+	exchangeMillis atomic.Int64 // see statusReport.ExchangeMillis
 }
 
 // Run reports this node's status to the upstream node or to the other masters, until ctx ends.
@@ -167,9 +166,8 @@ func (f *fleetSync) refresh(ctx context.Context, timeout time.Duration) {
 // exchange runs the client side of a status exchange with the node at addr.
 func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) error {
 	n := f.node
-	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
-	defer cancel()
-	return withTLSConn(ctx, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet), n.env, func(c *tls.Conn) error {
+	config, start := auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet), time.Now()
+	return peer.Exchange(ctx, n.env.Dial, addr, config, func(c *peer.Stream) error {
 		id, err := auth.PeerIdentity(c.ConnectionState())
 		if err != nil {
 			return err
@@ -194,6 +192,7 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 			n.nodeReports.merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
 		}
 		f.sentState.Store(&sent[len(sent)-1].Health.Sync.State)
+		f.exchangeMillis.Store(time.Since(start).Milliseconds())
 		f.hasReports.Store(reply == replyReports)
 		return nil
 	})
@@ -201,9 +200,6 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 
 // serve runs the server side of a status exchange.
 func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) error {
-	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
-		return err
-	}
 	var reply [1]byte
 	if _, err := io.ReadFull(c, reply[:]); err != nil {
 		return err
@@ -218,7 +214,7 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 	case replyAges:
 		return writeReports(c, append(n.nodeReports.ages(n.env.Now()), statusReport{Node: n.id.Node}))
 	case replyReports:
-		f.refresh(ctx, exchangeTimeout/2) // a relay may have only the ages
+		f.refresh(ctx, peer.Timeout/2) // a relay may have only the ages
 		return f.sendAll(ctx, c, from)
 	}
 	return fmt.Errorf("read status reports: reply kind %q is unknown", reply[0])
@@ -229,7 +225,7 @@ func (f *fleetSync) reports(ctx context.Context, onlyDownstream bool) ([]statusR
 	n := f.node
 	ownHealth, err := n.health(ctx)
 	now := n.env.Now()
-	return append(n.nodeReports.list(now, onlyDownstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(), Health: ownHealth}), err
+	return append(n.nodeReports.list(now, onlyDownstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(), ExchangeMillis: f.exchangeMillis.Load(), Health: ownHealth}), err
 }
 
 // sendAll sends all reports to a node. Only masters get the traffic history, which is most of a report's size.

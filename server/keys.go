@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
@@ -53,7 +54,12 @@ func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
 
 // serve sends another node its disk key and the keys of the given territories. If territories is nil, it
 // sends all keys.
-func (k *keySync) serve(c net.Conn, peerID crm.NodeID, territories []crm.TerritoryID) error {
+func (k *keySync) serve(ctx context.Context, c net.Conn, peerID crm.NodeID, territories []crm.TerritoryID) error {
+	caller := peer.Caller{Node: uint32(peerID), Protocol: auth.ALPNKeys}
+	return k.node.streams.Serve(ctx, c, caller, func(s *peer.Stream) error { return k.send(s, peerID, territories) })
+}
+
+func (k *keySync) send(c net.Conn, peerID crm.NodeID, territories []crm.TerritoryID) error {
 	err := k.node.keys.Serve(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
 		switch {
 		case r.Empty() && k.node.master == nil:
@@ -85,8 +91,6 @@ const (
 	// keyRefetchInterval is the interval between requests while the upstream's key version stays the same. It is
 	// long because each request costs a TLS handshake. It only covers a change that the version missed.
 	keyRefetchInterval = 12 * time.Hour
-	// keyFetchTimeout bounds one request for keys, including the response.
-	keyFetchTimeout = 20 * time.Second
 )
 
 // A keySource identifies the keys that a replica's upstream offers. It is zero on a master, while offline, and until
@@ -254,9 +258,7 @@ func (k *keySync) fetchFrom(ctx context.Context, addr string) error {
 // fetchKeys requests this node's keys from the node at addr, which cfg authenticates: first the territory
 // and disk keys, then the gossip keys.
 func fetchKeys(ctx context.Context, addr string, cfg *tls.Config, env config.Env, keyrings ...*keyring.Keeper) error {
-	ctx, cancel := context.WithTimeout(ctx, keyFetchTimeout)
-	defer cancel()
-	return withTLSConn(ctx, addr, cfg, env, func(c *tls.Conn) error {
+	return peer.Exchange(ctx, env.Dial, addr, cfg, func(c *peer.Stream) error {
 		for _, k := range keyrings {
 			if err := k.Fetch(c); err != nil {
 				return err
@@ -264,23 +266,6 @@ func fetchKeys(ctx context.Context, addr string, cfg *tls.Config, env config.Env
 		}
 		return nil
 	})
-}
-
-// withTLSConn connects to the node at addr, authenticates it with cfg, and calls fn with the connection.
-// The connection is closed when fn returns or ctx ends.
-func withTLSConn(ctx context.Context, addr string, cfg *tls.Config, env config.Env, fn func(*tls.Conn) error) error {
-	raw, err := env.Dial(ctx, addr)
-	if err != nil {
-		return err
-	}
-	defer raw.Close()
-	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	defer stop()
-	c := tls.Client(raw, cfg)
-	if err := c.HandshakeContext(ctx); err != nil {
-		return err
-	}
-	return fn(c)
 }
 
 // applyErasures destroys the keys of erased records and updates the list of erased persons. The node must

@@ -43,6 +43,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/master"
@@ -96,6 +97,7 @@ type Node struct {
 	fleetSync          fleetSync
 	syncMonitor        *syncMonitor // replicas only
 	siteMonitor        *siteMonitor // masters only
+	streams            peer.Server  // of the exchanges on the sync port
 	offers             offerStore   // masters only
 	commands           commandRunner
 	app                *app.App

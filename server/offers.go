@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"crypto/sha256"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
@@ -39,10 +39,6 @@ const (
 	// doubles up to maxOfferInterval.
 	maxOfferInterval = 7 * time.Minute
 	offerInterval    = 15 * time.Second
-	// offerTimeout bounds one offer. It allows for the largest offer on a link of 1 Mbit/s.
-	offerTimeout = 10 * time.Minute
-	// offerHandshakeTimeout bounds an offer until the copies are sent.
-	offerHandshakeTimeout = 10 * time.Second
 	// offerLifetime is how long a master keeps an offer that is not repeated.
 	offerLifetime = 15 * time.Minute
 )
@@ -100,11 +96,7 @@ func (o offerSender) send(ctx context.Context, copies []lostdata.Copy) error {
 	var wg sync.WaitGroup
 	for i, addr := range addrs {
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, offerTimeout)
-			defer cancel()
-			handshake := time.AfterFunc(offerHandshakeTimeout, cancel)
-			defer handshake.Stop()
-			errs[i] = withTLSConn(ctx, addr, config, n.env, func(c *tls.Conn) error {
+			errs[i] = peer.Exchange(ctx, n.env.Dial, addr, config, func(c *peer.Stream) error {
 				response := make([]byte, 1)
 				if err := binary.Write(c, binary.BigEndian, offerHeader{sha256.Sum256(body), uint32(len(body))}); err != nil {
 					return err
@@ -112,7 +104,6 @@ func (o offerSender) send(ctx context.Context, copies []lostdata.Copy) error {
 				if _, err := io.ReadFull(c, response); err != nil || response[0] == offerStored {
 					return err
 				}
-				handshake.Stop()
 				if _, err := c.Write(body); err != nil {
 					return err
 				}
@@ -142,9 +133,6 @@ type offer struct {
 
 // serve receives an offer from an authenticated member of the cluster.
 func (s *offerStore) serve(c net.Conn, from crm.NodeID) error {
-	if err := c.SetDeadline(time.Now().Add(offerTimeout)); err != nil {
-		return err
-	}
 	var header offerHeader
 	if err := binary.Read(c, binary.BigEndian, &header); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -76,17 +77,19 @@ func (n *Node) dialProbe(ctx context.Context, addr string) (net.Conn, error) {
 // servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe,
 // auth.ALPNBlob or auth.ALPNOffer.
 func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
-	if t, ok := c.(*tls.Conn); ok {
-		switch t.ConnectionState().NegotiatedProtocol {
-		case auth.ALPNProbe:
-			return n.prober.Serve(ctx, c, uint32(from))
-		case auth.ALPNBlob:
-			return n.blobs.Serve(ctx, c, from)
-		case auth.ALPNOffer:
-			return n.offers.serve(c, from)
-		}
+	protocol := c.(*tls.Conn).ConnectionState().NegotiatedProtocol
+	switch protocol {
+	case auth.ALPNBlob:
+		return n.blobs.Serve(ctx, c, from)
+	case auth.ALPNProbe:
+		return n.prober.Serve(ctx, c, uint32(from))
 	}
-	return n.fleetSync.serve(ctx, c, from)
+	return n.streams.Serve(ctx, c, peer.Caller{Node: uint32(from), Protocol: protocol}, func(s *peer.Stream) error {
+		if protocol == auth.ALPNOffer {
+			return n.offers.serve(s, from)
+		}
+		return n.fleetSync.serve(ctx, s, from)
+	})
 }
 
 // locations returns the locations of nodes and sites. A node's location is its own city, or else its

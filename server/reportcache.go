@@ -25,6 +25,9 @@ const (
 
 // A statusReport is a node's report of its own health.
 type statusReport struct {
+	// ExchangeMillis is how long the node's previous exchange took, which limits how often it can report.
+	ExchangeMillis int64 `json:"exchange_ms,omitempty"`
+
 	Node      crm.NodeID     `json:"node"`
 	AtMillis  int64          `json:"at,omitzero"` // Unix milliseconds by the reporting node's clock; orders its reports
 	AgeMillis int64          `json:"age"`         // milliseconds since the report was created, as estimated by the node that forwards it

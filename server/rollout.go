@@ -18,10 +18,10 @@ const (
 	// rollout is active and no node record changes.
 	rolloutPollInterval = 500 * time.Millisecond
 	rolloutIdleInterval = time.Minute
-	// rolloutPollTimeout bounds one poll.
+	// rolloutPollTimeout bounds the leader's work in one poll.
 	rolloutPollTimeout = 30 * time.Second
 	// rolloutReportInterval is how often a node that a rollout monitors reports its status. rolloutReportTTL
-	// is how long such a report is valid.
+	// is how long such a report is valid. Both are longer on a slow link; see reportInterval.
 	rolloutReportInterval = 2 * time.Second
 	rolloutReportTTL      = 15 * time.Second
 )
@@ -91,8 +91,6 @@ func awaitNodeChange(ctx context.Context, changes <-chan crm.Change, pause time.
 
 // poll does this node's rollout work once, and returns the delay until the next poll.
 func (r *rolloutAgent) poll(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, rolloutPollTimeout)
-	defer cancel()
 	n := r.node
 	if n.backend().Ready() != nil {
 		return rolloutReportInterval, nil
@@ -110,14 +108,22 @@ func (r *rolloutAgent) poll(ctx context.Context) (time.Duration, error) {
 	case !s.State.Active():
 		return rolloutIdleInterval, nil
 	case n.master != nil && n.master.Leading():
+		ctx, cancel := context.WithTimeout(ctx, rolloutPollTimeout)
+		defer cancel()
 		if advanceAgain, err := r.runner.Advance(ctx); advanceAgain || err != nil {
 			return 0, err
 		}
-	case n.env.Now().Sub(r.reportedAt).Abs() >= rolloutReportInterval && s.NeedsStatusFrom(n.id.Node, n.servesReplicas()):
+	case n.env.Now().Sub(r.reportedAt).Abs() >= reportInterval(n.fleetSync.exchangeMillis.Load()) && s.NeedsStatusFrom(n.id.Node, n.servesReplicas()):
 		r.reportedAt = n.env.Now()
 		err = r.reportToLeader(ctx)
 	}
 	return rolloutPollInterval, err
+}
+
+// reportInterval returns the time between the reports of a node whose exchange takes the given time. They use at
+// most a third of a slow link, which the rollout needs for records.
+func reportInterval(exchangeMillis int64) time.Duration {
+	return max(rolloutReportInterval, 3*min(time.Duration(exchangeMillis)*time.Millisecond, time.Minute))
 }
 
 // updateMetrics updates the rollout metrics if the rollout or its state has changed, or rolloutReportTTL has
@@ -132,8 +138,6 @@ func (r *rolloutAgent) updateMetrics(s *rollout.State) {
 
 // reportToLeader sends the status of this node and its downstream nodes to the next hop toward the leader.
 func (r *rolloutAgent) reportToLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, rolloutReportTTL/2)
-	defer cancel()
 	n := r.node
 	addr := n.upstreamAddr()
 	if n.master != nil {
@@ -164,7 +168,7 @@ func (r *rolloutAgent) health(ctx context.Context) (rollout.Health, error) {
 	ownHealth, err := n.health(ctx)
 	hashes := n.master.Checkpoints()
 	for _, report := range append(n.nodeReports.list(n.env.Now(), false), statusReport{Node: n.id.Node, Health: ownHealth, reportedAt: ownHealth.Clock}) {
-		if report.AgeMillis <= rolloutReportTTL.Milliseconds() {
+		if report.AgeMillis <= max(rolloutReportTTL, 3*reportInterval(report.ExchangeMillis)).Milliseconds() {
 			h.NodeStatus[report.Node] = rolloutStatusOf(report.Health, report.reportedAt, hashes)
 		}
 	}

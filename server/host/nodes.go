@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/master"
 )
 
 const (
-	// helloTimeout limits the wait for a connection's TLS ClientHello.
-	helloTimeout = 10 * time.Second
+	// helloTimeout is the [flow.Conn] timeout of a connection's TLS ClientHello.
+	helloTimeout = 20 * time.Second
 	// maxForwarded limits an organization's forwarded connections, which also ends a forwarding loop.
 	maxForwarded = 256
 )
@@ -86,9 +88,9 @@ func splice(a, b net.Conn) {
 // readServerName returns the server name in c's ClientHello, or "", and a connection that repeats the bytes read.
 func readServerName(c net.Conn) (name string, _ net.Conn) {
 	var hello bytes.Buffer
-	c.SetReadDeadline(time.Now().Add(helloTimeout))
+	c.SetReadDeadline(time.Now().Add(peer.MaxAnonymousTime))
 	defer c.SetReadDeadline(time.Time{})
-	_ = tls.Server(&filteredConn{c, io.TeeReader(c, &hello), io.Discard}, &tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+	_ = tls.Server(&filteredConn{c, io.TeeReader(flow.Watch(c, helloTimeout), &hello), io.Discard}, &tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 		name = h.ServerName
 		return nil, io.EOF
 	}}).Handshake()

@@ -3,8 +3,8 @@ package recovery
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
@@ -22,7 +23,7 @@ import (
 // cluster.
 const CodeMastersLive crm.Code = "masters_live"
 
-// ProbeTimeout bounds the total time spent probing the masters.
+// ProbeTimeout bounds the wait for a master to accept a connection. Its handshake may take longer.
 const ProbeTimeout = 3 * time.Second
 
 // CheckNoLiveMasters returns nil if no master responds at any address known to the master in s.Dir. The
@@ -49,13 +50,11 @@ func CheckNoLiveMasters(ctx context.Context, s config.Settings, backupPath strin
 	addrs = slices.Compact(addrs)
 	live := make([]string, len(addrs))
 	tlsConfig := auth.ClientTLS(cert, ca.Cert, env.Now, auth.ExpectMaster, auth.ALPNSync)
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
-	defer cancel()
 	var wg sync.WaitGroup
 	for i, addr := range addrs {
 		wg.Go(func() {
-			if peer, err := probeIdentity(ctx, addr, tlsConfig, env); err == nil {
-				live[i] = fmt.Sprintf("node %d of site %s at %s", peer.Node, peer.Site, addr)
+			if id, err := probeIdentity(ctx, addr, tlsConfig, env); err == nil {
+				live[i] = fmt.Sprintf("node %d of site %s at %s", id.Node, id.Site, addr)
 			}
 		})
 	}
@@ -94,14 +93,15 @@ func masterAddrsInDatabase(path string) (out []string) {
 
 // probeIdentity connects to addr and returns the identity of the node that responds.
 func probeIdentity(ctx context.Context, addr string, tlsConfig *tls.Config, env config.Env) (auth.Identity, error) {
-	raw, err := env.Dial(ctx, addr)
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+		defer cancel()
+		return env.Dial(ctx, addr)
+	}
+	c, err := peer.Dial(ctx, dial, addr, tlsConfig)
 	if err != nil {
 		return auth.Identity{}, err
 	}
-	c := tls.Client(raw, tlsConfig)
-	if err := c.HandshakeContext(ctx); err != nil {
-		return auth.Identity{}, errors.Join(err, raw.Close())
-	}
-	peer, err := auth.PeerIdentity(c.ConnectionState())
-	return peer, errors.Join(err, c.Close())
+	defer c.Close()
+	return auth.PeerIdentity(c.ConnectionState())
 }

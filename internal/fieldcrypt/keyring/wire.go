@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"net"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
@@ -17,19 +15,12 @@ import (
 // ring that the client is entitled to. The length is 0 if that ring is unchanged or the server has nothing
 // to send. The gossip keys follow in the same format.
 
-const (
-	// exchangeTimeout limits the duration of one key exchange.
-	exchangeTimeout = time.Minute
-	// maxRingSize limits the size of a keyring in bytes. A ring grows by 4 KB for each destroyed record key.
-	maxRingSize = 1 << 30
-)
+// maxRingSize limits the size of a keyring in bytes. A ring grows by 4 KB for each destroyed record key.
+const maxRingSize = 1 << 30
 
 // Serve answers a key request on c. restrict receives the ring, which may be nil, and returns the keys
 // that the client is entitled to, or nil to leave the client's keys unchanged.
-func (k *Keeper) Serve(c net.Conn, restrict func(*fieldcrypt.Ring) *fieldcrypt.Ring) error {
-	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
-		return err
-	}
+func (k *Keeper) Serve(c io.ReadWriter, restrict func(*fieldcrypt.Ring) *fieldcrypt.Ring) error {
 	var clientDigest [sha256.Size]byte
 	if _, err := io.ReadFull(c, clientDigest[:]); err != nil {
 		return fmt.Errorf("serve keys: %w", err)
@@ -48,10 +39,7 @@ func (k *Keeper) Serve(c net.Conn, restrict func(*fieldcrypt.Ring) *fieldcrypt.R
 // Fetch requests keys from the node at the other end of c. A master merges them with its own, and a
 // replica replaces its own with them, except for orphans (see [Config]). Destroyed record keys stay
 // destroyed in both cases.
-func (k *Keeper) Fetch(c net.Conn) error {
-	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
-		return err
-	}
+func (k *Keeper) Fetch(c io.ReadWriter) error {
 	clientDigest := k.digest()
 	if _, err := c.Write(clientDigest[:]); err != nil {
 		return fmt.Errorf("request keys: %w", err)

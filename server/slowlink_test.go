@@ -1,0 +1,232 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/crm/lostdata"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+)
+
+// A slowLink connects a master to the site "ship". It is fast until slowDown is called.
+type slowLink struct {
+	t        *testing.T
+	network  *simnet.Network
+	hq       *testNode
+	settings config.Settings // of the ship's node
+	env      config.Env
+}
+
+func withSlowLink(t *testing.T, test func(*testing.T, *slowLink)) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &slowLink{t: t, network: simnet.New(simnet.Config{Matrix: wan.Uniform(2*time.Millisecond, "hq", "ship")})}
+		t.Cleanup(func() { l.network.Close() })
+		s, env := l.host("hq", "10.0.0.1")
+		_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
+		must(t, err)
+		l.hq = l.start(s, env)
+		eventually(t, l.hq.keys.CheckCanEncrypt)
+		_, err = l.hq.api.AddTerritory(t.Context(), "sea", "Sea", 0)
+		must(t, err)
+		_, err = l.hq.api.AddSite(t.Context(), api.NewSite{Name: "ship", Territories: []string{"sea"}}, 0)
+		must(t, err)
+		l.settings, l.env = l.host("ship", "10.0.0.2")
+		test(t, l)
+	})
+}
+
+func (l *slowLink) host(site, ip string) (config.Settings, config.Env) {
+	host, s, env := l.network.Host(site, ip), config.Default(), testEnv
+	s.Dir, s.Listen = l.t.TempDir(), config.Addresses{HTTP: "127.0.0.1:7300", Sync: ip + ":7400", Raft: ip + ":7401"}
+	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
+	env.Dial, env.WaitForGossipTimers = host.Dial, true
+	env.Listen = func(addr string) (net.Listener, error) { return host.Listen(port(addr)) }
+	env.ListenHTTP = env.Listen
+	env.ListenPacket = func(addr string) (net.PacketConn, error) { return host.ListenPacket(port(addr)) }
+	return s, env
+}
+
+// start runs a node, with a client on the same machine.
+func (l *slowLink) start(s config.Settings, env config.Env) *testNode {
+	n := startNodeWithEnv(l.t, s, env)
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return env.Dial(ctx, addr) }
+	n.api.HTTP = &http.Client{Transport: &http.Transport{DialContext: dial}}
+	return n
+}
+
+// slowDown sets a round trip of 700 ms and a rate in bit/s. If resets is set, connections break every 20 to 40 s.
+func (l *slowLink) slowDown(rate int64, resets bool) {
+	must(l.t, l.network.SetShape("ship", simnet.Shape{Bandwidth: rate / 8, RTT: 700 * time.Millisecond}))
+	for i := 0; resets && i < 500; i++ {
+		reset := time.AfterFunc(time.Duration(2+30*i+i*7%11)*time.Second, func() { _ = l.network.ResetSite("ship") })
+		l.t.Cleanup(func() { reset.Stop() })
+	}
+}
+
+func (l *slowLink) token(role auth.Role) string {
+	token, err := l.hq.api.CreateJoinToken(l.t.Context(), "ship", string(role), time.Hour)
+	must(l.t, err)
+	return token.Token
+}
+
+func (l *slowLink) join(role auth.Role) {
+	l.t.Helper()
+	_, err := Join(l.t.Context(), l.settings, role, l.token(role.AssignedRole()), l.env)
+	must(l.t, err)
+}
+
+func (l *slowLink) await(what string, limit time.Duration, done func() bool) {
+	l.t.Helper()
+	start := time.Now()
+	for tick := time.Tick(time.Second); !done(); <-tick {
+		if time.Since(start) > limit {
+			l.t.Fatalf("%s: not done after %v", what, limit)
+		}
+	}
+	l.t.Logf("%s: %v", what, time.Since(start))
+}
+
+func (l *slowLink) startReplica() *testNode {
+	ship := l.start(l.settings, l.env)
+	l.await("bootstrap", time.Minute, func() bool { return ship.replica.Ready() == nil && ship.lease.refresh().hasLease })
+	return ship
+}
+
+// addBacklog creates records for the ship that compress to about the given number of bytes.
+func (l *slowLink) addBacklog(bytes int) {
+	for range bytes / 3000 {
+		text := base64.StdEncoding.EncodeToString(randomBytes(3000))
+		_, err := l.hq.api.Create(l.t.Context(), "product", api.Fields{"name": rand.Text(), "code": rand.Text(), "description": text}, 0)
+		must(l.t, err)
+	}
+}
+
+func randomBytes(n int) []byte {
+	b := make([]byte, n)
+	rand.Read(b)
+	return b
+}
+
+// Each exchange of a branch completes while a catch-up fills the link. With resets, neither the keys nor the offer
+// fit into one connection.
+func TestSlowLink_BranchExchanges(t *testing.T) {
+	for rate, resets := range map[int64]bool{2400: false, 16_000: true} {
+		t.Run(fmt.Sprint(rate), func(t *testing.T) {
+			withSlowLink(t, func(t *testing.T, l *slowLink) { testBranchExchanges(t, l, rate, resets) })
+		})
+	}
+}
+
+func testBranchExchanges(t *testing.T, l *slowLink, rate int64, resets bool) {
+	ctx, bytesPerMinute := t.Context(), int(rate/8*60)
+	l.join(auth.RoleReplica)
+	l.startReplica().stop()
+	for i := 0; len(l.hq.keys.Ring().Restrict(2, []crm.TerritoryID{crm.Shared}).Encode()) < bytesPerMinute && i < 1000; i++ {
+		must(t, l.hq.keys.DestroyRecordKeys([]crm.RecordRef{{Entity: 100, ID: crm.RecordID(randomBytes(16))}}))
+	}
+	l.addBacklog(10 * bytesPerMinute)
+	l.slowDown(rate, resets)
+	ship, startedAt := l.start(l.settings, l.env), time.Now()
+	l.await("health report", 5*time.Minute, func() bool {
+		return slices.ContainsFunc(l.hq.nodeReports.list(time.Now(), false), func(r statusReport) bool { return r.reportedAt.After(startedAt) })
+	})
+	l.await("keys", 10*time.Minute, func() bool { return ship.keys.CheckCanEncrypt() == nil })
+	must(t, ship.certRenewer().renew(ctx))
+	copies := []lostdata.Copy{{Entity: "account", Record: randomBytes(bytesPerMinute)}}
+	l.await("offer", 5*time.Minute, func() bool { return offerSender{ship.Node}.send(ctx, copies) == nil })
+	if got := l.hq.offers.copies()[ship.id.Node]; !reflect.DeepEqual(got, copies) {
+		t.Errorf("the master has %d copies, which differ from the offer", len(got))
+	}
+	if ship.replica.Status().TargetRev == 0 {
+		t.Error("the catch-up was not running")
+	}
+	ship.stop()
+	l.await("disk key", 5*time.Minute, func() bool {
+		return withKeysFromMasters(ctx, l.settings, ship.id, l.env.WithDefaults(), func(*fieldcrypt.Ring) error { return nil }) == nil
+	})
+}
+
+func TestSlowLink_JoinSurvivesALostResponse(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		withSlowLink(t, func(t *testing.T, l *slowLink) {
+			l.slowDown(2400, false)
+			token, joined := l.token(auth.RoleReplica), make(chan error, 1)
+			join := func(ctx context.Context, s config.Settings) error {
+				_, err := Join(ctx, s, auth.RoleReplica, token, l.env)
+				return err
+			}
+			members := func() int {
+				list, err := l.hq.master.Members(t.Context())
+				must(t, err)
+				return len(list)
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go func() { joined <- join(ctx, l.settings) }()
+			l.await("join request", time.Minute, func() bool { return members() == 2 })
+			must(t, l.network.ResetSite("ship"))
+			if restart {
+				if cancel(); <-joined == nil {
+					t.Fatal("the response was not lost")
+				}
+				joined <- join(t.Context(), l.settings)
+			}
+			must(t, <-joined)
+			other := l.settings
+			other.Dir = t.TempDir()
+			if err := join(t.Context(), other); crm.CodeOf(err) != master.CodeJoinUsed || members() != 2 {
+				t.Errorf("joining with another key: got %v and %d members", err, members())
+			}
+			must(t, l.network.SetShape("ship", simnet.Shape{}))
+			l.startReplica()
+		})
+	}
+}
+
+func TestSlowLink_AMasterJoins(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	withSlowLink(t, func(t *testing.T, l *slowLink) {
+		l.addBacklog(4 << 20) // the copy takes more than an hour
+		l.slowDown(16_000, true)
+		l.join(auth.RoleNonvoter)
+		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Hour)
+		defer cancel()
+		start := time.Now()
+		must(t, Seed(ctx, l.settings, l.env))
+		info, err := os.Stat(l.settings.Path("master.db"))
+		must(t, err)
+		t.Logf("copy of %d bytes: %v", info.Size(), time.Since(start))
+		ship := l.start(l.settings, l.env)
+		created, err := l.hq.api.Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
+		must(t, err)
+		l.await("replication", 5*time.Minute, func() bool {
+			_, _, err := ship.api.Get(ctx, "account", created.Item.ID, client.ReadOptions{})
+			return err == nil && ship.keys.CheckCanEncrypt() == nil
+		})
+		l.await("forwarded edit", 5*time.Minute, func() bool {
+			_, err := ship.api.Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
+			return err == nil
+		})
+	})
+}
