@@ -27,6 +27,8 @@ type Config struct {
 	Self   crm.NodeID // this node's ID; 0 if unknown
 	Site   string     // name of the node's site
 	Master bool       // the node is a master, and so holds all records
+	// CheckActor returns an error if the actor has lost access by a change that the node has yet to apply. It may be nil.
+	CheckActor func(actor string) error
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
 	// It is nil if the node needs no lease.
 	CheckLease   func() error
@@ -142,6 +144,11 @@ func (a *App) Read(ctx context.Context, c Caller, consistency crm.Consistency, f
 }
 
 func (a *App) read(ctx context.Context, c Caller, consistency crm.Consistency, fn func(scoped, unscoped *store.Reader) error) (crm.Freshness, error) {
+	if a.cfg.CheckActor != nil {
+		if err := a.cfg.CheckActor(c.Actor); err != nil {
+			return crm.Freshness{}, err
+		}
+	}
 	if consistency.Level != crm.Local {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, readTimeout)

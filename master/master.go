@@ -181,7 +181,7 @@ func Open(cfg Config) (*Master, error) {
 }
 
 func (m *Master) open() (err error) {
-	m.tls = auth.JoinServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNJoin)
+	m.tls = auth.JoinServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess, auth.ALPNJoin)
 	if m.lis, err = m.cfg.Listen(ListenSync); err != nil {
 		return fmt.Errorf("listen for replicas at %s: %w", m.cfg.SyncAddress, err)
 	}
@@ -325,7 +325,7 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		m.serveKeys(ctx, c, id)
-	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob}, state.NegotiatedProtocol):
+	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess}, state.NegotiatedProtocol):
 		m.serveFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
 		err := m.server.ServeLink(ctx, conn, id, peerHandler{leaderHandler{m}, crm.NodeID(id.Node)})
@@ -352,8 +352,8 @@ func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	}
 }
 
-// serveFleet exchanges health reports or blobs with a cluster member, answers its WAN probe, or receives its offer of
-// lost records.
+// serveFleet exchanges health reports or blobs with a cluster member, answers its WAN probe or access check, or receives
+// its offer of lost records.
 func (m *Master) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	if m.cfg.ServeFleet == nil {
 		return

@@ -37,6 +37,7 @@ func (n *Node) appConfig() app.Config {
 	}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
+		c.CheckActor = func(actor string) error { return n.lease.checkActor(actor) }
 		c.CheckLease = func() error { return n.lease.checkAccess(auth.LeaseReadOnly) }
 	}
 	return c

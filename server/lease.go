@@ -38,7 +38,8 @@ const (
 
 // A lease tracks a replica's offline lease: a statement, signed by a master, that lets the replica rely on
 // its copy of the permissions for a limited time. It is stored in lease.json in the data directory:
-// {"lease": the signed text, "age_ms": …, "at": RFC 3339, "extension": the last extension code}.
+// {"lease": the signed text, "age_ms": …, "at": RFC 3339, "extension": the last extension code,
+// "suspension": see [suspension]}.
 type lease struct {
 	path           string
 	node           crm.NodeID
@@ -50,7 +51,8 @@ type lease struct {
 	log            *slog.Logger
 	rejectedLeases *prometheus.CounterVec
 
-	lastState atomic.Uint32 // an auth.LeaseState
+	lastState  atomic.Uint32              // an auth.LeaseState
+	suspension atomic.Pointer[suspension] // nil if there is none; written under mu
 
 	mu                sync.Mutex // protects the fields below
 	timer             auth.LeaseTimer
@@ -61,10 +63,11 @@ type lease struct {
 }
 
 type leaseFile struct {
-	Lease     string    `json:"lease"`
-	AgeMillis int64     `json:"age_ms"`
-	At        time.Time `json:"at"`
-	Extension string    `json:"extension,omitempty"`
+	Lease      string      `json:"lease"`
+	AgeMillis  int64       `json:"age_ms"`
+	At         time.Time   `json:"at"`
+	Extension  string      `json:"extension,omitempty"`
+	Suspension *suspension `json:"suspension,omitempty"`
 }
 
 func (n *Node) openLease(ca *x509.Certificate) error {
@@ -107,6 +110,7 @@ func (l *lease) load() error {
 		l.log.Warn("the lease file is corrupt; using the lease from the masters' node records", "file", l.path, "error", err)
 		return nil
 	}
+	l.suspension.Store(f.Suspension)
 	if f.Extension != "" {
 		l.extensionCode = f.Extension
 		if l.timer.Extended, err = l.timer.VerifyExtension(l.node, f.Extension); err != nil {
@@ -144,12 +148,16 @@ type leaseStatus struct {
 func (l *lease) refresh() leaseStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	previousNumber := l.timer.Number
+	previousNumber, suspended := l.timer.Number, l.suspension.Load()
+	isCaughtUp := suspended != nil && !suspended.appliesAt(l.replica.Status())
+	if isCaughtUp {
+		l.suspension.Store(nil)
+	}
 	now, masterTime := l.localAndMasterTime()
 	l.timer.Advance(now, masterTime)
 	for _, update := range l.collectUpdates(now) {
-		if !update.replacesSeenLease && update.Number < l.timer.Number {
-			continue // an old lease from a former leader
+		if (!update.replacesSeenLease || suspended != nil) && update.Number < l.timer.Number {
+			continue // an old lease from a former leader, or from before renewEarly
 		}
 		if err := l.timer.Renew(update.Lease, l.site, now, masterTime); err != nil {
 			l.recordRejection(update.masterID, now, err)
@@ -157,12 +165,44 @@ func (l *lease) refresh() leaseStatus {
 		}
 		l.signedText, l.extensionCode = update.signedText, ""
 	}
-	if l.timer.Number != 0 && (l.timer.Number != previousNumber || now.Sub(l.savedAt).Abs() >= leaseSaveInterval) {
+	if l.timer.Number != 0 && (l.timer.Number != previousNumber || isCaughtUp || now.Sub(l.savedAt).Abs() >= leaseSaveInterval) {
 		if err := l.save(l.timer, l.extensionCode); err != nil {
 			l.log.Warn("failed to save the lease", "error", err)
 		}
 	}
 	return l.statusLocked()
+}
+
+// renewEarly adopts a lease that the feed has yet to deliver, together with the suspension that makes it safe.
+// signedText may be empty.
+func (l *lease) renewEarly(signedText string, s *suspension) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.suspension.Store(s)
+	var err error
+	if signedText != "" && signedText != l.signedText {
+		var signed auth.Lease
+		if signed, err = auth.ReadLease(signedText, l.ca); err == nil {
+			now, masterTime := l.localAndMasterTime()
+			err = l.timer.Renew(signed, l.site, now, masterTime)
+		}
+		if err == nil {
+			l.signedText, l.extensionCode = signedText, ""
+		}
+	}
+	return errors.Join(err, l.save(l.timer, l.extensionCode))
+}
+
+// checkActor returns an error while the actor is suspended.
+func (l *lease) checkActor(actor string) error {
+	if l == nil {
+		return nil
+	}
+	if s := l.suspension.Load(); s == nil || !slices.Contains(s.Actors, crm.FoldCase(actor)) {
+		return nil
+	}
+	return &crm.Error{Code: crm.CodeForbidden, Item: actor,
+		Message: "your access was changed at head office; try again when this branch has caught up"}
 }
 
 // localAndMasterTime returns the current time by this node's clock and by the upstream node's clock.
@@ -228,7 +268,7 @@ func (l *lease) recordRejection(masterID crm.NodeID, now time.Time, reason error
 
 // save writes the lease file. The caller must hold mu.
 func (l *lease) save(t auth.LeaseTimer, extensionCode string) error {
-	b, err := json.Marshal(leaseFile{l.signedText, t.Age.Milliseconds(), t.UpdatedAt.UTC().Round(0), extensionCode})
+	b, err := json.Marshal(leaseFile{l.signedText, t.Age.Milliseconds(), t.UpdatedAt.UTC().Round(0), extensionCode, l.suspension.Load()})
 	if err == nil {
 		err = atomicfile.Write(l.path, append(b, '\n'), 0o600)
 	}

@@ -75,7 +75,7 @@ func (n *Node) dialProbe(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe,
-// auth.ALPNBlob or auth.ALPNOffer.
+// auth.ALPNBlob, auth.ALPNOffer or auth.ALPNAccess.
 func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
 	protocol := c.(*tls.Conn).ConnectionState().NegotiatedProtocol
 	switch protocol {
@@ -85,7 +85,10 @@ func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error
 		return n.prober.Serve(ctx, c, uint32(from))
 	}
 	return n.streams.Serve(ctx, c, peer.Caller{Node: uint32(from), Protocol: protocol}, func(s *peer.Stream) error {
-		if protocol == auth.ALPNOffer {
+		switch protocol {
+		case auth.ALPNAccess:
+			return accessChecker{n}.serve(ctx, s)
+		case auth.ALPNOffer:
 			return n.offers.serve(s, from)
 		}
 		return n.fleetSync.serve(ctx, s, from)

@@ -143,7 +143,7 @@ func testBranchExchanges(t *testing.T, l *slowLink, rate int64, resets bool) {
 	for i := 0; len(l.hq.keys.Ring().Restrict(2, []crm.TerritoryID{crm.Shared}).Encode()) < bytesPerMinute && i < 1000; i++ {
 		must(t, l.hq.keys.DestroyRecordKeys([]crm.RecordRef{{Entity: 100, ID: crm.RecordID(randomBytes(16))}}))
 	}
-	l.addBacklog(10 * bytesPerMinute)
+	l.addBacklog(15 * bytesPerMinute)
 	l.slowDown(rate, resets)
 	ship, startedAt := l.start(l.settings, l.env), time.Now()
 	l.await("health report", 5*time.Minute, func() bool {
@@ -151,7 +151,12 @@ func testBranchExchanges(t *testing.T, l *slowLink, rate int64, resets bool) {
 	})
 	l.await("keys", 10*time.Minute, func() bool { return ship.keys.CheckCanEncrypt() == nil })
 	must(t, ship.certRenewer().renew(ctx))
-	copies := []lostdata.Copy{{Entity: "account", Record: randomBytes(bytesPerMinute)}}
+	var copies []lostdata.Copy
+	for range 10 {
+		text := crm.TextValue(base64.StdEncoding.EncodeToString(randomBytes(bytesPerMinute / 10)))
+		rec := &crm.Record{Cells: []crm.Cell{{Field: crm.FirstField, Value: text}}}
+		copies = append(copies, lostdata.Copy{Entity: "account", Fields: []string{"name"}, Record: crm.AppendRecord(nil, rec)})
+	}
 	l.await("offer", 5*time.Minute, func() bool { return offerSender{ship.Node}.send(ctx, copies) == nil })
 	if got := l.hq.offers.copies()[ship.id.Node]; !reflect.DeepEqual(got, copies) {
 		t.Errorf("the master has %d copies, which differ from the offer", len(got))
@@ -228,5 +233,54 @@ func TestSlowLink_AMasterJoins(t *testing.T) {
 			_, err := ship.api.Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
 			return err == nil
 		})
+	})
+}
+
+// A catch-up that outlasts the lease locks out only those who have lost access.
+func TestSlowLink_LeaseAndRevocationsPrecedeACatchUp(t *testing.T) {
+	withSlowLink(t, func(t *testing.T, l *slowLink) {
+		ctx, ids := t.Context(), map[string]string{}
+		for _, name := range []string{"renamed", "deactivated", "deleted", "reset"} {
+			user, err := l.hq.api.Create(ctx, "user", api.Fields{"name": name, "email": name + "@example.com", "site": "ship", "roles": []string{"admin"}}, 0)
+			must(t, err)
+			ids[name] = user.Item.ID
+		}
+		must(t, l.hq.api.SetPassword(ctx, ids["reset"], "gravel umbrella sonata"))
+		l.join(auth.RoleReplica)
+		l.startReplica().stop()
+		l.slowDown(2400, false)
+		l.addBacklog(450_000)
+		ship := l.start(l.settings, l.env)
+		l.await("catch-up", 3*time.Minute, func() bool { return ship.replica.Status().TargetRev > 0 })
+		must(t, l.hq.api.Do(ctx, "PATCH", "/api/v1/user/"+ids["renamed"], api.Fields{"name": "Ana"}, nil))
+		must(t, l.hq.api.Do(ctx, "PATCH", "/api/v1/user/"+ids["deactivated"], api.Fields{"active": false}, nil))
+		must(t, l.hq.api.Do(ctx, "DELETE", "/api/v1/user/"+ids["deleted"], nil, nil))
+		must(t, l.hq.api.SetPassword(ctx, ids["reset"], "ladder quartz violin"))
+		setLease := func(hours int) { // makes the leader sign a new one
+			_, err := l.hq.api.ChangeSite(ctx, "ship", api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, 0)
+			must(t, err)
+		}
+		setLease(2)
+		l.await("lease", 3*time.Minute, func() bool { return ship.lease.status().term == 2*time.Hour })
+
+		ship.stop()
+		ship = l.start(l.settings, l.env)
+		hasAccess := func(name string) bool { return ship.app.CheckAccess(ctx, name+"@example.com") == nil }
+		for name := range ids {
+			if got := hasAccess(name); got != (name == "renamed") {
+				t.Errorf("the %s user has access: %t", name, got)
+			}
+		}
+		_, err := l.hq.api.Create(ctx, "permission", api.Fields{"role": "intern", "entity": "account", "read": "own"}, 0)
+		must(t, err)
+		setLease(3)
+		previous := ship.lease.suspension.Load()
+		l.await("next check", 5*time.Minute, func() bool { return ship.lease.suspension.Load() != previous })
+		if term := ship.lease.status().term; term != 2*time.Hour {
+			t.Errorf("a lease of %v arrived before the permission that it covers", term)
+		}
+
+		must(t, l.network.SetShape("ship", simnet.Shape{}))
+		l.await("end of the catch-up", 2*time.Minute, func() bool { return hasAccess("reset") && ship.lease.status().term == 3*time.Hour })
 	})
 }

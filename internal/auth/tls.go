@@ -22,6 +22,8 @@ const (
 	ALPNProbe = "tradepost-probe/1" // nodes measure the links between them and forward the results
 	ALPNBlob  = "tradepost-blob/1"  // nodes exchange the content of files
 	ALPNOffer = "tradepost-offer/1" // a replica offers the records that a restore of the masters lost
+
+	ALPNAccess = "tradepost-access/1" // a replica in a long catch-up requests the lease and revocations
 )
 
 // ServerTLS returns the TLS configuration of a listener for nodes of n's cluster. Both sides must present

@@ -73,6 +73,7 @@ var (
 		"record/review-side":   "crm.Side",
 		"record/rollout":       "client/api.RolloutProgress",
 		"record/workflow":      "client/api.WorkflowDefinition",
+		"wire/access":          "server.accessUpdate",
 		"wire/health":          "server.statusReport",
 		"wire/lease":           "internal/auth.leaseJSON",
 		"wire/operation":       "master.operation",
