@@ -46,6 +46,6 @@ func Exchange(ctx context.Context, dial DialFunc, addr string, config *tls.Confi
 	if err != nil {
 		return err
 	}
-	defer s.Close()
+	defer s.end()
 	return fn(s)
 }

@@ -28,9 +28,11 @@ func (p *progress) turn(isRequest bool, now time.Time) (started bool) {
 	return started
 }
 
-// add records that n bytes were delivered in either direction.
-func (p *progress) add(n int, now time.Time) {
-	if p.bytes += n; p.bytes >= minProgress {
-		p.bytes, p.resumeBy = 0, now.Add(minResumeWait+min(now.Sub(p.startedAt), maxResumeWait-minResumeWait))
+// add records that n bytes were delivered in either direction, and reports whether that completes minProgress.
+func (p *progress) add(n int, now time.Time) bool {
+	if p.bytes += n; p.bytes < minProgress {
+		return false
 	}
+	p.bytes, p.resumeBy = 0, now.Add(minResumeWait+min(now.Sub(p.startedAt), maxResumeWait-minResumeWait))
+	return true
 }

@@ -70,6 +70,7 @@ func (srv *Server) Serve(ctx context.Context, c net.Conn, from Caller, handle fu
 	if err := handle(a.Stream); err != nil || a.ctx.Err() != nil {
 		return err
 	}
+	defer a.end()
 	return a.flush()
 }
 

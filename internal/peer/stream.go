@@ -10,16 +10,16 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/internal/flow"
 )
 
 const (
-	minChunk, maxChunk = 512, 256 << 10 // bytes of data in a frame
-	queueDelay         = time.Second    // see flow.Window.Delay
-	maxUnread          = 4 * maxChunk   // bytes that a peer may send while it should be reading
+	minChunk, maxChunk = 512, 256 << 10  // bytes of data in a frame
+	queueDelay         = 3 * time.Second // longer than that of sync, so that keys do not wait for a catch-up
+	chunkTime          = time.Second / 2 // see flow.Window
+	maxUnread          = 4 * maxChunk    // bytes that a peer may send while it should be reading
 )
 
 var errProtocol = errors.New("the peer violated the stream protocol")
@@ -38,7 +38,6 @@ type Stream struct {
 	ctx       context.Context                      // ends with the stream; its cause is the stream's error
 	cancel    context.CancelCauseFunc
 
-	busy     sync.Mutex // held by Read and Write; protects the fields below
 	link     *link
 	window   flow.Window
 	unacked  bytes.Buffer // the first window.InFlight() bytes were sent on link
@@ -52,7 +51,7 @@ type Stream struct {
 
 func newStream(ctx context.Context, first net.Conn, timeout time.Duration) *Stream {
 	s := &Stream{first: first, timeout: timeout}
-	s.window = flow.Window{Delay: queueDelay, MinChunk: minChunk, MaxChunk: maxChunk}
+	s.window = flow.Window{Delay: queueDelay, ChunkTime: chunkTime, MinChunk: minChunk, MaxChunk: maxChunk}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.link = newLink(s.ctx, first)
 	return s
@@ -81,10 +80,8 @@ func (l *link) close() {
 	l.cancel()
 }
 
-// Read returns io.EOF if the peer has closed the stream.
+// Read returns io.EOF once the peer's function in [Exchange] or [Server.Serve] has returned.
 func (s *Stream) Read(p []byte) (int, error) {
-	s.busy.Lock()
-	defer s.busy.Unlock()
 	if s.unread.Len() == 0 {
 		if err := s.runUntil(func() bool { return s.unread.Len() > 0 }); err != nil {
 			return 0, err
@@ -95,8 +92,6 @@ func (s *Stream) Read(p []byte) (int, error) {
 
 // Write returns once all of p was sent, which may be before it has arrived.
 func (s *Stream) Write(p []byte) (n int, err error) {
-	s.busy.Lock()
-	defer s.busy.Unlock()
 	if s.progress.turn(s.isClient, time.Now()) {
 		flow.Of(s.link.Conn).SetTimeout(s.timeout) // small requests alone would not reach flow.MinRate
 	}
@@ -113,22 +108,21 @@ func (s *Stream) Write(p []byte) (n int, err error) {
 
 // flush waits until the peer has acknowledged all data, or has closed the stream.
 func (s *Stream) flush() error {
-	s.busy.Lock()
-	defer s.busy.Unlock()
 	if err := s.runUntil(func() bool { return s.unacked.Len() == 0 }); !errors.Is(err, io.EOF) {
 		return err
 	}
 	return nil
 }
 
-// Close ends the stream without waiting for acknowledgments.
+// end tells the peer that the stream is complete, and closes it.
+func (s *Stream) end() {
+	_, _ = s.link.Write([]byte{0, 0}) // if this is lost, the peer waits in vain for a new connection
+	s.link.close()
+	s.Close()
+}
+
+// Close aborts the stream. It never blocks, because Raft calls it with a lock held. The peer sees a broken connection.
 func (s *Stream) Close() error {
-	if s.busy.TryLock() {
-		defer s.busy.Unlock()
-		_ = s.link.SetWriteDeadline(time.Now().Add(time.Second))
-		_, _ = s.link.Write([]byte{0, 0}) // if this is lost, the peer waits in vain for a new connection
-		s.link.close()
-	}
 	s.cancel(net.ErrClosed)
 	return nil
 }
@@ -196,14 +190,20 @@ func (s *Stream) receiveFrame() error {
 	s.progress.turn(!s.isClient, time.Now())
 	n, err := io.CopyN(&s.unread, s.link.in, int64(size)) // a part of a frame counts too
 	s.received += uint64(n)
-	s.progress.add(int(n), time.Now())
+	s.recordProgress(int(n))
 	return err
 }
 
 func (s *Stream) dropAcked(n uint64) {
 	s.acked += n
 	s.unacked.Next(int(n))
-	s.progress.add(int(n), time.Now())
+	s.recordProgress(int(n))
+}
+
+func (s *Stream) recordProgress(n int) {
+	if s.progress.add(n, time.Now()) {
+		flow.Of(s.link.Conn).SetTimeout(s.timeout) // a share of the slowest link can be below flow.MinRate
+	}
 }
 
 // resume replaces the link, which failed with cause.
