@@ -22,7 +22,8 @@ const (
 
 // A Lease is a master's signed statement that replicas may rely on the permissions committed before it.
 // Leases are replicated in order with permission changes, so a node that has a lease also has all earlier
-// permission changes, even if it syncs through a relay.
+// permission changes, even if it syncs through a relay. A node that fetches a lease ahead of its feed
+// must enforce those changes itself.
 type Lease struct {
 	Number      int64                 // see [Lease.NextNumber]
 	SignedAt    time.Time             // when it was signed, UTC, in whole seconds

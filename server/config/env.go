@@ -52,7 +52,8 @@ func (e Env) WithDefaults() Env {
 		e.Rand = rand.Reader
 	}
 	if e.Dial == nil {
-		d := &net.Dialer{Timeout: 10 * time.Second, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 9}}
+		// On a slow link, the packets of a connect or a keepalive wait behind many seconds of other data.
+		d := &net.Dialer{Timeout: 30 * time.Second, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 9}}
 		e.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
 	}
 	if e.Listen == nil {

@@ -17,7 +17,7 @@ import (
 
 const (
 	// helloTimeout is the [flow.Conn] timeout of a connection's TLS ClientHello.
-	helloTimeout = 20 * time.Second
+	helloTimeout = 25 * time.Second
 	// maxForwarded limits an organization's forwarded connections, which also ends a forwarding loop.
 	maxForwarded = 256
 )
