@@ -23,6 +23,7 @@ func (n blobNode) config() blobsync.Config {
 	c := blobsync.Config{
 		Dir: blob.Dir(n.settings.DataPath("blobs")), Records: n.backend(), Logger: n.log(),
 		Cluster: n.masterCluster, Access: n.access,
+		Retained: func() ([]blob.ID, error) { return n.jobs.Uploads(), nil },
 	}
 	expect := auth.ExpectMaster
 	if n.replica != nil {

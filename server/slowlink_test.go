@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -233,6 +234,13 @@ func TestSlowLink_AMasterJoins(t *testing.T) {
 			_, err := ship.api.Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
 			return err == nil
 		})
+		job, err := l.hq.api.Upload(ctx, "file.csv", strings.NewReader("name\n"+strings.Repeat(strings.Repeat("A", 99)+"\n", 1000)))
+		must(t, err)
+		_, err = l.hq.jobs.Start(ctx, job.ID, app.Caller{Actor: "test"}, api.ImportSpec{Entity: "account"}, false)
+		must(t, err)
+		_, err = l.hq.jobs.Cancel(ctx, job.ID) // so that it keeps its upload
+		must(t, err)
+		l.await("copy of an import", 20*time.Minute, func() bool { return len(ship.jobs.Uploads()) == 1 && countBlobs(t, ship) == 1 })
 	})
 }
 

@@ -198,15 +198,22 @@ func TestTakeover_Import(t *testing.T) {
 		if n := m.nodes[1].countRecords(t, "account"); n == rows-2 {
 			t.Fatal("the import was not interrupted")
 		}
+		if countBlobs(t, m.nodes[1])+countBlobs(t, m.nodes[2]) == 0 {
+			t.Fatal("no other master has the upload")
+		}
+		wantNoLeaks(t, m.settings[1].DataPath("blobs"), "Rejected Ltd", "T2000,T2000,old")
 		wantNoLeaks(t, m.settings[1].DataPath("jobs"), "Rejected Ltd", "T2000,T2000,old")
 		wantTakenOver(t, m.nodes[1], m.nodes[0], "import", rows)
 
 		m.start(0)
 		for _, n := range m.nodes {
 			wantJob(t, n.jobs, awaitJob(t, n.jobs, job.ID), api.JobDone, api.JobCounts{Created: rows - 2, Failed: 2}, "2 invalid", fmt.Sprint(rows+1, " invalid"))
-			if _, err := os.Stat(n.settings.DataPath("jobs", fmt.Sprint(job.ID), "file")); err == nil {
-				t.Errorf("node %d still has the upload", n.id.Node)
-			}
+			eventually(t, func() error { // the holder first waits for a majority to know that the job is done
+				if countBlobs(t, n) > 0 {
+					return fmt.Errorf("node %d still has the upload", n.id.Node)
+				}
+				return nil
+			})
 		}
 		wantEvents(t, m.nodes[1], cursor, "created", job.Actor, rows-2)
 
@@ -356,5 +363,33 @@ func TestJobQueue_AtAnOfflineBranch(t *testing.T) {
 		must(t, branch.api.JobQueue().Retry(t.Context(), job.ID))
 		startNode(t, master.settings)
 		branch.awaitQueued(t, "import", api.QueuedDone)
+	})
+}
+
+func countBlobs(t *testing.T, n *testNode) (count int) {
+	t.Helper()
+	for _, err := range n.blobs.Store().List(t.Context()) {
+		must(t, err)
+		count++
+	}
+	return count
+}
+
+// An upload survives a collection, reaches no other node, and is deleted with its job.
+func TestImport_UploadStaysAtItsNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		for _, n := range []*testNode{branch, hq} {
+			job, err := n.api.Upload(t.Context(), "file.csv", strings.NewReader("name\nInitech Holdings\n"))
+			must(t, errors.Join(err, branch.blobs.Collect(t.Context()), hq.blobs.Collect(t.Context())))
+			<-time.After(30 * time.Second)
+			if own, all := countBlobs(t, n), countBlobs(t, hq)+countBlobs(t, branch); own != 1 || all != 1 {
+				t.Errorf("the %s has %d of %d copies, want the only one", n.id.Role, own, all)
+			}
+			wantNoLeaks(t, n.settings.DataPath("blobs"), "Initech Holdings")
+			if must(t, n.api.RemoveJob(t.Context(), job.ID)); countBlobs(t, n) != 0 {
+				t.Errorf("the %s kept the upload of a removed job", n.id.Role)
+			}
+		}
 	})
 }

@@ -135,14 +135,14 @@ const keysCheckInterval = 250 * time.Millisecond
 // isWaitingForKeys reports whether the job's uploaded file cannot be read until the masters send the
 // encryption keys. A branch keeps the keys in memory only, so it has none after a restart.
 func (j *Jobs) isWaitingForKeys(entry *jobEntry) bool {
-	if j.cfg.CheckEncryption == nil || entry.Mass != nil {
+	if j.cfg.CheckEncryption == nil || !entry.hasUpload() {
 		return false
 	}
 	missing := j.cfg.CheckEncryption()
 	if missing == nil {
 		return false
 	}
-	f, err := j.openFile(j.path(entry.ID, uploadFile), os.O_RDONLY)
+	f, err := j.openUpload(entry.upload)
 	if err == nil {
 		f.Close()
 	}

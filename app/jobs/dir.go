@@ -3,8 +3,7 @@ package jobs
 import (
 	"bufio"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,13 +21,13 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 // The files of a job.
 const (
 	stateFile            = "job.json"
-	uploadFile           = "file"
 	editLogFile          = "edits"
 	failedRowsFile       = "failed.csv"
 	tentativeResultsFile = "pending"
@@ -46,6 +45,7 @@ type storedJob struct {
 	Progress    checkpoint  `json:"progress"`
 	Keys        []usedKey   `json:"idempotency_keys,omitempty"`
 	Replication replication `json:"replication,omitzero"`
+	Upload      blob.ID     `json:"upload,omitzero"`
 }
 
 func asError(err error) (*crm.Error, bool) { return errors.AsType[*crm.Error](err) }
@@ -73,7 +73,7 @@ func (e *jobEntry) encode() ([]byte, error) {
 		}
 		job.Profile = &profile
 	}
-	b, err := json.MarshalIndent(storedJob{stateVersion, job, e.checkpoint, e.idempotencyKeys, e.replication}, "", "  ")
+	b, err := json.MarshalIndent(storedJob{stateVersion, job, e.checkpoint, e.idempotencyKeys, e.replication, e.upload}, "", "  ")
 	return append(b, '\n'), err
 }
 
@@ -128,16 +128,19 @@ func (j *Jobs) removeUnusedFiles(entry *jobEntry) error {
 	case entry.State == api.JobDone && entry.Mass != nil:
 		return j.shrinkMassPlan(entry.ID)
 	case entry.State == api.JobDone && !entry.DryRun:
-		names = []string{uploadFile, fixesFile, tentativeResultsFile}
+		names = []string{fixesFile, tentativeResultsFile}
 	case entry.State == api.JobUndone:
-		names = []string{uploadFile, fixesFile, tentativeResultsFile, editLogFile}
+		names = []string{fixesFile, tentativeResultsFile, editLogFile}
 	}
 	for _, name := range names {
 		if err := os.Remove(j.path(entry.ID, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	return nil
+	if entry.replicated() {
+		return nil // see cluster.dropReplicatedUpload
+	}
+	return j.dropUnusedUpload(entry)
 }
 
 func (j *Jobs) loadJob(id int) (*jobEntry, error) {
@@ -156,7 +159,7 @@ func decodeJob(b []byte) (*jobEntry, error) {
 	if s.Version != stateVersion {
 		return nil, fmt.Errorf("unsupported job version %d, want %d", s.Version, stateVersion)
 	}
-	return &jobEntry{Job: s.Job, checkpoint: s.Progress, idempotencyKeys: s.Keys, replication: s.Replication}, nil
+	return &jobEntry{Job: s.Job, checkpoint: s.Progress, idempotencyKeys: s.Keys, replication: s.Replication, upload: s.Upload}, nil
 }
 
 // Upload stores a file as a new job. It rejects a file that has an unsupported type, is too large,
@@ -171,14 +174,16 @@ func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reade
 	if err := importer.CheckFileType(name, head); err != nil {
 		return api.Job{}, err
 	}
-	return j.create(ctx, "upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(job *api.Job, reserved *reservation) error {
-		return j.storeUpload(ctx, job, quotaReader{body, j, reserved})
+	owner := crm.NewRecordID(j.cfg.Now(), rand.Reader)
+	defer j.blobs().Hold(owner)()
+	return j.create(ctx, "upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(entry *jobEntry, reserved *reservation) error {
+		return j.storeUpload(ctx, entry, owner, quotaReader{body, j, reserved})
 	})
 }
 
 // create allocates a job's id and directory, calls writeFiles to write its files, and adds it to the list.
 // op names the operation in errors. The error has CodeQuota if the caller has too many open jobs.
-func (j *Jobs) create(ctx context.Context, op string, c app.Caller, job api.Job, writeFiles func(*api.Job, *reservation) error) (api.Job, error) {
+func (j *Jobs) create(ctx context.Context, op string, c app.Caller, job api.Job, writeFiles func(*jobEntry, *reservation) error) (api.Job, error) {
 	j.mu.Lock()
 	if _, replayed, _ := j.replayLocked(c.RequestKey()); !replayed { // a retry adds no job
 		if err := j.checkOpenJobs(c.Actor); err != nil {
@@ -211,13 +216,14 @@ func (j *Jobs) create(ctx context.Context, op string, c app.Caller, job api.Job,
 	entry := &jobEntry{Job: job, replication: r}
 	err := j.makeDir(j.path(id, ""))
 	if err == nil {
-		err = writeFiles(&entry.Job, reserved)
+		err = writeFiles(entry, reserved)
 	}
 	var added api.Job
 	if err == nil {
 		added, err = j.add(entry, c)
 	}
 	if added.ID != id {
+		j.deleteUpload(entry.upload)
 		return added, errors.Join(diskError(op, err), os.RemoveAll(j.path(id, "")))
 	}
 	return added, nil
@@ -240,36 +246,6 @@ func (j *Jobs) checkFreeSpace(n int64) error {
 		return errors.Join(err, &crm.Error{Code: crm.CodeDiskFull, Message: fmt.Sprintf("the node's disk has %d MiB free, and an upload must leave %d MiB free", free>>20, j.cfg.MinFreeBytes>>20)})
 	}
 	return nil
-}
-
-// spaceCheckBytes is the number of uploaded bytes between checks of the free disk space.
-const spaceCheckBytes = 64 << 20
-
-// storeUpload writes a job's uploaded file.
-func (j *Jobs) storeUpload(ctx context.Context, job *api.Job, r io.Reader) (err error) {
-	f, err := j.openFile(j.path(job.ID, uploadFile), os.O_CREATE|os.O_EXCL|os.O_RDWR)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	h := sha256.New()
-	for dst := io.MultiWriter(f, h); ; {
-		if err := j.checkFreeSpace(spaceCheckBytes); err != nil {
-			return err
-		}
-		n, err := io.CopyN(dst, r, spaceCheckBytes)
-		if job.File.Bytes += n; job.File.Bytes > j.cfg.MaxFileBytes {
-			return &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("the file is larger than %d MiB; import it in parts", j.cfg.MaxFileBytes>>20)}
-		}
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err := errors.Join(err, ctx.Err()); err != nil {
-			return err
-		}
-	}
-	job.File.SHA256 = hex.EncodeToString(h.Sum(nil))
-	return f.Sync()
 }
 
 // diskError wraps an error from a job's files in a crm.Error.
@@ -310,6 +286,7 @@ func (j *Jobs) remove(entry *jobEntry) error {
 		return diskError("remove job", err)
 	}
 	j.entries = deleteEntry(j.entries, entry)
+	j.deleteUpload(entry.upload)
 	return diskError("remove job", os.RemoveAll(filepath.Dir(j.path(entry.ID, stateFile))))
 }
 

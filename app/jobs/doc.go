@@ -1,6 +1,6 @@
 // Package jobs runs a node's background jobs: imports, mass updates, and the undo of either.
 //
-// Each job has a subdirectory of Config.Dir. "job.json" holds its progress, "file" is the upload, "edits"
+// Each job has a subdirectory of Config.Dir. "job.json" holds its progress and names the upload's blob, "edits"
 // logs each record's previous values, "failed.csv" has the failed rows, and "pending" has the results that
 // the masters have yet to confirm. A mass update has only "job.json" and "plan", which lists its records
 // and their statuses.

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
@@ -23,8 +24,7 @@ type Keys interface {
 // random nonce. A file without the magic number is unencrypted, as written by a node without keys.
 type encryptedFile struct {
 	*os.File
-	block      cipher.Block // nil if the file is unencrypted
-	nonce      [8]byte
+	fileCipher
 	headerSize int64
 	pos        int64 // current offset, excluding the header
 }
@@ -72,46 +72,97 @@ func (ef *encryptedFile) initCipher(keys Keys) error {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	encrypted := n == fileHeaderSize && string(head[:4]) == fileMagic
-	switch {
-	case keys == nil && encrypted:
-		return errors.New("the file is encrypted, and this node has no keys")
-	case keys == nil || n > 0 && !encrypted:
-		return nil
-	}
-	id, key, err := keys.FileKey(binary.BigEndian.Uint32(head[4:]))
-	if err != nil {
-		return err
-	}
-	if !encrypted {
-		copy(head[:], fileMagic)
-		binary.BigEndian.PutUint32(head[4:], id)
-		rand.Read(head[8:])
-		if _, err := ef.File.WriteAt(head[:], 0); err != nil {
+	header := head[:n]
+	if n == 0 {
+		if header, err = newHeader(keys); err != nil || header == nil {
+			return err
+		}
+		if _, err := ef.File.WriteAt(header, 0); err != nil {
 			return err
 		}
 	}
-	ef.nonce, ef.headerSize = [8]byte(head[8:]), fileHeaderSize
-	if ef.block, err = aes.NewCipher(key[:]); err != nil {
+	if ef.fileCipher, err = parseHeader(header, keys); err != nil || ef.block == nil {
 		return err
 	}
+	ef.headerSize = fileHeaderSize
 	_, err = ef.Seek(0, io.SeekStart)
 	return err
 }
 
-// crypt encrypts or decrypts src into dst. pos is the offset of src in the file, not counting the header.
-func (ef *encryptedFile) crypt(dst, src []byte, pos int64) {
-	if ef.block == nil {
+// A fileCipher is the cipher that a file's header selects.
+type fileCipher struct {
+	block cipher.Block // nil if the file is unencrypted
+	nonce [8]byte
+}
+
+// newHeader returns the header of a new file, or nil if keys is nil.
+func newHeader(keys Keys) ([]byte, error) {
+	if keys == nil {
+		return nil, nil
+	}
+	id, _, err := keys.FileKey(0)
+	var nonce [8]byte
+	rand.Read(nonce[:])
+	return append(binary.BigEndian.AppendUint32([]byte(fileMagic), id), nonce[:]...), err
+}
+
+// parseHeader returns the cipher of a file that starts with head.
+func parseHeader(head []byte, keys Keys) (fileCipher, error) {
+	if len(head) < fileHeaderSize || string(head[:4]) != fileMagic {
+		return fileCipher{}, nil
+	}
+	if keys == nil {
+		return fileCipher{}, errors.New("the file is encrypted, and this node has no keys")
+	}
+	_, key, err := keys.FileKey(binary.BigEndian.Uint32(head[4:]))
+	if err != nil {
+		return fileCipher{}, err
+	}
+	block, err := aes.NewCipher(key[:])
+	return fileCipher{block, [8]byte(head[8:])}, err
+}
+
+// streamAt returns the key stream from an offset in the file, not counting the header.
+func (c fileCipher) streamAt(pos int64) cipher.Stream {
+	stream := cipher.NewCTR(c.block, binary.BigEndian.AppendUint64(c.nonce[:], uint64(pos/aes.BlockSize)))
+	var skip [aes.BlockSize]byte
+	stream.XORKeyStream(skip[:pos%aes.BlockSize], skip[:pos%aes.BlockSize])
+	return stream
+}
+
+// crypt encrypts or decrypts src, which is at offset pos, into dst.
+func (c fileCipher) crypt(dst, src []byte, pos int64) {
+	if c.block == nil {
 		copy(dst, src)
 		return
 	}
-	var iv [aes.BlockSize]byte
-	copy(iv[:], ef.nonce[:])
-	binary.BigEndian.PutUint64(iv[8:], uint64(pos/aes.BlockSize))
-	stream := cipher.NewCTR(ef.block, iv[:])
-	var skip [aes.BlockSize]byte
-	stream.XORKeyStream(skip[:pos%aes.BlockSize], skip[:pos%aes.BlockSize])
-	stream.XORKeyStream(dst, src)
+	c.streamAt(pos).XORKeyStream(dst, src)
+}
+
+// encryptReader returns the bytes of a new encryptedFile with the given content.
+func encryptReader(plaintext io.Reader, keys Keys) (io.Reader, error) {
+	header, err := newHeader(keys)
+	if err != nil || header == nil {
+		return plaintext, err
+	}
+	c, err := parseHeader(header, keys)
+	if err != nil {
+		return nil, err
+	}
+	return io.MultiReader(bytes.NewReader(header), cipher.StreamReader{S: c.streamAt(0), R: plaintext}), nil
+}
+
+// decryptReader reverses encryptReader.
+func decryptReader(file io.Reader, keys Keys) (io.Reader, error) {
+	head, err := io.ReadAll(io.LimitReader(file, fileHeaderSize))
+	if err != nil {
+		return nil, err
+	}
+	c, err := parseHeader(head, keys)
+	if c.block == nil {
+		return io.MultiReader(bytes.NewReader(head), file), err
+	}
+	return cipher.StreamReader{S: c.streamAt(0), R: file}, nil
 }
 
 func (ef *encryptedFile) Read(p []byte) (int, error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -19,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -68,6 +68,7 @@ type jobEntry struct {
 	api.Job
 	checkpoint
 	replication
+	upload          blob.ID // zero for a mass update, and once the import has finished
 	followers       map[crm.NodeID]*follower
 	running         bool
 	idempotencyKeys []usedKey
@@ -259,12 +260,15 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 	j.mu.Lock()
 	entry, err := j.find(id)
 	var name string
+	var upload blob.ID
 	var uploadedAt time.Time
 	if err == nil && entry.Mass != nil {
 		err = stateError(entry, "this job is a mass update and has no file")
+	} else if err == nil && !(entry.isOpen() && entry.hasUpload()) {
+		err = stateError(entry, "the import has finished, so its file was deleted; upload the file again")
 	}
 	if err == nil {
-		node.actor, name, uploadedAt = entry.Actor, entry.File.Name, entry.CreatedAt
+		node.actor, name, upload, uploadedAt = entry.Actor, entry.File.Name, entry.upload, entry.CreatedAt
 	}
 	j.mu.Unlock()
 	if err != nil {
@@ -274,7 +278,7 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 	if err != nil {
 		return nil, node, err
 	}
-	file := importer.File{Name: name, UploadedAt: uploadedAt, Fixes: fixes, MaxRows: maxRows, Open: func() (io.ReadCloser, error) { return j.openFile(j.path(id, uploadFile), os.O_RDONLY) }}
+	file := importer.File{Name: name, UploadedAt: uploadedAt, Fixes: fixes, MaxRows: maxRows, Open: func() (io.ReadCloser, error) { return j.openUpload(upload) }}
 	var schema *crm.Schema
 	if _, err := node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		schema = rd.Schema()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -457,9 +458,12 @@ func TestJobs_UploadsAreBounded(t *testing.T) {
 	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\n")); crm.CodeOf(err) != crm.CodeDiskFull {
 		t.Errorf("upload to a full disk: got %v, want code disk_full", err)
 	}
-	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
-		t.Errorf("after refused uploads: got files %v and error %v, want none", files, err)
-	}
+	must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
+		if path != "." && !(strings.HasPrefix(path, "blobs") && d.IsDir()) {
+			t.Errorf("a refused upload left %s", path)
+		}
+		return err
+	}))
 }
 
 func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
@@ -470,16 +474,18 @@ func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
 	waitForJob(t, j, id)
 	stop()
 	must(t, os.Mkdir(filepath.Join(dir, "7"), 0o700)) // an interrupted upload
-	uploadPath := filepath.Join(dir, fmt.Sprint(id), uploadFile)
-	must(t, os.WriteFile(uploadPath, nil, 0o600)) // as if the node crashed at the end of the import
-	j, err := Open(j.cfg)
+	upload, err := j.blobs().Put(t.Context(), crm.RecordID{1}, strings.NewReader("Acme"))
+	j.entries[0].upload = upload // as if the node crashed at the end of the import
+	must(t, errors.Join(err, j.save(j.entries[0])))
+	j, err = Open(j.cfg)
 	must(t, err)
 	if list := j.List(); len(list) != 1 || list[0].Counts.Created != 1 {
 		t.Errorf("jobs after a restart = %+v, want one job with 1 created", list)
 	}
-	if _, err := os.Stat(uploadPath); err == nil {
-		t.Error("the uploaded file of a finished import was not removed")
+	for info := range j.blobs().Store().List(t.Context()) {
+		t.Errorf("the upload %s of a finished import was not removed", info.ID)
 	}
+	must(t, os.RemoveAll(filepath.Join(dir, "blobs")))
 	j.cfg.Now = func() time.Time { return noon.Add(15 * 24 * time.Hour) }
 	j.removeExpired()
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 || len(j.List()) > 0 {
@@ -584,7 +590,7 @@ func TestJobs_MasterAppliesItsLogFirst(t *testing.T) {
 	previousJobs, _ := node.startJobs(t.TempDir())
 	apply := sync.OnceFunc(func() { waitForJob(t, previousJobs, startImport(t, previousJobs, rows, accountSpec)) })
 	cfg := previousJobs.cfg
-	cfg.Dir, cfg.App = t.TempDir(), app.New(app.Config{Node: restartedMaster{node, apply}, Master: true})
+	cfg.Dir, cfg.App = t.TempDir(), app.New(app.Config{Node: restartedMaster{node, apply}, Blobs: cfg.App.Env().Blobs, Master: true})
 	j, err := Open(cfg)
 	must(t, err)
 	var running sync.WaitGroup

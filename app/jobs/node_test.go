@@ -16,8 +16,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 func must(tb testing.TB, err error) {
@@ -174,7 +176,8 @@ func readJobFile(tb testing.TB, j *Jobs, path string) []byte {
 // startJobs opens the jobs in dir and runs them until the test ends or stop is called.
 func (n *testNode) startJobs(dir string) (j *Jobs, stop func()) {
 	n.tb.Helper()
-	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: n, Audit: n.audit}), Site: "lisbon", Keys: &keys, CheckEncryption: n.checkEncryption, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
+	blobs := blobsync.New(blobsync.Config{Dir: blob.Dir(filepath.Join(dir, "blobs"))}) // a copy of dir includes the uploads
+	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: n, Blobs: blobs, Audit: n.audit}), Site: "lisbon", Keys: &keys, CheckEncryption: n.checkEncryption, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
 		Now:             func() time.Time { return noon },
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
 	must(n.tb, err)
@@ -188,6 +191,6 @@ func (n *testNode) startJobs(dir string) (j *Jobs, stop func()) {
 
 // setNode replaces the node that j uses. Call it before creating any job.
 func (j *Jobs) setNode(n app.Node) {
-	j.cfg.App = app.New(app.Config{Node: n})
+	j.cfg.App = app.New(app.Config{Node: n, Blobs: j.blobs()})
 	j.trustedNode = j.cfg.App.TrustedNode(app.Job)
 }

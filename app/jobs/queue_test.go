@@ -106,7 +106,7 @@ func TestOpen_InstallsOnlyCompleteCopies(t *testing.T) {
 	must(t, os.Rename(j.path(1, ""), j.path(1, "")+stagedSuffix))
 	must(t, os.Mkdir(j.path(2, "")+stagedSuffix, 0o700))
 	j, _ = node.startJobs(dir)
-	if left, _ := os.ReadDir(dir); len(j.List()) != 2 || len(left) != 2 {
+	if left, _ := filepath.Glob(filepath.Join(dir, "[0-9]*")); len(j.List()) != 2 || len(left) != 2 {
 		t.Errorf("got %d jobs in %v, want 2 in their own directories", len(j.List()), left)
 	}
 }

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,8 @@ func (c *cluster) status(id int) copyStatus {
 }
 
 // receive durably applies an update to this master's copy of a job. After an error or a crash, the copy has either
-// its old or its new state.
+// its old or its new state. It also keeps the old one while the upload is still arriving, and the holder then repeats
+// the update.
 func (c *cluster) receive(ctx context.Context, id int, u copyUpdate, content io.Reader) error {
 	next, err := decodeJob(u.State)
 	if err == nil && c.cfg.CheckEncryption != nil {
@@ -47,6 +49,12 @@ func (c *cluster) receive(ctx context.Context, id int, u copyUpdate, content io.
 		return err
 	}
 	next.ID, next.IsCopy = id, true
+	if next.isOpen() && next.hasUpload() && !slices.Contains(c.Uploads(), next.upload) {
+		defer c.blobs().Hold(next.upload.Owner)()
+		if done, err := c.fetchUpload(ctx, next.upload); !done {
+			return cmp.Or(diskError("copy job", err), u.skip(content))
+		}
+	}
 	unlock, err := c.lockJob(ctx, id)
 	if err != nil {
 		return err
@@ -75,6 +83,9 @@ func (c *cluster) receive(ctx context.Context, id int, u copyUpdate, content io.
 	if err != nil {
 		return diskError("copy job", err)
 	}
+	if previous, _ := c.find(id); previous != nil && previous.upload != next.upload {
+		c.deleteUpload(previous.upload)
+	}
 	c.entries = append(slices.DeleteFunc(c.entries, func(e *jobEntry) bool { return e.ID == id }), next)
 	sortByID(c.entries)
 	c.nextID = max(c.nextID, id+1)
@@ -82,15 +93,20 @@ func (c *cluster) receive(ctx context.Context, id int, u copyUpdate, content io.
 	return c.removeUnusedFiles(next)
 }
 
+// skip discards the content of the update's parts.
+func (u copyUpdate) skip(content io.Reader) error {
+	var size int64
+	for _, part := range u.Parts {
+		size += part.To - part.From
+	}
+	_, err := io.CopyN(io.Discard, content, size)
+	return err
+}
+
 // writeCopy writes the parts of an update to dir, and then job.json.
 func (c *cluster) writeCopy(dir string, entry *jobEntry, u copyUpdate, content io.Reader) error {
 	for _, part := range u.Parts {
 		if err := c.appendPart(dir, part, content); err != nil {
-			return err
-		}
-	}
-	if u.Replace {
-		if err := os.Link(c.path(entry.ID, uploadFile), filepath.Join(dir, uploadFile)); err != nil && !errors.Is(err, fs.ErrExist) && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -108,10 +124,6 @@ func (c *cluster) appendPart(dir string, part filePart, content io.Reader) error
 		return fmt.Errorf("%q is not a file of a job", part.Name)
 	case part.Name == massPlanFile: // see saveMassPlan
 		keys = nil
-	case part.Name == uploadFile:
-		if err := c.checkFreeSpace(part.To - part.From); err != nil {
-			return err
-		}
 	}
 	f, err := openWithKeys(filepath.Join(dir, part.Name), os.O_RDWR|os.O_CREATE, keys)
 	if err != nil {

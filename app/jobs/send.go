@@ -58,7 +58,7 @@ func (j *Jobs) replaceCopies(entry *jobEntry) error {
 }
 
 // copiedFiles are the files of a job besides job.json.
-var copiedFiles = []string{uploadFile, fixesFile, massPlanFile, editLogFile, failedRowsFile, tentativeResultsFile}
+var copiedFiles = []string{fixesFile, massPlanFile, editLogFile, failedRowsFile, tentativeResultsFile}
 
 // A copyStatus describes what one master has of a job. It is zero if that is nothing.
 type copyStatus struct {
@@ -69,7 +69,7 @@ type copyStatus struct {
 // A copyUpdate brings a copy up to date.
 type copyUpdate struct {
 	State   []byte // job.json
-	Replace bool   // replace all files except an upload that is not in Parts; otherwise append
+	Replace bool   // replace all files; otherwise append
 	Parts   []filePart
 }
 
@@ -86,7 +86,7 @@ func diff(have, want copyStatus) (u copyUpdate) {
 	}
 	for _, name := range copiedFiles {
 		part := filePart{name, have.Sizes[name], want.Sizes[name]}
-		if u.Replace && (name != uploadFile || part.From != part.To) {
+		if u.Replace {
 			part.From = 0
 		}
 		if part.From < part.To {

@@ -161,6 +161,9 @@ func (c *cluster) maintain(ctx context.Context, entry *jobEntry) error {
 	if err == nil {
 		err = c.publish(ctx, entry, false)
 	}
+	if err == nil {
+		err = c.dropReplicatedUpload(ctx, entry, masters)
+	}
 	if err != nil {
 		return err
 	}

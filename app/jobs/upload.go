@@ -1,0 +1,170 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+)
+
+// An upload is a blob in the format of an encryptedFile. No record refers to it, so a branch neither sends nor
+// receives it, and a backup omits it.
+
+const (
+	// spaceCheckBytes is the number of uploaded bytes between checks of the free disk space.
+	spaceCheckBytes = 64 << 20
+	// deleteTimeout limits the deletion of an upload, which may be in a bucket.
+	deleteTimeout = 10 * time.Second
+)
+
+func (j *Jobs) blobs() *blobsync.Replicator { return j.cfg.App.Env().Blobs }
+
+func (e *jobEntry) hasUpload() bool { return e.upload != blob.ID{} }
+
+// Uploads returns the blobs that this node must keep for its jobs; see [blobsync.Config.Retained].
+func (j *Jobs) Uploads() (ids []blob.ID) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, entry := range j.entries {
+		if entry.hasUpload() {
+			ids = append(ids, entry.upload)
+		}
+	}
+	return ids
+}
+
+// storeUpload encrypts and stores the file of a new job.
+func (j *Jobs) storeUpload(ctx context.Context, entry *jobEntry, owner crm.RecordID, r io.Reader) error {
+	if err := j.cluster.checkSharedKey(); err != nil {
+		return err
+	}
+	hash := sha256.New()
+	plaintext := &uploadReader{Reader: io.TeeReader(r, hash), ctx: ctx, jobs: j}
+	content, err := encryptReader(plaintext, j.cfg.Keys)
+	if err == nil {
+		entry.upload, err = j.blobs().Put(ctx, owner, content)
+	}
+	entry.File.Bytes, entry.File.SHA256 = plaintext.size, hex.EncodeToString(hash.Sum(nil))
+	return err
+}
+
+// checkSharedKey returns an error if there are other masters, and they could not decrypt an upload.
+func (c *cluster) checkSharedKey() error {
+	if c == nil || c.cfg.CheckEncryption == nil {
+		return nil
+	}
+	if masters, err := c.masters.Suffrage(); err != nil || len(masters) == 1 {
+		return err
+	}
+	return c.cfg.CheckEncryption()
+}
+
+// An uploadReader fails when an upload gets too large for Config.MaxFileBytes or for the disk.
+type uploadReader struct {
+	io.Reader
+	ctx           context.Context
+	jobs          *Jobs
+	size, checked int64 // bytes read, and bytes for which the disk has room
+}
+
+func (r *uploadReader) Read(p []byte) (int, error) {
+	if r.size >= r.checked {
+		if err := cmp.Or(r.ctx.Err(), r.jobs.checkFreeSpace(spaceCheckBytes)); err != nil {
+			return 0, err
+		}
+		r.checked += spaceCheckBytes
+	}
+	n, err := r.Reader.Read(p)
+	r.size += int64(n)
+	if limit := r.jobs.cfg.MaxFileBytes; r.size > limit {
+		return 0, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("the file is larger than %d MiB; import it in parts", limit>>20)}
+	}
+	return n, err
+}
+
+// openUpload returns the plaintext of an upload. It has no context, because a plan outlives the request that made it.
+func (j *Jobs) openUpload(id blob.ID) (io.ReadCloser, error) {
+	content, err := j.blobs().Open(context.Background(), id)
+	if err != nil {
+		return nil, err
+	}
+	plaintext, err := decryptReader(content, j.cfg.Keys)
+	if err != nil {
+		return nil, errors.Join(err, content.Close())
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{plaintext, content}, nil
+}
+
+// deleteUpload deletes an upload, if id is not zero. After a failure, the blob is collected later.
+func (j *Jobs) deleteUpload(id blob.ID) {
+	if id == (blob.ID{}) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), deleteTimeout)
+	defer cancel()
+	if err := j.blobs().Delete(ctx, id); err != nil {
+		j.cfg.Logger.Warn("cannot delete an import file; it will be collected later", "error", err)
+	}
+}
+
+// dropUnusedUpload deletes the upload of a job that has finished. The caller must hold mu.
+func (j *Jobs) dropUnusedUpload(entry *jobEntry) error {
+	if entry.isOpen() || !entry.hasUpload() {
+		return nil
+	}
+	j.deleteUpload(entry.upload)
+	entry.upload = blob.ID{}
+	return j.save(entry)
+}
+
+// dropReplicatedUpload calls dropUnusedUpload once any later holder is certain to see that the job has finished. One
+// with an earlier state would need the upload, and a bucket has only one copy.
+func (c *cluster) dropReplicatedUpload(ctx context.Context, entry *jobEntry, masters map[crm.NodeID]bool) error {
+	c.mu.Lock()
+	due := entry.hasUpload() && !entry.isOpen() && isMajority(masters, func(n crm.NodeID) bool {
+		f := entry.followers[n]
+		return n == c.self || f != nil && !f.version.before(entry.Version)
+	})
+	c.mu.Unlock()
+	if !due {
+		return nil
+	}
+	if err := c.publish(ctx, entry, true); err != nil { // see replicate
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if entry.IsCopy {
+		return nil
+	}
+	return c.dropUnusedUpload(entry)
+}
+
+// fetchUpload downloads an upload from the other masters. If that takes long, it returns false, so that the holder
+// gets a response in time. The next call continues the download.
+func (c *cluster) fetchUpload(ctx context.Context, id blob.ID) (done bool, err error) {
+	if err := c.makeDir(c.cfg.Dir); err != nil {
+		return false, err
+	}
+	if err := c.checkFreeSpace(id.Size); err != nil {
+		return false, err
+	}
+	wait, cancel := context.WithTimeout(ctx, peer.Timeout/2)
+	defer cancel()
+	if err = c.blobs().Fetch(wait, id); err != nil && wait.Err() != nil {
+		return false, ctx.Err()
+	}
+	return err == nil, err
+}
