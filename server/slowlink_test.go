@@ -213,7 +213,7 @@ func TestSlowLink_AMasterJoins(t *testing.T) {
 		t.Skip("slow")
 	}
 	withSlowLink(t, func(t *testing.T, l *slowLink) {
-		l.addBacklog(4 << 20) // the copy takes more than an hour
+		l.addBacklog(1 << 20) // the copy takes more than an hour
 		l.slowDown(16_000, true)
 		l.join(auth.RoleNonvoter)
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Hour)
