@@ -112,7 +112,14 @@ func CollectPersonData(r Records, subjects ...*crm.Record) (*Person, error) {
 	if err := p.addUnlinkedEmail(); err != nil {
 		return nil, err
 	}
-	for i := 0; i < len(p.Items); i++ { // addReferencing appends to p.Items
+	deleted, err := deletedByTarget(r)
+	if err != nil {
+		return nil, err
+	}
+	for i := 0; i < len(p.Items); i++ { // the body appends to p.Items
+		for _, rec := range deleted[p.Items[i].Record.Ref()] {
+			p.add(rec, Related)
+		}
 		if err := p.addReferencing(p.Items[i]); err != nil {
 			return nil, err
 		}
@@ -244,6 +251,28 @@ var counterpartFields = map[string]string{"in": "sender", "out": "recipients"}
 
 // recordIDFields lists the text fields that hold a record ID, by entity.
 var recordIDFields = map[string][]string{"favorite": {"record"}, "follow": {"record"}, "share": {"record"}, "file": {"record"}, "dismissed_duplicate": {"record", "other"}}
+
+// deletedByTarget returns the records in the recycle bin, such as files, by the record that their recordIDFields name.
+// The indexes of those fields have only live records.
+func deletedByTarget(r Records) (map[crm.RecordRef][]*crm.Record, error) {
+	deleted := map[crm.RecordRef][]*crm.Record{}
+	for rec, err := range r.All {
+		if err != nil {
+			return nil, err
+		}
+		i := Item{Entity: r.Schema().EntityByID(rec.Entity), Record: rec}
+		if !rec.Deleted || i.Entity == nil || i.Entity.System {
+			continue
+		}
+		for _, name := range recordIDFields[i.Entity.Name] {
+			id, err := crm.ParseRecordID(fieldText(i, name))
+			if target := r.Schema().Entity(fieldText(i, "entity")); target != nil && err == nil {
+				deleted[target.Ref(id)] = append(deleted[target.Ref(id)], rec)
+			}
+		}
+	}
+	return deleted, nil
+}
 
 // addReferencing adds the records that refer to an item, including its child records.
 func (p *Person) addReferencing(i Item) error {
