@@ -9,9 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 // A Staging is the path of a directory of incomplete blobs, which the first write creates.
@@ -75,8 +77,15 @@ type Partial struct {
 // Size returns the number of bytes written, including those before it was opened.
 func (p *Partial) Size() int64 { return p.size }
 
+// maxReserve limits the tenth of a disk that blobs leave free, so that a node can still save edits.
+const maxReserve = 256 << 20
+
 // Write appends b. The error may have code disk_full; the bytes written until then remain.
 func (p *Partial) Write(b []byte) (int, error) {
+	free, total, err := platform.DiskSpace(p.file.Name())
+	if err == nil && total > 0 && free-int64(len(b)) < min(total/10, maxReserve) { // not every file system reports its size
+		return 0, WriteError(syscall.ENOSPC)
+	}
 	n, err := p.file.Write(b)
 	p.size += int64(n)
 	return n, WriteError(err)

@@ -23,9 +23,15 @@ func Owner(info fs.FileInfo) (uid, gid int) {
 
 // FreeBytes returns the space available to unprivileged users on the file system of dir.
 func FreeBytes(dir string) (int64, error) {
+	free, _, err := DiskSpace(dir)
+	return free, err
+}
+
+// DiskSpace returns the result of [FreeBytes] and the size of the file system, in bytes.
+func DiskSpace(dir string) (free, total int64, err error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return int64(s.Bavail) * int64(s.Bsize), nil
+	return int64(s.Bavail) * int64(s.Bsize), int64(s.Blocks) * int64(s.Bsize), nil
 }
