@@ -19,7 +19,7 @@ GOTEST = $(IN_MEMORY) GOGC=400 $(GO) test -vet=off
 # Every build tag in the repository, for vet and staticcheck.
 TAGS = grafana
 # Packages with tests that need real processes, root or other programs.
-E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
+E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./internal/blob/s3blob ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
 E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb psql java javac
 JDBC_DRIVER = /usr/share/java/postgresql.jar
 # Packages whose goroutines share state.

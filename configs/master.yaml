@@ -50,6 +50,9 @@ mail:                   # outgoing email; without a server, you must send links 
   from: ""              # e.g. Acme <service@example.com>
   user: ""
   password_file: ""     # e.g. /etc/tradepost/mail.password
+files:                  # see docs/operations/files.md
+  bucket: ""            # e.g. s3://bucket/prefix?endpoint=https://s3.example.com; empty: the data directory
+  credentials_file: ""  # e.g. ~/.aws/credentials
 backup:                 # see docs/operations/backup.md
   target: ""            # e.g. /var/backups/tradepost or s3://bucket/prefix?endpoint=https://s3.example.com
   credentials_file: ""  # for S3, e.g. ~/.aws/credentials

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -18,10 +19,12 @@ import (
 // [BackupInfo]. It works on any master. The backup includes everything committed before the call. If no
 // leader responds, the backup holds only this master's local state, and its creation time is the time of
 // the latest edit or node report in that state. The cluster does not rely on the backup until it is passed
-// to AnnounceBackup. While Backup runs, this master's database cannot shrink and no snapshot from the
+// to AnnounceBackup. While the database is being written, it cannot shrink and no snapshot from the
 // leader can be installed.
-func (m *Master) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
+func (m *Master) Backup(ctx context.Context, w io.Writer, content BackupContent) (BackupInfo, error) {
 	var info BackupInfo
+	var files []blob.ID
+	dst := &ctxWriter{ctx: ctx, w: w}
 	createdAt, catchUpErr := m.now(), m.catchUp(ctx)
 	err := m.raftNode.fsm.ViewCopy(func(tx *store.Tx) (err error) {
 		if catchUpErr != nil {
@@ -33,16 +36,25 @@ func (m *Master) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 		if info, err = describeBackup(tx, createdAt); err != nil {
 			return err
 		}
+		if content.List != nil {
+			if files, err = content.List(tx); err != nil {
+				return err
+			}
+		}
 		sum := sha256.New()
-		dst := &ctxWriter{ctx: ctx, w: w}
 		n, err := tx.WriteTo(io.MultiWriter(dst, sum))
 		if err = cmp.Or(dst.err, err); err != nil {
 			return err
 		}
 		info.Size, info.SHA256 = n, hex.EncodeToString(sum.Sum(nil))
-		_, err = w.Write(info.appendTrailer(nil))
-		return err
+		return nil
 	})
+	if err == nil {
+		info.FileCount, err = content.write(ctx, dst, files)
+	}
+	if err == nil {
+		_, err = w.Write(info.appendTrailer(nil))
+	}
 	if err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
 	}

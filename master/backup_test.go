@@ -22,7 +22,7 @@ func (r *testCluster) saveBackup(m *testMaster) (string, BackupInfo) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	written, err := m.Backup(r.t.Context(), f)
+	written, err := m.Backup(r.t.Context(), f, BackupContent{})
 	if err := errors.Join(err, f.Close()); err != nil {
 		r.t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func TestBackup_StopsWhenCanceled(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := r.leader().Backup(ctx, new(bytes.Buffer)); !errors.Is(err, context.Canceled) {
+		if _, err := r.leader().Backup(ctx, new(bytes.Buffer), BackupContent{}); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want context.Canceled", err)
 		}
 		if got := r.leader().raftNode.db().Stats().OpenReads; got != 0 {

@@ -19,7 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A BackupInfo describes a backup. It is stored as a JSON trailer after the database in the backup file.
+// A BackupInfo describes a backup. It is stored as a JSON trailer at the end of the backup file.
 type BackupInfo api.BackupInfo
 
 const (
@@ -95,8 +95,8 @@ func ReadBackup(path string) (b BackupInfo, err error) {
 	if b.Format > backupFormat {
 		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", b.Format)}
 	}
-	if b.Size != size-int64(footerSize)-n {
-		return b, corruptBackupError(path, "the database is %d bytes, expected %d", size-int64(footerSize)-n, b.Size)
+	if got, want := size-int64(footerSize)-n, b.Size+b.contentSize(); got != want || min(b.Size, b.contentSize()) < 0 {
+		return b, corruptBackupError(path, "the database and the files are %d bytes, expected %d", got, want)
 	}
 	return b, nil
 }
@@ -112,7 +112,7 @@ func readBackupError(path string, err error) error {
 	return &crm.Error{Code: code, Op: "read snapshot", Item: path, Message: "the file cannot be read", Err: err}
 }
 
-// VerifyBackup reads a whole backup file. It verifies the database checksum and the trailer, and runs
+// VerifyBackup reads the database in a backup file. It verifies its checksum and the trailer, and runs
 // [store.Tx.Check]. If the error is nil, this binary can restore the file. It returns the errors of
 // ReadBackup, and code protocol_version if this binary does not support the backup's cluster version.
 func VerifyBackup(ctx context.Context, path string) (BackupInfo, error) {
@@ -163,7 +163,7 @@ func (b BackupInfo) verifyDatabase(ctx context.Context, path string, tx *store.T
 	if err != nil {
 		return err
 	}
-	got.Size, got.SHA256, got.CreatedAt = b.Size, b.SHA256, b.CreatedAt
+	got.Size, got.SHA256, got.CreatedAt, got.FileCount = b.Size, b.SHA256, b.CreatedAt, b.FileCount
 	if got != b {
 		return corruptBackupError(path, "the database has revision %d, timeline %d and state hash %s, but the trailer has %d, %d and %s", got.Rev, got.Timeline, got.StateHash, b.Rev, b.Timeline, b.StateHash)
 	}

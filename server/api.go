@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
-	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"slices"
 	"time"
 
@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
+	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -33,7 +34,7 @@ func (n *Node) appConfig() app.Config {
 	c.Validators = append(c.Validators, merge.ValidateTemplates)
 	c.Validators = append(c.Validators, campaign.Validate)
 	if n.env.Hosted {
-		c.Node = app.WithQuota(n.master, n.env.Quota, n.master.UsedBytes)
+		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)
 	}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
@@ -61,7 +62,7 @@ func (n *Node) apiConfig() httpapi.Config {
 	c.Masters = operator{n.master, n}
 	c.Recovery = n.dataRecovery()
 	c.CreateJoinToken, c.Thaw = n.createToken, n.master.Thaw
-	c.Backups = &httpapi.Backups{Write: n.writeBackup, Announce: n.announceBackup, Scheduler: n.backups}
+	c.Backups = &httpapi.Backups{Write: n.WriteSnapshot, Announce: n.announceBackup, Scheduler: n.backups}
 	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, TransferLeadership: n.master.TransferLeader}
 	return c
 }
@@ -103,7 +104,8 @@ func (n *Node) check(ctx context.Context) ([]api.Finding, error) {
 		return findings, err
 	}
 	unreadable, err := n.keyChecker.findings(ctx)
-	return append(findings, unreadable...), err
+	damage, contentErr := n.blobs.Check(ctx)
+	return append(append(findings, unreadable...), contentFindings(damage)...), errors.Join(err, contentErr)
 }
 
 func (n *Node) checkStore(ctx context.Context) ([]api.Finding, error) {

@@ -14,10 +14,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/platform"
+	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // backupWorkDir is the subdirectory of the data directory in which a master assembles a backup.
@@ -64,6 +67,7 @@ func (n *Node) backupConfig(s backup.Settings, metrics *backup.Metrics) backup.C
 		Settings: s, AllowedNetworks: n.configuredNetworks(), Cluster: n.id.Cluster, Node: n.id.Node, WorkDir: n.settings.Path(backupWorkDir),
 		CheckReady: n.master.Ready, TakeSnapshot: n.takeBackup, Now: n.env.Now, Logger: n.log(), Metrics: metrics,
 		Timeline: func() uint64 { return n.master.Status().Timeline },
+		OpenFile: n.blobs.OpenForBackup,
 	}
 }
 
@@ -74,8 +78,21 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 	if err := datadir.CopyIdentity(n.settings.Dir, dir); err != nil {
 		return backup.Snapshot{}, datadir.WrapDiskFull("back up", dir, err)
 	}
-	b, err := SaveBackup(ctx, filepath.Join(dir, recovery.SnapshotFile), func(w io.Writer) error { return n.writeBackup(ctx, w) })
+	var files []blob.ID
+	content := master.BackupContent{
+		List: func(tx *store.Tx) (_ []blob.ID, err error) {
+			files, err = holdFiles(ctx, n.blobs, tx)
+			return files, err
+		},
+		// The target stores each file once, outside the archives.
+		Open: func(context.Context, blob.ID) (io.ReadCloser, error) { return nil, fs.ErrNotExist },
+	}
+	b, err := SaveBackup(ctx, filepath.Join(dir, recovery.SnapshotFile), func(w io.Writer) error {
+		_, err := n.master.Backup(ctx, w, content)
+		return err
+	})
 	return backup.Snapshot{
+		Files:    files,
 		Position: backupset.Position{Cluster: b.Cluster, Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, CreatedAt: b.CreatedAt, StateHash: b.StateHash},
 		Announce: func(ctx context.Context) error { return n.master.AnnounceBackup(ctx, b) },
 	}, err

@@ -103,7 +103,7 @@ func testBackupRestoresLostMaster(t *testing.T) {
 	}
 	leftoverDir, err := os.MkdirTemp(s.Dir, recovery.UnpackPattern)
 	must(t, err)
-	_, err = recovery.Restore(ctx, s, unpacked.Snapshot, testEnv)
+	_, err = unpacked.Restore(ctx, s, testEnv)
 	must(t, err)
 	hq = startNode(t, s)
 	if datadir.PathExists(leftoverDir) {

@@ -4,12 +4,16 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
+	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -19,9 +23,38 @@ const backlogBytes = 16 << 10
 // A blobNode adapts a node to package blobsync.
 type blobNode struct{ *Node }
 
+// open creates the node's replicator. It does not access the bucket, so a master can start while that is down.
+func (n blobNode) open() (err error) {
+	c, bucket := n.config(), datadir.BucketOf(n.settings, n.id)
+	if c.Store, err = datadir.OpenBlobs(n.settings.Dir, bucket, n.configuredNetworks()); err != nil {
+		return err
+	}
+	damage := meter.Counter("file_damage_total", "Corrupt or truncated files found by scrubs, checks and reads.")
+	n.registry.MustRegister(damage)
+	c.Shared, c.OnCorrupt = bucket.Bucket != "", damage.Inc
+	n.blobs = blobsync.New(c)
+	return datadir.SaveBucket(n.settings.Dir, bucket)
+}
+
+// moveToBucket moves the content that a master stored before it had a bucket.
+func (n blobNode) moveToBucket(ctx context.Context) error {
+	bucket, ok := n.blobs.Store().(*s3blob.Store)
+	for ; ok; ok = sleep(ctx, time.Minute) {
+		moved, err := bucket.MoveLocal(ctx)
+		if moved > 0 {
+			n.log().Info("moved file content to the bucket", "bucket", bucket.String(), "files", moved)
+		}
+		if err == nil || ctx.Err() != nil {
+			break
+		}
+		n.log().Warn("failed to move file content to the bucket; will retry", "error", err)
+	}
+	return nil
+}
+
 func (n blobNode) config() blobsync.Config {
 	c := blobsync.Config{
-		Dir: blob.Dir(n.settings.DataPath("blobs")), Records: n.backend(), Logger: n.log(),
+		Dir: datadir.Blobs(n.settings.Dir), Records: n.backend(), Logger: n.log(),
 		Cluster: n.masterCluster, Access: n.access,
 		Retained: func() ([]blob.ID, error) { return n.jobs.Uploads(), nil },
 	}

@@ -43,6 +43,11 @@ func CheckDir(ctx context.Context, dir, tempDir string) ([]api.Finding, error) {
 		tempDir = data // the copy must be encrypted too
 	}
 	findings, err := checkStore(ctx, id, data, tempDir)
+	if err != nil {
+		return findings, err
+	}
+	damaged, err := checkContent(ctx, dir)
+	findings = append(findings, damaged...)
 	if err != nil || datadir.Missing(filepath.Join(data, "audit")) {
 		return findings, err
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/flow"
@@ -62,7 +63,7 @@ func (d disk) find(t *testing.T, texts ...string) []string {
 	must(t, errors.Join(unix.Syncfs(int(f.Fd())), f.Close()))
 	b, err := os.ReadFile(d.image)
 	must(t, err)
-	return slices.DeleteFunc(texts, func(text string) bool { return !bytes.Contains(b, []byte(text)) })
+	return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return !bytes.Contains(b, []byte(text)) })
 }
 
 // startStaleMaster simulates a master that has been offline for a long time: it has none of the keys that
@@ -117,8 +118,9 @@ func TestDiskEncryption(t *testing.T) {
 		}
 		return nil
 	})
-	_, err := branch.api.Create(ctx, "account", api.Fields{"name": "Zanzibar Winery"}, 0)
-	must(t, err)
+	account := branch.mustCreate(t, "account", api.Fields{"name": "Zanzibar Winery"})
+	contract := attachRandom(t, branch, "account", account, 100)
+	secrets := []string{"Zanzibar Winery", "Marrakesh Carpets", "Timbuktu Books", string(contract.content)}
 	if err := EnableDiskEncryption(ctx, branch.settings, testEnv); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("enable encryption on a running node: got %v, want locked", err)
 	}
@@ -142,7 +144,7 @@ func TestDiskEncryption(t *testing.T) {
 	}
 	wantLocked := func(when string) {
 		t.Helper()
-		if names := d.find(t, "Zanzibar Winery", "Marrakesh Carpets", "Timbuktu Books"); len(names) > 0 {
+		if names := d.find(t, secrets...); len(names) > 0 {
 			t.Errorf("%s the disk contains %s", when, names)
 		}
 		files, err := os.ReadDir(filepath.Join(s.Dir, "encrypted"))
@@ -170,6 +172,8 @@ func TestDiskEncryption(t *testing.T) {
 	must(t, AwaitDiskUnlock(ctx, withStaleMaster, testEnv))
 	runUntilRestart(t, master, s)
 	branch = startNode(t, s) // without fetching the key again
+	must(t, blob.Verify(ctx, branch.blobs.Store(), contract.ID))
+	secrets = append(secrets, string(attachRandom(t, branch, "account", account, 200).content))
 	awaitRotation := func(keyID fscrypt.KeyID) {
 		t.Helper()
 		eventually(t, func() error {

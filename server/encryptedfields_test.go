@@ -165,7 +165,7 @@ func testEncryptedFields(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	f, err := os.Create(backup)
 	must(t, err)
-	must(t, errors.Join(master.writeBackup(ctx, f), f.Close()))
+	must(t, errors.Join(master.WriteSnapshot(ctx, f), f.Close()))
 	for _, dir := range []string{master.settings.Dir, branch.settings.Dir, filepath.Dir(backup), filepath.Dir(logs)} {
 		wantNoLeaks(t, dir, offlineNationalID, importedNationalID, rejectedNationalID, bankAccount, taxID)
 	}

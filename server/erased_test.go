@@ -34,7 +34,7 @@ func testRestoreErasesAgain(t *testing.T) {
 		contactIDs = append(contactIDs, c.Item.ID)
 	}
 	backup := filepath.Join(t.TempDir(), "before.db")
-	_, err := SaveBackup(ctx, backup, func(w io.Writer) error { return m.writeBackup(ctx, w) })
+	_, err := SaveBackup(ctx, backup, func(w io.Writer) error { return m.WriteSnapshot(ctx, w) })
 	must(t, err)
 	_, err = m.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contactIDs[0]}, Reason: "asked"})
 	must(t, err)
@@ -58,7 +58,7 @@ func testRestoreErasesAgain(t *testing.T) {
 			t.Errorf("get the contact that was not erased: %v", err)
 		}
 		backup = filepath.Join(t.TempDir(), "after.db")
-		_, err = SaveBackup(ctx, backup, func(w io.Writer) error { return m.writeBackup(ctx, w) })
+		_, err = SaveBackup(ctx, backup, func(w io.Writer) error { return m.WriteSnapshot(ctx, w) })
 		must(t, err)
 		m.stop()
 	}

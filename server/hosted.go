@@ -59,7 +59,7 @@ func (h Hosted) AwaitReady(ctx context.Context) error {
 // Usage measures what the organization uses.
 func (h Hosted) Usage(ctx context.Context) (api.OrgUsage, error) {
 	s := h.master.Status()
-	size, sizeErr := h.master.UsedBytes()
+	size, sizeErr := h.storage.UsedBytes()
 	u := api.OrgUsage{StorageBytes: size, Jobs: h.jobsInProgress(), Masters: h.Masters(), BackupAt: s.BackupAt, BackedUp: s.Backup >= s.Revision}
 	_, err := h.read(ctx, app.Local, func(rd *store.Reader) (err error) {
 		u.Users, err = app.CountUsers(rd)
@@ -116,7 +116,7 @@ func (h Hosted) NextWork(ctx context.Context) (time.Time, error) {
 		}
 		return cmp.Or(err, findErr)
 	})
-	if s := h.master.Status(); h.backups != nil && s.Backup < s.Revision {
+	if s := h.master.Status(); h.backups != nil && (s.Backup < s.Revision || h.backups.LacksFiles()) {
 		schedule, err := h.backups.Schedule(ctx)
 		if err != nil || schedule.Failure != nil {
 			schedule.Next = nextPoll
@@ -187,6 +187,6 @@ func (h Hosted) IsVoter(ctx context.Context) bool {
 
 // SaveSnapshot writes a verified snapshot to a new file.
 func (h Hosted) SaveSnapshot(ctx context.Context, path string) error {
-	_, err := SaveBackup(ctx, path, func(w io.Writer) error { return h.writeBackup(ctx, w) })
+	_, err := SaveBackup(ctx, path, func(w io.Writer) error { return h.WriteSnapshot(ctx, w) })
 	return err
 }

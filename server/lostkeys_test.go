@@ -35,7 +35,7 @@ func (r *testNode) exportKeys(t *testing.T) *fieldcrypt.Ring {
 func (r *testNode) saveSnapshot(t *testing.T) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "backup.db")
-	_, err := SaveBackup(t.Context(), path, func(w io.Writer) error { return r.writeBackup(t.Context(), w) })
+	_, err := SaveBackup(t.Context(), path, func(w io.Writer) error { return r.WriteSnapshot(t.Context(), w) })
 	must(t, err)
 	return path
 }

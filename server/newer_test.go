@@ -35,7 +35,7 @@ func testCheckNoNewerData(t *testing.T) {
 		_, err := m.api.AddTerritory(t.Context(), "north", "North", 0)
 		return err
 	})
-	laterBackup, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.writeBackup(t.Context(), w) })
+	laterBackup, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })
 	must(t, err)
 	must(t, m.Master().AnnounceBackup(t.Context(), laterBackup))
 	m.stop()

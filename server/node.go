@@ -77,6 +77,7 @@ type Node struct {
 	ca                 *x509.Certificate
 	lease              *lease // replicas only
 	blobs              *blobsync.Replicator
+	storage            *storageMeter // masters only
 	prober             *probe.Prober
 	jobs               *jobs.Jobs
 	jobsLoaded         atomic.Bool
@@ -182,16 +183,20 @@ func (n *Node) open() error {
 		return err
 	}
 	if n.id.Role == auth.RoleMaster {
-		if err = n.openMaster(cert); err == nil {
-			err = n.openBackups()
-		}
+		err = n.openMaster(cert)
 	} else {
 		if err = n.openReplica(cert, ca); err == nil {
 			err = n.openLease(ca)
 		}
 	}
 	if err == nil {
-		n.blobs = blobsync.New(blobNode{n}.config())
+		err = blobNode{n}.open()
+	}
+	if err == nil && n.master != nil {
+		n.storage = &storageMeter{master: n.master, now: n.env.Now}
+		err = n.openBackups()
+	}
+	if err == nil {
 		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
 		n.workflows.Plugins = n.plugins
 		n.registry.MustRegister(n.plugins.Metrics())
@@ -286,7 +291,7 @@ func (n *Node) runLoop(ctx context.Context, loop func(context.Context) error) er
 // loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.purger().Run, n.offers.Run, n.siteMonitor.Run)
+		loops = append(loops, n.master.Run, n.purger().Run, n.offers.Run, n.siteMonitor.Run, blobNode{n}.moveToBucket)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}

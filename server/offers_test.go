@@ -115,7 +115,7 @@ func (d *restoreDrill) converge(branches ...*testNode) {
 func (d *restoreDrill) backUp() {
 	d.converge(d.lisbon, d.porto)
 	d.snapshot = filepath.Join(d.TempDir(), "backup.db")
-	_, err := SaveBackup(d.Context(), d.snapshot, func(w io.Writer) error { return d.hq.writeBackup(d.Context(), w) })
+	_, err := SaveBackup(d.Context(), d.snapshot, func(w io.Writer) error { return d.hq.WriteSnapshot(d.Context(), w) })
 	must(d.T, err)
 	d.keys = d.hq.exportKeys(d.T)
 }

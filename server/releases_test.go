@@ -107,7 +107,7 @@ func TestReleases_BackupRestores(t *testing.T) {
 		keys, err := keyring.ReadEscrow(strings.NewReader(r.KeyExport), strings.NewReader(r.AgeKey))
 		must(t, err)
 		must(t, ImportKeys(s.Dir, keys))
-		_, err = recovery.Restore(ctx, s, unpacked.Snapshot, testEnv)
+		_, err = unpacked.Restore(ctx, s, testEnv)
 		must(t, err)
 
 		hq := startNode(t, s)

@@ -149,7 +149,7 @@ func testRestoreInvalidatesJoinTokens(t *testing.T) {
 	}
 	token()
 	backup := filepath.Join(t.TempDir(), "later.db")
-	_, err := SaveBackup(t.Context(), backup, func(w io.Writer) error { return m.writeBackup(t.Context(), w) })
+	_, err := SaveBackup(t.Context(), backup, func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })
 	must(t, err)
 	token()
 	m.stop()

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -135,11 +136,16 @@ func (n *Node) scrubbers() (loops []func(context.Context) error) {
 	}
 	roundEnd := newScrubRoundGauge()
 	n.registry.MustRegister(roundEnd)
-	add := func(name string, step func(context.Context, []byte, int) ([]byte, int, error), stats func() store.Stats) {
-		s := &scrubber{fileName: name, step: step, stats: stats, roundDuration: n.settings.Scrub.Every, maxBytesPerSecond: int64(n.settings.Scrub.MBPerSecond) << 20,
+	newScrubber := func(name string) *scrubber {
+		return &scrubber{fileName: name, roundDuration: n.settings.Scrub.Every, maxBytesPerSecond: int64(n.settings.Scrub.MBPerSecond) << 20,
 			positionFile: n.settings.DataPath(name + ".scrub"), log: n.log(), roundEndGauge: roundEnd.WithLabelValues(name)}
+	}
+	add := func(name string, step func(context.Context, []byte, int) ([]byte, int, error), stats func() store.Stats) {
+		s := newScrubber(name)
+		s.step, s.stats = step, stats
 		loops = append(loops, s.Run)
 	}
+	loops = append(loops, blobScrubber{newScrubber(datadir.BlobsDir), n.blobs}.Run)
 	if n.master != nil {
 		add("master", n.master.Scrub, n.master.FileStats)
 		return loops

@@ -12,13 +12,32 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
-func (n *Node) writeBackup(ctx context.Context, w io.Writer) error {
-	_, err := n.master.Backup(ctx, w)
+// WriteSnapshot writes a master's database and file content to w; see [master.Master.Backup].
+func (n *Node) WriteSnapshot(ctx context.Context, w io.Writer) error {
+	ctx, release := context.WithCancel(ctx)
+	defer release()
+	list := func(tx *store.Tx) ([]blob.ID, error) { return holdFiles(ctx, n.blobs, tx) }
+	_, err := n.master.Backup(ctx, w, master.BackupContent{List: list, Open: n.blobs.OpenForBackup})
 	return err
+}
+
+// holdFiles returns the content that a database needs, and keeps it from being collected until ctx ends.
+func holdFiles(ctx context.Context, blobs *blobsync.Replicator, tx *store.Tx) ([]blob.ID, error) {
+	files, err := recovery.NeededFiles(tx)
+	owners := make([]crm.RecordID, len(files))
+	for i, id := range files {
+		owners[i] = id.Owner
+	}
+	context.AfterFunc(ctx, blobs.Hold(owners...))
+	return files, err
 }
 
 func (n *Node) announceBackup(ctx context.Context, info api.BackupInfo) error {
@@ -48,16 +67,11 @@ func SaveBackup(ctx context.Context, path string, write func(io.Writer) error) (
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return b, datadir.WrapDiskFull(op, path, err)
 	}
-	if b, err = master.VerifyBackup(ctx, f.Name()); err != nil {
+	if b, err = recovery.VerifySnapshot(ctx, f.Name()); err != nil {
 		return b, fmt.Errorf("%s: the written file failed verification: %w", op, err)
 	}
 	if err := os.Rename(f.Name(), path); err != nil {
 		return b, datadir.Errorf(op, path, "%v", err)
 	}
 	return b, atomicfile.SyncDir(filepath.Dir(path))
-}
-
-// VerifyBackup reads and verifies an entire backup file; see [master.VerifyBackup].
-func VerifyBackup(ctx context.Context, path string) (master.BackupInfo, error) {
-	return master.VerifyBackup(ctx, path)
 }

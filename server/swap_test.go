@@ -34,7 +34,7 @@ func newStoppedMaster(t *testing.T) (s config.Settings, backup string) {
 		return nil
 	})
 	backup = filepath.Join(t.TempDir(), "backup.db")
-	_, err = SaveBackup(t.Context(), backup, func(w io.Writer) error { return m.writeBackup(t.Context(), w) })
+	_, err = SaveBackup(t.Context(), backup, func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })
 	must(t, err)
 	m.stop()
 	return s, backup

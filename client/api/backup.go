@@ -4,11 +4,13 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 )
 
 // A BackupInfo is the trailer of a backup file. It describes the database that precedes it.
 //
-//	backup file   database <size> ‖ JSON of BackupInfo <n> ‖ crc32c of the JSON <4> ‖ n <4> ‖ "TPBACKUP" <8>
+//	backup file   database <size> ‖ files ‖ JSON of BackupInfo <n> ‖ crc32c of the JSON <4> ‖ n <4> ‖ "TPBACKUP" <8>
+//	file          owner <16> ‖ SHA-256 <32> ‖ size <8> ‖ content <size>
 //
 // The database is a snapshot of a master's base file, so the backup can be opened as a base file. Numbers
 // are big-endian.
@@ -24,4 +26,5 @@ type BackupInfo struct {
 	Size           int64     `json:"size"`       // size of the database in bytes
 	SHA256         string    `json:"sha256"`     // hash of the database, in hex
 	StateHash      string    `json:"state_hash"` // the state hash that masters compare, in hex
+	backupset.FileCount
 }

@@ -306,6 +306,13 @@ groups:
           summary: "Data corruption detected on {{ $labels.instance }} ({{ $labels.db }})"
           impact: "Some records are unreadable until they are repaired. If the journal is corrupt, unsent edits are at risk."
           description: "Check the node's disk and memory. A corrupt base is repaired automatically. With a corrupt journal the node refuses edits: copy the data directory, let the node push what it can, then restore the journal or rejoin on another disk."
+      - alert: FileCorrupt
+        expr: increase(tradepost_file_damage_total[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Corrupt file content detected on {{ $labels.instance }}"
+          impact: "The file cannot be opened on this node until it is replaced."
+          description: "The node downloads the file again if a master has another copy. Check its disk, and run `tradepost node check` on it. If that still reports the file, see docs/operations/files.md."
       - alert: SyncFailed
         expr: increase(tradepost_store_sync_failures_total[10m]) > 0 or tradepost_store_sync_failed > 0
         labels: {severity: page}

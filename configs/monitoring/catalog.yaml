@@ -99,6 +99,11 @@
   labels: [target]
   roles: [master]
   help: When the newest backup in the target was taken, in Unix seconds; 0 if none is known.
+- name: tradepost_backup_missing_files
+  type: gauge
+  labels: [target]
+  roles: [master]
+  help: Files that the newest backup lacks, because no master had their content.
 - name: tradepost_backup_recoverable_window_seconds
   type: gauge
   labels: [target]
@@ -179,6 +184,11 @@
   labels: []
   roles: [master, replica]
   help: Time since the current field encryption key became active. Absent if the node has no key.
+- name: tradepost_file_damage_total
+  type: counter
+  labels: []
+  roles: [master, replica]
+  help: Corrupt or truncated files found by scrubs, checks and reads.
 - name: tradepost_gossip_decrypt_failures_total
   type: counter
   labels: []

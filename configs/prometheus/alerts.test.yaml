@@ -1168,6 +1168,26 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="CorruptionDetected",alertstate="firing"}) or vector(0)
     - input_series:
+        - series: tradepost_file_damage_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+      interval: 1m
+      name: FileCorrupt fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="FileCorrupt",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_file_damage_total{job="tradepost",instance="a"}
+          values: 1 1 1 1
+      interval: 1m
+      name: FileCorrupt is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="FileCorrupt",alertstate="firing"}) or vector(0)
+    - input_series:
         - series: tradepost_store_sync_failures_total{job="tradepost",instance="a",db="base"}
           values: 0 0 1 1
       interval: 1m

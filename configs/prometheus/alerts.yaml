@@ -443,6 +443,17 @@ groups:
           impact: Some records are unreadable until they are repaired. If the journal is corrupt, unsent edits are at risk.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#corruptiondetected
           summary: Data corruption detected on {{ $labels.instance }} ({{ $labels.db }})
+      - alert: FileCorrupt
+        expr: |-
+          increase(tradepost_file_damage_total[10m]) > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="FileCorrupt",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
+        labels: {severity: ticket}
+        annotations:
+          description: The node downloads the file again if a master has another copy. Check its disk, and run `tradepost node check` on it. If that still reports the file, see docs/operations/files.md.
+          impact: The file cannot be opened on this node until it is replaced.
+          runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#filecorrupt
+          summary: Corrupt file content detected on {{ $labels.instance }}
       - alert: SyncFailed
         expr: |-
           increase(tradepost_store_sync_failures_total[10m]) > 0 or tradepost_store_sync_failed > 0

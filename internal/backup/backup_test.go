@@ -5,8 +5,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +24,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/test/s3test"
 )
 
 func must(t *testing.T, err error) {
@@ -47,13 +49,13 @@ func newKey(t *testing.T) *age.X25519Identity {
 	return key
 }
 
-var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-
 // A testMaster is a scheduler whose snapshots are one file of data.
 type testMaster struct {
 	*Scheduler
 	key            *age.X25519Identity
 	data           []byte
+	files          []blob.ID // those that the snapshots need
+	blobs          blob.Dir
 	clockOffset    time.Duration // added to the current time
 	timeline       uint64
 	rev, announced crm.Rev
@@ -62,18 +64,19 @@ type testMaster struct {
 
 func newTestMaster(t *testing.T, settings Settings, cluster string, node crm.NodeID) *testMaster {
 	t.Helper()
-	s := &testMaster{key: newKey(t), data: []byte("Acme owes us money")}
+	s := &testMaster{key: newKey(t), data: []byte("Acme owes us money"), blobs: blob.Dir(t.TempDir())}
 	settings.Recipients, settings.Every, settings.Keep = []string{s.key.Recipient().String()}, time.Hour, backupset.Retention{Last: 2}
 	now := func() time.Time { return time.Now().Add(s.clockOffset) }
 	var err error
 	s.Scheduler, err = NewScheduler(Config{
-		Settings: settings, AllowedNetworks: loopback, Cluster: cluster, Node: node, WorkDir: filepath.Join(t.TempDir(), "work"), CheckReady: func() error { return nil },
+		Settings: settings, AllowedNetworks: s3test.Loopback, Cluster: cluster, Node: node, WorkDir: filepath.Join(t.TempDir(), "work"), CheckReady: func() error { return nil },
 		Now: now, Logger: slog.New(slog.DiscardHandler), Metrics: NewMetrics(prometheus.NewRegistry()),
 		Timeline: func() uint64 { return s.timeline },
+		OpenFile: func(ctx context.Context, id blob.ID) (io.ReadCloser, error) { return s.blobs.Open(ctx, id) },
 		TakeSnapshot: func(_ context.Context, dir string) (Snapshot, error) {
 			s.rev++
 			announce := func(context.Context) error { s.announced = s.rev; return s.announceErr }
-			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, CreatedAt: now()}, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
+			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, CreatedAt: now()}, s.files, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
 		},
 	})
 	must(t, err)
@@ -91,7 +94,7 @@ func (s *testMaster) backupAfter(t *testing.T, d time.Duration) backupset.Result
 
 func (s *testMaster) put(t *testing.T, object, text string) {
 	t.Helper()
-	must(t, s.target.objects.put(t.Context(), object, strings.NewReader(text), int64(len(text))))
+	must(t, s.target.objects.Put(t.Context(), object, strings.NewReader(text), int64(len(text))))
 }
 
 func (s *testMaster) find(t *testing.T, name string) (backupset.Manifest, error) {
@@ -120,7 +123,7 @@ func testTargetLifecycle(t *testing.T, settings Settings) {
 		s.put(t, object, "half")
 	}
 	first, second, third := s.backupAfter(t, 0), s.backupAfter(t, time.Hour), s.backupAfter(t, time.Hour)
-	remaining, err := s.target.objects.list(ctx)
+	remaining, err := s.target.objects.List(ctx, "")
 	must(t, err)
 	want := []string{"notes.txt", inProgress, second.Name + manifestExt, second.Name + archiveExt, third.Name + manifestExt, third.Name + archiveExt}
 	if !slices.Equal(remaining, want) || !slices.Equal(third.Removed, []string{first.Name}) || s.announced != 3 {

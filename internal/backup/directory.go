@@ -29,12 +29,18 @@ func runOrAbandon(ctx context.Context, do func() error) error {
 	}
 }
 
-func (d directory) put(ctx context.Context, name string, r io.Reader, _ int64) error {
+func (d directory) Put(ctx context.Context, name string, r io.Reader, _ int64) error {
 	return runOrAbandon(ctx, func() error { return d.write(name, r) })
 }
 
 func (d directory) write(name string, r io.Reader) error {
-	f, err := os.CreateTemp(string(d), name+".*.part")
+	dir := filepath.Join(string(d), filepath.Dir(name))
+	if filepath.Dir(name) != "." && os.Mkdir(dir, 0o777) == nil { // creating the file reports a failure
+		if err := atomicfile.SyncDir(string(d)); err != nil {
+			return err
+		}
+	}
+	f, err := os.CreateTemp(dir, filepath.Base(name)+".*.part")
 	if err != nil {
 		return err
 	}
@@ -48,10 +54,10 @@ func (d directory) write(name string, r io.Reader) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	return atomicfile.SyncDir(string(d))
+	return atomicfile.SyncDir(dir)
 }
 
-func (d directory) get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (d directory) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, w := io.Pipe()
 	go func() { w.CloseWithError(runOrAbandon(ctx, func() error { return d.read(name, w) })) }()
 	return r, nil
@@ -67,9 +73,10 @@ func (d directory) read(name string, w io.Writer) error {
 	return err
 }
 
-func (d directory) list(ctx context.Context) (names []string, err error) {
+func (d directory) List(ctx context.Context, dir string) (names []string, err error) {
 	var entries []fs.DirEntry
-	if err := runOrAbandon(ctx, func() (err error) { entries, err = os.ReadDir(string(d)); return err }); err != nil {
+	path := filepath.Join(string(d), dir)
+	if err := runOrAbandon(ctx, func() (err error) { entries, err = os.ReadDir(path); return err }); err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
@@ -78,7 +85,7 @@ func (d directory) list(ctx context.Context) (names []string, err error) {
 	return names, nil
 }
 
-func (d directory) remove(ctx context.Context, name string) error {
+func (d directory) Remove(ctx context.Context, name string) error {
 	if err := runOrAbandon(ctx, func() error { return os.Remove(filepath.Join(string(d), name)) }); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -17,6 +17,9 @@ const (
 	archiveExt  = ".tar.zst.age"
 	manifestExt = ".manifest.json"
 	drillExt    = ".drill.json"
+	indexExt    = ".files.txt"
+	filesDirExt = ".files/"
+	fileExt     = ".age"
 )
 
 const nameTimeLayout = "20060102T150405.000Z"

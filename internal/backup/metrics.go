@@ -12,8 +12,8 @@ import (
 // Metrics describe the backup target (a directory or bucket). They come from its latest listing, so they
 // survive a restart and reflect deleted backups. They have no series unless backups are scheduled.
 type Metrics struct {
-	lastBackupTime, lastRev, recoverableWindow, lastDrillTime, interval *prometheus.GaugeVec
-	failures                                                            *prometheus.CounterVec
+	lastBackupTime, lastRev, recoverableWindow, lastDrillTime, interval, missingFiles *prometheus.GaugeVec
+	failures                                                                          *prometheus.CounterVec
 }
 
 // NewMetrics registers the metrics.
@@ -24,9 +24,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		recoverableWindow: meter.Gauges("backup_recoverable_window_seconds", "Time from the oldest backup in the target to the newest.", "target"),
 		lastDrillTime:     meter.Gauges("backup_drill_last_success_timestamp_seconds", "When a backup in the target last passed a restore drill, in Unix seconds; 0 if never.", "target"),
 		interval:          meter.Gauges("backup_interval_seconds", "Time between two scheduled backups.", "target"),
+		missingFiles:      meter.Gauges("backup_missing_files", "Files that the newest backup lacks, because no master had their content.", "target"),
 		failures:          meter.Counters("backup_failures_total", "Failed attempts to list, create or prune backups, or to notify the branches of a new backup.", "target"),
 	}
-	reg.MustRegister(m.lastBackupTime, m.lastRev, m.recoverableWindow, m.lastDrillTime, m.interval, m.failures)
+	reg.MustRegister(m.lastBackupTime, m.lastRev, m.recoverableWindow, m.lastDrillTime, m.interval, m.missingFiles, m.failures)
 	return m
 }
 
@@ -39,6 +40,7 @@ func (m *Metrics) initSeries(target string, every time.Duration) {
 
 func (m *Metrics) observe(s backupset.Schedule) {
 	m.lastBackupTime.WithLabelValues(s.Target).Set(float64(max(0, s.Last.CreatedAt.Unix())))
+	m.missingFiles.WithLabelValues(s.Target).Set(float64(s.Last.MissingFiles))
 	m.lastRev.WithLabelValues(s.Target).Set(float64(s.Last.Rev))
 	m.recoverableWindow.WithLabelValues(s.Target).Set(s.Last.CreatedAt.Sub(s.Oldest).Seconds())
 	m.lastDrillTime.WithLabelValues(s.Target).Set(float64(max(0, s.Drill.At.Unix())))

@@ -8,10 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 )
 
 const (
@@ -25,6 +27,7 @@ const (
 // A Snapshot describes the files that a master wrote for a backup.
 type Snapshot struct {
 	backupset.Position
+	Files    []blob.ID                   // the content that the records need
 	Announce func(context.Context) error // notifies the cluster that the backup is stored
 }
 
@@ -37,7 +40,8 @@ type Config struct {
 	WorkDir         string // scratch directory, created and removed for each backup; needs up to twice the database size
 	CheckReady      func() error
 	Timeline        func() uint64                                           // the master's current timeline
-	TakeSnapshot    func(ctx context.Context, dir string) (Snapshot, error) // writes the files of a backup to dir
+	TakeSnapshot    func(ctx context.Context, dir string) (Snapshot, error) // writes the archive's files to dir; ctx ends with the backup
+	OpenFile        OpenFunc
 	Now             func() time.Time
 	Logger          *slog.Logger
 	Metrics         *Metrics
@@ -48,6 +52,8 @@ type Scheduler struct {
 	cfg     Config
 	target  *Target
 	running chan struct{} // semaphore, held while a backup runs
+
+	lacksFiles atomic.Bool
 
 	mu          sync.Mutex // protects lastFailure
 	lastFailure *backupset.Failure
@@ -122,6 +128,7 @@ func (s *Scheduler) Schedule(ctx context.Context) (backupset.Schedule, error) {
 		}
 	}
 	s.cfg.Metrics.observe(out)
+	s.lacksFiles.Store(out.Last.MissingFiles > 0)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lastFailure != nil && !out.Last.CreatedAt.After(s.lastFailure.At) {
@@ -129,6 +136,10 @@ func (s *Scheduler) Schedule(ctx context.Context) (backupset.Schedule, error) {
 	}
 	return out, nil
 }
+
+// LacksFiles reports whether the last backup had missing files when the target was last polled. Another backup is then
+// needed even if no record changes.
+func (s *Scheduler) LacksFiles() bool { return s.lacksFiles.Load() }
 
 // Backup takes a backup now, after waiting for any in progress. It announces the backup and prunes expired
 // ones only after the backup is stored in the target. Errors come from Config.TakeSnapshot and [Target].
@@ -146,7 +157,8 @@ func (s *Scheduler) Backup(ctx context.Context) (backupset.Result, error) {
 		s.recordAttempt(ctx, err)
 		return backupset.Result{}, err
 	}
-	s.cfg.Logger.Info("backup completed", "target", s.target.name, "backup", m.Name, "rev", m.Rev, "bytes", m.Size)
+	s.cfg.Logger.Info("backup completed", "target", s.target.name, "backup", m.Name, "rev", m.Rev, "bytes", m.Size,
+		"files", m.Files, "missing_files", m.MissingFiles)
 	out := backupset.Result{Manifest: m, Target: s.target.name}
 	if err = snap.Announce(ctx); err == nil { // a master that is no longer part of the cluster must not prune
 		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, m.Timeline, s.cfg.Settings.Keep, s.cfg.Now())
@@ -174,6 +186,11 @@ func (s *Scheduler) snapshotAndUpload(ctx context.Context) (snap Snapshot, m bac
 		return snap, m, err
 	}
 	m = backupset.Manifest{Name: backupName(s.cfg.Cluster, s.cfg.Now(), s.cfg.Node), Position: snap.Position, Node: s.cfg.Node, Recipients: s.cfg.Settings.Recipients}
+	period := s.cfg.Now().UnixNano() / int64(s.cfg.Settings.Every)
+	files := fileWriter{open: s.cfg.OpenFile, recipients: recipients, workDir: s.cfg.WorkDir, period: period}
+	if err := files.save(ctx, s.target, &m, snap.Files); err != nil {
+		return snap, m, err
+	}
 	m, err = s.target.save(ctx, m, dir, recipients)
 	return snap, m, err
 }

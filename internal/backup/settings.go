@@ -35,7 +35,7 @@ func (s Settings) Validate() error {
 	case s.Keep.Last < 1 || min(s.Keep.Daily, s.Keep.Weekly, s.Keep.Monthly) < 0:
 		return errors.New("keep: last must be at least 1, and no count may be negative")
 	}
-	if _, err := parseLocation(s.Target); err != nil {
+	if _, err := openTarget(s, nil); err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
 	_, err := s.recipients()

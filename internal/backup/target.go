@@ -22,15 +22,16 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/s3"
 )
 
-// objects is a flat object store with atomic writes. For a missing object, either get or its reader
-// returns fs.ErrNotExist, and remove succeeds.
+// objects is an object store with atomic writes and one level of directories. For a missing object, either Get or its
+// reader returns fs.ErrNotExist, and Remove succeeds.
 type objects interface {
-	put(ctx context.Context, name string, r io.Reader, size int64) error
-	get(ctx context.Context, name string) (io.ReadCloser, error)
-	list(ctx context.Context) ([]string, error)
-	remove(ctx context.Context, name string) error
+	Put(ctx context.Context, name string, r io.Reader, size int64) error
+	Get(ctx context.Context, name string) (io.ReadCloser, error)
+	List(ctx context.Context, dir string) ([]string, error) // dir is "" or ends with a slash
+	Remove(ctx context.Context, name string) error
 }
 
 // A Target is a directory or bucket that holds backups. Several goroutines, masters and clusters can use
@@ -43,15 +44,38 @@ type Target struct {
 // Open returns the configured target without accessing it. The target connects to a private address only
 // if a prefix in allowed contains it. Errors have code invalid.
 func Open(s Settings, allowed []netip.Prefix) (*Target, error) {
-	loc, err := parseLocation(s.Target)
-	t := &Target{loc.name, directory(loc.name)}
-	if err == nil && loc.endpoint != nil {
-		t.objects, err = openBucket(loc, s.CredentialsFile, allowed)
-	}
+	t, err := openTarget(s, allowed)
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "open backup target", Message: err.Error()}
 	}
 	return t, nil
+}
+
+func openTarget(s Settings, allowed []netip.Prefix) (*Target, error) {
+	switch {
+	case filepath.IsAbs(s.Target):
+		return &Target{filepath.Clean(s.Target), directory(s.Target)}, nil
+	case !strings.HasPrefix(s.Target, "s3:"):
+		return nil, errors.New("must be an absolute path or s3://bucket/prefix")
+	}
+	bucket, err := s3.Open(s.Target, s.CredentialsFile, allowed)
+	return &Target{bucket.String(), bucket}, err
+}
+
+// read copies an object to w. It returns the errors of the object store unchanged.
+func (t *Target) read(ctx context.Context, object string, w io.Writer) error {
+	r, err := t.objects.Get(ctx, object)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.Copy(w, r)
+	return err
+}
+
+func wrongKeyError(m backupset.Manifest) error {
+	return &crm.Error{Code: CodeIdentity, Op: "open backup", Item: m.Name,
+		Message: "the identity cannot decrypt this backup; use the age-keygen identity file for " + strings.Join(m.Recipients, " or ")}
 }
 
 func (t *Target) wrapError(op string, err error) error {
@@ -68,7 +92,7 @@ func corruptError(m backupset.Manifest, reason any) error {
 // Inventory reads every manifest. Unrelated objects are ignored.
 func (t *Target) Inventory(ctx context.Context) (Inventory, error) {
 	inv := Inventory{Drills: map[string]backupset.Drill{}, otherFormat: map[string]int{}}
-	objectNames, err := t.objects.list(ctx)
+	objectNames, err := t.objects.List(ctx, "")
 	if err != nil {
 		return inv, t.wrapError("list backups", err)
 	}
@@ -85,8 +109,10 @@ func (t *Target) Inventory(ctx context.Context) (Inventory, error) {
 
 // addObject adds object to the inventory. objectNames lists every object in the target.
 func (t *Target) addObject(ctx context.Context, inv *Inventory, object string, objectNames []string) error {
-	if name, _, ok := strings.Cut(object, archiveExt); ok && !slices.Contains(objectNames, name+manifestExt) {
-		inv.orphans = append(inv.orphans, object)
+	for _, ext := range []string{archiveExt, indexExt} {
+		if name, _, ok := strings.Cut(object, ext); ok && !slices.Contains(objectNames, name+manifestExt) {
+			inv.orphans = append(inv.orphans, object)
+		}
 	}
 	if cluster, ok := strings.CutSuffix(object, drillExt); ok {
 		var d backupset.Drill
@@ -118,7 +144,7 @@ func (t *Target) addObject(ctx context.Context, inv *Inventory, object string, o
 const maxJSONSize = 64 << 10
 
 func (t *Target) getJSON(ctx context.Context, object string, dst any) (valid bool, err error) {
-	r, err := t.objects.get(ctx, object)
+	r, err := t.objects.Get(ctx, object)
 	if err != nil {
 		return false, err
 	}
@@ -132,7 +158,7 @@ func (t *Target) putJSON(ctx context.Context, object string, v any) error {
 	if err != nil {
 		return err
 	}
-	return t.objects.put(ctx, object, bytes.NewReader(b), int64(len(b)))
+	return t.objects.Put(ctx, object, bytes.NewReader(b), int64(len(b)))
 }
 
 // save backs up the files in dir and completes the manifest. It first builds the archive next to dir, so
@@ -152,22 +178,25 @@ func (t *Target) save(ctx context.Context, m backupset.Manifest, dir string, rec
 		return m, err
 	}
 	m.Format, m.SHA256 = formatVersion, hex.EncodeToString(sum.Sum(nil))
-	if err := t.objects.put(ctx, m.Name+archiveExt, io.NewSectionReader(f, 0, m.Size), m.Size); err != nil {
+	if err := t.objects.Put(ctx, m.Name+archiveExt, io.NewSectionReader(f, 0, m.Size), m.Size); err != nil {
 		return m, t.wrapError("write backup", err)
 	}
-	if err := t.Verify(ctx, m); err != nil {
+	if err := t.download(ctx, m, io.Discard); err != nil {
 		return m, err
 	}
 	return m, t.wrapError("write backup", t.putJSON(ctx, m.Name+manifestExt, m))
 }
 
-// Verify checks a backup's archive against its manifest, which needs no key. A mismatch has code corrupt.
+// Verify checks a backup's archive and files against its manifest, which needs no key. A mismatch has code corrupt.
 func (t *Target) Verify(ctx context.Context, m backupset.Manifest) error {
-	return t.download(ctx, m, io.Discard)
+	if err := t.download(ctx, m, io.Discard); err != nil {
+		return err
+	}
+	return verifyFiles(ctx, t, m)
 }
 
 func (t *Target) download(ctx context.Context, m backupset.Manifest, w io.Writer) error {
-	r, err := t.objects.get(ctx, m.Name+archiveExt)
+	r, err := t.objects.Get(ctx, m.Name+archiveExt)
 	if err != nil {
 		return t.wrapError("read backup", err)
 	}
@@ -182,15 +211,13 @@ func (t *Target) download(ctx context.Context, m backupset.Manifest, w io.Writer
 	return nil
 }
 
-// Fetch verifies a backup and unpacks it into dir, which must be empty. identityFile is the content of a
+// Fetch verifies a backup's archive and unpacks it into dir, which must be empty. identityFile is the content of a
 // private key file from age-keygen. Fetch returns errors from Verify, [CodeIdentity] errors, and file
 // system errors for dir.
 func (t *Target) Fetch(ctx context.Context, m backupset.Manifest, identityFile []byte, dir string) error {
-	wrongKey := &crm.Error{Code: CodeIdentity, Op: "open backup", Item: m.Name,
-		Message: "the identity cannot decrypt this backup; use the age-keygen identity file for " + strings.Join(m.Recipients, " or ")}
 	identityList, err := age.ParseIdentities(bytes.NewReader(identityFile))
 	if err != nil {
-		return wrongKey
+		return wrongKeyError(m)
 	}
 	f, err := os.CreateTemp(dir, "archive-")
 	if err != nil {
@@ -203,7 +230,7 @@ func (t *Target) Fetch(ctx context.Context, m backupset.Manifest, identityFile [
 	}
 	switch err := unpack(io.NewSectionReader(f, 0, m.Size), dir, identityList); {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
-		return wrongKey
+		return wrongKeyError(m)
 	case err == nil || errors.As(err, new(*fs.PathError)):
 		return err
 	default:
@@ -218,7 +245,7 @@ func (t *Target) RecordDrill(ctx context.Context, m backupset.Manifest, passedAt
 }
 
 // prune removes a cluster's expired backups and returns their names. It also removes leftovers from
-// interrupted uploads that are too old to still be in progress.
+// interrupted uploads that are too old to still be in progress, and the files that no backup needs.
 func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, keep backupset.Retention, now time.Time) (removed []string, err error) {
 	inv, err := t.Inventory(ctx)
 	if err != nil {
@@ -226,7 +253,7 @@ func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, kee
 	}
 	var toRemove []string
 	for _, m := range expiredBackups(keep, inv.forCluster(cluster, timeline, now)) {
-		toRemove, removed = append(toRemove, m.Name+manifestExt, m.Name+archiveExt), append(removed, m.Name)
+		toRemove, removed = append(toRemove, m.Name+manifestExt, m.Name+archiveExt, m.Name+indexExt), append(removed, m.Name)
 	}
 	for _, object := range inv.orphans {
 		rest, sameCluster := strings.CutPrefix(object, cluster+"_")
@@ -236,9 +263,9 @@ func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, kee
 		}
 	}
 	for _, object := range toRemove {
-		if err := t.objects.remove(ctx, object); err != nil {
+		if err := t.objects.Remove(ctx, object); err != nil {
 			return nil, t.wrapError("remove expired backups", err)
 		}
 	}
-	return removed, nil
+	return removed, pruneFiles(ctx, t, cluster)
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"io/fs"
 	"iter"
 	"strconv"
 	"strings"
@@ -95,6 +96,11 @@ func Verify(ctx context.Context, s Store, id ID) error {
 	defer r.Close()
 	_, err = io.Copy(io.Discard, Verified(id, r))
 	return err
+}
+
+// IsMissingOrCorrupt reports whether err means that there is no intact copy of a blob, as opposed to a failure to read it.
+func IsMissingOrCorrupt(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || crm.CodeOf(err) == crm.CodeCorrupt
 }
 
 // Verified returns a reader of the first id.Size bytes of r. If they do not match id, it returns an error with code

@@ -41,7 +41,7 @@ func Client(allowed []netip.Prefix) *http.Client {
 
 // Transport returns a transport with the same address restrictions as Client but no body size limit. The
 // caller's context must set a timeout.
-func Transport(allowed []netip.Prefix) http.RoundTripper {
+func Transport(allowed []netip.Prefix) *http.Transport {
 	return &http.Transport{DialContext: Dialer(allowed).DialContext, TLSHandshakeTimeout: timeout, ResponseHeaderTimeout: time.Minute,
 		MaxResponseHeaderBytes: maxHeader, ForceAttemptHTTP2: true, MaxIdleConns: 100, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute}
 }

@@ -21,9 +21,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/probe"
+	"github.com/tradepost-crm/tradepost/internal/s3"
 )
 
 var serviceAccountName = regexp.MustCompile(`^[a-z0-9-]+$`)
@@ -63,6 +65,7 @@ type Settings struct {
 	WebAddress     string         `yaml:"web_address"`     // public URL of this node, such as https://lisbon.example.com; used for links in emails
 	Mail           mail.Settings  `yaml:"mail"`            // outgoing mail server
 
+	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // masters only: backup destination, encryption recipients and schedule
 	Host   Host            `yaml:"host"`   // `tradepost host` only: limits of organizations, and sign-up
 }
@@ -216,7 +219,7 @@ func (s *Settings) Validate() error {
 			return Invalid("mcp_writers", "%q is not the name of a service account; use lower-case letters, digits and dashes, such as assistant", name)
 		}
 	}
-	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateSQL, s.validateMail, s.validateBackup, s.validateHost} {
+	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateSQL, s.validateMail, s.validateFiles, s.validateBackup, s.validateHost} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -289,6 +292,16 @@ func (s *Settings) DataPath(parts ...string) string {
 // Path joins parts to the data directory.
 func (s *Settings) Path(parts ...string) string {
 	return filepath.Join(append([]string{s.Dir}, parts...)...)
+}
+
+func (s *Settings) validateFiles() error {
+	if s.Files == (s3blob.Settings{}) {
+		return nil
+	}
+	if _, err := s3.Open(s.Files.Bucket, s.Files.CredentialsFile, nil); err != nil {
+		return Invalid("files.bucket", "%v", err)
+	}
+	return nil
 }
 
 func (s *Settings) validateBackup() error {

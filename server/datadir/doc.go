@@ -12,6 +12,8 @@
 //	uses.json             when each service account last used this node
 //	columns.json          the report columns to load at start
 //	erased                the list of erased persons, whom a restore erases again
+//	blobs/                file content
+//	bucket.json           masters with a bucket: where the file content is
 //	audit/                the node's audit log
 //	journal.db  base.db   replicas: pending edits and committed records
 //	journal.db.wal0, 1    replicas: the journal's write-ahead log, until a clean stop
@@ -19,5 +21,5 @@
 //	encrypted/            replicas with disk encryption: the encrypted directory
 //	encryption.json       replicas with disk encryption: the wrapped key of that directory
 //
-// With disk encryption, encrypted/ holds the databases, the audit log, tokens.json, lease.json and uses.json.
+// With disk encryption, encrypted/ holds the databases, blobs/, the audit log, tokens.json, lease.json and uses.json.
 package datadir

@@ -7,8 +7,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
@@ -28,8 +30,9 @@ const (
 
 // A Swap is the replacement of a master's files by a restore or promotion.
 type Swap struct {
-	Restored            // PreviousDir is relative to the data directory until the swap is finished
-	BackupSHA256 string `json:"backup,omitempty"` // SHA-256 of the backup's database; "" for a promotion
+	Restored                      // PreviousDir is relative to the data directory until the swap is finished
+	BackupSHA256 string           `json:"backup,omitempty"` // SHA-256 of the backup's database; "" for a promotion
+	Bucket       *s3blob.Settings `json:"bucket,omitempty"` // where the file content was restored to; nil if it stays where it is
 }
 
 // Result returns the result of the restore or promotion, or the zero value if sw is nil.
@@ -81,6 +84,14 @@ func (sw *Swap) Steps(s config.Settings) (steps []func() error) {
 			addRename(s.Path(name), s.Path(sw.PreviousDir, name))
 		}
 		addRename(s.Path(CommittedDir, name), s.Path(name))
+	}
+	if PathExists(s.Path(CommittedDir, BlobsDir)) { // the content that only the previous database needs
+		addRename(s.Path(CommittedDir, BlobsDir), s.Path(sw.PreviousDir, BlobsDir))
+	}
+	if sw.Bucket != nil {
+		step(func() error {
+			return errors.Join(RemoveIfExists(s.Path(BucketFile)), SaveBucket(s.Dir, *sw.Bucket), ChownExisting(s.Dir, BucketFile))
+		})
 	}
 	step(func() error {
 		return errors.Join(atomicfile.SyncDir(s.Path(sw.PreviousDir)), atomicfile.SyncDir(s.Dir))
@@ -153,7 +164,9 @@ func Acquire(s config.Settings, env config.Env) (id Identity, release func(), er
 // Restored is the result of a restore or a promotion.
 type Restored struct {
 	master.Restored
-	CreatedAt   time.Time `json:"created_at,omitzero"`    // when the backup was created; zero for a promotion
-	ErasedAgain int       `json:"erased_again"`           // number of previously erased persons that were still in the backup and were erased again
-	PreviousDir string    `json:"previous_dir,omitempty"` // where the previous files were moved; "" if there were none
+	CreatedAt    time.Time      `json:"created_at,omitzero"`     // when the backup was created; zero for a promotion
+	ErasedAgain  int            `json:"erased_again"`            // number of previously erased persons that were still in the backup and were erased again
+	Files        int            `json:"files"`                   // number of files whose content was restored
+	MissingFiles []crm.RecordID `json:"missing_files,omitempty"` // the records whose content is missing or corrupt in the backup
+	PreviousDir  string         `json:"previous_dir,omitempty"`  // where the previous files were moved; "" if there were none
 }

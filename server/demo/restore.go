@@ -23,10 +23,7 @@ func (c *Cluster) Backup(ctx context.Context, path string) (master.BackupInfo, e
 	if err != nil {
 		return master.BackupInfo{}, err
 	}
-	b, err := server.SaveBackup(ctx, path, func(w io.Writer) error {
-		_, err := n.Master().Backup(ctx, w)
-		return err
-	})
+	b, err := server.SaveBackup(ctx, path, func(w io.Writer) error { return n.WriteSnapshot(ctx, w) })
 	if err != nil {
 		return b, err
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // maxBody limits JSON and form bodies.
@@ -212,7 +214,35 @@ func edit(o *org, r *http.Request) (any, error) {
 	return nil, o.close() // a node reads its settings when it opens
 }
 
-func deleteOrg(o *org, _ *http.Request) (any, error) { return nil, remove(o) }
+// deleteOrg empties the bucket first, so that a deletion that fails there can be repeated.
+func deleteOrg(o *org, r *http.Request) (any, error) {
+	if err := emptyBucket(r.Context(), o); err != nil {
+		return nil, err
+	}
+	return nil, remove(o)
+}
+
+// emptyBucket deletes o's file content from the bucket, unless another host may need it.
+func emptyBucket(ctx context.Context, o *org) error {
+	blobs, err := datadir.LastBlobs(o.nodeDir())
+	bucket, ok := blobs.(*s3blob.Store)
+	if err != nil || !ok {
+		return err
+	}
+	if s := o.status(); s.OtherHosts || s.State == "" {
+		o.log().Warn("keeping the file content; delete it once no host runs the organization", "bucket", bucket.String())
+		return nil
+	}
+	for info, err := range bucket.List(ctx) {
+		if err == nil {
+			err = bucket.Delete(ctx, info.ID)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 func suspend(o *org, _ *http.Request) (any, error) {
 	if s := o.status(); s.State == "" { // saving would replace an org.json that could not be read
@@ -253,6 +283,9 @@ func invite(o *org, r *http.Request) (any, error) {
 // joinToken returns the request with which another host adds a master.
 func joinToken(o *org, r *http.Request) (any, error) {
 	if err := o.open(); err != nil {
+		return nil, err
+	}
+	if err := o.save(func(r *record) { r.OtherHosts = true }); err != nil {
 		return nil, err
 	}
 	s := o.status()

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime/debug"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/s3"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -149,16 +149,18 @@ func nodeSettings(o *org) (config.Settings, error) {
 	s.Mail.FixedFrom = s.Mail.Server != ""
 	if s.Backup.Target != "" {
 		id, _ := datadir.ReadIdentity(o.nodeDir()) // keeps apart two organizations that have had the same name; opening reports an error
-		location, parameters, _ := strings.Cut(s.Backup.Target, "?")
-		s.Backup.Target = strings.TrimSuffix(strings.TrimRight(location, "/")+"/"+o.name+"."+id.Cluster+"?"+parameters, "?")
+		s.Backup.Target = s3.Join(s.Backup.Target, o.name+"."+id.Cluster)
 	}
 	if file := filepath.Join(o.dir, "settings.yaml"); !datadir.Missing(file) {
 		if err := s.LoadFile(file); err != nil {
 			return s, err
 		}
 		if !reflect.DeepEqual(hostOnly(s), hostOnly(shared)) {
-			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, web_address, web_cert, web_key, sql or host; remove them")
+			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, web_address, web_cert, web_key, sql, files or host; remove them")
 		}
+	}
+	if s.Files.Bucket != "" { // the cluster ID alone would not isolate it: a node that moves in brings its own
+		s.Files.Bucket = s3.Join(s.Files.Bucket, o.name)
 	}
 	s.Dir, s.WebAddress, s.Host = o.nodeDir(), o.url(), config.Default().Host
 	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]))
@@ -171,7 +173,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 
 // hostOnly returns the settings that an organization cannot override.
 func hostOnly(s config.Settings) []any {
-	return []any{s.Dir, s.Listen, s.Advertise, s.WebAddress, s.WebCert, s.WebKey, s.SQL, s.Host}
+	return []any{s.Dir, s.Listen, s.Advertise, s.WebAddress, s.WebCert, s.WebKey, s.SQL, s.Files, s.Host}
 }
 
 func nodeEnv(o *org) config.Env {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -21,8 +22,8 @@ import (
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
-// export returns the data directory with a snapshot in place of the database and the Raft log. The copy can only be
-// restored, which starts a new timeline, so replicas never mistake it for the original.
+// export returns the data directory with a snapshot in place of the database, the files and the Raft log. The copy
+// can only be restored, which starts a new timeline, so replicas never mistake it for the original.
 func export(o *org, r *http.Request) (any, error) {
 	snapshotDir, err := os.MkdirTemp(o.host.settings.Path("tmp"), "export-")
 	if err != nil {
@@ -35,11 +36,14 @@ func export(o *org, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return pack(o, func(name string) bool { return name == "raft" || strings.HasPrefix(name, "master.db") }, snapshotDir)
+	inSnapshot := func(name string) bool {
+		return name == "raft" || name == datadir.BlobsDir || strings.HasPrefix(name, "master.db")
+	}
+	return pack(r.Context(), o, inSnapshot, snapshotDir)
 }
 
 // pack closes o and archives its data directory and extraDirs to a file, so that a slow client does not keep o closed.
-func pack(o *org, skip func(name string) bool, extraDirs ...string) (archive, error) {
+func pack(ctx context.Context, o *org, skip func(name string) bool, extraDirs ...string) (archive, error) {
 	if err := o.close(); err != nil {
 		return "", err
 	}
@@ -47,7 +51,7 @@ func pack(o *org, skip func(name string) bool, extraDirs ...string) (archive, er
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(transfer.Pack(f, skip, append([]string{o.nodeDir()}, extraDirs...)...), f.Close()); err != nil {
+	if err := errors.Join(transfer.Pack(ctx, f, skip, append([]string{o.nodeDir()}, extraDirs...)...), f.Close()); err != nil {
 		return "", errors.Join(err, os.Remove(f.Name()))
 	}
 	return archive(f.Name()), nil
@@ -88,7 +92,7 @@ func beginMove(o *org, r *http.Request) (any, error) {
 	if err := o.save(func(r *record) { r.State, r.Reason, r.Move = api.OrgMoving, "", m }); err != nil {
 		return nil, err
 	}
-	return pack(o, nil)
+	return pack(r.Context(), o, nil)
 }
 
 func commitMove(o *org, r *http.Request) (any, error) {

@@ -24,10 +24,13 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/s3"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/host/transfer"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/test/s3test"
 )
 
 // seed adds a user with a password and an account with history and an attachment. It returns a function that checks them.
@@ -268,5 +271,35 @@ func TestExport_CanBeRestored(t *testing.T) {
 		c, _ := startNode(t, s)
 		verify(c)
 		must(h.Suspend(ctx, "acme"))
+	}
+}
+
+func TestBucket_MoveAndDelete(t *testing.T) {
+	t.Parallel()
+	ctx, s3Server, own := t.Context(), s3test.New(t), newSettings(t)
+	h := newHost(t, func(s *config.Settings) {
+		s.Files.Bucket, s.Files.CredentialsFile = s3Server.URL("orgs"), s3Server.CredentialsFile
+	})
+	bucket := must(s3.Open(s3Server.URL("orgs"), s3Server.CredentialsFile, s3test.Loopback))
+	hasFiles := func(name string) bool { return len(must(bucket.List(ctx, name+"/"))) > 0 }
+	hosted, other := h.add("acme"), h.add("globex")
+	verify := seed(t, h, hosted)
+	info := client.FileInfo{ModifiedAt: time.Now(), Name: "b.txt", Size: 5}
+	must(other.Attach(ctx, "account", must(addAccount(t, other)), info, strings.NewReader("other")))
+
+	must(transfer.Out(ctx, h.Orgs, "acme", own))
+	if files := must(filepath.Glob(own.Path(datadir.BlobsDir, "??", "*"))); len(files) != 1 {
+		t.Errorf("the move brought the files %v, want only its own", files)
+	}
+	must(h.Delete(ctx, "acme"))
+	if hasFiles("acme") || !hasFiles("globex") {
+		t.Errorf("after the deletion, the bucket has %v", must(bucket.List(ctx, "")))
+	}
+	onPremises, stop := startNode(t, own)
+	verify(onPremises)
+	stop()
+	must(transfer.In(ctx, h.Orgs, "acme", own.Dir))
+	if verify(hosted); !hasFiles("acme") {
+		t.Error("the files did not move to the host's bucket")
 	}
 }

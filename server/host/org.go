@@ -33,16 +33,17 @@ const (
 
 // A record is the content of org.json.
 type record struct {
-	Format    int          `json:"format"`
-	State     api.OrgState `json:"state"`
-	Reason    string       `json:"reason,omitempty"`
-	Company   string       `json:"company"`
-	Admin     string       `json:"admin,omitempty"`
-	CreatedAt time.Time    `json:"created_at"`
-	Quota     api.OrgQuota `json:"quota"`
-	Usage     api.OrgUsage `json:"usage"`
-	Move      api.OrgMove  `json:"move,omitzero"`
-	WakeAt    time.Time    `json:"wake_at"` // in the past while it is open, so that it is reopened after a crash
+	Format     int          `json:"format"`
+	State      api.OrgState `json:"state"`
+	Reason     string       `json:"reason,omitempty"`
+	Company    string       `json:"company"`
+	Admin      string       `json:"admin,omitempty"`
+	CreatedAt  time.Time    `json:"created_at"`
+	Quota      api.OrgQuota `json:"quota"`
+	Usage      api.OrgUsage `json:"usage"`
+	Move       api.OrgMove  `json:"move,omitzero"`
+	OtherHosts bool         `json:"other_hosts,omitempty"` // another host may run it, with the same objects in the bucket
+	WakeAt     time.Time    `json:"wake_at"`               // in the past while it is open, so that it is reopened after a crash
 }
 
 // A status is the state of an organization at one moment.

@@ -43,7 +43,7 @@ type DrillResult struct {
 // may be nil. The master has no network access, because a replica that connected to it would treat it as the
 // restored cluster and switch to its timeline.
 //
-// Errors: those of [Restore], corrupt if a digest differs, and backup_keys_missing or decryption_failed if a
+// Errors: those of [Restore], corrupt if a digest or a file differs, and backup_keys_missing or decryption_failed if a
 // value cannot be decrypted.
 func (u *UnpackedBackup) Drill(ctx context.Context, exported *fieldcrypt.Ring, env config.Env) (result DrillResult, err error) {
 	env = env.WithDefaults()
@@ -54,6 +54,9 @@ func (u *UnpackedBackup) Drill(ctx context.Context, exported *fieldcrypt.Ring, e
 		return result, err
 	}
 	if err := datadir.RemoveIfExists(s.Path(datadir.ErasedFile)); err != nil { // reapplying erasures could change the digests; skipping them is safe because this master serves no users
+		return result, err
+	}
+	if err := u.VerifyFiles(ctx); err != nil { // not stored, so that a drill needs no space for them
 		return result, err
 	}
 	if _, err := Restore(ctx, s, u.Snapshot, env); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -17,7 +18,7 @@ import (
 
 // Restore replaces the data of the master in s.Dir with the backup at backupPath. The master must be
 // stopped, and becomes the cluster's only master. It keeps its certificates, ports and address. The
-// previous files are moved to a subdirectory.
+// previous files are moved to a subdirectory. File content goes to the store that s configures.
 //
 // If Restore is interrupted, either nothing has changed or the next process to open the node finishes the
 // restore. Repeating the call also finishes it, and returns the original result.
@@ -25,6 +26,11 @@ import (
 // Errors: locked if the master is running, wrong_cluster for a backup of another cluster, and the errors
 // of [master.VerifyBackup] and of the store.
 func Restore(ctx context.Context, s config.Settings, backupPath string, env config.Env) (datadir.Restored, error) {
+	return restore(ctx, s, backupPath, nil, env)
+}
+
+// restore takes the file content from open, or from the backup file if open is nil.
+func restore(ctx context.Context, s config.Settings, backupPath string, open backup.OpenFunc, env config.Env) (datadir.Restored, error) {
 	env = env.WithDefaults()
 	id, release, err := lockForRestore("restore", s, env)
 	if err != nil {
@@ -41,7 +47,23 @@ func Restore(ctx context.Context, s config.Settings, backupPath string, env conf
 	if swap, err := datadir.FinishSwap(s); err != nil || swap != nil && swap.BackupSHA256 == b.SHA256 {
 		return swap.Result(), err
 	}
-	return startNewTimeline(ctx, s, id, master.Restoration{From: backupPath, Size: b.Size, BackupTakenAt: b.CreatedAt}, b.SHA256, env)
+	if open == nil {
+		files, err := master.OpenBackupFiles(backupPath, b)
+		if err != nil {
+			return datadir.Restored{}, err
+		}
+		defer files.Close()
+		open = files.Open
+	}
+	swap, err := StageFiles(ctx, s, id, master.Restoration{From: backupPath, Size: b.Size, BackupTakenAt: b.CreatedAt}, env)
+	if err != nil {
+		return datadir.Restored{}, err
+	}
+	if err := restoreFiles(ctx, s, id, open, swap); err != nil {
+		return datadir.Restored{}, errors.Join(err, os.RemoveAll(s.Path(datadir.StagingDir)))
+	}
+	swap.BackupSHA256 = b.SHA256
+	return commitSwap(s, swap, env)
 }
 
 // Promote makes the master in s.Dir the cluster's only master, using the data that it already has. It is
@@ -69,7 +91,11 @@ func Promote(ctx context.Context, s config.Settings, env config.Env) (datadir.Re
 	if err != nil {
 		return datadir.Restored{}, datadir.Errorf("promote", path, "%v", err)
 	}
-	return startNewTimeline(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, "", env)
+	swap, err := StageFiles(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, env)
+	if err != nil {
+		return datadir.Restored{}, err
+	}
+	return commitSwap(s, swap, env)
 }
 
 // absorbLog moves the write-ahead log of a master that crashed into its database file, which can then be copied.
@@ -144,18 +170,12 @@ func checkStopped(op, path string) error {
 	return nil
 }
 
-// startNewTimeline builds the master's files on a new timeline and replaces the old files with them.
-// backupSHA256 is "" for a promotion.
-func startNewTimeline(ctx context.Context, s config.Settings, id datadir.Identity, restoration master.Restoration, backupSHA256 string, env config.Env) (datadir.Restored, error) {
-	swap, err := StageFiles(ctx, s, id, restoration, env)
-	if err != nil {
-		return datadir.Restored{}, err
-	}
-	swap.BackupSHA256 = backupSHA256
+// commitSwap replaces the master's files with the staged ones.
+func commitSwap(s config.Settings, swap *datadir.Swap, env config.Env) (datadir.Restored, error) {
 	if err := swap.Apply(s, env); err != nil {
 		return datadir.Restored{}, fmt.Errorf("restore: %w; repeat the command", err)
 	}
-	swap, err = datadir.FinishSwap(s)
+	swap, err := datadir.FinishSwap(s)
 	return swap.Result(), err
 }
 

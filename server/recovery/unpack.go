@@ -21,11 +21,14 @@ const (
 	UnpackPattern = "tradepost-unpacked-*" // name pattern of the temporary directories that [Unpack] creates
 )
 
-// An UnpackedBackup is a backup that has been fetched, decrypted and fully verified. It stays unencrypted
-// in a temporary directory until Close is called.
+// An UnpackedBackup is a backup whose archive has been fetched, decrypted and verified. That stays unencrypted in a
+// temporary directory until Close is called. File content is read from the target when it is needed.
 type UnpackedBackup struct {
 	Dir      string // contains the identity of the master that created the backup
-	Snapshot string // path of the file for [Restore]
+	Snapshot string // path of the database
+
+	openFile     backup.OpenFunc
+	missingFiles int // according to the manifest
 }
 
 // Unpack fetches a backup into a new directory under parent, or under the system's temporary directory if
@@ -43,9 +46,12 @@ func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, decr
 	if err != nil {
 		return nil, datadir.Errorf(op, parent, "%v", err)
 	}
-	u := &UnpackedBackup{Dir: dir, Snapshot: filepath.Join(dir, SnapshotFile)}
+	u := &UnpackedBackup{Dir: dir, Snapshot: filepath.Join(dir, SnapshotFile), missingFiles: m.MissingFiles}
 	if err = from.Fetch(ctx, m, decryptionKeys, dir); err == nil {
 		err = u.verifyAndRenewCert(ctx, m, env.WithDefaults())
+	}
+	if err == nil {
+		u.openFile, err = from.Files(ctx, m, decryptionKeys)
 	}
 	if err != nil {
 		return nil, errors.Join(datadir.WrapDiskFull(op, parent, err), u.Close())
@@ -62,6 +68,17 @@ func (u *UnpackedBackup) verifyAndRenewCert(ctx context.Context, m backupset.Man
 		return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: "the snapshot does not match its manifest; use another backup, and check who has write access to the target"}
 	}
 	return auth.RenewExpiredCert(u.Dir, env.Now())
+}
+
+// VerifyFiles decrypts the content of every file and compares it with its record. The error has code corrupt if
+// content differs or has gone from the target.
+func (u *UnpackedBackup) VerifyFiles(ctx context.Context) error {
+	return verifyFiles(ctx, u.Snapshot, u.openFile, u.missingFiles)
+}
+
+// Restore is like the function [Restore], with the backup's database and files.
+func (u *UnpackedBackup) Restore(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
+	return restore(ctx, s, u.Snapshot, u.openFile, env)
 }
 
 // InstallIdentity copies the identity of the master that created the backup to dir, which must not contain

@@ -28,6 +28,8 @@ type Config struct {
 	Resendable func() (map[crm.RecordID]bool, error)
 	// Retained returns blobs to keep although no record refers to them. It may be nil.
 	Retained func() ([]blob.ID, error)
+	// OnCorrupt is called when a stored blob is found corrupt. It may be nil.
+	OnCorrupt func()
 
 	Logger *slog.Logger // nil: slog.Default
 }

@@ -31,7 +31,8 @@ func (r *Replicator) Open(ctx context.Context, id blob.ID) (blob.Reader, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &verifyingReader{Reader: content, next: blob.Verified(id, content), id: id, r: r}, nil
+	onCorrupt := func(cause error) error { return r.quarantine(ctx, id, cause) }
+	return &verifyingReader{Reader: content, next: blob.Verified(id, content), id: id, onCorrupt: onCorrupt}, nil
 }
 
 // ReadAll returns the verified content of a blob. The errors are those of [Replicator.Open].
@@ -47,15 +48,15 @@ func (r *Replicator) ReadAll(ctx context.Context, id blob.ID) ([]byte, error) {
 // A verifyingReader verifies a blob that is read from its start.
 type verifyingReader struct {
 	blob.Reader
-	next io.Reader
-	id   blob.ID
-	r    *Replicator
+	next      io.Reader
+	id        blob.ID
+	onCorrupt func(error) error
 }
 
 func (v *verifyingReader) Read(p []byte) (int, error) {
 	n, err := v.next.Read(p)
 	if crm.CodeOf(err) == crm.CodeCorrupt {
-		err = errors.Join(err, v.r.quarantine(v.id, err))
+		err = errors.Join(err, v.onCorrupt(err))
 	}
 	return n, err
 }

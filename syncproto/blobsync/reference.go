@@ -50,6 +50,7 @@ type reference struct {
 	priority  priority
 	pending   bool // the masters have not committed it
 	deleted   bool
+	edited    bool // a committed edit has changed the record since the content was attached
 }
 
 func (ref reference) exists() bool { return ref.id.Size > 0 }
@@ -65,6 +66,7 @@ func referenceOf(s *crm.Schema, rec *crm.Record) reference {
 	}
 	stamp := rec.Cell(e.Blob.Hash).Stamp
 	ref := reference{id: id, territory: rec.Territory, author: stamp.Node, pending: stamp.Rev == crm.Pending, deleted: rec.Deleted}
+	ref.edited = rec.Stamp.Rev != crm.Pending && rec.Stamp.Rev > stamp.Rev
 	if !rec.Deleted && (e.Blob.Prefetch == 0 || rec.Value(e.Blob.Prefetch).Bool()) {
 		ref.priority = essential
 	}

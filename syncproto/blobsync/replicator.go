@@ -165,7 +165,7 @@ func (r *Replicator) Has(ctx context.Context, id blob.ID) (bool, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil
 	case crm.CodeOf(err) == crm.CodeCorrupt:
-		return false, r.quarantine(id, err)
+		return false, r.quarantine(ctx, id, err)
 	}
 	return false, err
 }
@@ -174,26 +174,12 @@ func (r *Replicator) Has(ctx context.Context, id blob.ID) (bool, error) {
 func (r *Replicator) Verify(ctx context.Context, id blob.ID) error {
 	err := blob.Verify(ctx, r.cfg.Store, id)
 	if crm.CodeOf(err) == crm.CodeCorrupt {
-		return errors.Join(err, r.quarantine(id, err))
+		return errors.Join(err, r.quarantine(ctx, id, err))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		notify(r.tracker.sweepNeeded)
 	}
 	return err
-}
-
-// quarantine moves a corrupt blob out of the store. It may be the only copy, so it is kept until it is replaced.
-func (r *Replicator) quarantine(id blob.ID, cause error) error {
-	r.cfg.Logger.Error("ALARM: file content is corrupt; it is replaced if a master has another copy", "blob", id, "error", cause)
-	if r.cfg.Shared {
-		return nil
-	}
-	defer notify(r.tracker.sweepNeeded)
-	staging := r.cfg.Dir.Staging()
-	if err := blob.MakeDir(string(staging)); err != nil {
-		return err
-	}
-	return ignoreNotExist(os.Rename(r.cfg.Dir.Path(id), staging.Path(id.String()+corruptSuffix)))
 }
 
 // Delete removes this node's copy of a blob that no record refers to.

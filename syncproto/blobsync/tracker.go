@@ -169,6 +169,12 @@ func (k *tracker) update(ctx context.Context, c crm.Change) error {
 		return err
 	}
 	q := &k.r.tasks
+	// Masters cannot ask a branch for content that they have lost. Editing the record makes the branches offer it.
+	if k.r.cfg.Replica && stored && ref.edited && !ref.deleted && q.find(taskKey{ref.id, up}) == nil {
+		if err := q.addUploads(ref.id); err != nil {
+			return err
+		}
+	}
 	q.change(func() {
 		q.rate = p.rate
 		if t := q.all[taskKey{ref.id, up}]; t != nil {

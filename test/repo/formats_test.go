@@ -26,6 +26,7 @@ var (
 		"backup/drill":         "crm/fleet/backupset.Drill",
 		"backup/manifest":      "crm/fleet/backupset.Manifest",
 		"backup/trailer":       "master.BackupInfo",
+		"file/bucket":          "internal/blob/s3blob.Settings",
 		"file/columns":         "store.ColumnKey",
 		"file/copies":          "crm/lostdata.Copy",
 		"file/customer-key":    "internal/auth.CustomerKey",

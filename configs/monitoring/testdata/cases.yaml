@@ -243,6 +243,10 @@
   at: 3
   series:
     - {name: 'tradepost_store_damage_total{db="base"}', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: FileCorrupt
+  at: 3
+  series:
+    - {name: 'tradepost_file_damage_total', firing: 0 0 1 1, silent: 1 1 1 1}
 - alert: SyncFailed
   at: 3
   series:

@@ -27,6 +27,15 @@ type Manifest struct {
 	Recipients []string   `json:"recipients"`
 	Size       int64      `json:"size"`   // of the encrypted archive, in bytes
 	SHA256     string     `json:"sha256"` // of the encrypted archive, in hex
+	FileCount
+	IndexSHA256 string `json:"index_sha256,omitempty"` // of the list of its files, in hex; "" if it needs none
+}
+
+// A FileCount describes the file content in a snapshot or backup.
+type FileCount struct {
+	Files        int   `json:"files"`
+	FileBytes    int64 `json:"file_bytes"`
+	MissingFiles int   `json:"missing_files"` // not included, because no master had the content; usually it was still uploading
 }
 
 // A Drill records the cluster's last successful restore drill.

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"archive/tar"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,17 +14,19 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // Pack writes the files of dirs to w as one tar.gz archive. skip, if not nil, excludes files and directories by their
 // name in the archive. The files that a restore has set aside are always excluded. A link or special file is an error.
-func Pack(w io.Writer, skip func(name string) bool, dirs ...string) error {
+// File content in a bucket is archived as if it were in the directory.
+func Pack(ctx context.Context, w io.Writer, skip func(name string) bool, dirs ...string) error {
 	compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
 	archive := tar.NewWriter(compressed)
 	for _, dir := range dirs {
 		err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
-			skipped := name == markerFile || strings.HasPrefix(name, "before-") || skip != nil && skip(name)
+			skipped := name == markerFile || name == datadir.BucketFile || strings.HasPrefix(name, "before-") || skip != nil && skip(name)
 			switch {
 			case err == nil && skipped && e.IsDir():
 				return fs.SkipDir
@@ -34,11 +37,46 @@ func Pack(w io.Writer, skip func(name string) bool, dirs ...string) error {
 			}
 			return packFile(archive, name, filepath.Join(dir, name))
 		})
+		if err == nil && (skip == nil || !skip(datadir.BlobsDir)) {
+			err = packBucket(ctx, archive, dir)
+		}
 		if err != nil {
 			return err
 		}
 	}
 	return errors.Join(archive.Close(), compressed.Close())
+}
+
+// packBucket adds the blobs of the node in dir that are not in its directory.
+func packBucket(ctx context.Context, archive *tar.Writer, dir string) error {
+	blobs, err := datadir.LastBlobs(dir)
+	if err != nil {
+		return err
+	}
+	local := datadir.Blobs(dir)
+	for info, err := range blobs.List(ctx) {
+		if err == nil && datadir.Missing(local.Path(info.ID)) {
+			err = packBlob(ctx, archive, blobs, info)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func packBlob(ctx context.Context, archive *tar.Writer, from blob.Store, info blob.Info) error {
+	r, err := from.Open(ctx, info.ID)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	name := blob.Dir(datadir.BlobsDir).Path(info.ID)
+	if err := archive.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: info.ID.Size, ModTime: info.StoredAt}); err != nil {
+		return err
+	}
+	_, err = io.Copy(archive, blob.Verified(info.ID, r))
+	return err
 }
 
 func packFile(archive *tar.Writer, name, path string) error {
@@ -82,6 +120,8 @@ func unpack(r io.Reader, dir string) error {
 			return err
 		case h.Typeflag != tar.TypeReg || !fs.ValidPath(h.Name) || !filepath.IsLocal(h.Name):
 			return fmt.Errorf("%.100q is not a regular file inside the directory", h.Name)
+		case h.Name == datadir.BucketFile: // it would give access to another organization's files
+			return fmt.Errorf("%s must not be in an archive", h.Name)
 		case h.Name == "node.json":
 			h.Name = datadir.DisabledIdentityFile
 		}

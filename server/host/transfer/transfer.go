@@ -214,7 +214,7 @@ func disable(dir string, m marker) error {
 func upload(ctx context.Context, host client.Orgs, m marker, dir string) (api.Org, error) {
 	r, w := io.Pipe()
 	var packing sync.WaitGroup
-	packing.Go(func() { w.CloseWithError(Pack(w, nil, dir)) })
+	packing.Go(func() { w.CloseWithError(Pack(ctx, w, nil, dir)) })
 	org, err := host.MoveIn(ctx, m.Org, m.ID, r)
 	r.Close()
 	packing.Wait()

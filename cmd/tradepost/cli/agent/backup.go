@@ -78,6 +78,7 @@ func backupScheduleGrid(s backupset.Schedule) *cli.Grid {
 	} else {
 		g.Add("backups", fmt.Sprintf("%d, oldest from %s", s.Backups, formatUTC(s.Oldest)))
 		g.Add("last backup", fmt.Sprintf("%s, rev %d, %s, by node %d", formatUTC(s.Last.CreatedAt), s.Last.Rev, cli.FormatBytes(s.Last.Size), s.Last.Node))
+		g.Add("files", formatFileCount(s.Last.FileCount))
 	}
 	g.Add("next backup", formatUTC(s.Next))
 	if s.Drill.At.IsZero() {
@@ -130,6 +131,7 @@ func manifestGrid(m backupset.Manifest) *cli.Grid {
 	g.Add("position", fmt.Sprintf("rev %d of timeline %d", m.Rev, m.Timeline))
 	g.Add("created", formatUTC(m.CreatedAt))
 	g.Add("size", cli.FormatBytes(m.Size))
+	g.Add("files", formatFileCount(m.FileCount))
 	return g
 }
 
@@ -268,7 +270,7 @@ func backupVerify(c *cli.Env) *cobra.Command {
 			err = t.Verify(cmd.Context(), m)
 		} else {
 			g.Add("verified", "decrypted; all consistency checks passed")
-			err = withUnpackedBackup(cmd.Context(), c, &bf, t, m, func(*recovery.UnpackedBackup) error { return nil })
+			err = withUnpackedBackup(cmd.Context(), c, &bf, t, m, func(u *recovery.UnpackedBackup) error { return u.VerifyFiles(cmd.Context()) })
 		}
 		if err != nil {
 			return err
@@ -339,6 +341,7 @@ func (d drillOutput) render(w io.Writer) {
 	}
 	g.Render(w)
 	fmt.Fprintf(w, "\nDrill passed in %.1f s: restored rev %d, committed a test edit, and all %d digests match.\n", d.Seconds, d.Rev, len(d.Territories))
+	fmt.Fprintf(w, "Files decrypted and verified: %s\n", formatFileCount(d.FileCount))
 	if d.DecryptedValues == 0 {
 		fmt.Fprintln(w, "The backup has no encrypted values, so no keys were tested. A restore on a new machine still needs a key export.")
 	} else {
@@ -380,7 +383,7 @@ masters.
 		}
 		return withUnpackedBackup(cmd.Context(), c, &bf, t, m, func(u *recovery.UnpackedBackup) error {
 			if datadir.HasNode(s.Dir) {
-				return confirmAndRestore(c, cmd, &rf, s, u.Snapshot, keys)
+				return confirmAndRestore(c, cmd, &rf, s, u.Snapshot, u.Restore, keys)
 			}
 			// Run the checks before copying the node identity into s.Dir. Otherwise a refused restore would leave a
 			// startable copy of a master that may still be running.
@@ -392,7 +395,7 @@ masters.
 			if err := u.InstallIdentity(s.Dir); err != nil {
 				return err
 			}
-			return restoreSnapshot(c, cmd, &rf, s, u.Snapshot, keys)
+			return restoreSnapshot(c, cmd, &rf, s, u.Restore, keys)
 		})
 	}
 	return cmd

@@ -33,7 +33,10 @@ read never returns older data than an earlier read.
 The checks include decrypting every encrypted value, except on a replica that is stopped
 or has been offline since it started, because it has no keys.
 
-The command does not modify any files. A replica's files are first copied to the
+They also read the content of every attachment. A running node replaces corrupt content
+with a master's copy; see docs/operations/files.md.
+
+The command modifies nothing else. A replica's databases are first copied to the
 temporary directory, or within its encrypted directory if disk encryption is enabled, so
 there must be enough free space.
 
@@ -43,7 +46,7 @@ scripts can distinguish a problem from a check that could not run.
 A finding with a territory and a bucket means that the checksum of that group of the
 territory's records is wrong. A running replica detects such corruption and repairs the
 bucket from the masters automatically (see "tradepost status"). If a master has findings
-of any kind other than "encryption", replace it.`,
+of any kind other than "encryption" or "content", replace it.`,
 		Example: `  tradepost node check
   tradepost node check --dir /var/lib/tradepost --detailed-exitcode`,
 		Args: cli.WantArgs(),

@@ -98,16 +98,22 @@ master's machine.
 		if err != nil {
 			return err
 		}
-		return confirmAndRestore(c, cmd, &rf, s, args[0], keys)
+		restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
+			return recovery.Restore(ctx, s, args[0], env)
+		}
+		return confirmAndRestore(c, cmd, &rf, s, args[0], restore, keys)
 	}
 	return cmd
 }
 
-func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string, keys *fieldcrypt.Ring) error {
+// A restoreFunc restores one snapshot or backup.
+type restoreFunc func(context.Context, config.Settings, config.Env) (datadir.Restored, error)
+
+func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string, restore restoreFunc, keys *fieldcrypt.Ring) error {
 	if err := checkAndConfirmRestore(cmd.Context(), c, rf, s, snapshot, keys, s.Dir); err != nil {
 		return err
 	}
-	return restoreSnapshot(c, cmd, rf, s, snapshot, keys)
+	return restoreSnapshot(c, cmd, rf, s, restore, keys)
 }
 
 // checkAndConfirmRestore checks that no other master is running, that s.Dir has no newer records than the
@@ -136,8 +142,8 @@ func checkAndConfirmRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s
 	return c.Confirm("restore the snapshot into " + targetDir + " and make that node the only master")
 }
 
-func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string, keys *fieldcrypt.Ring) error {
-	result, err := recovery.Restore(cmd.Context(), s, snapshot, config.Env{Now: c.Now})
+func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, restore restoreFunc, keys *fieldcrypt.Ring) error {
+	result, err := restore(cmd.Context(), s, config.Env{Now: c.Now})
 	if err != nil {
 		return err
 	}
@@ -217,6 +223,11 @@ func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored, nextC
 		g.Add("position", fmt.Sprintf("rev %d of timeline %d; new timeline is %d", result.Rev, result.Parent, result.Timeline))
 		if !result.CreatedAt.IsZero() {
 			g.Add("created", result.CreatedAt.Format("2006-01-02 15:04:05 UTC")+"; later edits made on the masters are lost")
+			g.Add("files", result.Files)
+		}
+		if n := len(result.MissingFiles); n > 0 {
+			const shown = 5
+			g.Add("files without content", fmt.Sprintf("%d, such as %v; branches resend those that they have", n, result.MissingFiles[:min(n, shown)]))
 		}
 		g.Add("masters", "this node only"+formatRemovedNodes(result))
 		g.Add("join tokens", fmt.Sprintf("%d unused tokens invalidated", result.InvalidatedTokens))

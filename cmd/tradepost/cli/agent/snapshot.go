@@ -9,8 +9,10 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 type snapshotOutput struct {
@@ -24,9 +26,10 @@ func snapshotCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "snapshot",
 		Short: "Manage snapshots of the cluster's data",
-		Long: `Manage snapshots. A snapshot is a point-in-time copy of the masters' data in a single
-file. It is not encrypted and contains no keys. Take one before an upgrade, or for your
-own backup system. For scheduled, encrypted backups, use "tradepost backup".`,
+		Long: `Manage snapshots. A snapshot is a point-in-time copy of the masters' records and
+attachments in a single file. It is not encrypted and contains no keys. Take one before an
+upgrade, or for your own backup system.
+For scheduled, encrypted backups, use "tradepost backup".`,
 	}, snapshotSave(c), snapshotInspect(c), snapshotAnnounce(c), snapshotRestore(c))
 }
 
@@ -82,7 +85,7 @@ data, and that the data matches its metadata. The file is not modified.`,
 		Example: `  tradepost operator snapshot inspect before-upgrade.db`,
 		Args:    cli.WantArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := server.VerifyBackup(cmd.Context(), args[0])
+			info, err := recovery.VerifySnapshot(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -104,7 +107,7 @@ announced automatically.`,
 		Example: `  tradepost operator snapshot announce nightly.db`,
 		Args:    cli.WantArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := server.VerifyBackup(cmd.Context(), args[0])
+			info, err := recovery.VerifySnapshot(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -130,6 +133,7 @@ func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool)
 		g.Add("created", formatUTC(b.CreatedAt))
 		g.Add("database size", cli.FormatBytes(b.Size))
 		g.Add("database sha256", b.SHA256)
+		g.Add("files", formatFileCount(b.FileCount))
 		g.Add("verified", "all consistency checks passed")
 		if announced {
 			g.Add("announced", "yes; replicas may discard the edits that it contains")
@@ -139,3 +143,11 @@ func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool)
 }
 
 func formatUTC(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+
+func formatFileCount(c backupset.FileCount) string {
+	text := fmt.Sprintf("%d (%s)", c.Files, cli.FormatBytes(c.FileBytes))
+	if c.MissingFiles > 0 {
+		text += fmt.Sprintf("; %d more not included, because their content was still uploading or unavailable", c.MissingFiles)
+	}
+	return text
+}

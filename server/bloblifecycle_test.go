@@ -1,0 +1,171 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+)
+
+func (f testFile) corrupt(t *testing.T, n *testNode, size int) {
+	must(t, os.WriteFile(f.path(n), make([]byte, size), 0o600))
+}
+
+func (f testFile) awaitIntact(t *testing.T, n *testNode) {
+	t.Helper()
+	eventually(t, func() error { return blob.Verify(t.Context(), n.blobs.Store(), f.ID) })
+}
+
+func (f testFile) delete(t *testing.T, n *testNode) {
+	t.Helper()
+	rec, _, err := n.api.Get(t.Context(), "file", f.Owner.String(), client.ReadOptions{})
+	must(t, err)
+	_, err = n.api.Delete(t.Context(), "file", rec.ID, rec.ETag, 0)
+	must(t, err)
+}
+
+func (f testFile) wantFinding(t *testing.T, check func(context.Context) ([]api.Finding, error)) {
+	t.Helper()
+	if got, err := check(t.Context()); err != nil || len(got) != 1 || got[0].Item != f.Owner.String() {
+		t.Errorf("got %v, %v, want one finding about the file", got, err)
+	}
+}
+
+func TestBlobDamage_ScrubReplacesContent(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		account := hq.mustCreate(t, "account", api.Fields{"name": "Harbor", "territory": "iberia"})
+		changed, truncated := attachRandom(t, hq, "account", account, 100), attachRandom(t, hq, "account", account, 200)
+		changed.awaitIntact(t, branch)
+		truncated.awaitIntact(t, branch)
+		branch.stop()
+		s := branch.settings
+		changed.corrupt(t, branch, 100)
+		changed.wantFinding(t, func(ctx context.Context) ([]api.Finding, error) { return CheckDir(ctx, s.Dir, t.TempDir()) })
+		truncated.corrupt(t, branch, 10)
+		s.Scrub.Every = time.Minute
+		branch = startNode(t, s)
+		changed.awaitIntact(t, branch)
+		truncated.awaitIntact(t, branch)
+		families, err := branch.registry.Gather()
+		must(t, err)
+		counted := 0.0
+		for _, f := range families {
+			if f.GetName() == "tradepost_file_damage_total" {
+				counted = f.Metric[0].Counter.GetValue()
+			}
+		}
+		if findings, err := branch.api.Check(t.Context()); err != nil || len(findings) > 0 || counted != 2 {
+			t.Errorf("findings %v, %v; %v files counted as damaged, want 2", findings, err, counted)
+		}
+	})
+}
+
+func TestBlobDamage_OnlyMasterGetsBranchCopy(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		must(t, branch.blobs.Collect(t.Context())) // the first collection offers all content
+		f := attachRandom(t, hq, "account", hq.mustCreate(t, "account", api.Fields{"name": "Harbor", "territory": "iberia"}), 100)
+		f.awaitIntact(t, branch)
+		must(t, os.Remove(f.path(hq)))
+		f.wantFinding(t, hq.api.Check)
+		f.corrupt(t, hq, 100)
+		f.wantFinding(t, hq.api.Check)
+		f.wantFinding(t, hq.api.Check) // although it was set aside
+		f.delete(t, hq)
+		_, err := hq.api.Restore(t.Context(), "file", f.Owner.String(), 0)
+		must(t, err)
+		f.awaitIntact(t, hq)
+	})
+}
+
+func TestBlobSnapshot_ReportsMissingAndDamagedFiles(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		changeSite(t, hq, branch, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(80)}})
+		account := branch.mustCreate(t, "account", api.Fields{"name": "Harbor"})
+		uploading := attachRandom(t, branch, "account", account, 200_000)
+		uploading.await(t, blobsync.Uploading, hq)
+		damaged, deleted := attachRandom(t, hq, "account", account, 100), attachRandom(t, hq, "account", account, 200)
+		deleted.delete(t, hq)
+		ctx, path := t.Context(), filepath.Join(t.TempDir(), "snapshot.db")
+		b, err := SaveBackup(ctx, path, func(w io.Writer) error { return hq.WriteSnapshot(ctx, w) })
+		if want := (backupset.FileCount{Files: 2, FileBytes: 300, MissingFiles: 1}); err != nil || b.FileCount != want {
+			t.Fatalf("got %+v, %v, want %+v", b.FileCount, err, want)
+		}
+		later := attachRandom(t, hq, "account", account, 300)
+		uploading.awaitIntact(t, hq)
+		damaged.awaitIntact(t, branch)
+		hq.stop()
+
+		content, err := os.ReadFile(path)
+		must(t, err)
+		content[bytes.Index(content, damaged.content)]++
+		must(t, os.WriteFile(path, content, 0o600))
+		_, err = recovery.VerifySnapshot(ctx, path)
+		wantCode(t, err, crm.CodeCorrupt)
+		must(t, errors.Join(os.Remove(uploading.path(hq)), os.Remove(damaged.path(hq)), os.Remove(deleted.path(hq))))
+		result, err := recovery.Restore(ctx, hq.settings, path, testEnv)
+		if err != nil || result.Files != 1 || len(result.MissingFiles) != 2 || slices.Contains(result.MissingFiles, deleted.Owner) {
+			t.Fatalf("got %+v, %v, want the deleted file restored and two missing", result, err)
+		}
+		must(t, blob.Verify(ctx, datadir.Blobs(result.PreviousDir), later.ID))
+		hq = startNode(t, hq.settings)
+		uploading.awaitIntact(t, hq)
+		damaged.awaitIntact(t, hq)
+	})
+}
+
+func TestBlobErasure_CoversRecycleBin(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		account := hq.mustCreate(t, "account", api.Fields{"name": "Harbor", "territory": "iberia"})
+		contact := hq.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "account": account})
+		f := attachRandom(t, hq, "contact", contact, 100)
+		f.awaitIntact(t, branch)
+		f.delete(t, hq)
+		_, err := hq.api.ErasePerson(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		must(t, err)
+		f.await(t, blobsync.NotDownloaded, hq, branch)
+	})
+}
+
+func TestBlobExpiry_FreesSpace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: runs a master for an hour of virtual time")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		account := hq.mustCreate(t, "account", api.Fields{"name": "Harbor", "territory": "iberia"})
+		kept, deleted := attachRandom(t, hq, "account", account, 100), attachRandom(t, hq, "account", account, 200)
+		must(t, errors.Join(kept.download(t, hq), deleted.download(t, hq))) // sets their file times to virtual time
+		deleted.delete(t, hq)
+		awaitVerifiedSync(t, branch)
+		<-time.After(10 * time.Minute) // the branch reports its cursor
+		branch.stop()
+		hq.stop()
+		<-time.After(crm.DeletedRetention)
+		must(t, auth.RenewExpiredCert(hq.settings.Dir, time.Now()))
+		hq = startNode(t, hq.settings)
+		<-time.After(time.Hour + time.Minute) // the leader empties the recycle bin hourly
+		must(t, hq.blobs.Collect(t.Context()))
+		if got := storedBlobs(t, hq); !slices.Equal(got, []blob.ID{kept.ID}) {
+			t.Errorf("the master has %v, want only %v", got, kept.ID)
+		}
+	})
+}
