@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 // mountTmpfs mounts a tmpfs of the given size and returns its directory.
@@ -128,4 +131,47 @@ func copyFile(t *testing.T, from, to string) {
 	must(t, err)
 	_, err = io.Copy(out, in)
 	must(t, errors.Join(err, out.Close()))
+}
+
+// TestFullDisk_Files lets a node's disk run out of space in the middle of a file. Nothing incomplete may be acknowledged,
+// and the transfer must finish without a restart once there is space.
+func TestFullDisk_Files(t *testing.T) {
+	const free, size = 50 << 20, 60 << 20
+	for _, name := range []string{"m1", "r-lisbon"} {
+		t.Run(name, func(t *testing.T) {
+			ctx, dir := t.Context(), mountTmpfs(t, "400m")
+			c := startAt(ctx, t, 1, func(node string) (Location, error) {
+				return map[string]Location{name: {ParentDir: dir}}[node], nil
+			})
+			s, full, other := newFileSet(t, c), c.Masters[0], c.Replicas[0]
+			if other.Name == name {
+				full, other = other, full
+			}
+			ballast := filepath.Join(dir, "ballast")
+			available, err := platform.FreeBytes(dir)
+			must(t, errors.Join(err, os.WriteFile(ballast, make([]byte, available-free), 0o600)))
+			start := time.Now()
+			must(t, s.attach(other, size))
+			s.await("the node to report its full disk", func() (bool, error) {
+				log, err := os.ReadFile(full.log.Name())
+				return bytes.Contains(log, []byte("the disk is full")), err
+			})
+			if !receiving(full, "*", start) || s.countStored(full) > 0 || other == c.Replicas[0] && s.uploading(other) != 1 {
+				t.Error("want a partial file that is neither stored nor acknowledged")
+			}
+			if err := s.attach(full, size); crm.CodeOf(err) != crm.CodeDiskFull {
+				t.Errorf("upload to a full disk: got %v, want disk_full", err)
+			}
+			for i := range 200 { // files must leave space for edits
+				_, err := clientOf(t, full).Create(ctx, "account", api.Fields{"name": fmt.Sprint(i), "territory": "iberia"}, 0)
+				must(t, err)
+			}
+			must(t, os.Remove(ballast))
+			start = time.Now()
+			must(t, s.attach(full, 1<<20))
+			s.awaitStored(full, other)
+			elapsed := time.Since(start).Round(100 * time.Millisecond)
+			t.Logf("finished %v after space was freed; %d of %d files lost", elapsed, s.verify(full, other), len(s.files))
+		})
+	}
 }
