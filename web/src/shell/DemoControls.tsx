@@ -50,7 +50,8 @@ function WanSwitches() {
         <Switch
           label={i18n.t("Satellite")}
           labelPosition="left"
-          visibleFrom="md"
+          visibleFrom="lg"
+          mr="sm"
           style={{ flexShrink: 0 }}
           checked={shown.satellite}
           onChange={(event) => setWan.mutate({ satellite: event.currentTarget.checked }, { onError })}
