@@ -130,6 +130,9 @@ func (r *Replica) runSession(ctx context.Context, s *session) error {
 		if now.Sub(startedAt) >= stableAfter {
 			c.clearPenalty()
 		}
+		if c.resumeAddr = ""; isConnectionLoss(err) && !errors.Is(err, errSwitchingUpstream) {
+			c.resumeAddr = s.addr
+		}
 		if c.current = ""; errors.Is(err, errIdleTimeout) || errors.Is(err, errIsolated) || isDivergence(err) {
 			c.penalize(s.addr, now)
 		}

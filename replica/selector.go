@@ -50,6 +50,7 @@ type selector struct {
 	sessionStart time.Time // start of the current session
 	switchedAt   time.Time // time of the last voluntary switch
 	avoidAddr    string    // address to try last, because its data may be wrong
+	resumeAddr   string    // address to try first, because the network ended the last session with it
 }
 
 // setCandidates replaces the candidates. The order of addrs is the order of preference until RTTs are
@@ -127,8 +128,8 @@ func (c *selector) clearPenalty() {
 	}
 }
 
-// order returns the addresses to try: measured candidates by RTT, then unmeasured ones in their given
-// order, and last those that recently failed.
+// order returns the addresses to try: resumeAddr, measured candidates by RTT, then unmeasured ones in their
+// given order, and last those that recently failed.
 func (c *selector) order(now time.Time) []string {
 	rank := func(cand *candidate) int {
 		switch {
@@ -138,6 +139,8 @@ func (c *selector) order(now time.Time) []string {
 			return 3
 		case now.Before(cand.penalizedUntil):
 			return 2
+		case cand.addr == c.resumeAddr: // its RTT includes the queue of a busy link, so the others only seem nearer
+			return -1
 		case cand.rtt == 0:
 			return 1
 		}

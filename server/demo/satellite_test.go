@@ -3,6 +3,7 @@ package demo
 import (
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -76,6 +77,28 @@ func TestSatellite_BranchCatchesUpAcrossResets(t *testing.T) {
 		check(hq.HealWan(ctx, "tokyo"))
 		if l := c.links()[0]; l.Satellite || l.RTTMillis >= 700 {
 			t.Errorf("after healing: %+v", l)
+		}
+	})
+}
+
+// Another master would cost new key and health exchanges, and would not have the branch's partial uploads.
+func TestSatellite_BranchKeepsItsUpstream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, err := New(t.Context(), Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true}, config.Env{Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		branch, err := c.Branches()[0].Node()
+		if err := errors.Join(err, c.Satellite("tokyo")); err != nil {
+			t.Fatal(err)
+		}
+		first := branch.Replica().Status().Master
+		for range 9 {
+			time.Sleep(10 * time.Second) // virtual time
+			if got := branch.Replica().Status().Master; got != first {
+				t.Fatalf("the branch went from %s to %s", first, got)
+			}
 		}
 	})
 }
