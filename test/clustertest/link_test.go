@@ -1,0 +1,55 @@
+package clustertest
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+)
+
+func runTrial(t *testing.T, trial LinkTrial) (results []Transfer) {
+	dir := t.TempDir()
+	inBubble(t, func(t *testing.T, ctx context.Context) {
+		var err error
+		results, err = trial.Run(ctx, dir)
+		for _, r := range results {
+			t.Logf("%+v", r)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	return results
+}
+
+// A connection carries about 60 kB, and each transfer needs several.
+var resettingLink = Link{Kbps: 16, Resets: true}
+
+func TestProgress_LinkWithResets(t *testing.T) {
+	t.Parallel()
+	runTrial(t, LinkTrial{Link: resettingLink, Records: 2000, Edits: 1500, FileBytes: 200_000, Limit: 6 * time.Minute})
+}
+
+func TestProgress_SlowestLink(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	for _, relay := range []bool{false, true} {
+		runTrial(t, LinkTrial{Link: Link{Kbps: 2.4}, Relay: relay, Records: 1000, Edits: 500, FileBytes: 100_000, Limit: 30 * time.Minute})
+	}
+}
+
+// Every transfer finishes although the faults never end. With an even seed, the branch is behind a relay.
+func TestHistories_LastingFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: make sim runs these")
+	}
+	for i := range max(2, *seeds/3) {
+		n := *seed + uint64(i)
+		t.Run(fmt.Sprintf("seed=%d", n), func(t *testing.T) {
+			t.Parallel()
+			runTrial(t, LinkTrial{Link: resettingLink, Seed: n, Relay: n%2 == 0, Failures: true,
+				Records: 4000, Edits: 2000, FileBytes: 400_000, Limit: 45 * time.Minute})
+		})
+	}
+}
