@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 const (
 	// maxHandshakes limits the concurrent TLS handshakes.
 	maxHandshakes = 256
-	// tlsHandshakeTimeout is the [flow.Conn] timeout of the TLS handshake, which may wait in the queue of a slow link.
+	// tlsHandshakeTimeout is the [flow.Conn] timeout until the ClientHello, which may wait in the queue of a slow link.
 	tlsHandshakeTimeout = 25 * time.Second
 	// crowdedHandshakeTimeout replaces it while a quarter of maxHandshakes are in progress.
 	crowdedHandshakeTimeout = 10 * time.Second
@@ -46,6 +47,14 @@ func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
 	stop := context.AfterFunc(ctx, func() { lis.Close() })
 	defer stop()
 	sem := make(chan struct{}, maxHandshakes)
+	crowded := func() bool { return len(sem) > maxHandshakes/4 }
+	a.TLS = a.TLS.Clone()
+	a.TLS.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+		if !crowded() { // the response may wait behind a catch-up
+			flow.Of(h.Conn).SetTimeout(peer.Timeout)
+		}
+		return nil, nil
+	}
 	for {
 		raw, err := lis.Accept()
 		if errors.Is(err, net.ErrClosed) || err != nil && ctx.Err() != nil {
@@ -65,7 +74,7 @@ func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
 			return raw.Close()
 		}
 		timeout := tlsHandshakeTimeout
-		if len(sem) > maxHandshakes/4 {
+		if crowded() {
 			timeout = crowdedHandshakeTimeout
 		}
 		wg.Go(func() { a.serve(ctx, flow.Watch(raw, timeout), func() { <-sem }) })
