@@ -42,8 +42,9 @@ type LinkTrial struct {
 	Seed      uint64
 	Records   int           // in the bootstrap, and in the grant
 	Edits     int           // in each direction
+	EditBytes int           // random text in each edit; 0 means a sentence
 	FileBytes int           // in each direction
-	Limit     time.Duration // for each transfer
+	Limit     time.Duration // for each transfer, and the minute after it
 
 	// TimeEdits makes an edit every 30 seconds while a file moves, in alternating directions.
 	TimeEdits bool
@@ -57,8 +58,8 @@ type LinkTrial struct {
 type Transfer struct {
 	Work     string
 	Took     time.Duration
-	Up, Down int64         // all bytes on the link meanwhile, including TLS and excluding TCP/IP headers
-	Edit     time.Duration // with TimeEdits: the longest time that an edit took meanwhile, in either direction
+	Up, Down int64           // all bytes on the link meanwhile, including TLS and excluding TCP/IP headers
+	Edits    []time.Duration // with TimeEdits: how long each edit took
 }
 
 // Sites and territories of a LinkTrial.

@@ -30,12 +30,14 @@ func TestProgress_LinkWithResets(t *testing.T) {
 	runTrial(t, LinkTrial{Link: resettingLink, Records: 2000, Edits: 1500, FileBytes: 200_000, Limit: 6 * time.Minute})
 }
 
+// Each edit takes the link for longer than any timeout.
 func TestProgress_SlowestLink(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
 	for _, relay := range []bool{false, true} {
-		runTrial(t, LinkTrial{Link: Link{Kbps: 2.4}, Relay: relay, Records: 1000, Edits: 500, FileBytes: 100_000, Limit: 30 * time.Minute})
+		runTrial(t, LinkTrial{Link: Link{Kbps: 2.4}, Relay: relay, Records: 1000, Edits: 2, EditBytes: 32_000,
+			FileBytes: 100_000, Limit: 30 * time.Minute})
 	}
 }
 

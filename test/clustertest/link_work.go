@@ -3,6 +3,7 @@ package clustertest
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -64,7 +65,7 @@ func (t *trial) editsAt(node string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		err := t.cluster.Cut(t.slow.Name)
 		for i := 0; i < t.Edits && err == nil; i++ {
-			err = t.describe(ctx, node, t.accounts[i%len(t.accounts)], t.words(8))
+			err = t.describe(ctx, node, t.accounts[i%len(t.accounts)], t.editText())
 		}
 		return errors.Join(err, t.slow.Stop(), t.cluster.Network().ResetSite(t.slow.Location.Name), t.cluster.Heal(t.slow.Name))
 	}
@@ -94,8 +95,7 @@ func (t *trial) caughtUp(ctx context.Context) func() (bool, error) {
 // fileFrom attaches a file at one node, and waits until the other has it.
 func (t *trial) fileFrom(from, to string) func(context.Context, *Transfer) (func() (bool, error), error) {
 	return func(ctx context.Context, result *Transfer) (func() (bool, error), error) {
-		content := make([]byte, t.FileBytes)
-		_, _ = t.rand.Read(content) // never fails
+		content := t.randomBytes(t.FileBytes)
 		c, err := t.client(ctx, from)
 		if err != nil {
 			return nil, err
@@ -109,7 +109,7 @@ func (t *trial) fileFrom(from, to string) func(context.Context, *Transfer) (func
 				if err != nil {
 					return false, err
 				}
-				writer, reader, lastEdit, result.Edit = reader, writer, time.Now(), max(result.Edit, took)
+				writer, reader, lastEdit, result.Edits = reader, writer, time.Now(), append(result.Edits, took)
 			}
 			return t.hasFile(ctx, to, file.ID, content)
 		}, err
@@ -123,7 +123,7 @@ func (t *trial) hasFile(ctx context.Context, node, id string, want []byte) (bool
 		return false, err
 	}
 	files, err := c.Files(ctx, "account", t.accounts[0].String())
-	if err != nil || !slices.ContainsFunc(files, func(f api.Attachment) bool { return f.ID == id }) {
+	if err != nil || !slices.ContainsFunc(files, func(f api.Attachment) bool { return f.ID == id && f.Local }) {
 		return false, err
 	}
 	var got bytes.Buffer
@@ -141,15 +141,13 @@ func (t *trial) timeEdit(ctx context.Context, from, to string) (time.Duration, e
 		err = errors.Join(pause(ctx, 50*time.Millisecond), t.read(ctx, to, func(r *store.Reader) error {
 			rec, err := r.Record(catalog.Account, id)
 			if rec != nil {
-				got = rec.Value(accountField(r.Schema(), "description").ID).Str()
+				got = rec.Value(r.Schema().Entity("account").Field("description").ID).Str()
 			}
 			return err
 		}))
 	}
 	return time.Since(start), err
 }
-
-func accountField(s *crm.Schema, name string) *crm.Field { return s.Entity("account").Field(name) }
 
 // describe sets an account's description at a node.
 func (t *trial) describe(ctx context.Context, node string, account crm.RecordID, text string) error {
@@ -171,6 +169,19 @@ func (t *trial) createAccounts(ctx context.Context, territory string) (ids []crm
 		_, err = t.save(ctx, "hq", nil, ops...)
 	}
 	return ids, err
+}
+
+func (t *trial) editText() string {
+	if t.EditBytes == 0 {
+		return t.words(8)
+	}
+	return base64.RawURLEncoding.EncodeToString(t.randomBytes(t.EditBytes * 3 / 4))
+}
+
+func (t *trial) randomBytes(n int) []byte {
+	b := make([]byte, n)
+	_, _ = t.rand.Read(b) // never fails
+	return b
 }
 
 // words returns n random words, which compress about as well as prose.

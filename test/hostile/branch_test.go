@@ -1,10 +1,10 @@
 package hostile
 
 import (
-	"math"
 	"crypto/tls"
 	"flag"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"

@@ -95,6 +95,14 @@ var Mutants = []Mutant{
 		Old: "if h.Timeline != w.Timeline {", New: "if false {",
 	},
 	{
+		Name: "buffered parts lost with the session", File: "replica/session_state.go", Package: "syncproto/syncserver", Test: "TestResume_Outcomes",
+		Old: "if err := s.pull.stage(); err != nil {", New: "if err := error(nil); err != nil {",
+	},
+	{
+		Name: "removal of a staged record skipped", File: "syncproto/syncserver/feed.go", Package: "syncproto/syncserver", Test: "TestResume_GrantWithinOneRevision",
+		Old: "w.skipRemovalsUpTo = cmp.Or(f.stagedSince, head)", New: "w.skipRemovalsUpTo = head",
+	},
+	{
 		Name: "digest not compared", File: "replica/repair_apply.go", Package: "replica", Test: "TestDigest_MismatchIsAlarmedAndRepaired",
 		Old: "if string(got[:len(want.Sum)]) == string(want.Sum[:]) && corrupt.IsEmpty() {", New: "if got != (store.Digest{}) {",
 	},
