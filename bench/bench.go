@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/test/clustertest"
 )
 
 // options selects the operations to measure and the size of each workload.
@@ -35,14 +37,18 @@ type options struct {
 	growthReplicas []int
 	orgs           int // organizations on the host
 	restarts       int
-	seeds          int // number of simulated histories
-	sites          int // sites in the largest placement problem
+	links          []clustertest.Link
+	linkWork       clustertest.LinkTrial // the amount of work on each link
+	idleLink       time.Duration         // how long to measure an idle link, in virtual time
+	seeds          int                   // number of simulated histories
+	sites          int                   // sites in the largest placement problem
 }
 
 func fullOptions() options {
 	return options{rounds: 3, roundDuration: 700 * time.Millisecond, scale: 1, accounts: 100_000, nodeRecords: 500_000, backlog: 100_000, importRows: 100_000, auditEntries: 10_000_000, replicas: 200,
 		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, orgs: 1000, seeds: 100, sites: 1000,
-		growthRecords: []int{50_000, 500_000, 5_000_000}, growthReplicas: []int{1, 20, 200}}
+		growthRecords: []int{50_000, 500_000, 5_000_000}, growthReplicas: []int{1, 20, 200},
+		links: allLinks(), linkWork: clustertest.LinkTrial{Records: 20_000, Edits: 5000, FileBytes: 10e6}, idleLink: 3 * time.Hour}
 }
 
 // mainOptions selects the main rows, and shrinks the data so that they finish within three minutes on two
@@ -58,7 +64,8 @@ func mainOptions() options {
 func smokeOptions() options {
 	return options{rounds: 1, roundDuration: 30 * time.Millisecond, scale: 0.01, accounts: 1000, nodeRecords: 3000, backlog: 300, importRows: 3000, auditEntries: 20_000, replicas: 2,
 		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, orgs: 4, seeds: 2, sites: 100,
-		growthRecords: []int{2000, 4000}, growthReplicas: []int{1, 3}}
+		growthRecords: []int{2000, 4000}, growthReplicas: []int{1, 3},
+		links: allLinks()[:1], linkWork: clustertest.LinkTrial{Records: 200, Edits: 50, FileBytes: 300e3}, idleLink: time.Minute}
 }
 
 // A bench holds the options and results of one section.
@@ -79,7 +86,7 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls, customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting, histories, planning}
+var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, links, growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls, customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting, histories, planning}
 
 func sectionNames() string {
 	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")

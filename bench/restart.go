@@ -34,6 +34,9 @@ const childCommand = "serve-child"
 // runIfChild reports whether the binary was started with childCommand. If so, it first serves a node, with
 // the settings and the path of a CPU profile in the next arguments, until standard input is closed.
 func runIfChild(args []string) bool {
+	if len(args) == 4 && args[1] == virtualCommand {
+		runVirtualChild(args[2], args[3])
+	}
 	if len(args) != 4 || args[1] != childCommand {
 		return false
 	}
