@@ -103,7 +103,7 @@ test-all: e2e-programs
 # The packages that test-e2e leaves out, without -short. They include the mutants. `make sim` runs the skipped tests.
 test-slow: web
 	cd web && npm test
-	$(GOTEST) -timeout 45m -skip '^Test(Seeds|FixedSeeds|Histories)$$' $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
+	$(GOTEST) -timeout 45m -skip '^Test(Seeds|FixedSeeds|Histories.*)$$' $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
 
 # Runs the browser tests in Chromium against a temporary cluster.
 test-web: build
