@@ -56,7 +56,7 @@ func (n blobNode) config() blobsync.Config {
 	c := blobsync.Config{
 		Dir: datadir.Blobs(n.settings.Dir), Records: n.backend(), Logger: n.log(),
 		Cluster: n.masterCluster, Access: n.access,
-		Retained: func() ([]blob.ID, error) { return n.jobs.Uploads(), nil },
+		Retained: func() ([]blob.ID, error) { return append(n.plugins.Packages(), n.jobs.Uploads()...), nil },
 	}
 	expect := auth.ExpectMaster
 	if n.replica != nil {

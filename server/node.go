@@ -196,8 +196,13 @@ func (n *Node) open() error {
 		n.storage = &storageMeter{master: n.master, now: n.env.Now}
 		err = n.openBackups()
 	}
+	var versions *plugin.Versions
+	if err == nil && n.replica != nil {
+		versions, err = plugin.OpenVersions(n.settings.DataPath("plugins.json"))
+	}
 	if err == nil {
-		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
+		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Versions: versions,
+			Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
 		n.workflows.Plugins = n.plugins
 		n.registry.MustRegister(n.plugins.Metrics())
 		n.app = app.New(n.appConfig())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 	"github.com/tradepost-crm/tradepost/test/wasmtest"
 )
@@ -122,25 +123,51 @@ func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
 	})
 }
 
-func TestPlugin_HookIsNotSkippedWhileItsPackageIsMissing(t *testing.T) {
+func TestPlugin_ChangeAppliesWhenItsPackageHasArrived(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
 		master, branch := newPair(t)
 		changeSite(t, master, branch, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(8)}})
-		padding := make([]byte, 15_000) // takes longer than one call waits, but not two
-		rand.Read(padding)
-		module := wasmtest.Module(wasmtest.Const(0)+wasmtest.Const(15)+wasmtest.CallOutput, `{"reject":"no"}`+string(padding))
-		must(t, installPlugin(t, master.api, accountPlugin, module))
-		catchUp(t, branch)
-		var list api.Items[api.Plugin]
-		must(t, branch.api.Do(t.Context(), "GET", "/api/v1/plugins", nil, &list))
-		if !strings.Contains(list.Items[0].LastError, "downloading") {
-			t.Errorf("got %+v, want a package that is downloading", list.Items[0])
+		install := func(version string) testFile {
+			padding := make([]byte, 15_000)
+			rand.Read(padding)
+			code, before := wasmtest.Const(0)+wasmtest.Const(15)+wasmtest.CallOutput, storedBlobs(t, master)
+			must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Module(code, `{"reject":"`+version+`"}`+string(padding))))
+			catchUp(t, branch)
+			added := slices.DeleteFunc(storedBlobs(t, master), func(id blob.ID) bool { return slices.Contains(before, id) })
+			return testFile{ID: added[0]}
 		}
-		for _, want := range []crm.Code{crm.CodeUnavailable, api.CodePluginRejected} {
-			op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Account, Record: branch.app.NewID()}
-			_, err := branch.API().Commit(t.Context(), crm.Request{Actor: "admin", Intent: "account.create", Ops: []crm.Op{op}})
-			wantCode(t, err, want)
+		cutOffAndRestart := func() {
+			master.stop()
+			branch.stop()
+			branch = startNode(t, branch.settings)
+			must(t, branch.blobs.Collect(ctx))
 		}
+		create := func() error {
+			_, err := createAccount(t, branch, app.Caller{Actor: "admin"}, false, map[string]string{"name": "Harbor"})
+			return err
+		}
+
+		first := install("v1")
+		if list, err := branch.api.Plugins().List(ctx); err != nil || !strings.Contains(list[0].LastError, "downloading") {
+			t.Errorf("got %+v, %v, want a package that is downloading", list, err)
+		}
+		account := branch.mustCreate(t, "account", api.Fields{"name": "Before the first version"})
+		first.await(t, blobsync.Available, branch)
+		wantPluginError(t, create(), api.CodePluginRejected, "v1")
+
+		second := install("v2")
+		cutOffAndRestart()
+		wantPluginError(t, create(), api.CodePluginRejected, "v1")
+		_, err := branch.api.Plugins().RunAction(ctx, "p", "go", "account", account, 0)
+		wantPluginError(t, err, api.CodePluginRejected, "v1")
+		master = startNode(t, master.settings)
+		second.await(t, blobsync.Available, branch)
+		wantPluginError(t, create(), api.CodePluginRejected, "v2")
+
+		must(t, os.Remove(second.path(branch)))
+		cutOffAndRestart()
+		wantCode(t, create(), crm.CodeUnavailable)
 	})
 }
 

@@ -16,17 +16,29 @@ func findFeature(rd *store.Reader, plugin, kind, name string, e *crm.Entity) (*i
 	if err != nil {
 		return nil, err
 	}
+	switch {
+	case !p.enabled:
+		return nil, &crm.Error{Code: crm.CodeNotFound, Item: plugin, Message: "the plug-in is disabled; ask an administrator to enable it"}
+	case !p.hasFeature(kind, name, e):
+		return nil, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: "the plug-in " + plugin + " has no such " + kind + " for " + e.Name + "; run `tradepost plugin show " + plugin + "`"}
+	}
+	return p, nil
+}
+
+func (p *installed) hasFeature(kind, name string, e *crm.Entity) bool {
 	features := p.Actions
 	if kind == "panel" {
 		features = p.Panels
 	}
-	switch {
-	case !p.enabled:
-		return nil, &crm.Error{Code: crm.CodeNotFound, Item: plugin, Message: "the plug-in is disabled; ask an administrator to enable it"}
-	case !slices.ContainsFunc(features, func(f api.PluginFeature) bool { return f.Name == name && f.Entity == e.Name }):
-		return nil, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: "the plug-in " + plugin + " has no such " + kind + " for " + e.Name + "; run `tradepost plugin show " + plugin + "`"}
+	return slices.ContainsFunc(features, func(f api.PluginFeature) bool { return f.Name == name && f.Entity == e.Name })
+}
+
+// versionWith returns the version of p that runs a feature. A new feature is unavailable until its package arrives.
+func (h *Host) versionWith(ctx context.Context, p *installed, kind, name string, e *crm.Entity) *installed {
+	if v := h.awaitVersion(ctx, p); v != nil && v.enabled && v.hasFeature(kind, name, e) {
+		return v
 	}
-	return p, nil
+	return p
 }
 
 // CheckAction returns a crm.CodeNotFound error unless the plug-in is enabled and has the action for records of e.
@@ -43,7 +55,7 @@ func (h *Host) ActionOps(ctx context.Context, rd *store.Reader, actor, plugin, a
 	if err != nil {
 		return nil, err
 	}
-	c := call{draft: newDraft(rd, actor), host: h, plugin: p}
+	c := call{draft: newDraft(rd, actor), host: h, plugin: h.versionWith(ctx, p, "action", action, e)}
 	if _, err := c.run(ctx, "action:"+action, "action", r, nil); err != nil {
 		return nil, err
 	}
@@ -93,6 +105,7 @@ func (h *Host) Panel(ctx context.Context, c *app.Call, in PanelInput) (api.Items
 		if err != nil {
 			return out, err
 		}
+		p = h.versionWith(ctx, p, "panel", in.Panel, e)
 		disclose := func(entity string, id crm.RecordID) { rd.Disclose(entity, id) }
 		out.Items, err = call{draft: newDraft(rd.Reader, c.Actor), host: h, plugin: p, onRead: disclose}.run(ctx, "panel:"+in.Panel, "panel", r, nil)
 		return out, err

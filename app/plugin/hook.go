@@ -30,8 +30,22 @@ func isExempt(c app.Caller, intent string) bool {
 // BeforeWrite is the [app.Hook] that runs the enabled plug-ins, in the order of their names. Each runs at most once per
 // record, including the records that hooks write. If one cannot run, the edit fails.
 func (h *Host) BeforeWrite(ctx context.Context, c app.Caller, rd *store.Reader, req *crm.Request) error {
-	plugins, schema := installedIn(rd), rd.FullSchema()
-	if !slices.ContainsFunc(plugins, func(p *installed) bool { return p.mayHook(schema, req.Ops) }) || isExempt(c, req.Intent) {
+	if isExempt(c, req.Intent) {
+		return nil
+	}
+	var plugins []*installed
+	schema := rd.FullSchema()
+	for _, p := range installedIn(rd) {
+		if p.mayHook(schema, req.Ops) {
+			p = h.awaitVersion(ctx, p)
+		} else {
+			p = h.versionToRun(p)
+		}
+		if p != nil {
+			plugins = append(plugins, p)
+		}
+	}
+	if !slices.ContainsFunc(plugins, func(p *installed) bool { return p.mayHook(schema, req.Ops) }) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, editTimeout, failuref("the hooks of this edit exceeded the time limit of %v", editTimeout))

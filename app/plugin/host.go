@@ -29,11 +29,12 @@ import (
 // preloadInterval is how often a node looks for modules to compile. A subscription would add work to every edit.
 const preloadInterval = time.Second
 
-// Config holds the dependencies of a Host. All are required.
+// Config holds the dependencies of a Host. All but Versions are required.
 type Config struct {
 	Node      app.Node // only read
 	Blobs     *blobsync.Replicator
-	Interpret bool // use the interpreter even if the compiler is available
+	Versions  *Versions // nil at a master, which runs only the version in the record
+	Interpret bool      // use the interpreter even if the compiler is available
 	Logger    *slog.Logger
 	Now       func() time.Time
 	Rand      io.Reader
@@ -44,6 +45,7 @@ type Host struct {
 	cfg        Config
 	modules    moduleCache
 	lastErrors sync.Map // string by package hash
+	delayed    sync.Map // has the blob.ID of each package for which a call has waited in vain
 	calls      *prometheus.CounterVec
 }
 
@@ -82,8 +84,11 @@ func (h *Host) preload(ctx context.Context) {
 	var enabled []*cachedModule
 	var plugins []*installed
 	_, err := h.cfg.Node.Read(ctx, app.Local, func(rd *store.Reader) error { plugins = installedIn(rd); return nil })
+	if err == nil && h.cfg.Versions != nil {
+		h.logUnsaved(h.cfg.Versions.keepOnly(plugins))
+	}
 	for _, p := range plugins {
-		if !p.enabled {
+		if p = h.versionToRun(p); p == nil || !p.enabled {
 			continue
 		}
 		if m, err := h.acquire(ctx, p); err == nil {
@@ -163,6 +168,48 @@ func find(rd *store.Reader, name string) (*installed, error) {
 
 // packageWait is how long a call waits for a package that is being downloaded. It holds a read transaction meanwhile.
 const packageWait = 10 * time.Second
+
+// newVersionWait replaces packageWait if the call can continue without the package.
+const newVersionWait = 3 * time.Second
+
+// Packages returns the packages that the node must keep, even if their records name newer ones.
+func (h *Host) Packages() []blob.ID {
+	if h.cfg.Versions == nil {
+		return nil
+	}
+	return h.cfg.Versions.packages()
+}
+
+// versionToRun returns p, or until its package has reached this replica, the previous version or nil.
+func (h *Host) versionToRun(p *installed) *installed {
+	if h.cfg.Versions == nil {
+		return p
+	}
+	chosen, err := h.cfg.Versions.choose(p, h.cfg.Blobs.IsLocal)
+	h.logUnsaved(err)
+	return chosen
+}
+
+// awaitVersion is versionToRun after one wait for each package, so that on a good link a change applies with its record.
+func (h *Host) awaitVersion(ctx context.Context, p *installed) *installed {
+	if h.versionToRun(p) == p {
+		return p
+	}
+	if _, delayed := h.delayed.Load(p.pkg); !delayed {
+		ctx, cancel := context.WithTimeout(ctx, newVersionWait)
+		defer cancel()
+		if h.cfg.Blobs.Fetch(ctx, p.pkg) != nil {
+			h.delayed.Store(p.pkg, true)
+		}
+	}
+	return h.versionToRun(p)
+}
+
+func (h *Host) logUnsaved(err error) {
+	if err != nil {
+		h.cfg.Logger.Warn("failed to save the versions of the plug-ins", "error", err)
+	}
+}
 
 // acquire returns the module of a plug-in, which the caller must release.
 func (h *Host) acquire(ctx context.Context, p *installed) (*cachedModule, error) {

@@ -41,6 +41,7 @@ var (
 		"file/node":            "server/datadir.Identity",
 		"file/office-plan":     "app/fleet/officeplan.Plan",
 		"file/org":             "server/host.record",
+		"file/plugins":         "app/plugin.version",
 		"file/sessions":        "internal/auth.sessionsJSON",
 		"file/tokens":          "internal/auth.tokensJSON",
 		"file/traffic":         "client/api.TrafficDay",
