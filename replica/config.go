@@ -68,7 +68,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.BackoffMax, time.Minute)
 	setDefault(&c.DialTimeout, 10*time.Second)
 	setDefault(&c.CompactEvery, time.Minute)
-	setDefault(&c.KeepTail, 14*24*time.Hour)
+	setDefault(&c.KeepTail, DefaultKeepTail)
 	c.Protocol = cmp.Or(c.Protocol, syncproto.MaxVersion)
 	c.PartItems = cmp.Or(c.PartItems, defaultPartItems)
 	c.SliceSize = cmp.Or(c.SliceSize, defaultSliceSize)

@@ -2,11 +2,15 @@ package replica
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
+
+// DefaultKeepTail is the default of [Config.KeepTail].
+const DefaultKeepTail = 14 * 24 * time.Hour
 
 // maxRetentionMarks is the approximate number of retention marks that a journal keeps.
 const maxRetentionMarks = 16

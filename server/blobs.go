@@ -55,7 +55,7 @@ func (n blobNode) moveToBucket(ctx context.Context) error {
 func (n blobNode) config() blobsync.Config {
 	c := blobsync.Config{
 		Dir: datadir.Blobs(n.settings.Dir), Records: n.backend(), Logger: n.log(),
-		Cluster: n.masterCluster, Access: n.access,
+		Cluster: n.masterCluster, Access: n.access, KeepUploads: replica.DefaultKeepTail,
 		Retained: func() ([]blob.ID, error) { return append(n.plugins.Packages(), n.jobs.Uploads()...), nil },
 	}
 	expect := auth.ExpectMaster

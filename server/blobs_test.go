@@ -28,7 +28,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -283,6 +285,38 @@ func TestBlobs_Cache(t *testing.T) {
 		wantCode(t, small.download(t, branch), crm.CodeFileUnavailable)
 		startNode(t, hq.settings)
 		small.await(t, blobsync.Available, branch)
+	})
+}
+
+func TestBlobs_CacheKeepsUploadThatTheBackupLacks(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		d := newRestoreDrill(t)
+		changeSite(t, d.hq, d.lisbon, api.SiteChange{SiteSettings: api.SiteSettings{FileCacheMB: new(1), FileRateKbps: new(800)}})
+		account := d.create(d.lisbon, "account", api.Fields{"name": "Harbor"})
+		own := attachRandom(t, d.lisbon, "account", account, 1_000_000)
+		d.backUp()
+		own.await(t, blobsync.Uploading, d.hq)
+		backup, err := recovery.VerifySnapshot(t.Context(), d.snapshot)
+		must(t, errors.Join(err, d.hq.master.AnnounceBackup(t.Context(), backup)))
+		own.await(t, blobsync.Available, d.lisbon)
+		d.lisbon.stop()
+		d.lisbon = startNode(t, d.lisbon.settings) // the handshake trims the journal
+		catchUp(t, d.lisbon)
+		if owners, err := replica.ResendableBlobs(d.lisbon.replica); err != nil || owners[own.Owner] {
+			t.Fatalf("the journal still has the edit: %v", err)
+		}
+		must(t, os.Chtimes(own.path(d.lisbon), time.Time{}, time.Now().Add(-time.Hour)))
+		other := attachRandom(t, d.hq, "account", account, 100_000)
+		catchUp(t, d.lisbon)
+		must(t, errors.Join(other.download(t, d.lisbon), d.lisbon.blobs.Collect(t.Context())))
+		if !d.lisbon.blobs.IsLocal(own.ID) {
+			t.Fatal("the upload was evicted")
+		}
+		pin := d.lisbon.settings.DataPath("blobs", "pinned", own.String())
+		must(t, os.Chtimes(pin, time.Time{}, time.Now().Add(-replica.DefaultKeepTail)))
+		if must(t, d.lisbon.blobs.Collect(t.Context())); d.lisbon.blobs.IsLocal(own.ID) {
+			t.Error("the upload was kept after its time")
+		}
 	})
 }
 

@@ -58,6 +58,13 @@ func (l *link) upload(st *stream, t *task, req request, in *incoming) error {
 		st.expect(false)
 		t.offset.Store(ready.n)
 		size, err := in.size()
+		var inOutbox bool
+		l.q.view(func() { inOutbox = t.required })
+		if err == nil && inOutbox && ready.n < t.id.Size {
+			if err := l.q.pins.add(t.id); err != nil { // a full disk must not stop the upload
+				l.r.cfg.Logger.Warn("failed to protect an upload from eviction", "blob", t.id, "error", err)
+			}
+		}
 		// Content that is still arriving moves at the rate of another link, so it takes no slot.
 		l.q.change(func() { t.accepted, t.waiting, l.parked[t] = true, false, size < t.id.Size })
 		if err == nil {

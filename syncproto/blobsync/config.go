@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -26,6 +27,8 @@ type Config struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Resendable returns the owners of the blobs that a replica may have to send again after a restore.
 	Resendable func() (map[crm.RecordID]bool, error)
+	// KeepUploads is how long after its acknowledgment a replica's cache keeps an upload, so that a backup has it first.
+	KeepUploads time.Duration
 	// Retained returns blobs to keep although no record refers to them. It may be nil.
 	Retained func() ([]blob.ID, error)
 	// OnCorrupt is called when a stored blob is found corrupt. It may be nil.

@@ -1,9 +1,11 @@
 package blobsync
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -31,8 +33,10 @@ func (o outbox) remove(id blob.ID) {
 	_ = os.Remove(o.path(id.String())) // an entry that remains only causes another offer
 }
 
-func (o outbox) list() (ids []blob.ID, err error) {
-	entries, err := os.ReadDir(string(o))
+func (o outbox) list() ([]blob.ID, error) { return listIDs(string(o)) }
+
+func listIDs(dir string) (ids []blob.ID, err error) {
+	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		if id, err := blob.ParseID(entry.Name()); err == nil {
 			ids = append(ids, id)
@@ -48,4 +52,41 @@ func (o outbox) hasTimeline(timeline uint64) (bool, error) {
 
 func (o outbox) setTimeline(timeline uint64) error {
 	return atomicfile.Write(o.path("timeline"), strconv.AppendUint(nil, timeline, 10), 0o600)
+}
+
+// A pinDir is the path of a replica's directory with an empty file for each blob that it has supplied to the masters.
+// The modification time is that of the acknowledgment. The journal cannot protect these blobs from eviction: it drops
+// an edit once a backup has the record, and that backup may lack the content.
+type pinDir string
+
+func (d pinDir) path(id blob.ID) string { return filepath.Join(string(d), id.String()) }
+
+func (d pinDir) add(id blob.ID) error {
+	if err := cmp.Or(blob.MakeDir(string(d)), os.WriteFile(d.path(id), nil, 0o600)); err != nil {
+		return blob.WriteError(err)
+	}
+	return cmp.Or(d.renew(id), atomicfile.SyncDir(string(d)))
+}
+
+// renew restarts the time of a blob's pin, if it has one.
+func (d pinDir) renew(id blob.ID) error {
+	return ignoreNotExist(os.Chtimes(d.path(id), time.Time{}, time.Now()))
+}
+
+// prune removes the pins for which keep returns false, and returns the others.
+func (d pinDir) prune(keep func(id blob.ID, age time.Duration) bool) (map[blob.ID]bool, error) {
+	ids, err := listIDs(string(d))
+	pinned := map[blob.ID]bool{}
+	for _, id := range ids {
+		info, err := os.Stat(d.path(id))
+		if err != nil {
+			return nil, err
+		}
+		if keep(id, time.Since(info.ModTime())) {
+			pinned[id] = true
+		} else if err := os.Remove(d.path(id)); err != nil {
+			return nil, err
+		}
+	}
+	return pinned, err
 }

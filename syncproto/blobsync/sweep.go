@@ -254,6 +254,12 @@ func (s *sweep) confirmUnused(ctx context.Context, ids []blob.ID) (unused []blob
 // evict removes the least recently used blobs that exceed the cache. It keeps the newest one whatever its size, so
 // that every file can be opened. Blobs that the node must keep do not count.
 func (s *sweep) evict(ctx context.Context) error {
+	pinned, err := s.r.tasks.pins.prune(func(id blob.ID, age time.Duration) bool {
+		return s.r.IsLocal(id) && (age < s.r.cfg.KeepUploads || s.uploads[id] != nil)
+	})
+	if err != nil {
+		return err
+	}
 	if s.policy.cacheBytes == 0 {
 		s.r.tracker.cacheRoom.Store(math.MaxInt64)
 		return nil
@@ -265,7 +271,8 @@ func (s *sweep) evict(ctx context.Context) error {
 	var cached []blob.ID
 	room := s.policy.cacheBytes
 	for id := range s.stored {
-		if ref := s.refs[id]; ref.exists() && ref.priority != essential && !resendable[id.Owner] && s.uploads[id] == nil {
+		mastersMayNeed := resendable[id.Owner] || pinned[id] || s.uploads[id] != nil
+		if ref := s.refs[id]; ref.exists() && ref.priority != essential && !mastersMayNeed {
 			cached, room = append(cached, id), room-id.Size
 		}
 	}

@@ -109,6 +109,7 @@ var errAbandoned = &crm.Error{Code: crm.CodeUnavailable, Message: "the transfer 
 // A taskQueue holds a node's tasks. The methods whose names end in Locked need mu.
 type taskQueue struct {
 	outbox  outbox
+	pins    pinDir
 	changed signal
 
 	mu      sync.Mutex
@@ -158,7 +159,7 @@ func (q *taskQueue) finishLocked(t *task, err error) {
 
 // finishUploadLocked is finishLocked, and also removes the blob from the outbox.
 func (q *taskQueue) finishUploadLocked(t *task, err error) {
-	if t != nil && t.required && q.all[t.taskKey] == t {
+	if t != nil && t.required && q.all[t.taskKey] == t && q.pins.renew(t.id) == nil { // otherwise it is offered again
 		q.outbox.remove(t.id)
 	}
 	q.finishLocked(t, err)
