@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,9 +18,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+	"github.com/tradepost-crm/tradepost/test/s3test"
 )
 
 func (f testFile) corrupt(t *testing.T, n *testNode, size int) {
@@ -168,4 +171,38 @@ func TestBlobExpiry_FreesSpace(t *testing.T) {
 			t.Errorf("the master has %v, want only %v", got, kept.ID)
 		}
 	})
+}
+
+// An agedBucket lists its blobs as a year older than they are.
+type agedBucket struct{ *s3blob.Store }
+
+func (b agedBucket) List(ctx context.Context) iter.Seq2[blob.Info, error] {
+	return func(yield func(blob.Info, error) bool) {
+		b.Store.List(ctx)(func(info blob.Info, err error) bool {
+			info.StoredAt = info.StoredAt.AddDate(-1, 0, 0)
+			return yield(info, err)
+		})
+	}
+}
+
+func TestBlobBucket_KeepsContentOfAnotherTimeline(t *testing.T) {
+	ctx, server, dir := t.Context(), s3test.New(t), blob.Dir(t.TempDir())
+	settings := s3blob.Settings{Bucket: server.URL("files"), CredentialsFile: server.CredentialsFile}
+	bucket, err := s3blob.Open(settings, dir, s3test.Loopback)
+	must(t, err)
+	hq, _ := newPair(t)
+	inTimeline := func(timeline uint64) *blobsync.Replicator {
+		cluster := blobsync.Cluster{Position: blobsync.Position{Timeline: timeline, Rev: 1}}
+		return blobsync.New(blobsync.Config{Dir: dir, Store: agedBucket{bucket}, Shared: true, Records: hq.backend(),
+			Cluster: func() (blobsync.Cluster, error) { return cluster, nil }})
+	}
+	original, restored := inTimeline(1), inTimeline(2)
+	must(t, original.Collect(ctx))
+	id, err := original.Put(ctx, hq.app.NewID(), bytes.NewReader([]byte("after the backup")))
+	must(t, errors.Join(err, restored.Collect(ctx), original.Collect(ctx), blob.Verify(ctx, bucket, id)))
+
+	must(t, errors.Join(bucket.RemoveMarks(ctx), restored.Collect(ctx)))
+	if kept, err := restored.Has(ctx, id); kept || err != nil {
+		t.Errorf("the only user of the bucket kept unused content: %v", err)
+	}
 }

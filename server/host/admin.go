@@ -241,7 +241,7 @@ func emptyBucket(ctx context.Context, o *org) error {
 			return err
 		}
 	}
-	return nil
+	return bucket.RemoveMarks(ctx)
 }
 
 func suspend(o *org, _ *http.Request) (any, error) {

@@ -23,6 +23,8 @@ type SharedStore interface {
 	blob.Store
 	// SetAside moves a corrupt blob to the named file in this node's staging directory.
 	SetAside(ctx context.Context, id blob.ID, name string) error
+	// MarkInUse records that a timeline uses the store now. It returns when another one last did, or the zero time.
+	MarkInUse(ctx context.Context, timeline uint64) (otherAt time.Time, err error)
 }
 
 // quarantine moves a corrupt blob out of the store. It may be the only copy, so it is kept until it is replaced.

@@ -21,7 +21,7 @@ import (
 // Minimum ages of a blob without a record that a master removes.
 const (
 	orphanGrace       = time.Hour           // content precedes the edit that refers to it
-	sharedOrphanGrace = 30 * 24 * time.Hour // a cluster that was restored from a backup may use the same store
+	sharedOrphanGrace = 30 * 24 * time.Hour // also how long another timeline counts as a user of the store
 )
 
 var errIncomplete = &crm.Error{Code: crm.CodeUnavailable, Op: "collect file content",
@@ -216,6 +216,9 @@ func (s *sweep) removeUnused(ctx context.Context) error {
 			unused = append(unused, id)
 		}
 	}
+	if !s.isOnlyUser(ctx) {
+		unused = nil
+	}
 	if len(unused) > 0 && !s.r.cfg.Replica {
 		unused = s.confirmUnused(ctx, unused)
 	}
@@ -225,6 +228,20 @@ func (s *sweep) removeUnused(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isOnlyUser marks a shared store as in use, and reports whether no other timeline has done so recently. A restored
+// copy of the cluster may run next to the original, and neither has the other's records.
+func (s *sweep) isOnlyUser(ctx context.Context) bool {
+	shared, ok := s.r.cfg.Store.(SharedStore)
+	if !ok {
+		return true
+	}
+	otherAt, err := shared.MarkInUse(ctx, s.r.tracker.timeline.Load())
+	if err != nil {
+		s.r.cfg.Logger.Warn("failed to mark the bucket as in use; keeping unused file content", "error", err)
+	}
+	return err == nil && time.Since(otherAt) > sharedOrphanGrace
 }
 
 // confirmUnused returns the blobs that are also unused in the leader's latest state. This master may be far behind,

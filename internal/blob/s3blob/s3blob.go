@@ -10,7 +10,10 @@ import (
 	"iter"
 	"net/netip"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -121,6 +124,32 @@ func (s *Store) SetAside(ctx context.Context, id blob.ID, name string) error {
 		return errors.Join(err, p.Discard())
 	}
 	return wrapError(s.bucket.Remove(ctx, id.String()))
+}
+
+// marksDir has one object for each timeline that has used the store. Only its time matters.
+const marksDir = "timelines/"
+
+// MarkInUse records that a timeline uses the store now. It returns when another one last did, or the zero time.
+func (s *Store) MarkInUse(ctx context.Context, timeline uint64) (otherAt time.Time, _ error) {
+	name := strconv.FormatUint(timeline, 10)
+	for o, err := range s.bucket.Objects(ctx, marksDir) {
+		if err != nil {
+			return otherAt, wrapError(err)
+		}
+		if o.Name != name && o.StoredAt.After(otherAt) {
+			otherAt = o.StoredAt
+		}
+	}
+	return otherAt, wrapError(s.bucket.Put(ctx, marksDir+name, strings.NewReader(name), int64(len(name))))
+}
+
+// RemoveMarks deletes what MarkInUse has stored.
+func (s *Store) RemoveMarks(ctx context.Context) error {
+	names, err := s.bucket.List(ctx, marksDir)
+	for _, name := range names {
+		err = errors.Join(err, s.bucket.Remove(ctx, marksDir+name))
+	}
+	return wrapError(err)
 }
 
 // MoveLocal moves every blob of the directory to the bucket, and returns their number. It can be interrupted and repeated.
