@@ -34,8 +34,9 @@ type rolloutAgent struct {
 	metrics *rollout.Metrics // nil on a replica
 
 	// Owned by the goroutine that calls Run:
-	reportedAt, metricsUpdatedAt time.Time
-	progress                     api.RolloutProgress // as of metricsUpdatedAt
+	reports          reportPacer
+	metricsUpdatedAt time.Time
+	progress         api.RolloutProgress // as of metricsUpdatedAt
 }
 
 // open initializes r and returns its HTTP API. It returns nil on a replica, which has no such API.
@@ -113,11 +114,30 @@ func (r *rolloutAgent) poll(ctx context.Context) (time.Duration, error) {
 		if advanceAgain, err := r.runner.Advance(ctx); advanceAgain || err != nil {
 			return 0, err
 		}
-	case n.env.Now().Sub(r.reportedAt).Abs() >= reportInterval(n.fleetSync.exchangeMillis.Load()) && s.NeedsStatusFrom(n.id.Node, n.servesReplicas()):
-		r.reportedAt = n.env.Now()
+	case r.reports.due(n.env.Now()) && s.NeedsStatusFrom(n.id.Node, n.servesReplicas()):
+		start := n.env.Now()
 		err = r.reportToLeader(ctx)
+		r.reports.record(err, start, n.env.Now())
 	}
 	return rolloutPollInterval, err
+}
+
+// A reportPacer spaces a node's reports during a rollout. The zero value allows a report.
+type reportPacer struct {
+	endedAt time.Time
+	pause   time.Duration
+}
+
+func (p *reportPacer) due(now time.Time) bool { return now.Sub(p.endedAt).Abs() >= p.pause }
+
+// record records an attempt. One that failed has used the link too, and doubles the pause up to rolloutReportTTL.
+func (p *reportPacer) record(err error, start, end time.Time) {
+	took := min(end.Sub(start).Abs(), time.Minute)
+	pause := reportInterval(took.Milliseconds()) - took
+	if err != nil {
+		pause = max(pause, min(2*p.pause, rolloutReportTTL))
+	}
+	p.endedAt, p.pause = end, pause
 }
 
 // reportInterval returns the time between the reports of a node whose exchange takes the given time. They use at
