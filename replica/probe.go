@@ -104,46 +104,53 @@ func (r *Replica) probeLoop(ctx context.Context) error {
 			r.withSelector(func(c *selector) { due = c.dueForProbe() })
 		}
 		r.probeAll(ctx, due, probeTimeout)
-		r.switchIfNearer()
+		r.switchIfNearer(ctx)
 	}
 }
 
 // switchIfNearer ends the session if the selector prefers another upstream. It never interrupts a
 // catch-up.
-func (r *Replica) switchIfNearer() {
-	now := r.cfg.Now()
-	to := ""
-	r.withSelector(func(c *selector) {
-		if r.link.state != nil && !r.pos.hasStaged() && r.pos.rev > 0 {
-			to = c.switchTarget(now)
-		}
-		if to != "" {
-			c.switchedAt = now
-			r.link.upstreamSwitches++
-		}
-	})
-	r.mu.Lock()
-	s := r.link.session
-	r.mu.Unlock()
-	if to == "" || s == nil {
+func (r *Replica) switchIfNearer(ctx context.Context) {
+	target := func() (s *session, to string) {
+		r.withSelector(func(c *selector) {
+			if s = r.link.session; s != nil && !r.pos.hasStaged() && r.pos.rev > 0 {
+				to = c.switchTarget(r.cfg.Now())
+			}
+		})
+		return s, to
+	}
+	s, to := target()
+	if to == "" {
 		return
 	}
+	// The upstream's RTT comes from heartbeats, which wait behind the session's data. Simultaneous probes wait equally.
+	rtts := r.probeAll(ctx, []string{to, s.addr}, probeTimeout)
+	if current, still := target(); current != s || still == "" || !clearlyLower(rtts[0], rtts[1]) {
+		return
+	}
+	r.withSelector(func(c *selector) {
+		c.switchedAt = r.cfg.Now()
+		r.link.upstreamSwitches++
+	})
 	r.cfg.Logger.Info("switching to a nearer upstream", "from", s.addr, "to", to)
 	s.requestClose(errSwitchingUpstream)
 }
 
-// probeAll probes the addresses concurrently by opening and closing a connection to each.
-func (r *Replica) probeAll(ctx context.Context, addrs []string, timeout time.Duration) {
+// probeAll probes the addresses concurrently by opening and closing a connection to each. It returns their
+// RTTs, with 0 for a failure.
+func (r *Replica) probeAll(ctx context.Context, addrs []string, timeout time.Duration) []time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var wg sync.WaitGroup
-	for _, addr := range addrs {
+	rtts := make([]time.Duration, len(addrs))
+	for i, addr := range addrs {
 		wg.Go(func() {
 			startedAt := r.cfg.Now()
 			c, err := r.cfg.Dial(ctx, addr)
 			now := r.cfg.Now()
 			if err == nil {
 				_ = c.Close()
+				rtts[i] = max(now.Sub(startedAt), 1)
 			}
 			r.withSelector(func(c *selector) {
 				if err != nil {
@@ -155,6 +162,7 @@ func (r *Replica) probeAll(ctx context.Context, addrs []string, timeout time.Dur
 		})
 	}
 	wg.Wait()
+	return rtts
 }
 
 // A Candidate is a possible upstream: a master or relay that may serve this node.

@@ -203,7 +203,12 @@ func (c *selector) switchTarget(now time.Time) (to string) {
 
 // clearlyBetter reports whether k has a significantly lower RTT than current.
 func clearlyBetter(cand, current *candidate) bool {
-	return !cand.down && cand.rtt > 0 && cand.rtt <= current.rtt-minRTTImprovement && float64(cand.rtt) <= maxRTTRatio*float64(current.rtt)
+	return !cand.down && clearlyLower(cand.rtt, current.rtt)
+}
+
+// clearlyLower compares two RTTs. It returns false if either is 0, which means unknown.
+func clearlyLower(rtt, than time.Duration) bool {
+	return rtt > 0 && rtt <= than-minRTTImprovement && float64(rtt) <= maxRTTRatio*float64(than)
 }
 
 // unprobed returns the addresses that were never probed, or none if there is only one candidate.

@@ -1,0 +1,42 @@
+package replica
+
+import (
+	"context"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestSelector_QueueingIsNotDistance(t *testing.T) {
+	for otherRTT, wantSwitch := range map[time.Duration]bool{700 * ms: false, 300 * ms: true} {
+		synctest.Test(t, func(t *testing.T) {
+			rtts := map[string]time.Duration{"current": 700 * ms, "other": otherRTT}
+			r, err := Open(Config{
+				Dir: t.TempDir(), ID: ID{Cluster: "c1", Site: "lisbon", Node: 2},
+				Masters: func() []string { return []string{"current", "other"} },
+				Dial: func(_ context.Context, addr string) (net.Conn, error) {
+					time.Sleep(rtts[addr])
+					c, _ := net.Pipe()
+					return c, nil
+				},
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer r.Close()
+			s := &session{addr: "current", closeReason: make(chan error, 1)}
+			r.link.session, r.pos.rev = s, 1
+			r.withSelector(func(c *selector) { c.sessionStarted(s.addr, time.Now()) })
+			for range 10 {
+				time.Sleep(probeInterval)
+				r.recordUpstream(1, time.Now(), 0, 0, rtts[s.addr]+500*ms) // a heartbeat during an upload
+				r.probeAll(t.Context(), []string{"other"}, probeTimeout)
+				r.switchIfNearer(t.Context())
+			}
+			if switched := len(s.closeReason) > 0; switched != wantSwitch {
+				t.Errorf("other upstream at %v: switched = %t", otherRTT, switched)
+			}
+		})
+	}
+}
