@@ -182,21 +182,24 @@ func (r *Replica) dial(ctx context.Context, addr string, config *tls.Config, tim
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("tls: %w", err), raw.Close())
 	}
-	if err := r.verifyPeer(c, addr); err != nil {
+	id, err := auth.PeerIdentity(c.ConnectionState())
+	if err == nil {
+		err = r.VerifyUpstream(id, addr)
+	}
+	if err != nil {
 		return nil, errors.Join(err, raw.Close())
 	}
 	return c, nil
 }
 
-// verifyPeer accepts a master, or a relay that the membership records allow to serve this node. Until the
-// node has those records, it accepts a relay at a configured address.
-func (r *Replica) verifyPeer(c *tls.Conn, addr string) error {
-	id, err := auth.PeerIdentity(c.ConnectionState())
-	if err != nil || id.Role == auth.RoleMaster {
-		return err
+// VerifyUpstream accepts a master, or a relay that the membership records allow to serve this node. Until the
+// node has those records, it accepts a relay at a configured address. A refusal has code forbidden.
+func (r *Replica) VerifyUpstream(id auth.Identity, addr string) error {
+	if id.Role == auth.RoleMaster {
+		return nil
 	}
 	trusted := false
-	err = r.base.View(func(tx *store.Tx) error {
+	err := r.base.View(func(tx *store.Tx) error {
 		membership, err := r.membership.At(tx)
 		if err != nil {
 			return err

@@ -58,12 +58,11 @@ func (n blobNode) config() blobsync.Config {
 		Cluster: n.masterCluster, Access: n.access, KeepUploads: replica.DefaultKeepTail,
 		Retained: func() ([]blob.ID, error) { return append(n.plugins.Packages(), n.jobs.Uploads()...), nil },
 	}
-	expect := auth.ExpectMaster
 	if n.replica != nil {
-		c.Replica, c.Cluster, expect = true, n.replicaCluster, nil
+		c.Replica, c.Cluster = true, n.replicaCluster
 		c.Resendable = func() (map[crm.RecordID]bool, error) { return replica.ResendableBlobs(n.replica) }
 	}
-	clientTLS := auth.ClientTLS(n.cert, n.ca, n.env.Now, expect, auth.ALPNBlob)
+	clientTLS := auth.ClientTLS(n.cert, n.ca, n.env.Now, expectUpstream(n.Node), auth.ALPNBlob)
 	c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		return peer.Dial(ctx, n.env.Dial, addr, clientTLS)
 	}

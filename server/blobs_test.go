@@ -320,22 +320,43 @@ func TestBlobs_CacheKeepsUploadThatTheBackupLacks(t *testing.T) {
 	})
 }
 
-func TestBlobs_ThroughRelay(t *testing.T) {
+// newRelayedBranch starts a master, a relay, and a branch that can reach only the relay.
+func newRelayedBranch(t *testing.T) (hq, relay, branch *testNode) {
+	hq, branch = newPair(t)
+	relay = startRelay(t, hq)
+	eventually(t, func() error { return branch.replica.VerifyUpstream(relay.cert.Identity, "") })
+	branch.stop()
+	env, s := testEnv, branch.settings
+	env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr == hq.settings.Listen.Sync {
+			return nil, errors.New("no route")
+		}
+		return testEnv.Dial(ctx, addr)
+	}
+	s.Masters = []string{relay.settings.Listen.Sync}
+	branch = startNodeWithEnv(t, s, env)
+	awaitUpstream(t, branch, relay)
+	return hq, relay, branch
+}
+
+func TestUpstream_OtherBranchIsRefused(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		relay := startRelay(t, hq)
+		ctx, addr := t.Context(), startRelay(t, hq).settings.Listen.Sync
+		_, err := hq.api.AddTerritory(ctx, "nordic", "Nordic", 0)
+		must(t, err)
+		changeSite(t, hq, branch, api.SiteChange{Grant: []string{"nordic"}}) // which the relay does not hold
+		_, err = blobNode{branch.Node}.config().Dial(ctx, addr)
+		wantCode(t, err, crm.CodeForbidden)
+		wantCode(t, branch.keySync.fetch(ctx, addr), crm.CodeForbidden)
+		wantCode(t, branch.fleetSync.exchange(ctx, addr, replyAges), crm.CodeForbidden)
+	})
+}
+
+func TestBlobs_ThroughRelay(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, relay, branch := newRelayedBranch(t)
 		changeSite(t, hq, relay, api.SiteChange{SiteSettings: api.SiteSettings{FileCacheMB: new(1)}})
-		branch.stop()
-		env, s := testEnv, branch.settings
-		env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			if addr == hq.settings.Listen.Sync {
-				return nil, errors.New("no route")
-			}
-			return testEnv.Dial(ctx, addr)
-		}
-		s.Masters = []string{relay.settings.Listen.Sync}
-		branch = startNodeWithEnv(t, s, env)
-		awaitUpstream(t, branch, relay)
 		account := branch.mustCreate(t, "account", api.Fields{"name": "Harbor"})
 		up := attachRandom(t, branch, "account", account, 200_000)
 		up.await(t, blobsync.Available, branch)

@@ -166,7 +166,7 @@ func (f *fleetSync) refresh(ctx context.Context, timeout time.Duration) {
 // exchange runs the client side of a status exchange with the node at addr.
 func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) error {
 	n := f.node
-	config, start := auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet), time.Now()
+	config, start := auth.ClientTLS(n.cert, n.ca, n.env.Now, expectUpstream(n), auth.ALPNFleet), time.Now()
 	return peer.Exchange(ctx, n.env.Dial, addr, config, func(c *peer.Stream) error {
 		id, err := auth.PeerIdentity(c.ConnectionState())
 		if err != nil {

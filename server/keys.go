@@ -47,7 +47,7 @@ func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
 		n.keys, err = openMasterKeys(n.settings.Dir, datadir.KeyringFile, n.env.Now)
 		return err
 	}
-	n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNKeys)
+	n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, expectUpstream(n), auth.ALPNKeys)
 	n.keys, err = keyring.Open(keyring.Config{Now: n.env.Now, KeepOrphans: true})
 	return err
 }

@@ -229,3 +229,14 @@ func (n *Node) gossipSeeds() []string {
 	}
 	return out
 }
+
+// expectUpstream returns the check of a node with which n exchanges keys, blobs or reports. Any node of the cluster, even
+// a removed one, has a certificate with which it could answer at the upstream's address.
+func expectUpstream(n *Node) func(auth.Identity) error {
+	return func(id auth.Identity) error {
+		if n.replica == nil {
+			return auth.ExpectMaster(id)
+		}
+		return n.replica.VerifyUpstream(id, n.upstreamAddr())
+	}
+}
