@@ -42,7 +42,7 @@ type Member struct {
 	FrozenSince time.Time       `json:"frozen_since,omitzero"`
 	Thawed      time.Time       `json:"thawed,omitzero"`    // when it was thawed; zero again once one of its disks has been admitted
 	Cursor      crm.Rev         `json:"cursor,omitempty"`   // replicas only: the last revision applied
-	LagRevs     crm.Rev         `json:"lag_revs,omitempty"` // replicas only: revisions between Cursor and this master's latest
+	LagRevs     crm.Rev         `json:"lag_revs,omitempty"` // replicas only: revisions between Cursor and this master's latest; 0 if its session is quiet
 	LastSeen    time.Time       `json:"last_seen,omitzero"` // time of the last contact
 
 	Session     bool          `json:"session"` // the node has a sync session with this master
@@ -122,7 +122,7 @@ func (m *Master) addSessionStatus(list []Member) {
 		if at := contacts[list[i].Node]; at.After(list[i].LastSeen) {
 			list[i].LastSeen = at.UTC()
 		}
-		if list[i].Role == auth.RoleReplica {
+		if list[i].Role == auth.RoleReplica && !live[list[i].Node].Quiet {
 			list[i].LagRevs = head - min(head, list[i].Cursor)
 		}
 	}

@@ -76,6 +76,13 @@ func (l *link) advanceAsOf(cursor crm.Rev) {
 	l.head = max(l.head, cursor)
 }
 
+// requestPromptReports makes the upstream report every new revision promptly, because a read is waiting for one.
+func (l *link) requestPromptReports() {
+	if l.session != nil {
+		notify(l.session.readWaiting)
+	}
+}
+
 // ageUnknown is the age that an upstream reports when it does not know how old its head is.
 const ageUnknown = math.MaxUint32
 

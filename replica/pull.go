@@ -32,6 +32,7 @@ type pull struct {
 	batches          []*syncproto.Batch // the batches added to part
 	writtenAt        time.Time          // when a part or a final batch was last written
 	handled          atomic.Uint64      // batches handled; the sender reads it concurrently
+	quiet            atomic.Bool        // the last batch was quiet; the sender reads it concurrently
 	progressed       bool               // items were written
 	partBytes        int                // size of part in bytes
 	fullTerritories  []crm.TerritoryID
@@ -41,11 +42,14 @@ type pull struct {
 
 // handleBatch processes a batch and has it acknowledged. An error ends the session.
 func (p *pull) handleBatch(b *syncproto.Batch) error {
+	p.quiet.Store(b.Quiet)
 	if err := p.accept(b); err != nil {
 		p.discardPart()
 		return err
 	}
-	p.handled.Add(1)
+	if !b.Quiet {
+		p.handled.Add(1)
+	}
 	notify(p.r.sendNeeded)
 	return nil
 }

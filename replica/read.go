@@ -93,12 +93,15 @@ func staleError(message string, cause error) error {
 	return &crm.Error{Code: crm.CodeStale, Op: "read", Message: message, Err: cause}
 }
 
-// waitUntil waits for ok to return true. It calls ok after every state change, holding r.mu.
+// waitUntil makes a read wait for ok to return true. It calls ok after every state change, holding r.mu.
 func (r *Replica) waitUntil(ctx context.Context, ok func() bool) error {
 	for {
 		stateChanged := r.stateChanged.wait()
 		r.mu.Lock()
 		met := ok()
+		if !met {
+			r.link.requestPromptReports()
+		}
 		r.mu.Unlock()
 		if met {
 			return nil
@@ -153,6 +156,7 @@ func (r *Replica) awaitLeader(ctx context.Context) error {
 		if err := r.waitUntil(ctx, func() bool { s = r.link.session; return s != nil }); err != nil {
 			return err
 		}
+		notify(s.readWaiting) // so that the revision arrives with the answer
 		rev, err := s.leaderRev(ctx)
 		if errors.Is(err, errSessionEnded) {
 			if err := r.waitUntil(ctx, func() bool { return r.link.session != s }); err != nil {

@@ -81,7 +81,8 @@ func (r *Replica) openRelay() (err error) {
 		Cluster: r.cfg.ID.Cluster, DB: r.base, Protocol: r.cfg.Protocol, Relay: r.cfg.ID.Node, PartSize: l.cfg.PartSize, Upstream: forwarder{l}, Ready: l.ready, HeadAge: l.headAge,
 		Head: func() crm.Rev { return r.position().rev }, Changed: r.stateChanged.wait,
 		Leader: func() (crm.NodeID, bool) { return 0, false }, LeaderChanged: l.linkChanged.wait, KeyFingerprint: l.cfg.KeyFingerprint,
-		OnProgress: l.recordProgress, OnCorruption: func(err error) { _ = r.handleCorruption(err) }, Now: r.cfg.Now, Jitter: r.randomDelay, Logger: r.cfg.Logger, Observe: r.cfg.Metrics.relayObserver(),
+		OnReadWaiting: l.forwardReadWaiting,
+		OnProgress:    l.recordProgress, OnCorruption: func(err error) { _ = r.handleCorruption(err) }, Now: r.cfg.Now, Jitter: r.randomDelay, Logger: r.cfg.Logger, Observe: r.cfg.Metrics.relayObserver(),
 	})
 	r.relay = l
 	return nil
@@ -199,6 +200,12 @@ func (l *relay) upstreamLink(op string) (*serving.Link, error) {
 		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "this relay has no upstream session; retry, or connect to a master"}
 	}
 	return l.link, nil
+}
+
+func (l *relay) forwardReadWaiting() {
+	l.r.mu.Lock()
+	defer l.r.mu.Unlock()
+	l.r.link.requestPromptReports()
 }
 
 // recordProgress stores a downstream node's progress, converting seenMillis to the masters' clock.

@@ -27,19 +27,21 @@ func (s *sender) due(now time.Time) ([]syncproto.Frame, error) {
 	if err != nil {
 		return out, err
 	}
-	if f := s.cursorReport(); f != nil {
+	if f := s.cursorReport(now); f != nil {
 		out = append(out, f)
 	}
 	return out, nil
 }
 
 // cursorReport returns a frame with the cursor and the number of handled batches, or nil if they were already reported.
-func (s *sender) cursorReport() syncproto.Frame {
+// The cursor of a quiet batch waits for the next heartbeat.
+func (s *sender) cursorReport(now time.Time) syncproto.Frame {
 	batches := s.pull.handled.Load()
 	s.r.mu.Lock()
 	f := &syncproto.Applied{Cursor: s.r.pos.rev, MinPendingSeenRev: s.r.minPendingSeenRev, Batches: batches}
 	s.r.mu.Unlock()
-	if f.Cursor == s.reported.Cursor && f.Batches == s.reported.Batches {
+	canWait := s.pull.quiet.Load() && now.Before(s.nextHeartbeatAt)
+	if (f.Cursor == s.reported.Cursor || canWait) && f.Batches == s.reported.Batches {
 		return nil
 	}
 	s.reported = *f

@@ -33,6 +33,7 @@ type session struct {
 	asks        chan *syncproto.Ask       // leaderRev → send
 	repairs     chan *syncproto.Repair    // apply → send
 	headNeeded  chan struct{}             // callers of Read → send: request the masters' latest revision now
+	readWaiting chan struct{}             // callers of Read and the relay → send: request prompt reports of new revisions
 	timedOut    atomic.Bool               // no data arrived for three heartbeat intervals
 	keyVersion  atomic.Uint32             // from the upstream's last heartbeat
 	closeReason chan error                // reason for a locally initiated close
@@ -40,11 +41,12 @@ type session struct {
 
 	mu sync.Mutex // protects state.requests
 
-	bytesIn, bytesOut int64 // bytes already added to the metrics; owned by send, then by run
+	readWaitingAt     time.Time // of the last heartbeat with ReadWaiting; owned by send
+	bytesIn, bytesOut int64     // bytes already added to the metrics; owned by send, then by run
 }
 
 func newSession(state *SessionState, conn *syncproto.Conn, transport net.Conn, addr string) *session {
-	return &session{r: state.r, state: state, conn: conn, transport: transport, addr: addr,
+	return &session{r: state.r, state: state, conn: conn, transport: transport, addr: addr, readWaiting: make(chan struct{}, 1),
 		batches: make(chan *syncproto.Batch, 4), pushReplies: make(chan syncproto.Frame, 4*maxInFlightPushes), heartbeats: make(chan *syncproto.Heartbeat, 4),
 		asks: make(chan *syncproto.Ask, 64), repairs: make(chan *syncproto.Repair, 1), headNeeded: make(chan struct{}, 1), closeReason: make(chan error, 1), ended: make(chan struct{})}
 }
@@ -203,6 +205,13 @@ func (s *session) send(ctx context.Context) error {
 			if err := s.conn.Send(f); err != nil {
 				return err
 			}
+		case <-s.readWaiting:
+			if s.r.cfg.Now().Sub(s.readWaitingAt).Abs() < readWaitingInterval {
+				continue
+			}
+			if err := s.conn.Send(s.nextHeartbeat(true)); err != nil {
+				return err
+			}
 		case <-s.headNeeded:
 			if err := s.requestHead(); err != nil {
 				return err
@@ -212,30 +221,45 @@ func (s *session) send(ctx context.Context) error {
 }
 
 func (s *session) sendDue(snd *sender) error {
-	out, err := snd.due(s.r.cfg.Now())
-	for _, f := range out {
+	now := s.r.cfg.Now()
+	out, err := snd.due(now)
+	heartbeatDue := err == nil && snd.heartbeatDue(now)
+	if heartbeatDue {
+		s.countBytes()
+	}
+	for i, f := range out {
+		if heartbeatDue && i == len(out)-1 && f.Kind() == syncproto.KindApplied {
+			return s.conn.Send(f, s.nextHeartbeat(false)) // one packet
+		}
 		if err := s.conn.Send(f); err != nil {
 			return err
 		}
 	}
-	if err != nil || !snd.heartbeatDue(s.r.cfg.Now()) {
+	if !heartbeatDue {
 		return err
 	}
-	s.countBytes()
-	return s.sendHeartbeat()
+	return s.conn.Send(s.nextHeartbeat(false))
 }
 
-func (s *session) sendHeartbeat() error {
+// readWaitingInterval is how long after a heartbeat with ReadWaiting further reads need none. It is far below the minute
+// for which one lasts, because each level of relays adds to it.
+const readWaitingInterval = 5 * time.Second
+
+func (s *session) nextHeartbeat(readWaiting bool) *syncproto.Heartbeat {
 	s.mu.Lock()
-	f := s.state.requests.nextHeartbeat(s.r.cfg.Now(), s.r.position().rev)
-	s.mu.Unlock()
-	return s.conn.Send(f)
+	defer s.mu.Unlock()
+	now := s.r.cfg.Now()
+	f := s.state.requests.nextHeartbeat(now, s.r.position().rev)
+	if readWaiting {
+		f.ReadWaiting, s.readWaitingAt = true, now
+	}
+	return f
 }
 
 // requestHead requests the head (the latest revision) from the upstream, and also from the leader if the
 // upstream is not the leader.
 func (s *session) requestHead() error {
-	if err := s.sendHeartbeat(); err != nil {
+	if err := s.conn.Send(s.nextHeartbeat(true)); err != nil {
 		return err
 	}
 	s.r.mu.Lock()

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A linkMeter counts the bytes that the master (down) and the replica (up) write to each other, including TLS
@@ -177,6 +178,58 @@ func TestKeys_FetchedWhenTheyChange(t *testing.T) {
 			time.Sleep(12 * time.Second) // virtual time: one heartbeat interval and one poll
 			if branch.keys.Fingerprint() == field && branch.gossipKeys.keys.Fingerprint() == gossip {
 				t.Errorf("the branch has the same keys after a new %s", name)
+			}
+		}
+	})
+}
+
+func TestTraffic_BusyCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, relay, branch := newRelayedBranch(t)
+		_, err := hq.api.AddTerritory(t.Context(), "nordic", "Nordic", 0)
+		must(t, err)
+		account, edits := hq.mustCreate(t, "account", api.Fields{"name": "Fjord", "territory": "nordic"}), 0
+		edit := func(count int, interval time.Duration) {
+			for range count {
+				edits++
+				hq.mustPatch(t, "account", account, api.Fields{"description": fmt.Sprint(edits)})
+				time.Sleep(interval) // virtual time
+			}
+		}
+		perHeartbeat := func(tenSeconds func()) int64 {
+			var sizes []int64
+			for range 9 {
+				received, sent := branch.syncMonitor.traffic.Total()
+				tenSeconds()
+				receivedAfter, sentAfter := branch.syncMonitor.traffic.Total()
+				sizes = append(sizes, receivedAfter+sentAfter-received-sent)
+			}
+			return median(sizes)
+		}
+		for _, level := range []crm.Level{crm.Session, crm.Bounded, crm.Leader} {
+			edit(310, 250*time.Millisecond)
+			if level == crm.Session {
+				idle := perHeartbeat(func() { time.Sleep(10 * time.Second) })
+				perDay := 8640 * (perHeartbeat(func() { edit(5, 2*time.Second) }) - idle)
+				if t.Logf("%d more bytes a day", perDay); perDay > 600_000 {
+					t.Error("want at most 0.6 MB a day more than in an idle cluster")
+				}
+			}
+			members, err := hq.master.Members(t.Context())
+			must(t, err)
+			for _, m := range members {
+				if m.Node == relay.id.Node && m.LagRevs > 0 {
+					t.Errorf("%s: the master takes the relay to be catching up", level)
+				}
+			}
+			head, start := hq.master.Status().Revision, time.Now()
+			if cursor := branch.replica.Status().Cursor; cursor == head || cursor < head-80 {
+				t.Errorf("%s: the branch is at %d of %d, want it up to two heartbeats behind", level, cursor, head)
+			}
+			consistency := crm.Consistency{Level: level, Session: crm.SessionToken{Rev: head}, MaxStale: time.Millisecond}
+			f, err := branch.replica.Read(t.Context(), consistency, func(*store.Reader) error { return nil })
+			if took := time.Since(start); err != nil || f.Rev < head || took > 400*time.Millisecond {
+				t.Errorf("%s: got revision %d of %d after %v: %v", level, f.Rev, head, took, err)
 			}
 		}
 	})

@@ -26,6 +26,7 @@ type Batch struct {
 	Timeline        uint64
 	From, To        crm.Rev // the batch covers the revisions after From, up to and including To
 	Final           bool
+	Quiet           bool              // it only advances the cursor; Applied does not count it, and waits for the next heartbeat
 	Upto            Position          // non-final batches only: every territory has been sent up to here; not after To
 	Remaining       uint32            // non-final batches only: an estimate of the items that follow
 	DecidedSeq      crm.Seq           // as of To, the masters have decided the replica's mutations up to this sequence number
@@ -194,6 +195,7 @@ func (f *Batch) fields(c *codec) {
 	c.rev("from", &f.From)
 	c.rev("to", &f.To)
 	c.flag("final", &f.Final)
+	c.flag("quiet", &f.Quiet)
 	if !f.Final {
 		f.Upto.fields(c)
 		number(c, "remaining", &f.Remaining)

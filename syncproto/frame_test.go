@@ -210,7 +210,7 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		{"count", "push.mutations: count 2 is more than 35 bytes can hold", CodeFrame, append([]byte{3, 1, 2}, make([]byte, 35)...)},
 		{"huge count", "push.mutations: 1048576 exceeds the maximum of", CodeFrame, []byte{3, 1, 0x80, 0x80, 0x40}},
 		{"short mutation", "push.mutations[0].encoding: 1 bytes is below the minimum of 33", CodeFrame, append([]byte{3, 1, 1, 1}, make([]byte, 40)...)},
-		{"outcome", "batch.outcomes[0].outcome: damaged encoding", CodeFrame, append([]byte{5, 1, 0, 9, 1, 0, 1}, make([]byte, 6)...)},
+		{"outcome", "batch.outcomes[0].outcome: damaged encoding", CodeFrame, append([]byte{5, 1, 0, 9, 1, 0, 0, 1}, make([]byte, 6)...)},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -242,7 +242,7 @@ func TestAppendFrame_Refuses(t *testing.T) {
 		{"batch.items[0].body (record, deleted): 0 bytes is below the minimum of 1", &Batch{Items: []Item{{Kind: ItemRecord}}}},
 		{"batch.items[0].territory: only a move-out marker", &Batch{Items: []Item{{Kind: ItemRecord, Body: []byte{1}, Territory: 1}}}},
 		{"batch.items[1].partial: a move-out marker", &Batch{Items: []Item{{Kind: ItemLeft}, {Kind: ItemLeft, Partial: true}}}},
-		{"batch: 2949221 bytes is more than 2097152", &Batch{Items: []Item{{Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}}}},
+		{"batch: 2949222 bytes is more than 2097152", &Batch{Items: []Item{{Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}}}},
 		{"forward.offset_ms: -281474976710656 is beyond", &Forward{OffsetMillis: -1 << 48}},
 		{"ask.what: 0 is not", &Ask{}},
 	}

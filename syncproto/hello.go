@@ -125,6 +125,8 @@ type Heartbeat struct {
 	// KeyVersion changes when the encryption keys that the replica may fetch from the sender change. It is 0 if
 	// unknown, and has no meaning in a heartbeat from a replica.
 	KeyVersion uint32
+	// ReadWaiting, in a request from a replica, asks for prompt reports of new revisions for at least a minute.
+	ReadWaiting bool
 }
 
 // Kind returns KindHeartbeat.
@@ -139,6 +141,7 @@ func (f *Heartbeat) fields(c *codec) {
 	c.flag("reply", &f.Reply)
 	number(c, "age_ms", &f.AgeMillis)
 	number(c, "key_version", &f.KeyVersion)
+	c.flag("read_waiting", &f.ReadWaiting)
 }
 
 // Refused ends the session with a permanent error, such as the wrong cluster, a node ID that does not

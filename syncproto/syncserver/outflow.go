@@ -15,6 +15,9 @@ const (
 	// headReportDelay is how long a new revision that does not affect a replica may go unreported. This limits
 	// the traffic to an idle replica while others are busy.
 	headReportDelay = 200 * time.Millisecond
+	// maxPromptReports is the number of such reports after the start of a session or a waiting read. Further ones
+	// travel with the heartbeats.
+	maxPromptReports = 300
 )
 
 // An outflow schedules the batches and heartbeats for a replica. It is the outbound half of a session, and
@@ -29,6 +32,7 @@ type outflow struct {
 	lastReadRev       crm.Rev   // Batch.To of the last batch read, whether or not it was sent
 	lastBatchNonFinal bool      // the last batch sent was not final, so more parts follow
 	reportHeadAt      time.Time // when to report a revision that does not affect the replica; zero if there is none
+	promptReports     int       // see maxPromptReports
 	heartbeatAt       time.Time // when the next heartbeat is due
 
 	window  batchWindow
@@ -107,19 +111,30 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 	for range o.feed.dropUngranted() {
 		o.srv.cfg.Observe.Repair(RepairRefused)
 	}
-	if o.feed.IsUrgent(b) || headReportDue && b.To > o.feed.Cursor() {
+	if urgent := o.feed.IsUrgent(b); urgent || headReportDue && b.To > o.feed.Cursor() {
+		if !urgent {
+			b.Quiet = o.isQuiet()
+			o.promptReports = min(o.promptReports+1, maxPromptReports)
+		}
 		o.lastBatchNonFinal, o.reportHeadAt = !b.Final, time.Time{}
 		o.feed.RecordSent(b)
-		o.window.recordSent(b, now)
+		if !b.Quiet {
+			o.window.recordSent(b, now)
+		}
 		return b, nil
 	}
 	if headReportDue {
 		o.reportHeadAt = time.Time{}
 	}
-	if b.To > o.feed.Cursor() && o.reportHeadAt.IsZero() {
+	if b.To > o.feed.Cursor() && o.reportHeadAt.IsZero() && !o.isQuiet() {
 		o.reportHeadAt = now.Add(headReportDelay)
 	}
 	return nil, nil
+}
+
+// isQuiet reports whether revisions that do not affect the replica wait for its next heartbeat.
+func (o *outflow) isQuiet() bool {
+	return o.promptReports == maxPromptReports && o.hasReadBatch && !o.lastBatchNonFinal
 }
 
 // queueRepair queues a Repair, replacing any unanswered one.
@@ -151,10 +166,19 @@ func (o *outflow) next(now time.Time) time.Time {
 	return next
 }
 
-// heartbeatReply turns a heartbeat request, received at q.T2, into its reply.
+// heartbeatReply turns a heartbeat request, received at q.T2, into its reply. If the outflow was quiet, a batch may
+// be due afterwards.
 func (o *outflow) heartbeatReply(q *syncproto.Heartbeat, now time.Time) *syncproto.Heartbeat {
 	q.Reply, q.T3, q.Head = true, now.UnixMilli(), o.srv.cfg.Head()
 	q.AgeMillis, q.KeyVersion = o.srv.headAgeMillis(), o.keyVersion()
+	if o.isQuiet() && q.Head > o.feed.Cursor() {
+		o.reportHeadAt = now
+	}
+	if q.ReadWaiting {
+		if o.promptReports = 0; o.srv.cfg.OnReadWaiting != nil {
+			o.srv.cfg.OnReadWaiting()
+		}
+	}
 	return q
 }
 

@@ -15,6 +15,7 @@ type progress struct {
 	maxSent           crm.Rev // the highest value that sent has had; a repair can lower sent
 	ackedBatches      uint64  // from the last Applied
 	recordsLeft       int     // from the last Batch
+	quiet             bool    // see SessionStatus.Quiet
 	lastSeen          time.Time
 	clockOffset       offsetEstimator
 }

@@ -41,6 +41,9 @@ type Config struct {
 	// have no key version.
 	KeyFingerprint func() uint64
 
+	// OnReadWaiting, if not nil, is called when a read at a replica waits for a revision. It must not block.
+	OnReadWaiting func()
+
 	// OnCorruption, if not nil, is called when the feed finds corruption in DB.
 	OnCorruption func(error)
 
@@ -387,6 +390,7 @@ type SessionStatus struct {
 	LastSeen          time.Time
 	Applied           crm.Rev // cursor that the replica reported
 	MinPendingSeenRev crm.Rev
+	Quiet             bool          // no revision after Applied affects the replica, so they travel with the heartbeats
 	RecordsLeft       int           // estimate of the records that a catch-up has still to send
 	RTT               time.Duration // round-trip time of the fastest recent heartbeat; 0 before the first reply
 	Offset            time.Duration // how far this node's clock is ahead of the replica's, as measured by that heartbeat

@@ -296,6 +296,7 @@ func (sess *session) feed(ctx context.Context) error {
 			sess.srv.spawn(&sending, func() { sendErr = sess.sendAll(previous) })
 		}
 		out, err := sess.out.due(sess.srv.cfg.Now())
+		sess.withProgress(func(p *progress) { p.quiet = sess.out.isQuiet() && len(sess.out.window.batches) == 0 })
 		if part = nil; sess.out.catchingUp() {
 			out, part = cutPart(out)
 		}
@@ -371,6 +372,9 @@ func (sess *session) waitForWork(ctx context.Context, changed <-chan struct{}, d
 			sess.out.queueRepair(r)
 			return nil
 		case q := <-sess.heartbeats:
+			if sess.out.isQuiet() {
+				return sess.replyWithBatch(q)
+			}
 			if err := sess.conn.Send(sess.out.heartbeatReply(q, sess.srv.cfg.Now())); err != nil {
 				return err
 			}
@@ -378,26 +382,48 @@ func (sess *session) waitForWork(ctx context.Context, changed <-chan struct{}, d
 	}
 }
 
+// replyWithBatch answers a heartbeat, and sends the batch that has waited for it in the same write.
+func (sess *session) replyWithBatch(q *syncproto.Heartbeat) error {
+	now := sess.srv.cfg.Now()
+	reply := sess.out.heartbeatReply(q, now)
+	switch b, err := sess.out.dueBatch(now); {
+	case err != nil:
+		return sess.refuse(err)
+	case b != nil:
+		return sess.sendTogether(reply, b)
+	}
+	return sess.sendTogether(reply)
+}
+
 // sendAll writes the frames to the connection, blocking until it is done.
 func (sess *session) sendAll(out []syncproto.Frame) error {
 	for _, f := range out {
-		b, isBatch := f.(*syncproto.Batch)
-		if isBatch {
-			cursor := b.From
-			if b.Final {
-				cursor = b.To
-			}
-			sess.withProgress(func(p *progress) { p.recordSending(cursor); p.recordsLeft = int(b.Remaining) })
+		if err := sess.sendTogether(f); err != nil {
+			return err
 		}
-		sess.sending.Store(isBatch)
-		err := sess.conn.Send(f)
-		sess.sending.Store(false)
-		if err != nil {
-			return fmt.Errorf("send %s: %w", f.Kind(), err)
+	}
+	return nil
+}
+
+// sendTogether sends frames in one write. Only the last may be a batch.
+func (sess *session) sendTogether(out ...syncproto.Frame) error {
+	last := out[len(out)-1]
+	b, isBatch := last.(*syncproto.Batch)
+	if isBatch {
+		cursor := b.From
+		if b.Final {
+			cursor = b.To
 		}
-		if isBatch {
-			sess.srv.cfg.Observe.Batch(b)
-		}
+		sess.withProgress(func(p *progress) { p.recordSending(cursor); p.recordsLeft = int(b.Remaining) })
+	}
+	sess.sending.Store(isBatch)
+	err := sess.conn.Send(out...)
+	sess.sending.Store(false)
+	if err != nil {
+		return fmt.Errorf("send %s: %w", last.Kind(), err)
+	}
+	if isBatch {
+		sess.srv.cfg.Observe.Batch(b)
 	}
 	return nil
 }
@@ -493,7 +519,7 @@ func (sess *session) status() SessionStatus {
 	defer sess.mu.Unlock()
 	p := &sess.progress
 	out := SessionStatus{Node: sess.node, Site: sess.site, Since: sess.startedAt, LastSeen: p.lastSeen, Applied: p.applied, MinPendingSeenRev: p.minPendingSeenRev,
-		RecordsLeft: p.recordsLeft}
+		RecordsLeft: p.recordsLeft, Quiet: p.quiet}
 	if q, ok := p.clockOffset.fastest(); ok {
 		out.RTT, out.Offset = q.rtt, q.offset
 	}
