@@ -259,6 +259,46 @@ func TestBlobs_ParkedUploadIsKept(t *testing.T) {
 	})
 }
 
+// A file that is attached offline to an account that has moved away reaches head office when its edit is applied.
+func TestBlobs_AttachedToMovedAccount(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		ctx := t.Context()
+		hq, branch := newPair(t)
+		account := branch.mustCreate(t, "account", api.Fields{"name": "Harbor"})
+		_, err := hq.api.AddTerritory(ctx, "nordic", "Nordic", 0)
+		must(t, err)
+		hq.stop()
+		f := attachRandom(t, branch, "account", account, 1000)
+		branch.stop()
+		hq = startNode(t, hq.settings)
+		eventually(t, hq.app.Ready)
+		hq.mustPatch(t, "account", account, api.Fields{"territory": "nordic"})
+		branch = startNode(t, branch.settings)
+		time.Sleep(5 * time.Minute) // virtual time, in which the branch purges the account
+		must(t, branch.blobs.Collect(ctx))
+		time.Sleep(time.Minute) // virtual time
+		must(t, branch.blobs.Collect(ctx))
+		find := func(n *testNode, filter string) (ids []string) {
+			for item, err := range n.api.List(ctx, "review", client.Query{Filter: filter + ` && status == "open"`}) {
+				must(t, err)
+				ids = append(ids, item.ID)
+			}
+			return ids
+		}
+		if notices := find(branch, `kind == "notice"`); len(notices) != 1 {
+			t.Errorf("the author has %d notices, want 1", len(notices))
+		}
+		for _, id := range find(hq, `kind == "rejected" && intent == "file.attach"`) {
+			must(t, hq.api.Do(ctx, "POST", "/api/v1/reviews/"+id+"/resolve", api.ResolveRequest{Action: "apply"}, nil))
+		}
+		if left := find(hq, `kind == "rejected"`); len(left) > 0 {
+			t.Fatalf("%d edits are not applied", len(left))
+		}
+		f.await(t, blobsync.Available, hq)
+		must(t, f.download(t, hq))
+	})
+}
+
 func TestBlobs_Cache(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)

@@ -52,8 +52,8 @@ func commonRoot(d *decider) (root crm.RecordID, err error) {
 		op := &d.m.Ops[i]
 		e := d.Schema().EntityByID(op.Entity)
 		own, err := rootOf(e, op.Record)
-		if f := placingLink(d.Schema(), e, op); own.IsZero() && err == nil && f != nil {
-			own, err = rootOf(d.Schema().Entity(f.Target), op.Draft().Value(f.ID).Link())
+		if own.IsZero() && err == nil {
+			own, err = rootOf(placingRecord(d.Schema(), e, op))
 		}
 		if own.IsZero() || i > 0 && own != root || err != nil {
 			return crm.RecordID{}, err
@@ -63,22 +63,28 @@ func commonRoot(d *decider) (root crm.RecordID, err error) {
 	return root, nil
 }
 
-// placingLink returns the link that determines the root of the record that op creates. That is the parent link
-// or, if it is empty, a link to a sibling record, such as a payment's invoice. It returns nil if there is none.
-func placingLink(s *crm.Schema, e *crm.Entity, op *crm.Op) *crm.Field {
+// placingRecord returns the record that determines the root of the record that op creates. That is its parent or, if
+// it has none, a sibling that it links to, such as a payment's invoice, or else the record that it is attached to. The
+// entity is nil if there is none.
+func placingRecord(s *crm.Schema, e *crm.Entity, op *crm.Op) (*crm.Entity, crm.RecordID) {
 	if e == nil || e.Parent == "" || !op.Kind.MayCreate() {
-		return nil
+		return nil, crm.RecordID{}
 	}
 	draft := op.Draft()
 	if f := e.Field(e.Parent); !draft.Value(f.ID).IsNull() {
-		return f
+		return s.Entity(f.Target), draft.Value(f.ID).Link()
 	}
 	for _, f := range e.Fields {
 		if target := s.Entity(f.Target); target != nil && target.Parent == e.Parent && !draft.Value(f.ID).IsNull() {
-			return f
+			return target, draft.Value(f.ID).Link()
 		}
 	}
-	return nil
+	if entity, record := e.Field("entity"), e.Field("record"); entity != nil && record != nil && record.Immutable {
+		if id, err := crm.ParseRecordID(draft.Value(record.ID).Str()); err == nil {
+			return s.Entity(draft.Value(entity.ID).Str()), id
+		}
+	}
+	return nil, crm.RecordID{}
 }
 
 // storedRoot returns the root of a record. If the record's creation was rejected, it returns the root of the

@@ -88,14 +88,17 @@ func (h *handler) authorize(ctx context.Context, req request, d direction) (isMa
 		return access.Master, err
 	}
 	var ref reference
+	var reviewed bool
 	_, err = h.r.cfg.Records.Read(ctx, local, func(rd *store.Reader) (err error) {
-		ref, err = findReference(rd, req.ID)
+		if ref, err = findReference(rd, req.ID); err == nil && d == up {
+			reviewed, err = reviewNeedsUpload(rd, req.ID.Owner, access, ref.exists())
+		}
 		return err
 	})
 	switch exists := ref.exists() && !ref.pending; {
 	case err != nil:
 		return false, err
-	case exists && (slices.Contains(access.Territories, ref.territory) || d == up && access.ActsFor(ref.author)):
+	case reviewed, exists && (slices.Contains(access.Territories, ref.territory) || d == up && access.ActsFor(ref.author)):
 		return false, nil
 	case cluster.Rev < req.Position.Rev:
 		return false, behind

@@ -1,6 +1,7 @@
 package blobsync
 
 import (
+	"slices"
 	"crypto/sha256"
 	"encoding/hex"
 	"iter"
@@ -89,6 +90,24 @@ func inReview(rd *store.Reader, owner crm.RecordID) (bool, error) {
 		for item, err := range crm.ReviewsAbout(rd, e.Ref(owner)) {
 			if err != nil || item.Value(crm.ReviewStatus).Str() == "open" {
 				return true, err
+			}
+		}
+	}
+	return false, nil
+}
+
+// reviewNeedsUpload reports whether a client's own edit of a blob's owner went to review, and needs the content now.
+// It does if someone has applied it. It also does if it waits in a territory that the client does not hold, because
+// the client cannot know how long to keep the content.
+func reviewNeedsUpload(rd *store.Reader, owner crm.RecordID, client Access, applied bool) (bool, error) {
+	for e := range rd.Schema().BlobEntities() {
+		for item, err := range crm.ReviewsAbout(rd, e.Ref(owner)) {
+			if err != nil {
+				return false, err
+			}
+			elsewhere := item.Value(crm.ReviewStatus).Str() == "open" && !slices.Contains(client.Territories, item.Territory)
+			if (applied || elsewhere) && client.ActsFor(crm.NodeID(item.Value(crm.ReviewNode).Int())) {
+				return true, nil
 			}
 		}
 	}
