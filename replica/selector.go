@@ -46,11 +46,12 @@ type candidate struct {
 // however low its RTT.
 type selector struct {
 	list         []*candidate
-	current      string    // address of the current upstream; empty if there is none
-	sessionStart time.Time // start of the current session
-	switchedAt   time.Time // time of the last voluntary switch
-	avoidAddr    string    // address to try last, because its data may be wrong
-	resumeAddr   string    // address to try first, because the network ended the last session with it
+	current      string        // address of the current upstream; empty if there is none
+	sessionStart time.Time     // start of the current session
+	switchedAt   time.Time     // time of the last voluntary switch
+	avoidAddr    string        // address to try last, because its data may be wrong
+	resumeAddr   string        // address to prefer, because the network ended the last session with it
+	lowestRTT    time.Duration // in the consecutive sessions with the last upstream; 0 if unknown
 }
 
 // setCandidates replaces the candidates. The order of addrs is the order of preference until RTTs are
@@ -83,6 +84,9 @@ func (c *selector) recordRTT(addr string, rtt time.Duration, now time.Time) {
 		return
 	}
 	rtt = max(rtt, time.Millisecond/2) // the clock may be too coarse to measure a shorter RTT, and 0 means never measured
+	if addr == c.current {
+		c.lowestRTT = min(rtt, cmp.Or(c.lowestRTT, rtt))
+	}
 	// An RTT cannot be lower than the network latency. A sample far below the estimate means that earlier
 	// samples were inflated by packet loss or an outage.
 	if cand.rtt == 0 || cand.down || rtt < cand.rtt/2 {
@@ -115,6 +119,9 @@ func (c *selector) penalize(addr string, now time.Time) {
 
 // sessionStarted records the start of a session with a candidate.
 func (c *selector) sessionStarted(addr string, now time.Time) {
+	if addr != c.resumeAddr {
+		c.lowestRTT = 0
+	}
 	c.current, c.sessionStart = addr, now
 	for _, cand := range c.list {
 		cand.betterSince = time.Time{}
@@ -128,8 +135,8 @@ func (c *selector) clearPenalty() {
 	}
 }
 
-// order returns the addresses to try: resumeAddr, measured candidates by RTT, then unmeasured ones in their
-// given order, and last those that recently failed.
+// order returns the addresses to try: measured candidates by RTT, then unmeasured ones in their
+// given order, and last those that recently failed. resumeAddr gives way only to one that is twice as near.
 func (c *selector) order(now time.Time) []string {
 	rank := func(cand *candidate) int {
 		switch {
@@ -139,15 +146,21 @@ func (c *selector) order(now time.Time) []string {
 			return 3
 		case now.Before(cand.penalizedUntil):
 			return 2
-		case cand.addr == c.resumeAddr: // its RTT includes the queue of a busy link, so the others only seem nearer
-			return -1
 		case cand.rtt == 0:
 			return 1
 		}
 		return 0
 	}
+	distance := func(cand *candidate) time.Duration {
+		if cand.addr == c.resumeAddr { // its smoothed RTT includes the queue of a busy link
+			return c.lowestRTT / 2
+		}
+		return cand.rtt
+	}
 	list := slices.Clone(c.list)
-	slices.SortStableFunc(list, func(a, b *candidate) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.rtt, b.rtt)) })
+	slices.SortStableFunc(list, func(a, b *candidate) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(distance(a), distance(b)))
+	})
 	var out []string
 	for _, cand := range list {
 		out = append(out, cand.addr)
