@@ -185,7 +185,7 @@ func secondsLeft(items int64, itemRate float64, fileBytes int64, fileRate, linkR
 		seconds, fileRate = float64(items)/itemRate, linkRate // the files get the whole link afterward
 	}
 	if fileBytes > 0 {
-		seconds += float64(fileBytes) / fileRate
+		seconds += float64(fileBytes) / min(fileRate, linkRate) // a backlog also shrinks when the peer already has a file
 	}
 	return seconds
 }

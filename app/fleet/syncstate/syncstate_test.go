@@ -77,6 +77,15 @@ func TestNext_EstimatesTheSlowerDirection(t *testing.T) {
 	}
 }
 
+func TestNext_EstimateIgnoresFilesThatNeededNoTransfer(t *testing.T) {
+	_, got := run(func(i int64, s *Sample) {
+		s.Uploads.Files, s.Uploads.Bytes, s.BytesOut = 1, 100_000_000-50_000*i, 8000*i
+	})
+	if want := got.Uploads.Bytes / 8000; got.RemainingSeconds < want*98/100 {
+		t.Errorf("got %+v, want %d s", got, want)
+	}
+}
+
 func TestRemote(t *testing.T) {
 	for _, c := range []struct {
 		reachability             api.Reachability
