@@ -2,12 +2,14 @@ import { i18n } from "@lingui/core";
 import { Badge } from "@mantine/core";
 import type { Attachment } from "../../api/sidebar";
 
-// FileState marks a file whose content has not reached head office or this node.
-export function FileState({ file }: { file: Attachment }) {
+// FileState marks a file whose content has not reached head office or this node. requested says that the user
+// has opened the file, which makes the node fetch it.
+export function FileState({ file, requested }: { file: Attachment; requested?: boolean }) {
   if (file.state === "available") return null;
+  const missing = requested ? i18n.t("Download requested") : i18n.t("Not yet downloaded");
   return (
     <Badge component="span" variant="light" color="gray" size="sm" ms={6}>
-      {file.state === "uploading" ? i18n.t("Uploading") : i18n.t("Not yet downloaded")}
+      {file.state === "uploading" ? i18n.t("Uploading") : missing}
     </Badge>
   );
 }

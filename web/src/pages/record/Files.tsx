@@ -159,6 +159,7 @@ export function Files({ entity, id }: { entity: string; id: string }) {
 
 function FileRow({ file, onOpen, onRemove }: { file: Attachment; onOpen: () => void; onRemove: () => void }) {
   const userName = useUserName();
+  const [requested, setRequested] = useState(false);
   const attachedAt = new Date(file.attached_at).toLocaleString(i18n.locale, {
     dateStyle: "medium",
     timeStyle: "short",
@@ -171,10 +172,16 @@ function FileRow({ file, onOpen, onRemove }: { file: Attachment; onOpen: () => v
         </UnstyledButton>
       )}
       <div className={css.grow}>
-        <Anchor href={fileContentUrl(file.id)} download={file.name} size="sm" style={{ overflowWrap: "anywhere" }}>
+        <Anchor
+          href={fileContentUrl(file.id)}
+          download={file.name}
+          onClick={() => setRequested(true)}
+          size="sm"
+          style={{ overflowWrap: "anywhere" }}
+        >
           {file.name}
         </Anchor>
-        <FileState file={file} />
+        <FileState file={file} requested={requested} />
         <Text size="xs" c="dimmed">
           {[formatSize(file.size), userName(file.attached_by), attachedAt].join(" · ")}
         </Text>
