@@ -37,6 +37,9 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	s.FieldEncryption = n.keys.Ring().ActiveRoot(n.env.Now()) != nil
 	n.keyChecker.fillStatus(&s)
 	s.GossipKey = n.gossipKeys.activeSince()
+	if s.AsOf.IsZero() && s.ReplicaStatus != nil && s.Cursor > 0 {
+		s.AsOf = n.syncMonitor.savedAsOf
+	}
 	if !s.AsOf.IsZero() {
 		s.LagSeconds = max(0, n.env.Now().Sub(s.AsOf).Seconds())
 	}

@@ -37,6 +37,9 @@ type syncMonitor struct {
 	traffic trafficLog
 	file    statsFile[api.TrafficDay]
 
+	asOfFile  statsFile[time.Time]
+	savedAsOf time.Time // when the data was last current before this start; for display only
+
 	mu      sync.Mutex // protects history, and keeps the samples in order
 	history syncstate.History
 }
@@ -44,6 +47,10 @@ type syncMonitor struct {
 func newSyncMonitor(n *Node) *syncMonitor {
 	m := &syncMonitor{node: n, file: statsFile[api.TrafficDay]{n.settings.Path("traffic.json"), n.log()}}
 	m.traffic.days = m.file.load()
+	m.asOfFile = statsFile[time.Time]{n.settings.Path("synced.json"), n.log()}
+	if saved := m.asOfFile.load(); len(saved) > 0 {
+		m.savedAsOf = saved[0]
+	}
 	return m
 }
 
@@ -69,16 +76,27 @@ func (m *syncMonitor) status() (status api.SyncStatus) {
 
 func (m *syncMonitor) trafficDays() []api.TrafficDay { return m.traffic.update(m.node.env.Now()) }
 
+func (m *syncMonitor) save() {
+	m.file.save(m.trafficDays())
+	if asOf := m.node.replica.Status().AsOf; !asOf.IsZero() {
+		m.asOfFile.save([]time.Time{asOf})
+	}
+}
+
 // Run takes a sample every second until ctx ends.
 func (m *syncMonitor) Run(ctx context.Context) error {
 	n := m.node
-	var saver sync.WaitGroup
-	defer saver.Wait()
-	saver.Go(func() { m.file.keepSaved(ctx, m.trafficDays) })
+	defer m.save()
 	var alert stallAlert
-	for sleep(ctx, time.Second) {
+	for savedAt, wasOffline := time.Now(), true; sleep(ctx, time.Second); {
 		m.trafficDays()
-		if stalled := m.status().Stalled; alert.due(len(stalled) > 0, n.env.Now()) {
+		status := m.status()
+		// A power cut often follows the loss of the link.
+		if offline := status.State == api.SyncOffline; offline != wasOffline || time.Since(savedAt) >= statsSaveInterval {
+			m.save()
+			savedAt, wasOffline = time.Now(), offline
+		}
+		if stalled := status.Stalled; alert.due(len(stalled) > 0, n.env.Now()) {
 			raiseStallAlert(n, n.id.Node, n.id.Site, stalled)
 			if err := n.blobs.Status().LastError; err != nil {
 				n.log().Warn("the last file transfer failed", "error", err)

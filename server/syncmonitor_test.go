@@ -130,6 +130,23 @@ func TestTraffic_SurvivesRestarts(t *testing.T) {
 	})
 }
 
+func TestSync_LastSyncSurvivesOfflineRestart(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		time.Sleep(time.Minute) // virtual time
+		hq.stop()
+		time.Sleep(time.Minute) // virtual time
+		want := branch.replica.Status().AsOf
+		if got := newSyncMonitor(branch.syncMonitor.node).savedAsOf; !got.Equal(want) {
+			t.Errorf("a power cut would leave %v, want %v", got, want)
+		}
+		branch.stop()
+		if s, err := startNode(t, branch.settings).Status(t.Context()); err != nil || !s.AsOf.Equal(want) {
+			t.Errorf("last synced at %v, want %v; error %v", s.AsOf, want, err)
+		}
+	})
+}
+
 func TestTrafficLog_KeepsAMonthOfDays(t *testing.T) {
 	var l trafficLog
 	dial := l.Dialer(func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed })

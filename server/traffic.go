@@ -71,16 +71,19 @@ func (f statsFile[T]) load() (items []T) {
 func (f statsFile[T]) keepSaved(ctx context.Context, current func() []T) {
 	for running := true; running; {
 		running = sleep(ctx, statsSaveInterval)
-		items := current()
-		if len(items) == 0 {
-			continue
-		}
-		b, err := json.Marshal(items)
-		if err == nil {
-			err = atomicfile.Write(f.path, b, 0o600)
-		}
-		if err != nil {
-			f.log.Warn("failed to save statistics", "file", f.path, "error", err)
-		}
+		f.save(current())
+	}
+}
+
+func (f statsFile[T]) save(items []T) {
+	if len(items) == 0 {
+		return
+	}
+	b, err := json.Marshal(items)
+	if err == nil {
+		err = atomicfile.Write(f.path, b, 0o600)
+	}
+	if err != nil {
+		f.log.Warn("failed to save statistics", "file", f.path, "error", err)
 	}
 }
