@@ -56,7 +56,7 @@ func (n blobNode) config() blobsync.Config {
 	c := blobsync.Config{
 		Dir: datadir.Blobs(n.settings.Dir), Records: n.backend(), Logger: n.log(),
 		Cluster: n.masterCluster, Access: n.access, KeepUploads: replica.DefaultKeepTail,
-		Retained: func() ([]blob.ID, error) { return append(n.plugins.Packages(), n.jobs.Uploads()...), nil },
+		Retained: n.retained,
 	}
 	if n.replica != nil {
 		c.Replica, c.Cluster = true, n.replicaCluster
@@ -67,6 +67,13 @@ func (n blobNode) config() blobsync.Config {
 		return peer.Dial(ctx, n.env.Dial, addr, clientTLS)
 	}
 	return c
+}
+
+func (n blobNode) retained() ([]blob.ID, error) {
+	if n.jobs == nil { // the node was opened only to finish a restore, which ends its jobs
+		return n.plugins.Packages(), nil
+	}
+	return append(n.plugins.Packages(), n.jobs.Uploads()...), nil
 }
 
 func (n blobNode) replicaCluster() (blobsync.Cluster, error) {
