@@ -426,8 +426,10 @@ func TestFeed_SlowReplicaCatchesUpWithoutBlockingOthers(t *testing.T) {
 		rev := r.commit(m, createAccount(newID(), "Tejo SA", "south"))
 		fast.applyUntil(rev)
 		fast.assertDigestsMatch(m, crm.Shared, territory(r, "south"))
-		if s := m.server.Sessions()[0]; s.Node != crm.NodeID(slow.cert.Identity.Node) || s.RecordsLeft == 0 {
-			t.Error("the slow session is not waiting for its replica")
+		for _, l := range r.net.Links() {
+			if sent := l.BytesAB + l.BytesBA; (l.A == "Warsaw" || l.B == "Warsaw") && sent > 200_000 {
+				t.Errorf("the slow session is not waiting for its replica: it sent %d bytes", sent)
+			}
 		}
 		slow.listen()
 		slow.applyUntil(rev)
