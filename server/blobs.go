@@ -70,7 +70,7 @@ func (n blobNode) config() blobsync.Config {
 }
 
 func (n blobNode) retained() ([]blob.ID, error) {
-	if n.jobs == nil { // the node was opened only to finish a restore, which ends its jobs
+	if n.jobs == nil { // a node without HTTP runs no jobs
 		return n.plugins.Packages(), nil
 	}
 	return append(n.plugins.Packages(), n.jobs.Uploads()...), nil
