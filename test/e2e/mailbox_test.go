@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
 )
 
@@ -163,14 +164,19 @@ func TestMailbox_SyncSurvivesKillsAndUIDValidityChange(t *testing.T) {
 	messages, files := mixedEmails(t, total)
 	validity := m.dovecot.add(t, messages...)
 	must(t, m.connect(ctx, api.MailConnection{Password: dovecotPassword}))
+	countBlobs := func() (n int) {
+		for _, err := range datadir.Blobs(m.Masters[0].Dir).List(ctx) {
+			must(t, err)
+			n++
+		}
+		return n
+	}
 	var positions []int
 	for kill, position := 1, 0; kill <= kills; kill++ {
 		position = m.await(ctx, func(s api.MailboxStatus) bool { return s.Stored >= min(position+step, total) }).Stored
-		if kill%2 == 1 { // in the middle of a file
-			position = m.await(ctx, func(s api.MailboxStatus) bool {
-				partial, _, _ := m.api.Page(ctx, "file", client.Query{Filter: "sha256 == null"})
-				return len(partial.Items) > 0 || s.Stored == total
-			}).Stored
+		if kill%2 == 1 { // as soon as new content is stored, which precedes its record
+			before := countBlobs()
+			position = m.await(ctx, func(s api.MailboxStatus) bool { return countBlobs() > before || s.Stored == total }).Stored
 		}
 		must(t, m.Masters[0].Kill())
 		if positions = append(positions, position); position > total-step {
