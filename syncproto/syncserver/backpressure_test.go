@@ -71,7 +71,7 @@ func TestBackPressure(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	const branches, offline, edits, size = 24, 128, 158, 8 << 10 // the offline edits total 24 MiB; the backlog holds 16 MiB
+	const branches, offline, edits, size = 24, 128, 158, 8 << 10 // the offline edits total 24 MiB
 	synctest.Test(t, func(t *testing.T) {
 		var disk slowDisk
 		s := newServerFixtureOn(t, disk.disk())
@@ -121,6 +121,7 @@ func TestBackPressure(t *testing.T) {
 		}
 		runtime.GC()
 		before, peak, start, slowest := heapNow(), uint64(0), time.Now(), time.Duration(0)
+		release := s.srv.FillBacklog(128 << 10) // new sessions send little, so it would take thousands to fill it
 		disk.delay.Store(int64(2 * time.Second))
 		s.offline.Store(false)
 		for i := range edits - offline {
@@ -137,6 +138,7 @@ func TestBackPressure(t *testing.T) {
 		}
 		busy := s.refusal.get(crm.CodeUnavailable)
 		disk.delay.Store(0)
+		release()
 		s.await("all edits to be decided", func() bool {
 			return all(open, func(r *replica.Replica) bool {
 				_, decided, err := r.Outcome(edits)

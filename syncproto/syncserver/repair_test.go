@@ -369,7 +369,7 @@ func TestRepair_SurvivesLostSessions(t *testing.T) {
 	}
 	parts := 0
 	errCut := errors.New("cut")
-	const failAt = 6
+	const failAt = 4
 	for session := 1; ; session++ {
 		if session > 100 {
 			t.Fatal("the repair makes no progress")
