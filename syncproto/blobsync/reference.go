@@ -1,10 +1,10 @@
 package blobsync
 
 import (
-	"slices"
 	"crypto/sha256"
 	"encoding/hex"
 	"iter"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
