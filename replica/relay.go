@@ -121,6 +121,7 @@ func (l *relay) run(ctx context.Context) error {
 
 // serve dispatches a connection by its negotiated protocol.
 func (l *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
+	conn.OnSlowFrame(l.keepSession)
 	state := c.ConnectionState()
 	id, err := auth.PeerIdentity(state)
 	switch {
@@ -176,12 +177,22 @@ func (l *relay) openLink(addr string) (closeLink func()) {
 		flow.Of(c).SetTimeout(0) // the Link has its own
 		conn := syncproto.NewConn(c)
 		conn.SetMaxVersion(l.r.cfg.Protocol)
+		conn.OnSlowFrame(l.keepSession)
 		return conn, nil
 	}}
 	l.setLink(link)
 	return func() {
 		l.setLink(nil)
 		link.Close()
+	}
+}
+
+// keepSession keeps the upstream session from timing out while a downstream node's large edit passes through.
+func (l *relay) keepSession() {
+	l.r.mu.Lock()
+	defer l.r.mu.Unlock()
+	if s := l.r.link.session; s != nil {
+		s.conn.MarkActive()
 	}
 }
 

@@ -40,8 +40,9 @@ type Conn struct {
 	version    atomic.Uint32 // negotiated from the preambles
 	closed     atomic.Bool
 
+	onSlowFrame    func()
 	watched        *flow.Conn   // the connection below rw; nil if there is none
-	frames         atomic.Int64 // frames received
+	frames         atomic.Int64 // frames received, and calls of MarkActive
 	arrivedAtFrame atomic.Int64 // the result of arrived after the last frame
 
 	sendMu  sync.Mutex // protects w, enc, sent and sendErr; may be held while writing
@@ -58,7 +59,7 @@ type Conn struct {
 
 // NewConn returns a Conn over rw. It does no I/O yet.
 func NewConn(rw io.ReadWriter) *Conn {
-	c := &Conn{rw: rw, maxVersion: MaxVersion}
+	c := &Conn{rw: rw, maxVersion: MaxVersion, onSlowFrame: func() {}}
 	c.in.r = bufio.NewReaderSize(rw, 8<<10)
 	c.out.w = rw
 	if transport, ok := rw.(net.Conn); ok {
@@ -193,6 +194,9 @@ func (c *Conn) Receive() (Frame, error) {
 	if c.recvErr = err; err == nil {
 		c.frames.Add(1)
 		c.arrivedAtFrame.Store(c.arrived())
+	}
+	if _, slow := f.(*Receiving); slow {
+		c.onSlowFrame()
 	}
 	return f, err
 }

@@ -98,6 +98,17 @@ func (*Receiving) Kind() Kind { return KindReceiving }
 
 func (*Receiving) fields(*codec) {}
 
+// OnSlowFrame adds a function to call for each Receiving frame that is sent or received. Add it before Receive and
+// ReportReceiving run.
+func (c *Conn) OnSlowFrame(fn func()) {
+	earlier := c.onSlowFrame
+	c.onSlowFrame = func() { earlier(); fn() }
+}
+
+// MarkActive counts as [Conn.Activity]. Call it while a large frame of another connection fills the same link, and so
+// delays the frames of this one.
+func (c *Conn) MarkActive() { c.frames.Add(1) }
+
 // receivingInterval is the shortest time between two Receiving frames.
 const receivingInterval = 5 * time.Second
 
@@ -113,6 +124,7 @@ func (c *Conn) ReportReceiving(ctx context.Context) error {
 		case <-tick.C:
 		}
 		if n := c.arrived(); n >= max(reported, c.arrivedAtFrame.Load())+activityBytes {
+			c.onSlowFrame()
 			if err := c.Send(&Receiving{}); err != nil {
 				return err
 			}

@@ -88,6 +88,13 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 		s.cfg.Observe.Refused(crm.CodeUnavailable)
 	}
 	defer s.inboundLinks.unregister(n, c)
+	conn.OnSlowFrame(func() { // a relay's heartbeats wait behind the edits that it forwards
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if sess := s.sessions[n]; sess != nil {
+			sess.conn.MarkActive()
+		}
+	})
 	hellos, sem := make(chan *syncproto.Hello, maxLinkRequests), make(chan struct{}, maxLinkRequests)
 	s.spawn(&work, func() { s.handshakeInOrder(ctx, conn, up, hellos) })
 	s.spawn(&work, func() { conn.ReportReceiving(ctx) }) // if this fails, Receive fails too
