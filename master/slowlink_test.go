@@ -32,7 +32,11 @@ func TestRaftNode_ReplicatesOverASlowLink(t *testing.T) {
 			secure(n, cfg)
 			cfg.TrailingLogs = 2
 			if n == 2 {
-				cfg.Observe.Snapshot = func(string, time.Duration) { installs.add(1) }
+				cfg.Observe.Snapshot = func(op string, _ time.Duration) {
+					if op == "receive" { // it also takes its own, at a random time
+						installs.add(1)
+					}
+				}
 			}
 		})
 		c, leader := firstWriter(), w.leader()
