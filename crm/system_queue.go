@@ -39,6 +39,7 @@ const (
 	JobEntity   FieldID = 25 // with JobRecord, the job's subject; see SubjectOfJob
 	JobRecord   FieldID = 26
 	JobDepth    FieldID = 27 // for a workflow run, its position in a chain of runs, from 1
+	JobSnapshot FieldID = 28 // JSON: the blobs from which another master can continue the job
 )
 
 // SubjectOfJob returns the record that a queued job is about, if it has one. The job is stored in that record's
@@ -81,7 +82,8 @@ func queuedJobEntity() *Entity {
 		field(JobPayload, "payload", "Payload", Text), field(JobState, "state", "State", Text).with(required),
 		field(JobTime, "time", "Time", Instant).with(required).with(indexed), field(JobFailures, "failures", "Failures", Integer),
 		field(JobAttempts, "attempts", "Attempts", Text), field(JobEdits, "edits", "Edits", Integer), field(JobProgress, "progress", "Progress", Text),
-		field(JobEntity, "entity", "Entity", Integer), field(JobRecord, "record", "Record", Text).with(indexed), field(JobDepth, "depth", "Depth", Integer))
+		field(JobEntity, "entity", "Entity", Integer), field(JobRecord, "record", "Record", Text).with(indexed), field(JobDepth, "depth", "Depth", Integer),
+		field(JobSnapshot, "snapshot", "Snapshot", Text))
 }
 
 func webhookEntity() *Entity {

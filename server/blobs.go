@@ -69,11 +69,12 @@ func (n blobNode) config() blobsync.Config {
 	return c
 }
 
-func (n blobNode) retained() ([]blob.ID, error) {
+func (n blobNode) retained(ctx context.Context) ([]blob.ID, error) {
 	if n.jobs == nil { // a node without HTTP runs no jobs
 		return n.plugins.Packages(), nil
 	}
-	return append(n.plugins.Packages(), n.jobs.Uploads()...), nil
+	ids, err := n.jobs.RetainedBlobs(ctx)
+	return append(ids, n.plugins.Packages()...), err
 }
 
 func (n blobNode) replicaCluster() (blobsync.Cluster, error) {

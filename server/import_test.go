@@ -60,7 +60,7 @@ func wantJob(t *testing.T, j *jobs.Jobs, job api.Job, state api.JobState, counts
 	if job.State != state || job.Counts != counts {
 		t.Errorf("job %d is %s with %+v (error %+v), want %s with %+v", job.ID, job.State, job.Counts, job.Error, state, counts)
 	}
-	_, rows, err := j.InvalidRows(job.ID, 0, 1000)
+	_, rows, err := j.InvalidRows(t.Context(), job.ID, 0, 1000)
 	must(t, err)
 	var got []string
 	for _, row := range rows {

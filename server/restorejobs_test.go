@@ -31,6 +31,10 @@ func TestRestore_Jobs(t *testing.T) {
 		mass := runMassUpdate(t, hq.api, descriptionUpdate("K"))
 		unfinished := startAccountImport(t, hq.api, 9000)
 		hq.awaitRecords(t, "account", 5000)
+		for id := kept.ID; id <= unfinished.ID; id++ { // a request updates the copy at once
+			_, err := m.nodes[1].jobs.Get(ctx, id, 0)
+			must(t, err)
+		}
 		for _, n := range m.nodes {
 			n.stop()
 		}

@@ -240,7 +240,7 @@ func TestSlowLink_AMasterJoins(t *testing.T) {
 		must(t, err)
 		_, err = l.hq.jobs.Cancel(ctx, job.ID) // so that it keeps its upload
 		must(t, err)
-		l.await("copy of an import", 20*time.Minute, func() bool { return len(ship.jobs.Uploads()) == 1 && countBlobs(t, ship) == 1 })
+		l.await("copy of an import", 20*time.Minute, func() bool { return len(ship.jobs.List()) == 1 && hasJobData(t, ship, "name\nAAA") })
 	})
 }
 

@@ -198,18 +198,20 @@ func TestTakeover_Import(t *testing.T) {
 		if n := m.nodes[1].countRecords(t, "account"); n == rows-2 {
 			t.Fatal("the import was not interrupted")
 		}
-		if countBlobs(t, m.nodes[1])+countBlobs(t, m.nodes[2]) == 0 {
+		if !hasJobData(t, m.nodes[1], "T2000,T2000,old") && !hasJobData(t, m.nodes[2], "T2000,T2000,old") {
 			t.Fatal("no other master has the upload")
 		}
 		wantNoLeaks(t, m.settings[1].DataPath("blobs"), "Rejected Ltd", "T2000,T2000,old")
-		wantNoLeaks(t, m.settings[1].DataPath("jobs"), "Rejected Ltd", "T2000,T2000,old")
 		wantTakenOver(t, m.nodes[1], m.nodes[0], "import", rows)
+		for _, s := range m.settings[1:] {
+			wantNoLeaks(t, s.DataPath("jobs"), "Rejected Ltd", "T2000,T2000,old")
+		}
 
 		m.start(0)
 		for _, n := range m.nodes {
 			wantJob(t, n.jobs, awaitJob(t, n.jobs, job.ID), api.JobDone, api.JobCounts{Created: rows - 2, Failed: 2}, "2 invalid", fmt.Sprint(rows+1, " invalid"))
 			eventually(t, func() error { // the holder first waits for a majority to know that the job is done
-				if countBlobs(t, n) > 0 {
+				if hasJobData(t, n, "T2000,T2000,old") {
 					return fmt.Errorf("node %d still has the upload", n.id.Node)
 				}
 				return nil
@@ -225,8 +227,8 @@ func TestTakeover_Import(t *testing.T) {
 		must(t, m.nodes[0].api.RemoveJob(ctx, job.ID))
 		for _, n := range m.nodes {
 			eventually(t, func() error {
-				if left, _ := os.ReadDir(n.settings.DataPath("jobs")); len(left) > 0 {
-					return fmt.Errorf("node %d still has %v", n.id.Node, left)
+				if left, _ := os.ReadDir(n.settings.DataPath("jobs")); len(left)+countBlobs(t, n) > 0 {
+					return fmt.Errorf("node %d still has %v and %v", n.id.Node, left, storedBlobs(t, n))
 				}
 				return nil
 			})
@@ -268,20 +270,20 @@ func TestTakeover_MassUpdate(t *testing.T) {
 	})
 }
 
-// The leader has no files of a job that is canceled at one master and retried at another, so it passes the job on.
-func TestTakeover_ByTheMasterWithTheFiles(t *testing.T) {
+// The leader has no files of a job that is canceled at one master and retried at another, so it downloads them.
+func TestTakeover_ByAMasterWithoutTheFiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("edits thousands of records on three masters")
 	}
 	inVirtualTime(t, func(t *testing.T) {
 		m, ctx := newMasterTrio(t), t.Context()
-		must(t, os.WriteFile(m.settings[0].DataPath("jobs"), nil, 0o600)) // in place of the directory
+		blockBlobs(t, m.settings[0])
 		job := startAccountImport(t, m.nodes[1].api, 2500)
 		id := m.nodes[0].awaitQueued(t, "import", api.QueuedWaiting).ID
 		must(t, m.nodes[0].api.JobQueue().Cancel(ctx, id))
 		m.nodes[2].awaitQueued(t, "import", api.QueuedCanceled)
 		m.kill(1)
-		must(t, os.Remove(m.settings[0].DataPath("jobs")))
+		must(t, os.Remove(m.settings[0].DataPath("blobs", "partial")))
 		eventually(t, func() error { return m.nodes[0].api.JobQueue().Retry(ctx, id) })
 		wantTakenOver(t, m.nodes[0], m.nodes[1], "import", 2500)
 		wantJob(t, m.nodes[0].jobs, awaitJob(t, m.nodes[0].jobs, job.ID), api.JobDone, api.JobCounts{Created: 2498, Failed: 2}, "2 invalid", "2501 invalid")
@@ -292,7 +294,7 @@ func TestTakeover_FailsWithoutFiles(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		m, ctx := newMasterTrio(t), t.Context()
 		for _, s := range m.settings[:2] {
-			must(t, os.WriteFile(s.DataPath("jobs"), nil, 0o600))
+			blockBlobs(t, s)
 		}
 		job, err := m.nodes[2].api.Upload(ctx, "file.csv", strings.NewReader("name\nAcme\n"))
 		must(t, err)
@@ -301,7 +303,7 @@ func TestTakeover_FailsWithoutFiles(t *testing.T) {
 		}
 		m.kill(2)
 		m.nodes[0].awaitQueued(t, "import", api.QueuedFailed)
-		must(t, os.Remove(m.settings[0].DataPath("jobs")))
+		must(t, os.Remove(m.settings[0].DataPath("blobs", "partial")))
 		m.start(2)
 		wantJob(t, m.nodes[0].jobs, awaitJob(t, m.nodes[0].jobs, job.ID), api.JobDone, api.JobCounts{Created: 1})
 	})
@@ -313,23 +315,13 @@ func TestTakeover_ErasureReachesCopies(t *testing.T) {
 		m, ctx := newMasterTrio(t), t.Context()
 		contact := m.nodes[2].mustCreate(t, "contact", api.Fields{"last_name": "Quintanilha", "external_id": "C"})
 		job := importCSV(t, m.nodes[2].jobs, api.ImportSpec{Entity: "contact"}, "external_id,last_name\nC,Costa\n")
-		wantOldName := func(n *testNode, want bool) {
-			eventually(t, func() error {
-				b, err := os.ReadFile(n.settings.DataPath("jobs", fmt.Sprint(job.ID), "edits"))
-				if err != nil {
-					return err
-				}
-				_, key, err := n.keys.FileKey(0)
-				block, _ := aes.NewCipher(key[:])
-				cipher.NewCTR(block, slices.Concat(b[8:16], make([]byte, 8))).XORKeyStream(b[16:], b[16:])
-				if strings.Contains(string(b), "Quintanilha") != want {
-					return fmt.Errorf("node %d has the old name: %t, want %t", n.id.Node, !want, want)
-				}
-				return err
-			})
-		}
 		for _, n := range m.nodes {
-			wantOldName(n, true)
+			eventually(t, func() error {
+				if !hasJobData(t, n, "Quintanilha") {
+					return fmt.Errorf("node %d does not have the old name", n.id.Node)
+				}
+				return nil
+			})
 		}
 		m.kill(2)
 		eventually(t, func() error {
@@ -342,8 +334,57 @@ func TestTakeover_ErasureReachesCopies(t *testing.T) {
 		must(t, err)
 		m.start(2)
 		for _, n := range m.nodes {
-			wantOldName(n, false)
+			eventually(t, func() error {
+				if hasJobData(t, n, "Quintanilha") {
+					return fmt.Errorf("node %d still has the old name", n.id.Node)
+				}
+				return nil
+			})
 		}
+	})
+}
+
+// A master that does not hold a job acknowledges an erasure only when its blobs no longer have the person's data.
+func TestTakeover_PurgeWaitsForTheHolder(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m, ctx := newMasterTrio(t), t.Context()
+		leader, holder := m.nodes[m.leader()], m.nodes[(m.leader()+1)%3]
+		contact := holder.mustCreate(t, "contact", api.Fields{"last_name": "Quintanilha", "external_id": "C"})
+		job := importCSV(t, holder.jobs, api.ImportSpec{Entity: "contact"}, "external_id,last_name\nC,Costa\n")
+		if awaitJob(t, leader.jobs, job.ID); !hasJobData(t, leader, "Quintanilha") {
+			t.Fatal("the leader does not have the old name")
+		}
+		_, err := leader.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		if must(t, errors.Join(err, leader.jobs.Purge(ctx))); hasJobData(t, leader, "Quintanilha") {
+			t.Error("the leader has the old name after its purge")
+		}
+		m.kill(slices.Index(m.nodes[:], holder))
+		if err := leader.jobs.Purge(ctx); crm.CodeOf(err) != crm.CodeUnavailable {
+			t.Errorf("purge without the holder: got %v, want unavailable", err)
+		}
+	})
+}
+
+// blockBlobs keeps a node from storing blobs, by putting a file in place of a directory.
+func blockBlobs(t *testing.T, s config.Settings) {
+	must(t, errors.Join(os.MkdirAll(s.DataPath("blobs"), 0o700), os.WriteFile(s.DataPath("blobs", "partial"), nil, 0o600)))
+}
+
+// hasJobData reports whether text is in the plaintext of a node's job files or blobs.
+func hasJobData(t *testing.T, n *testNode, text string) bool {
+	_, key, err := n.keys.FileKey(0)
+	must(t, err)
+	block, _ := aes.NewCipher(key[:])
+	paths, _ := filepath.Glob(n.settings.DataPath("jobs", "*", "*"))
+	for _, id := range storedBlobs(t, n) {
+		paths = append(paths, testFile{ID: id}.path(n))
+	}
+	return slices.ContainsFunc(paths, func(path string) bool {
+		b, _ := os.ReadFile(path) // it may have been removed
+		if strings.HasPrefix(string(b), "\x00tpj") {
+			cipher.NewCTR(block, slices.Concat(b[8:16], make([]byte, 8))).XORKeyStream(b[16:], b[16:])
+		}
+		return strings.Contains(string(b), text)
 	})
 }
 

@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -15,9 +14,9 @@ import (
 
 // A command changes the state of a job. A master forwards it to the job's holder, after authorizing it.
 type command struct {
-	Verb  string
-	Actor string
-	Key   *crm.RequestKey
+	Verb  string          `json:"verb"`
+	Actor string          `json:"actor,omitempty"`
+	Key   *crm.RequestKey `json:"key,omitempty"`
 }
 
 const (
@@ -26,6 +25,7 @@ const (
 	verbUndo   = "undo"
 	verbCancel = "cancel"
 	verbRemove = "remove"
+	verbPurge  = "purge" // applies to all jobs of the holder
 )
 
 var errCanceled = errors.New("canceled")
@@ -65,29 +65,26 @@ func (j *Jobs) control(ctx context.Context, id int, cmd command) (job api.Job, e
 	if holder == 0 || holder == c.self {
 		return j.execute(ctx, id, cmd)
 	}
-	resp, err := c.ask(ctx, holder, request{Job: id, Command: &cmd})
-	if err != nil {
+	if job, err = c.ask(ctx, holder, request{Job: id, Command: cmd}); err != nil {
 		return job, err
 	}
-	if cmd.Verb == verbRemove {
+	// The caller's next request must not see the state from before the command, which has succeeded either way.
+	if _, err := c.catchUp(ctx); err == nil && cmd.Verb == verbRemove {
 		return job, c.discard(ctx, id)
 	}
-	// Wait for this master's copy, so that the caller's next request does not see the state from before the command.
-	ctx, cancel := context.WithTimeout(ctx, copyRetryInterval)
-	defer cancel()
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	_ = j.await(ctx, func() bool { // the command has succeeded either way
-		entry, _ := j.find(id)
-		return entry != nil && !entry.Version.before(resp.Copy.Version)
-	})
-	err = json.Unmarshal(resp.Job, &job)
-	return job, err
+	_ = c.refresh(ctx, id)
+	return job, nil
 }
 
 func (j *Jobs) execute(ctx context.Context, id int, cmd command) (api.Job, error) {
-	if cmd.Verb == verbRemove {
+	switch cmd.Verb {
+	case verbRemove:
 		return api.Job{}, j.removeFinished(ctx, id)
+	case verbPurge:
+		if _, err := j.cluster.catchUp(ctx); err != nil {
+			return api.Job{}, err
+		}
+		return api.Job{}, j.purgeDirectories(ctx)
 	}
 	job, err := j.update(id, cmd.Key, cmd.apply)
 	if _, r := j.lookup(id); err == nil && cmd.Verb == verbCancel && r.replicated() {

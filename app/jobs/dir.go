@@ -3,7 +3,6 @@ package jobs
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -88,14 +87,6 @@ func (j *Jobs) loadAll() error {
 		return err
 	}
 	for _, d := range dirs {
-		if strings.HasSuffix(d.Name(), stagedSuffix) {
-			if err := installStaged(filepath.Join(j.cfg.Dir, d.Name())); err != nil {
-				return err
-			}
-			return j.loadAll()
-		}
-	}
-	for _, d := range dirs {
 		id, err := strconv.Atoi(d.Name())
 		if err != nil {
 			continue
@@ -125,6 +116,8 @@ func (j *Jobs) loadAll() error {
 func (j *Jobs) removeUnusedFiles(entry *jobEntry) error {
 	var names []string
 	switch {
+	case entry.Source.exists():
+		names = dataFiles[:]
 	case entry.State == api.JobDone && entry.Mass != nil:
 		return j.shrinkMassPlan(entry.ID)
 	case entry.State == api.JobDone && !entry.DryRun:
@@ -138,7 +131,7 @@ func (j *Jobs) removeUnusedFiles(entry *jobEntry) error {
 		}
 	}
 	if entry.replicated() {
-		return nil // see cluster.dropReplicatedUpload
+		return nil // see cluster.maintain
 	}
 	return j.dropUnusedUpload(entry)
 }
@@ -174,9 +167,12 @@ func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reade
 	if err := importer.CheckFileType(name, head); err != nil {
 		return api.Job{}, err
 	}
-	owner := crm.NewRecordID(j.cfg.Now(), rand.Reader)
-	defer j.blobs().Hold(owner)()
-	return j.create(ctx, "upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(entry *jobEntry, reserved *reservation) error {
+	release := func() {}
+	defer func() { release() }()
+	job := api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}
+	return j.create(ctx, "upload", c, job, func(entry *jobEntry, reserved *reservation) error {
+		owner := blobOwner(entry.Timeline, entry.ID, 0)
+		release = j.blobs().Hold(owner)
 		return j.storeUpload(ctx, entry, owner, quotaReader{body, j, reserved})
 	})
 }
@@ -223,7 +219,7 @@ func (j *Jobs) create(ctx context.Context, op string, c app.Caller, job api.Job,
 		added, err = j.add(entry, c)
 	}
 	if added.ID != id {
-		j.deleteUpload(entry.upload)
+		j.deleteBlob(entry.upload)
 		return added, errors.Join(diskError(op, err), os.RemoveAll(j.path(id, "")))
 	}
 	return added, nil
@@ -265,20 +261,26 @@ func diskError(op string, err error) error {
 
 // FailedRows opens the file of failed rows, which may still be growing. For a mass update, it calls
 // disclose to format each record id, so that the caller can record the disclosure in the audit log.
-func (j *Jobs) FailedRows(id int, disclose func(entity string, id crm.RecordID) string) (io.ReadCloser, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	entry, err := j.find(id)
+func (j *Jobs) FailedRows(ctx context.Context, id int, disclose func(entity string, id crm.RecordID) string) (io.ReadCloser, error) {
+	job, err := j.Get(ctx, id, 0)
 	if err != nil {
 		return nil, err
 	}
-	if !entry.HasFailedRows {
+	if !job.HasFailedRows {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Item: "job " + strconv.Itoa(id), Message: "the job has no failed rows"}
 	}
-	if entry.Mass != nil {
-		return j.massUpdateFailedRows(id, disclose)
+	if job.Mass != nil {
+		return j.massUpdateFailedRows(ctx, id, disclose)
 	}
-	return j.openFile(j.path(id, failedRowsFile), os.O_RDONLY)
+	return j.readFile(ctx, id, failedRowsFile)
+}
+
+// readFile opens a file of a job or of a copy for reading.
+func (j *Jobs) readFile(ctx context.Context, id int, name string) (io.ReadCloser, error) {
+	if _, r := j.lookup(id); r.Source.exists() {
+		return j.openSnapshotFile(ctx, r.Source, name)
+	}
+	return j.openFile(j.path(id, name), os.O_RDONLY)
 }
 
 func (j *Jobs) remove(entry *jobEntry) error {
@@ -286,7 +288,7 @@ func (j *Jobs) remove(entry *jobEntry) error {
 		return diskError("remove job", err)
 	}
 	j.entries = deleteEntry(j.entries, entry)
-	j.deleteUpload(entry.upload)
+	j.deleteBlob(entry.upload)
 	return diskError("remove job", os.RemoveAll(filepath.Dir(j.path(entry.ID, stateFile))))
 }
 

@@ -9,6 +9,6 @@
 // resume after a crash at any point without repeating an edit. One job runs at a time.
 //
 // At a master, a started job also has a record in the masters' queue, which names the master that holds it. The holder
-// copies the directory to the other masters, so that one of them can resume the job as if after a crash. See
+// stores snapshots of the directory as blobs, so that another master can resume the job as if after a crash. See
 // docs/internals/design/0042-imports-in-the-job-queue.md.
 package jobs

@@ -39,7 +39,7 @@ func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) 
 
 // InvalidRows returns the header and up to n failed rows, after skipping the first skip rows. It returns
 // fewer if they exceed importer.MaxResponseBytes.
-func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
+func (j *Jobs) InvalidRows(ctx context.Context, id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
 	j.mu.Lock()
 	entry, err := j.find(id)
 	if err == nil && entry.Mass != nil {
@@ -53,7 +53,7 @@ func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.Invalid
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := j.FailedRows(id, func(_ string, record crm.RecordID) string { return record.String() })
+	f, err := j.FailedRows(ctx, id, func(_ string, record crm.RecordID) string { return record.String() })
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		return []string{}, []api.InvalidRow{}, nil
 	}

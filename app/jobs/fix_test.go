@@ -39,7 +39,7 @@ func TestJobs_FixCells(t *testing.T) {
 		_, err := j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, lenientSpec, true)
 		must(t, err)
 		waitForJob(t, j, job.ID)
-		_, invalid, err := j.InvalidRows(job.ID, 0, 10)
+		_, invalid, err := j.InvalidRows(t.Context(), job.ID, 0, 10)
 		must(t, err)
 		return invalid
 	}
@@ -85,7 +85,7 @@ func TestJobs_InvalidRowsOmitsPartialRow(t *testing.T) {
 	must(t, err)
 	for ; size >= 0; size-- {
 		must(t, f.Truncate(size))
-		_, rows, err := j.InvalidRows(id, 0, 10)
+		_, rows, err := j.InvalidRows(t.Context(), id, 0, 10)
 		must(t, err)
 		for _, r := range rows {
 			if r.Line != 3 && r.Line != 4 {

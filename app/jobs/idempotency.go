@@ -20,6 +20,11 @@ type usedKey struct {
 // replay returns the current state of the job that an earlier attempt of the caller's request created or
 // started. If replayed is true, the caller must return job and err without executing the request again.
 func (j *Jobs) replay(ctx context.Context, c app.Caller) (job api.Job, replayed bool, err error) {
+	if c.RequestKey() != nil {
+		if err := j.cluster.copyNewJobs(ctx); err != nil {
+			return job, true, err
+		}
+	}
 	j.mu.Lock()
 	job, replayed, err = j.replayLocked(c.RequestKey())
 	j.mu.Unlock()

@@ -69,7 +69,6 @@ type jobEntry struct {
 	checkpoint
 	replication
 	upload          blob.ID // zero for a mass update, and once the import has finished
-	followers       map[crm.NodeID]*follower
 	running         bool
 	idempotencyKeys []usedKey
 	plan            *importer.Plan          // nil if the file must be analyzed again
@@ -166,8 +165,8 @@ func (j *Jobs) await(ctx context.Context, done func() bool) error {
 	return nil
 }
 
-// lockJob serializes the purge of a job with receiving, adopting and discarding it. Those cannot use filesMu, because
-// another job may be running.
+// lockJob serializes the purge of a job with publishing, copying, adopting and discarding it. Those cannot use filesMu,
+// because another job may be running.
 func (j *Jobs) lockJob(ctx context.Context, id int) (unlock func(), err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -221,6 +220,9 @@ func (j *Jobs) List() []api.Job {
 // Get waits until a job is no longer active or the timeout expires, and returns the job. A timeout of 0
 // returns immediately.
 func (j *Jobs) Get(ctx context.Context, id int, timeout time.Duration) (api.Job, error) {
+	if err := j.cluster.refresh(ctx, id); err != nil {
+		return api.Job{}, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {

@@ -1,11 +1,13 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"net"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -24,29 +26,26 @@ type Masters interface {
 	DialJobs(context.Context, crm.NodeID) (net.Conn, error)
 }
 
-// A cluster keeps a master's jobs in the masters' queue, and their files on all masters.
+// A cluster keeps a master's jobs in the masters' queue, and snapshots of their files in the blob store.
 type cluster struct {
 	*Jobs
 	masters Masters
 	self    crm.NodeID
 	changed chan struct{} // signaled when a run has ended
 
-	sendCtx     context.Context // canceled, under mu, when run returns
-	stopSending context.CancelFunc
-	senders     sync.WaitGroup
+	collectNeeded atomic.Bool // see collect
 }
 
 func newCluster(j *Jobs) *cluster {
-	c := &cluster{Jobs: j, masters: j.cfg.Masters, self: j.cfg.App.Env().Self, changed: make(chan struct{}, 1)}
-	c.sendCtx, c.stopSending = context.WithCancel(context.Background())
-	return c
+	return &cluster{Jobs: j, masters: j.cfg.Masters, self: j.cfg.App.Env().Self, changed: make(chan struct{}, 1)}
 }
 
 var (
 	queueGroup = crm.RecordID{}.Derive("imports and mass updates")
 	counterID  = crm.RecordID{}.Derive("last job number")
 
-	errLeaseLost = &crm.Error{Code: crm.CodeUnavailable, Message: "another master is taking over the job; try again"}
+	errLeaseLost        = &crm.Error{Code: crm.CodeUnavailable, Message: "another master is taking over the job; try again"}
+	errSnapshotReplaced = &crm.Error{Code: crm.CodeUnavailable, Message: "the job's record has changed; try again"}
 )
 
 // A lease is the payload of a job's record in the queue.
@@ -93,6 +92,15 @@ func (c *cluster) record(ctx context.Context, id crm.RecordID) (rec *crm.Record,
 	return rec, err
 }
 
+// jobRecord is like record for a job's number, and also returns the job's snapshot.
+func (c *cluster) jobRecord(ctx context.Context, id int) (rec *crm.Record, s snapshot, err error) {
+	f, err := c.trustedNode.Read(ctx, app.Local, func(rd *store.Reader) error {
+		rec, err = rd.Record(crm.EntityQueuedJob, c.queueID(id))
+		return err
+	})
+	return rec, snapshotOf(rec, f.Timeline), err
+}
+
 // catchUp waits until this master has applied all committed edits.
 func (c *cluster) catchUp(ctx context.Context) (crm.Rev, error) {
 	f, err := c.trustedNode.Read(ctx, crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
@@ -134,45 +142,96 @@ func (c *cluster) values(entry *jobEntry) queue.Values {
 	return v
 }
 
-// publish writes a job's state to its record if it has changed, or if always is set. The error is errLeaseLost if this
-// master no longer holds the job.
+// publish writes a job's state and snapshot to its record if they have changed, or if always is set. The error is
+// errLeaseLost if this master no longer holds the job.
 func (c *cluster) publish(ctx context.Context, entry *jobEntry, always bool) error {
-	id := c.queueID(entry.ID)
-	return c.edit(ctx, "job.update", func(rd *store.Reader, req *crm.Request) error {
-		rec, err := rd.Record(crm.EntityQueuedJob, id)
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		l := leaseOf(rec)
-		if entry.IsCopy || rec != nil && rec.Deleted || l.Number >= entry.Version.Lease && l != c.leaseFor(entry) {
-			return errLeaseLost
-		}
-		v := c.values(entry)
-		maps.DeleteFunc(v, func(f crm.FieldID, value crm.Value) bool { return rec != nil && rec.Value(f).Equal(value) })
-		if len(v) > 0 || always {
-			put(rd, req, crm.EntityQueuedJob, id, rec, v)
-		}
+	unlock, err := c.lockJob(ctx, entry.ID)
+	if err != nil {
 		return err
-	})
+	}
+	defer unlock()
+	return c.publishLocked(ctx, entry, always)
 }
 
-// replicate returns once any later holder is certain to see the job's current state. It does nothing for a job that is
-// not replicated.
+// publishLocked is publish for a caller that has locked the job.
+func (c *cluster) publishLocked(ctx context.Context, entry *jobEntry, always bool) error {
+	masters, err := c.masters.Suffrage()
+	if err != nil {
+		return err
+	}
+	rec, prev, err := c.jobRecord(ctx, entry.ID)
+	if err != nil {
+		return err
+	}
+	if !c.holdsLease(entry, rec) {
+		return errLeaseLost
+	}
+	c.mu.Lock()
+	values, active := c.values(entry), entry.State.Active()
+	changed := always || entry.running || entry.Version != prev.Version
+	c.mu.Unlock()
+	next, snapshotErr := prev, error(nil)
+	if len(masters) == 1 {
+		next = snapshot{Timeline: prev.Timeline, Number: prev.Number}
+	} else if changed {
+		next, snapshotErr = c.writeSnapshot(ctx, entry, prev) // the queue shows the job's state even after an error
+	}
+	if next.Number != prev.Number || next.exists() != prev.exists() {
+		if values[crm.JobSnapshot] = crm.TextValue(string(queue.JSON(next))); !active {
+			defer c.collectNeeded.Store(true)
+		}
+	}
+	err = c.edit(ctx, "job.update", func(rd *store.Reader, req *crm.Request) error {
+		rec, err := rd.Record(crm.EntityQueuedJob, c.queueID(entry.ID))
+		switch {
+		case err != nil:
+			return err
+		case !c.holdsLease(entry, rec):
+			return errLeaseLost
+		case snapshotOf(rec, prev.Timeline).Number != prev.Number:
+			return errSnapshotReplaced
+		}
+		v := maps.Clone(values)
+		maps.DeleteFunc(v, func(f crm.FieldID, value crm.Value) bool { return rec != nil && rec.Value(f).Equal(value) })
+		if len(v) > 0 || always {
+			put(rd, req, crm.EntityQueuedJob, c.queueID(entry.ID), rec, v)
+		}
+		return nil
+	})
+	if errors.Is(err, errSnapshotReplaced) { // by an earlier edit whose outcome was unknown
+		return c.publishLocked(ctx, entry, always)
+	}
+	return cmp.Or(err, diskError("copy job", snapshotErr))
+}
+
+// holdsLease reports whether this master may change a job's record, which may be nil.
+func (c *cluster) holdsLease(entry *jobEntry, rec *crm.Record) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := leaseOf(rec)
+	return !entry.IsCopy && (rec == nil || !rec.Deleted) && (l.Number < entry.Version.Lease || l == c.leaseFor(entry))
+}
+
+// replicate returns once any later holder is certain to see the job's current state. Its edit is decided after any edit
+// of an earlier run whose outcome is unknown. It does nothing for a job that is not replicated.
 func (c *cluster) replicate(ctx context.Context, id int) error {
 	if c == nil {
 		return nil
 	}
-	entry, r := c.lookup(id)
-	if !r.replicated() {
+	if entry, r := c.lookup(id); r.replicated() {
+		return c.publish(ctx, entry, true)
+	}
+	return nil
+}
+
+// publishBatch is like replicate, but does nothing unless another master could take over.
+func (c *cluster) publishBatch(ctx context.Context, entry *jobEntry) error {
+	if c == nil {
 		return nil
 	}
-	if err := c.publish(ctx, entry, false); err != nil {
+	if masters, err := c.masters.Suffrage(); err != nil || len(masters) == 1 {
 		return err
 	}
-	if err := c.awaitCopies(ctx, entry); err != nil {
-		return err
-	}
-	// This edit shows that the lease was still valid after the copies were made. It is also decided after any edit of
-	// an earlier run whose outcome is unknown.
 	return c.publish(ctx, entry, true)
 }
 

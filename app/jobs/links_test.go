@@ -30,7 +30,7 @@ func (n *testNode) parents() map[string]string {
 // wantFailures checks a job's failed rows. want has a part of each row's message, by line.
 func wantFailures(t *testing.T, j *Jobs, id int, want map[int]string) {
 	t.Helper()
-	_, rows, err := j.InvalidRows(id, 0, 100)
+	_, rows, err := j.InvalidRows(t.Context(), id, 0, 100)
 	must(t, err)
 	if len(rows) != len(want) {
 		t.Errorf("failed rows: got %+v, want %v", rows, want)

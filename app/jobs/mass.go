@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/csv"
 	"encoding/gob"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -110,7 +111,7 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 	entry.Counts, entry.Mass.SkippedValues = mass.Count(plan.Targets)
 	entry.Skipped, entry.HasFailedRows = skipped, entry.Counts.Failed+entry.Mass.SkippedValues > 0
 	j.mu.Unlock()
-	if saveErr := cmp.Or(j.saveMassPlan(entry.ID, plan), j.replaceCopies(entry)); saveErr != nil {
+	if saveErr := cmp.Or(j.saveMassPlan(entry.ID, plan), j.markRewritten(entry)); saveErr != nil {
 		return saveErr
 	}
 	if err != nil {
@@ -132,10 +133,14 @@ func (j *Jobs) shrinkMassPlan(id int) error {
 
 // massUpdateFailedRows returns all problems of a mass update as CSV. It calls disclose to format each
 // record id.
-func (j *Jobs) massUpdateFailedRows(id int, disclose func(entity string, id crm.RecordID) string) (io.ReadCloser, error) {
-	plan, err := j.loadMassPlan(id)
+func (j *Jobs) massUpdateFailedRows(ctx context.Context, id int, disclose func(string, crm.RecordID) string) (io.ReadCloser, error) {
+	var plan mass.Plan
+	f, err := j.readFile(ctx, id, massPlanFile)
+	if err == nil {
+		err = errors.Join(gob.NewDecoder(f).Decode(&plan), f.Close())
+	}
 	if err != nil {
-		return nil, err
+		return nil, diskError("read mass update", err)
 	}
 	rows := [][]string{{"id", "field", "code", "error"}}
 	for _, t := range plan.Targets {
@@ -150,11 +155,12 @@ func (j *Jobs) massUpdateFailedRows(id int, disclose func(entity string, id crm.
 // purgeMassPlan replaces the problem messages about records that the node no longer holds, since they may
 // quote field values. If the mass_update record was erased, it also clears the stored request except for
 // its verb and entity.
-func (j *Jobs) purgeMassPlan(ctx context.Context, id int) (changed bool, err error) {
-	plan, err := j.loadMassPlan(id)
+func (j *Jobs) purgeMassPlan(ctx context.Context, entry *jobEntry) error {
+	plan, err := j.loadMassPlan(entry.ID)
 	if err != nil {
-		return false, err
+		return err
 	}
+	changed := false
 	err = j.readLocal(ctx, func(rd *store.Reader) error {
 		updateRecord, err := rd.Record(catalog.MassUpdate, plan.ID)
 		if err != nil {
@@ -181,7 +187,10 @@ func (j *Jobs) purgeMassPlan(ctx context.Context, id int) (changed bool, err err
 		return nil
 	})
 	if err != nil || !changed {
-		return false, err
+		return err
 	}
-	return true, j.saveMassPlan(id, plan)
+	if err := j.markRewritten(entry); err != nil {
+		return err
+	}
+	return j.saveMassPlan(entry.ID, plan)
 }

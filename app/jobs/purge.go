@@ -18,8 +18,15 @@ import (
 var errPausedForPurge = errors.New("paused for a purge")
 
 // Purge goes through all jobs and removes the data of records that the node no longer holds. The running job is
-// paused meanwhile.
+// paused meanwhile. At a master, the error has code unavailable while the holder of a job cannot be reached.
 func (j *Jobs) Purge(ctx context.Context) error {
+	if err := j.purgeDirectories(ctx); err != nil || j.cluster == nil {
+		return err
+	}
+	return j.cluster.purgeCopies(ctx)
+}
+
+func (j *Jobs) purgeDirectories(ctx context.Context) error {
 	j.mu.Lock()
 	j.activePurges++
 	list := slices.Clone(j.entries)
@@ -52,7 +59,7 @@ func (j *Jobs) purgeJob(ctx context.Context, id int) error {
 	}
 	defer unlock()
 	entry, r := j.lookup(id)
-	if entry == nil {
+	if entry == nil || r.Source.exists() {
 		return nil
 	}
 	if r.IsCopy { // it may name records that this master has yet to apply
@@ -60,27 +67,28 @@ func (j *Jobs) purgeJob(ctx context.Context, id int) error {
 			return err
 		}
 	}
-	if rewritten, err := j.purgeFiles(ctx, entry); err != nil || !rewritten {
+	if err := j.purgeFiles(ctx, entry); err != nil || r.IsCopy || !r.replicated() {
 		return err
 	}
-	return j.replaceCopies(entry) // one may have received the values after its own purge
+	return j.cluster.publishLocked(ctx, entry, false)
 }
 
-// purgeFiles purges a job, and reports whether it rewrote the edit log or the plan.
-func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) (rewritten bool, err error) {
+// purgeFiles purges a job's directory. The caller must have locked the job. A generation starts before each rewrite,
+// so that the next snapshot replaces the old values even after a crash.
+func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) error {
 	if err := j.purgeSkippedList(ctx, entry); err != nil {
-		return false, err
+		return err
 	}
 	if entry.Mass != nil {
-		return j.purgeMassPlan(ctx, entry.ID)
+		return j.purgeMassPlan(ctx, entry)
 	}
 	path := j.path(entry.ID, editLogFile)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return nil
 	}
 	l, _, err := j.openEditLog(path, entry.EditLogBytes)
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer l.f.Close()
 	purged := map[store.RecordKey]bool{}
@@ -101,9 +109,12 @@ func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) (rewritten bool,
 		})
 	})
 	if err != nil || len(purged) == 0 {
-		return false, err
+		return err
 	}
-	return true, j.rewriteWithout(l, path, purged)
+	if err := j.markRewritten(entry); err != nil {
+		return err
+	}
+	return j.rewriteWithout(l, path, purged)
 }
 
 func (j *Jobs) readLocal(ctx context.Context, fn func(*store.Reader) error) error {
@@ -153,7 +164,9 @@ func (j *Jobs) purgeSkippedList(ctx context.Context, entry *jobEntry) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	entry.Skipped = skipped
+	if entry.Skipped = skipped; entry.replicated() {
+		entry.startGeneration() // earlier segments have the list too
+	}
 	return j.save(entry)
 }
 

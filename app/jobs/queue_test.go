@@ -95,18 +95,3 @@ func TestJobs_ResumeKeepsLaterEdits(t *testing.T) {
 		t.Errorf("got %+v, want the edit kept and its row reported as a conflict", job)
 	}
 }
-
-func TestOpen_InstallsOnlyCompleteCopies(t *testing.T) {
-	node, dir := newTestNode(t), t.TempDir()
-	j, stop := node.startJobs(dir)
-	for range 2 {
-		waitForJob(t, j, startImport(t, j, "external_id,name\nA,Acme\n", accountSpec))
-	}
-	stop()
-	must(t, os.Rename(j.path(1, ""), j.path(1, "")+stagedSuffix))
-	must(t, os.Mkdir(j.path(2, "")+stagedSuffix, 0o700))
-	j, _ = node.startJobs(dir)
-	if left, _ := filepath.Glob(filepath.Join(dir, "[0-9]*")); len(j.List()) != 2 || len(left) != 2 {
-		t.Errorf("got %d jobs in %v, want 2 in their own directories", len(j.List()), left)
-	}
-}

@@ -66,7 +66,7 @@ func TestJobs_LongRowsInResponses(t *testing.T) {
 	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, accountSpec, true)
 	must(t, err)
 	waitForJob(t, j, job.ID)
-	if _, rows, err := j.InvalidRows(job.ID, 0, maxInvalidRows); err != nil || len(rows) != 3 {
+	if _, rows, err := j.InvalidRows(t.Context(), job.ID, 0, maxInvalidRows); err != nil || len(rows) != 3 {
 		t.Errorf("invalid rows: got %d rows and %v, want 3", len(rows), err)
 	}
 	var cells []api.Correction

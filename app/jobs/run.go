@@ -267,14 +267,14 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 			return diskError("import", err)
 		}
 		defer edits.f.Close()
-		if err := j.replaceCopies(entry); err != nil {
+		if err := j.markRewritten(entry); err != nil {
 			return err
 		}
 		run.Log = func(list []importer.Edit) error {
 			if err := edits.add(list); err != nil {
 				return diskError("import", err)
 			}
-			return j.cluster.awaitCopies(ctx, entry)
+			return j.cluster.publishBatch(ctx, entry)
 		}
 	}
 	out, err := j.openFailedRows(j.path(entry.ID, failedRowsFile), entry.plan, entry.FailedRowsBytes)

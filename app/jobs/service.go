@@ -183,7 +183,7 @@ func (s Service) InvalidRows(ctx context.Context, c *app.Call, in InvalidRowsInp
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
-	out.Header, out.Items, err = s.Jobs.InvalidRows(in.Job, max(in.From-1, 0), cmp.Or(in.Limit, maxInvalidRows))
+	out.Header, out.Items, err = s.Jobs.InvalidRows(ctx, in.Job, max(in.From-1, 0), cmp.Or(in.Limit, maxInvalidRows))
 	return out, err
 }
 
@@ -287,7 +287,7 @@ func (s Service) FailedRows(ctx context.Context, c *app.Call, in ID, w io.Writer
 	if err := s.authorize(ctx, c, in); err != nil {
 		return err
 	}
-	f, err := s.Jobs.FailedRows(in.Job, c.Disclose)
+	f, err := s.Jobs.FailedRows(ctx, in.Job, c.Disclose)
 	if err != nil {
 		return err
 	}

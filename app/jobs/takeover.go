@@ -1,87 +1,142 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // takeoverDelay is how long the leader must be without contact to a master before it reassigns that master's jobs.
 const takeoverDelay = 5 * time.Second
 
-// run reconciles this master's jobs with the queue until ctx ends.
+// run reconciles this master's jobs with the queue until ctx ends. The steps run independently, because two of them
+// may wait for large blobs.
 func (c *cluster) run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	tick := time.NewTicker(checkpointInterval)
 	defer tick.Stop()
+	steps := [...]func(context.Context, queueState) error{c.maintainQueue, c.maintainJobs, c.followJobs}
+	var running [len(steps)]atomic.Bool
+	report := func(err error) {
+		if err != nil && ctx.Err() == nil {
+			c.cfg.Logger.Warn("failed to replicate imports and mass updates; will retry", "error", err)
+		}
+	}
 	for {
 		select {
 		case <-tick.C:
 		case <-c.changed:
 		case <-ctx.Done():
-			c.mu.Lock()
-			c.stopSending()
-			c.mu.Unlock()
-			c.senders.Wait()
 			return
 		}
-		if err := c.reconcileAll(ctx); err != nil && ctx.Err() == nil {
-			c.cfg.Logger.Warn("failed to replicate imports and mass updates; will retry", "error", err)
+		q, err := c.readQueue(ctx)
+		report(err)
+		for i, step := range steps {
+			if err == nil && q.connected && running[i].CompareAndSwap(false, true) {
+				wg.Go(func() {
+					defer running[i].Store(false)
+					report(step(ctx, q))
+				})
+			}
 		}
 	}
 }
 
-func (c *cluster) reconcileAll(ctx context.Context) error {
-	records, lastNumber := map[int]*crm.Record{}, 0
+// A queueState is what this master's store says about imports and mass updates.
+type queueState struct {
+	records    map[int]*crm.Record // by job number
+	lastNumber int
+	timeline   uint64
+	connected  bool
+}
+
+func (c *cluster) readQueue(ctx context.Context) (queueState, error) {
+	q := queueState{records: map[int]*crm.Record{}}
 	f, err := c.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		counter, err := rd.Record(crm.EntityJobQueue, counterID)
 		if counter == nil {
 			return err
 		}
-		lastNumber = int(counter.Value(crm.QueueLastJob).Int())
+		q.lastNumber = int(counter.Value(crm.QueueLastJob).Int())
 		for filter := (queue.Filter{Group: queueGroup, Limit: api.MaxJobsCounted}); ; {
 			page, err := queue.Find(rd, filter)
 			for _, rec := range page.Records {
-				records[leaseOf(rec).Job] = rec
+				q.records[leaseOf(rec).Job] = rec
 			}
 			if filter.Cursor = page.Next; err != nil || page.Next == "" {
 				return err
 			}
 		}
 	})
-	if err != nil || !f.Connected {
-		return err
-	}
-	if len(records) > 0 && c.masters.Leading() {
-		err = c.reassign(ctx, records)
-	}
-	ids := slices.Collect(maps.Keys(records))
-	highest := 0
+	q.timeline, q.connected = f.Timeline, f.Connected
+	return q, err
+}
+
+// jobNumbers returns the replicated jobs in the queue or at this master. They are sorted, so that jobs that are taken
+// over keep their order.
+func (c *cluster) jobNumbers(q queueState) []int {
+	ids := slices.Collect(maps.Keys(q.records))
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, entry := range c.entries {
-		highest = entry.ID
-		if entry.replicated() && records[entry.ID] == nil {
+		if entry.replicated() && q.records[entry.ID] == nil {
 			ids = append(ids, entry.ID)
 		}
 	}
+	slices.Sort(ids)
+	return ids
+}
+
+func (c *cluster) maintainQueue(ctx context.Context, q queueState) (err error) {
+	if len(q.records) > 0 && c.masters.Leading() {
+		err = c.reassign(ctx, q.records)
+	}
+	highest := 0
+	c.mu.Lock()
+	if len(c.entries) > 0 {
+		highest = c.entries[len(c.entries)-1].ID
+	}
 	c.mu.Unlock()
-	if highest > lastNumber {
+	if highest > q.lastNumber {
 		err = errors.Join(err, c.reserveNumbers(ctx, highest))
 	}
-	slices.Sort(ids) // jobs that are taken over keep their order
-	for _, id := range ids {
-		err = errors.Join(err, c.reconcile(ctx, id))
-	}
 	return err
+}
+
+// maintainJobs maintains the jobs that this master holds.
+func (c *cluster) maintainJobs(ctx context.Context, q queueState) (errs error) {
+	for _, id := range c.jobNumbers(q) {
+		if entry, r := c.lookup(id); r.replicated() && !r.IsCopy {
+			if err := c.maintain(ctx, entry); !errors.Is(err, errLeaseLost) { // see follow
+				errs = errors.Join(errs, err)
+			}
+		}
+	}
+	return errs
+}
+
+func (c *cluster) followJobs(ctx context.Context, q queueState) (errs error) {
+	for _, id := range c.jobNumbers(q) {
+		errs = errors.Join(errs, c.follow(ctx, id))
+	}
+	if c.collectNeeded.Swap(false) {
+		errs = errors.Join(errs, c.collect(ctx))
+	}
+	return errs
 }
 
 // reassign gives the jobs of unreachable masters to one with the platform role, preferably this one, the leader.
@@ -122,10 +177,10 @@ func (c *cluster) reassign(ctx context.Context, records map[int]*crm.Record) err
 	return nil
 }
 
-// reconcile takes the next step that makes this master's files and a job's record agree.
-func (c *cluster) reconcile(ctx context.Context, id int) error {
+// follow takes the next step that makes this master's files agree with a job's record.
+func (c *cluster) follow(ctx context.Context, id int) error {
 	entry, r := c.lookup(id)
-	rec, err := c.record(ctx, c.queueID(id))
+	rec, s, err := c.jobRecord(ctx, id)
 	switch l := leaseOf(rec); {
 	case err != nil:
 		return err
@@ -133,51 +188,63 @@ func (c *cluster) reconcile(ctx context.Context, id int) error {
 		return c.discard(ctx, id)
 	case l.Node == c.self && l.Number > r.Version.Lease:
 		return c.adopt(ctx, queue.Job{Record: rec})
-	case entry == nil:
+	case entry != nil && !r.IsCopy:
+		if l.Node != c.self && l.Number >= r.Version.Lease {
+			return c.release(ctx, id, l.Number+1)
+		}
 		return nil
-	case !r.IsCopy && l.Node != c.self && l.Number >= r.Version.Lease:
-		return c.release(ctx, id, l.Number+1)
-	case !r.IsCopy:
-		return c.maintain(ctx, entry)
-	case l.Node == 0 || l.Node == c.self || l.Number < r.Version.Lease: // no other master has the files, or a restore has undone the lease
-		if _, err := c.catchUp(ctx); err != nil { // if this master was only behind, changeLease does nothing
-			return err
-		}
-		c.mu.Lock()
-		v := c.values(entry)
-		c.mu.Unlock()
-		if rec != nil {
-			clear(v)
-		}
-		v[crm.JobPayload] = lease{id, c.self, max(l.Number, r.Version.Lease) + 1}.value()
-		return c.changeLease(ctx, id, l, v)
+	case l.Node == 0 && !c.hasBlobs(ctx, s) && (entry == nil || r.Source.exists() || r.isBehind(s)):
+		return nil // a download has failed already
+	case r.isBehind(s):
+		return c.updateCopy(ctx, id)
+	case entry != nil && (l.Node == 0 || l.Node == c.self || l.Number < r.Version.Lease):
+		return c.claim(ctx, entry, rec)
 	}
-	return nil
+	return c.fetchBlobs(ctx, r.Source)
 }
 
-// maintain publishes and copies the changes of a job that this master holds, or deletes it if it has expired.
-func (c *cluster) maintain(ctx context.Context, entry *jobEntry) error {
-	masters, err := c.masters.Suffrage()
-	if err == nil {
-		err = c.publish(ctx, entry, false)
+func (c *cluster) hasBlobs(ctx context.Context, s snapshot) bool {
+	return !slices.ContainsFunc(s.blobs(), func(id blob.ID) bool {
+		ok, _ := c.blobs().Has(ctx, id) // a blob that cannot be read is of no use either
+		return !ok
+	})
+}
+
+// claim takes the lease of a job that has no holder, or whose lease a restore has undone. rec may be nil.
+func (c *cluster) claim(ctx context.Context, entry *jobEntry, rec *crm.Record) error {
+	c.mu.Lock()
+	v, r, l := c.values(entry), entry.replication, leaseOf(rec)
+	c.mu.Unlock()
+	if !c.hasBlobs(ctx, r.Source) {
+		return nil
 	}
-	if err == nil {
-		err = c.dropReplicatedUpload(ctx, entry, masters)
-	}
-	if err != nil {
+	if _, err := c.catchUp(ctx); err != nil { // if this master was only behind, changeLease does nothing
 		return err
 	}
-	c.mu.Lock()
-	if entry.running {
-		entry.Version.Steps++
+	if rec != nil {
+		clear(v)
 	}
-	c.startCopies(entry, masters, copyRetryInterval)
-	expired := c.isExpired(entry)
+	v[crm.JobPayload] = lease{entry.ID, c.self, max(l.Number, r.Version.Lease) + 1}.value()
+	return c.changeLease(ctx, entry.ID, l, v)
+}
+
+// maintain publishes the changes of a job that this master holds, or deletes it if it has expired.
+func (c *cluster) maintain(ctx context.Context, entry *jobEntry) error {
+	c.mu.Lock()
+	expired, finished := c.isExpired(entry), !entry.isOpen()
 	c.mu.Unlock()
+	if err := c.publish(ctx, entry, false); err != nil {
+		return err
+	}
 	if expired {
 		return c.deleteRecord(ctx, entry.ID)
 	}
-	return nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !finished || entry.IsCopy || !slices.Contains(c.entries, entry) {
+		return nil
+	}
+	return c.dropUnusedUpload(entry) // only now, because a successor with an earlier state would need it
 }
 
 // release turns a job into a copy if its lease is older than the given one, and waits until it is not running here.
@@ -191,24 +258,25 @@ func (c *cluster) release(ctx context.Context, id, lease int) error {
 	if entry.IsCopy = true; entry.cancel != nil {
 		entry.cancel(errLeaseLost)
 	}
-	for _, f := range entry.followers {
-		if !f.sending {
-			f.disconnect()
-		}
-	}
 	return c.await(ctx, func() bool { return !entry.running })
+}
+
+// releaseAndLock calls release, and locks the job.
+func (c *cluster) releaseAndLock(ctx context.Context, id, lease int) (unlock func(), err error) {
+	if err := c.release(ctx, id, lease); err != nil {
+		return nil, err
+	}
+	return c.lockJob(ctx, id)
 }
 
 // discard removes this master's files of a job that was deleted from the queue.
 func (c *cluster) discard(ctx context.Context, id int) error {
-	unlock, err := c.lockJob(ctx, id)
+	unlock, err := c.releaseAndLock(ctx, id, math.MaxInt)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if err := c.release(ctx, id, math.MaxInt); err != nil {
-		return err
-	}
+	c.collectNeeded.Store(true)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if entry, _ := c.find(id); entry != nil {
@@ -217,41 +285,39 @@ func (c *cluster) discard(ctx context.Context, id int) error {
 	return nil
 }
 
-// adopt continues a job that was assigned to this master, or passes it on to a master with a newer copy. The previous
-// holder can no longer commit, and it copied its state to a majority before each batch. So the newest copy in any
-// majority accounts for all of its edits.
+// adopt continues a job that was assigned to this master. The previous holder can no longer commit, and it published
+// a snapshot before each batch. So the snapshot in the record accounts for all of its edits.
 func (c *cluster) adopt(ctx context.Context, job queue.Job) error {
 	l := leaseOf(job.Record)
-	unlock, err := c.lockJob(ctx, l.Job)
+	rev, err := c.catchUp(ctx)
+	if err := cmp.Or(err, c.checkSharedKey()); err != nil {
+		return err
+	}
+	copyErr := c.updateCopy(ctx, l.Job)
+	unlock, err := c.releaseAndLock(ctx, l.Job, l.Number)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if err := c.release(ctx, l.Job, l.Number); err != nil {
-		return err
-	}
 	entry, r := c.lookup(l.Job)
-	switch newest, err := c.findNewest(ctx, l.Job, r.Version); {
-	case err != nil || r.Version.Lease >= l.Number:
-		return err
-	case newest == 0:
-		return c.changeLease(ctx, l.Job, l, lostValues(job, c.self, c.cfg.Now().UTC()))
-	case newest != c.self:
-		return c.changeLease(ctx, l.Job, l, l.passTo(newest))
+	if r.Version.Lease >= l.Number {
+		return copyErr
 	}
-	rev, err := c.catchUp(ctx)
-	if err != nil {
-		return err
+	if copyErr == nil && r.Source.exists() {
+		if copyErr = c.fetchBlobs(ctx, r.Source); copyErr == nil {
+			copyErr = c.extractFiles(ctx, l.Job, r.Source)
+		}
 	}
-	rewritten, err := c.purgeFiles(ctx, entry) // the previous holder may have sent values after this master's last purge
-	if err != nil {                            // the job still needs a holder, so that it can fail or be removed
+	if entry == nil || copyErr != nil { // a master that has the files claims the job
+		return errors.Join(copyErr, c.changeLease(ctx, l.Job, l, lostValues(job, c.self, c.cfg.Now().UTC())))
+	}
+	if err := c.purgeFiles(ctx, entry); err != nil { // the job still needs a holder, so that it can fail or be removed
 		c.cfg.Logger.Error("cannot purge job files", "job", entry.ID, "error", err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if entry.IsCopy, entry.Version.Lease = false, l.Number; rewritten {
-		entry.startGeneration()
-	}
+	entry.IsCopy, entry.Source, entry.Version.Lease = false, snapshot{}, l.Number
+	entry.startGeneration()
 	if last := len(entry.Windows) - 1; last >= 0 && entry.Windows[last].isOpen() {
 		entry.Windows[last].LastRev = rev
 	}
@@ -267,45 +333,4 @@ func (c *cluster) adopt(ctx context.Context, job queue.Job) error {
 	c.notifyChanged()
 	c.wakeScheduler()
 	return c.save(entry)
-}
-
-// findNewest returns the master with the newest copy of a job in a majority of the voters, or 0 if no master that
-// responds has one. own is the version of this master's copy, which wins a tie.
-func (c *cluster) findNewest(ctx context.Context, id int, own version) (holder crm.NodeID, err error) {
-	masters, err := c.masters.Suffrage()
-	if err != nil {
-		return 0, err
-	}
-	type answer struct {
-		node    crm.NodeID
-		version version
-		err     error
-	}
-	answers := make(chan answer, len(masters)+1)
-	answers <- answer{node: c.self, version: own}
-	var requests sync.WaitGroup
-	defer requests.Wait()
-	ctx, cancel := context.WithTimeout(ctx, takeoverDelay)
-	defer cancel()
-	for n := range masters {
-		if n != c.self {
-			requests.Go(func() {
-				resp, err := c.ask(ctx, n, request{Job: id})
-				answers <- answer{n, resp.Copy.Version, err}
-			})
-		}
-	}
-	var newest version
-	responded, quorum := map[crm.NodeID]bool{}, false
-	for len(responded) < len(masters) && (!quorum || holder == 0) {
-		a := <-answers
-		if responded[a.node] = a.err == nil; a.err == nil && newest.before(a.version) {
-			holder, newest = a.node, a.version
-		}
-		quorum = isMajority(masters, func(n crm.NodeID) bool { return responded[n] })
-	}
-	if !quorum {
-		return 0, &crm.Error{Code: crm.CodeUnavailable, Op: "take over job", Message: "a majority of the masters did not respond"}
-	}
-	return holder, nil
 }

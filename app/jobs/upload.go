@@ -12,35 +12,22 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
-	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
-// An upload is a blob in the format of an encryptedFile. No record refers to it, so a branch neither sends nor
+// An upload is a blob in the format of an encryptedFile. No record owns it, so a branch neither sends nor
 // receives it, and a backup omits it.
 
 const (
 	// spaceCheckBytes is the number of uploaded bytes between checks of the free disk space.
 	spaceCheckBytes = 64 << 20
-	// deleteTimeout limits the deletion of an upload, which may be in a bucket.
+	// deleteTimeout limits the deletion of a blob, which may be in a bucket.
 	deleteTimeout = 10 * time.Second
 )
 
 func (j *Jobs) blobs() *blobsync.Replicator { return j.cfg.App.Env().Blobs }
 
 func (e *jobEntry) hasUpload() bool { return e.upload != blob.ID{} }
-
-// Uploads returns the blobs that this node must keep for its jobs; see [blobsync.Config.Retained].
-func (j *Jobs) Uploads() (ids []blob.ID) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for _, entry := range j.entries {
-		if entry.hasUpload() {
-			ids = append(ids, entry.upload)
-		}
-	}
-	return ids
-}
 
 // storeUpload encrypts and stores the file of a new job.
 func (j *Jobs) storeUpload(ctx context.Context, entry *jobEntry, owner crm.RecordID, r io.Reader) error {
@@ -57,7 +44,7 @@ func (j *Jobs) storeUpload(ctx context.Context, entry *jobEntry, owner crm.Recor
 	return err
 }
 
-// checkSharedKey returns an error if there are other masters, and they could not decrypt an upload.
+// checkSharedKey returns an error if there are other masters, and they could not decrypt a blob.
 func (c *cluster) checkSharedKey() error {
 	if c == nil || c.cfg.CheckEncryption == nil {
 		return nil
@@ -93,7 +80,12 @@ func (r *uploadReader) Read(p []byte) (int, error) {
 
 // openUpload returns the plaintext of an upload. It has no context, because a plan outlives the request that made it.
 func (j *Jobs) openUpload(id blob.ID) (io.ReadCloser, error) {
-	content, err := j.blobs().Open(context.Background(), id)
+	return j.openBlob(context.Background(), id)
+}
+
+// openBlob returns the plaintext of an upload or a segment. A master downloads it first if needed.
+func (j *Jobs) openBlob(ctx context.Context, id blob.ID) (io.ReadCloser, error) {
+	content, err := j.blobs().Open(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -107,8 +99,8 @@ func (j *Jobs) openUpload(id blob.ID) (io.ReadCloser, error) {
 	}{plaintext, content}, nil
 }
 
-// deleteUpload deletes an upload, if id is not zero. After a failure, the blob is collected later.
-func (j *Jobs) deleteUpload(id blob.ID) {
+// deleteBlob deletes a blob, if id is not zero. After a failure, the blob is collected later.
+func (j *Jobs) deleteBlob(id blob.ID) {
 	if id == (blob.ID{}) {
 		return
 	}
@@ -124,47 +116,7 @@ func (j *Jobs) dropUnusedUpload(entry *jobEntry) error {
 	if entry.isOpen() || !entry.hasUpload() {
 		return nil
 	}
-	j.deleteUpload(entry.upload)
+	j.deleteBlob(entry.upload)
 	entry.upload = blob.ID{}
 	return j.save(entry)
-}
-
-// dropReplicatedUpload calls dropUnusedUpload once any later holder is certain to see that the job has finished. One
-// with an earlier state would need the upload, and a bucket has only one copy.
-func (c *cluster) dropReplicatedUpload(ctx context.Context, entry *jobEntry, masters map[crm.NodeID]bool) error {
-	c.mu.Lock()
-	due := entry.hasUpload() && !entry.isOpen() && isMajority(masters, func(n crm.NodeID) bool {
-		f := entry.followers[n]
-		return n == c.self || f != nil && !f.version.before(entry.Version)
-	})
-	c.mu.Unlock()
-	if !due {
-		return nil
-	}
-	if err := c.publish(ctx, entry, true); err != nil { // see replicate
-		return err
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if entry.IsCopy {
-		return nil
-	}
-	return c.dropUnusedUpload(entry)
-}
-
-// fetchUpload downloads an upload from the other masters. If that takes long, it returns false, so that the holder
-// gets a response in time. The next call continues the download.
-func (c *cluster) fetchUpload(ctx context.Context, id blob.ID) (done bool, err error) {
-	if err := c.makeDir(c.cfg.Dir); err != nil {
-		return false, err
-	}
-	if err := c.checkFreeSpace(id.Size); err != nil {
-		return false, err
-	}
-	wait, cancel := context.WithTimeout(ctx, peer.Timeout/2)
-	defer cancel()
-	if err = c.blobs().Fetch(wait, id); err != nil && wait.Err() != nil {
-		return false, ctx.Err()
-	}
-	return err == nil, err
 }

@@ -30,7 +30,7 @@ type Config struct {
 	// KeepUploads is how long after its acknowledgment a replica's cache keeps an upload, so that a backup has it first.
 	KeepUploads time.Duration
 	// Retained returns blobs to keep although no record refers to them. It may be nil.
-	Retained func() ([]blob.ID, error)
+	Retained func(context.Context) ([]blob.ID, error)
 	// OnCorrupt is called when a stored blob is found corrupt. It may be nil.
 	OnCorrupt func()
 

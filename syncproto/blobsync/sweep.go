@@ -75,7 +75,7 @@ func (s *sweep) listBlobs(ctx context.Context, timeline uint64) error {
 	}
 	replicated := maps.Clone(s.stored)
 	if s.r.cfg.Retained != nil {
-		retained, err := s.r.cfg.Retained()
+		retained, err := s.r.cfg.Retained(ctx)
 		if err != nil {
 			return err
 		}

@@ -49,6 +49,7 @@ var (
 		"job/attempt":          "client/api.JobAttempt",
 		"job/import":           "app/jobs.lease",
 		"job/progress":         "client/api.QueuedJobProgress",
+		"job/snapshot":         "app/jobs.snapshot",
 		"job/task":             "app/queue.workPayload",
 		"job/webhook":          "client/api.WebhookPayload",
 		"job/workflow-run":     "app/workflow.runState",
@@ -77,6 +78,8 @@ var (
 		"record/workflow":      "client/api.WorkflowDefinition",
 		"wire/access":          "server.accessUpdate",
 		"wire/health":          "server.statusReport",
+		"wire/job":             "app/jobs.request",
+		"wire/job-reply":       "app/jobs.response",
 		"wire/lease":           "internal/auth.leaseJSON",
 		"wire/operation":       "master.operation",
 		"wire/operation-reply": "master.operationResult",
@@ -88,8 +91,6 @@ var (
 	gobFormats = map[string]string{
 		"file/job-pending": "app/importer.Tentative",
 		"file/job-plan":    "app/mass.Plan",
-		"wire/job":         "app/jobs.request",
-		"wire/job-reply":   "app/jobs.response",
 	}
 )
 
