@@ -12,9 +12,10 @@ var _ net.Conn = (*conn)(nil)
 
 // A circuit is an established connection: both endpoints and the streams between them.
 type circuit struct {
-	net  *Network
-	key  string // "host>address#nth dial"; seeds the circuit's randomness and is its sort key
-	ends [2]*conn
+	net       *Network
+	key       string // "host>address#nth dial"; seeds the circuit's randomness and is its sort key
+	ends      [2]*conn
+	delivered int64 // bytes that both ends have read
 	// stallDeadline is when both ends are reset, because a cut link has blocked an acknowledgment for
 	// StallTimeout. It is zero if the connection is not stalled.
 	stallDeadline time.Time
@@ -52,7 +53,13 @@ func (c *conn) Read(p []byte) (int, error) {
 		if len(p) == 0 {
 			return 0, nil
 		}
-		if n := c.in.readArrived(now, p); n > 0 {
+		n := c.in.readArrived(now, p[:min(int64(len(p)), c.bytesLeft())])
+		if c.delivered += int64(n); c.bytesLeft() == 0 {
+			if c.resetEnds(); n == 0 {
+				continue
+			}
+		}
+		if n > 0 {
 			c.peer.cond.wake()
 			return n, nil
 		}

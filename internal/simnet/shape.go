@@ -3,6 +3,7 @@ package simnet
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"syscall"
 	"time"
 )
@@ -11,6 +12,8 @@ import (
 type Shape struct {
 	Bandwidth int64         // bytes/s in each direction, shared by all of the site's links
 	RTT       time.Duration // round trip to every other site
+	// ConnBytes resets each connection once it has delivered this many bytes in both directions together.
+	ConnBytes int64
 }
 
 // SetShape sets the speed of the links between a site and all others, for data that is sent from now on. A link
@@ -58,13 +61,8 @@ func (n *Network) ResetSite(site string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range n.circuits {
-		if (c.ends[0].host.siteIndex == i) == (c.ends[1].host.siteIndex == i) {
-			continue
-		}
-		for _, e := range c.ends {
-			if e.err == nil {
-				e.terminate(syscall.ECONNRESET)
-			}
+		if (c.ends[0].host.siteIndex == i) != (c.ends[1].host.siteIndex == i) {
+			c.resetEnds()
 		}
 	}
 	now := time.Now()
@@ -73,4 +71,22 @@ func (n *Network) ResetSite(site string) error {
 		n.links[j][i].dropQueue(now)
 	}
 	return nil
+}
+
+func (c *circuit) resetEnds() {
+	for _, e := range c.ends {
+		if e.err == nil {
+			e.terminate(syscall.ECONNRESET)
+		}
+	}
+}
+
+// bytesLeft returns how much more the circuit delivers; see Shape.ConnBytes.
+func (c *circuit) bytesLeft() int64 {
+	from, to := c.ends[0].host.siteIndex, c.ends[1].host.siteIndex
+	a, b := c.net.shapes[from].ConnBytes, c.net.shapes[to].ConnBytes
+	if from == to || a+b == 0 {
+		return math.MaxInt64
+	}
+	return max(0, cmp.Or(min(a, b), a, b)-c.delivered)
 }

@@ -19,8 +19,9 @@ const LinkRTT = 700 * time.Millisecond
 
 // A Link is a branch's connection to the other sites.
 type Link struct {
-	Kbps   float64 // kbit/s in each direction; 0 means unlimited
-	Resets bool    // all connections are reset every 20 to 40 seconds
+	Kbps      float64 // kbit/s in each direction; 0 means unlimited
+	Resets    bool    // all connections are reset every 20 to 40 seconds
+	ConnBytes int64   // see simnet.Shape
 }
 
 // BytesPerSecond returns the rate of each direction, or 0 if it is unlimited.
@@ -129,7 +130,8 @@ func (t *trial) setUp(ctx context.Context) (err error) {
 	if err := t.cluster.Converge(ctx); err != nil {
 		return err
 	}
-	return t.cluster.Network().SetShape(t.slow.Location.Name, simnet.Shape{Bandwidth: t.BytesPerSecond(), RTT: LinkRTT})
+	shape := simnet.Shape{Bandwidth: t.BytesPerSecond(), RTT: LinkRTT, ConnBytes: t.ConnBytes}
+	return t.cluster.Network().SetShape(t.slow.Location.Name, shape)
 }
 
 func (t *trial) addRelay(ctx context.Context) error {

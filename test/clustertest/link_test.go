@@ -41,6 +41,21 @@ func TestProgress_SlowestLink(t *testing.T) {
 	}
 }
 
+// Each connection carries the minimum of guarantee P14. On a fast link, it ends within a few round trips.
+func TestProgress_ShortestConnections(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	for _, kbps := range []float64{2.4, 2000} {
+		for _, relay := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%g kbps, relay %t", kbps, relay), func(t *testing.T) {
+				runTrial(t, LinkTrial{Link: Link{Kbps: kbps, ConnBytes: 34_000}, Relay: relay, Records: 1000, Edits: 700,
+					FileBytes: 100_000, Limit: 45 * time.Minute})
+			})
+		}
+	}
+}
+
 // Every transfer finishes although the faults never end. With an even seed, the branch is behind a relay.
 func TestHistories_LastingFaults(t *testing.T) {
 	if testing.Short() {
