@@ -280,6 +280,12 @@ func TestAuthorize_ParksEditUnderOldPermissions(t *testing.T) {
 	fx.env.AtMaster = false
 	fx.assertRefused(fx.decide("sales@example.com", schemaVersion, edit), "parked forbidden", "edit records of account")
 	fx.assertRefused(fx.decide("sales@example.com", 0, edit), "rejected forbidden", "edit records of account")
+
+	fx.env.AtMaster = true
+	fx.assertAccepted(fx.editAs("admin", "patch", "user", "sales", fields{"active": false}))
+	fx.env.AtMaster = false
+	create := fx.op("create", "account", "late", fields{"name": "Late", "territory": "lisbon"})
+	fx.assertRefused(fx.decide("sales@example.com", schemaVersion, create), "parked forbidden", "has been deactivated")
 }
 
 func TestAuthorize_ValidatesPermissions(t *testing.T) {

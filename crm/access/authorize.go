@@ -223,6 +223,9 @@ func (s *Scope) refuse(d *decide.Draft, r *crm.Record, denied *crm.Error) error 
 	if d.Optimistic() || d.AtMaster() {
 		return d.Refuse(denied)
 	}
+	if !s.user.IsZero() && !s.activeUser {
+		denied = &crm.Error{Code: denied.Code, Item: denied.Item, Message: "the user who made this change has been deactivated"}
+	}
 	return d.Violation(&crm.Rule{Name: "permissions", Version: max(s.changedRev, r.Stamp.Rev)}, r, denied)
 }
 
