@@ -20,7 +20,8 @@ func siteCommand(c *cli.Env) *cobra.Command {
 		Long: `Manage sites. A site is a location where users work, such as a branch office. Run
 commands that change sites against a master.`,
 	}, siteAdd(c), siteUpdate(c), siteRemove(c), siteLease(c),
-		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "language", "home_territory", "territories", "lease_hours", "time_zone"))
+		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "language", "home_territory", "territories", "lease_hours", "time_zone",
+			"file_cache_mb", "file_rate_kbps"))
 }
 
 func siteAdd(c *cli.Env) *cobra.Command {
