@@ -38,6 +38,13 @@ func (a *App) RaiseAlert(code crm.Code, message string) {
 	a.queueReviewItem(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, code, message)
 }
 
+// Notify adds a notice about a record to a user's review queue, like [App.RaiseAlert]. It ignores other actors.
+func (a *App) Notify(actor string, about Ref, code crm.Code, message string) {
+	if access.NeedsAuthorization(actor) && !access.IsCustomer(actor) && !access.IsServiceAccount(actor) {
+		a.queueReviewItem(crm.KindNotice, actor, about.Entity, about.ID, code, message)
+	}
+}
+
 // flushTimeout limits how long a stopping node tries to commit the queued alerts.
 const flushTimeout = time.Second
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -90,10 +91,51 @@ func TestBlobDamage_OnlyMasterGetsBranchCopy(t *testing.T) {
 		f.corrupt(t, hq, 100)
 		f.wantFinding(t, hq.api.Check)
 		f.wantFinding(t, hq.api.Check) // although it was set aside
-		f.delete(t, hq)
-		_, err := hq.api.Restore(t.Context(), "file", f.Owner.String(), 0)
-		must(t, err)
+		<-time.After(4 * missingCheckInterval)
 		f.awaitIntact(t, hq)
+		if rec, _, err := hq.api.Get(t.Context(), "file", f.Owner.String(), client.ReadOptions{}); err != nil || rec.Fields["missing"] != nil {
+			t.Errorf("got %v, %v, want a file that is no longer marked", rec.Fields, err)
+		}
+	})
+}
+
+// The backup has only the record, and the branch has purged its copy with the account.
+func TestBlobs_LossInRestoreIsReported(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: waits for a branch's periodic report")
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		d := newRestoreDrill(t)
+		changeSite(t, d.hq, d.lisbon, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(80)}})
+		account := d.create(d.lisbon, "account", api.Fields{"name": "Harbor"})
+		f := attachRandom(t, d.lisbon, "account", account, 100_000)
+		d.backUp()
+		d.porto.stop()
+		d.patch(d.hq, "account", account, api.Fields{"territory": "nordics"})
+		f.await(t, blobsync.NotDownloaded, d.lisbon)
+		d.lisbon.stop()
+		d.restore()
+		<-time.After(5 * missingCheckInterval)
+		if err := f.download(t, d.hq); crm.CodeOf(err) != crm.CodeFileUnavailable {
+			t.Errorf("while the branch is offline: got %v, want file_unavailable", err)
+		}
+		d.lisbon = startNode(t, d.lisbon.settings)
+		<-time.After(20 * time.Minute)
+		for _, n := range []*testNode{d.hq, d.lisbon} {
+			if err := f.download(t, n); crm.CodeOf(err) != records.CodeFileMissing {
+				t.Errorf("at the %s: got %v, want file_missing", n.id.Role, err)
+			}
+		}
+		for entity, filter := range map[string]string{"file": "missing", "review": `code == "file_missing"`} {
+			count := 0
+			for _, err := range d.hq.api.List(t.Context(), entity, client.Query{Filter: filter}) {
+				must(t, err)
+				count++
+			}
+			if count != 1 {
+				t.Errorf("%d records of %s match %s, want 1", count, entity, filter)
+			}
+		}
 	})
 }
 

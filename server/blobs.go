@@ -1,11 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -19,6 +22,9 @@ import (
 
 // backlogBytes is the size of the outbox from which file transfers yield to edits.
 const backlogBytes = 16 << 10
+
+// missingCheckInterval is how often the leader looks for missing content, and how long that must have been missing.
+const missingCheckInterval = time.Minute
 
 // A blobNode adapts a node to package blobsync.
 type blobNode struct{ *Node }
@@ -48,6 +54,34 @@ func (n blobNode) moveToBucket(ctx context.Context) error {
 			break
 		}
 		n.log().Warn("failed to move file content to the bucket; will retry", "error", err)
+	}
+	return nil
+}
+
+// markMissing makes the leader mark the files whose content will not arrive, until ctx ends. That is the case if the
+// branch at which a file was attached has since reported that it has nothing to send, or if there is no such branch.
+func (n blobNode) markMissing(ctx context.Context) error {
+	for awaitedSince := map[blob.ID]time.Time{}; sleep(ctx, missingCheckInterval); {
+		earlier, now := awaitedSince, n.env.Now()
+		if awaitedSince = map[blob.ID]time.Time{}; !n.master.Leading() {
+			continue
+		}
+		members, err := n.master.Membership()
+		isLost := func(id blob.ID, author crm.NodeID) bool {
+			awaitedSince[id] = cmp.Or(earlier[id], now)
+			idleAt := now
+			if node := members.Nodes[author]; node.Active && node.Role == auth.RoleReplica {
+				idleAt = n.nodeReports.upToDateAt(author)
+			}
+			return idleAt.Sub(awaitedSince[id]) >= missingCheckInterval
+		}
+		if err == nil {
+			caller := app.Caller{Actor: app.ClusterActor, Channel: app.System}
+			err = records.MarkMissing(ctx, &app.Call{App: n.app, Caller: caller, Consistency: app.Local}, isLost)
+		}
+		if err != nil && ctx.Err() == nil {
+			n.log().Warn("failed to check for missing file content; will retry", "error", err)
+		}
 	}
 	return nil
 }

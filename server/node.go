@@ -296,7 +296,8 @@ func (n *Node) runLoop(ctx context.Context, loop func(context.Context) error) er
 // loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.purger().Run, n.offers.Run, n.siteMonitor.Run, blobNode{n}.moveToBucket)
+		loops = append(loops, n.master.Run, n.purger().Run, n.offers.Run, n.siteMonitor.Run)
+		loops = append(loops, blobNode{n}.moveToBucket, blobNode{n}.markMissing)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}

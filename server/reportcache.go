@@ -126,6 +126,16 @@ func (c *reportCache) list(now time.Time, onlyDownstream bool) []statusReport {
 	return out
 }
 
+// upToDateAt returns the time of a replica's last report if that says that it is up to date, and otherwise zero.
+func (c *reportCache) upToDateAt(node crm.NodeID) (at time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if report := c.byNode[node]; report.Health.Sync.State == api.SyncUpToDate {
+		at = report.reportedAt
+	}
+	return at
+}
+
 // health returns a node's last report, which is zero if there is none.
 func (c *reportCache) health(node crm.NodeID) api.NodeHealth {
 	c.mu.Lock()

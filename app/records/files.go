@@ -103,8 +103,12 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 	out, blobs := []api.Attachment{}, rd.App.Env().Blobs
 	for _, f := range files {
 		if content, ok := blobsync.IDOf(f.e, f.Record); ok {
+			state, local := string(blobs.State(content)), blobs.IsLocal(content)
+			if f.isMissing() && !local {
+				state = stateMissing
+			}
 			out = append(out, api.Attachment{ID: rd.Disclose("file", f.ID), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
-				State: string(blobs.State(content)), Local: blobs.IsLocal(content),
+				State: state, Local: local,
 				AttachedAt: f.Value(crm.FieldCreatedAt).Time(), AttachedBy: f.Value(crm.FieldCreatedBy).Str(), ETag: rd.Version(f.Record).String()})
 		}
 	}
@@ -352,7 +356,7 @@ type Download struct {
 }
 
 // OpenFile opens a fully uploaded file, and first downloads it if this node lacks it. Besides those of the record, the
-// errors are those of [blobsync.Replicator.Open].
+// errors are [CodeFileMissing] and those of [blobsync.Replicator.Open].
 func OpenFile(ctx context.Context, c *app.Call, in app.ByID) (out Download, err error) {
 	f, err := loadFile(ctx, c, in.ID)
 	if err != nil {
@@ -361,6 +365,9 @@ func OpenFile(ctx context.Context, c *app.Call, in app.ByID) (out Download, err 
 	content, ok := blobsync.IDOf(f.e, f.Record)
 	if !ok {
 		return out, &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "the file has not finished uploading"}
+	}
+	if f.isMissing() && !c.App.Env().Blobs.IsLocal(content) {
+		return out, f.missingError()
 	}
 	out = Download{Name: f.value("name").Str(), Type: f.value("type").Str()}
 	if out.Reader, err = c.App.Env().Blobs.Open(ctx, content); crm.CodeOf(err) == crm.CodeCorrupt {

@@ -9,7 +9,7 @@ type Attachment struct {
 	Type       string    `json:"type"` // detected from the content, such as image/png
 	Size       int64     `json:"size"` // bytes
 	SHA256     string    `json:"sha256"`
-	State      string    `json:"state" enum:"available,uploading,not_downloaded" doc:"Where the content is: uploading until the masters have it, and not_downloaded while this node lacks it"`
+	State      string    `json:"state" enum:"available,uploading,not_downloaded,missing" doc:"Where the content is: uploading until the masters have it, not_downloaded while this node lacks it, and missing if no upload is expected"`
 	Local      bool      `json:"local" doc:"Whether this node has the content on its disk or in its bucket"`
 	AttachedAt time.Time `json:"attached_at"`
 	AttachedBy string    `json:"attached_by"`

@@ -32,6 +32,8 @@ var Catalog = []Group{
 			"Remove jobs with `tradepost job remove`. See [Limits](limits.md)."},
 		{"file_unavailable", 409, ExitFailed, "The content of the file has not reached this node yet.",
 			"Try again later. The node that it was attached at and this node must both be online for the transfer."},
+		{"file_missing", 409, ExitFailed, "Neither the masters nor the node at which the file was attached have its content.",
+			"Attach the file again, or see [missing content](../operations/files.md#missing-content)."},
 		{"file_quota_exceeded", 409, ExitFailed, "The attachments that the user has uploaded take too much space.",
 			"Delete attachments and unfinished uploads that are no longer needed. See [Limits](limits.md#attachments)."},
 		{"file_type", 415, ExitUsage, "The file format cannot be imported.",

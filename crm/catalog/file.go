@@ -21,5 +21,6 @@ func file() *crm.Entity {
 			instant(25, "modified_at", "Last modified", immutable),
 			text(26, "source", "Source", immutable, maxBytes(64)), // the entity of the record that the file was generated from
 			yesNo(27, "prefetch", "Always available offline", immutable),
+			yesNo(28, "missing", "Content missing", indexed), // the masters lack it, and expect no upload
 		}}
 }

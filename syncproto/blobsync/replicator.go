@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -202,6 +203,18 @@ func (r *Replicator) State(id blob.ID) State {
 		return NotDownloaded
 	}
 	return Available
+}
+
+// Awaited returns the blobs that this master lacks and that are not arriving from any node.
+func (r *Replicator) Awaited() (ids []blob.ID) {
+	r.tasks.view(func() {
+		for k := range r.tasks.all {
+			if k.direction == down {
+				ids = append(ids, k.id)
+			}
+		}
+	})
+	return slices.DeleteFunc(ids, func(id blob.ID) bool { return !r.tasks.awaitsUpload(id, false) || r.inbox.inUse(id) })
 }
 
 // IsLocal is like [Replicator.Has] for the blob of a record, without using the network.

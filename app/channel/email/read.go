@@ -39,7 +39,7 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 		id := in.ID.Derive(name)
 		if i := slices.IndexFunc(out.Attachments, func(a api.Attachment) bool { return a.ID == id.String() }); i >= 0 {
 			f, err := records.FileContent(ctx, c, app.ByID{ID: id})
-			if crm.CodeOf(err) == crm.CodeFileUnavailable {
+			if code := crm.CodeOf(err); code == crm.CodeFileUnavailable || code == records.CodeFileMissing {
 				continue // show the start of the text, and the rest as a file that is not yet downloaded
 			}
 			if err != nil {

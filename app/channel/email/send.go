@@ -345,7 +345,7 @@ func (d *delivery) loadFiles(ctx context.Context) error {
 	defer cancel()
 	for _, content := range d.files {
 		if !blobs.IsLocal(content) && blobs.Fetch(waitCtx, content) != nil {
-			return errFilesPending
+			return cmp.Or(records.CheckNotMissing(ctx, d.Call, content.Owner), errFilesPending)
 		}
 		f, err := records.FileContent(ctx, d.Call, app.ByID{ID: content.Owner})
 		if err != nil {

@@ -92,6 +92,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Contact role", message: "Contact role" });
   i18n.t({ id: "label/Contact roles", message: "Contact roles" });
   i18n.t({ id: "label/Contacts", message: "Contacts" });
+  i18n.t({ id: "label/Content missing", message: "Content missing" });
   i18n.t({ id: "label/Content", message: "Content" });
   i18n.t({ id: "label/Converted account", message: "Converted account" });
   i18n.t({ id: "label/Converted contact", message: "Converted contact" });

@@ -46,7 +46,9 @@ func fileAdd(c *cli.Env) *cobra.Command {
 	}
 }
 
-var fileStates = map[string]string{"available": "available", "uploading": "uploading", "not_downloaded": "not yet downloaded"}
+var fileStates = map[string]string{
+	"available": "available", "uploading": "uploading", "not_downloaded": "not yet downloaded", "missing": "missing",
+}
 
 func fileList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{

@@ -6,10 +6,14 @@ import type { Attachment } from "../../api/sidebar";
 // has opened the file, which makes the node fetch it.
 export function FileState({ file, requested }: { file: Attachment; requested?: boolean }) {
   if (file.state === "available") return null;
-  const missing = requested ? i18n.t("Download requested") : i18n.t("Not yet downloaded");
+  const labels = {
+    uploading: i18n.t("Uploading"),
+    not_downloaded: requested ? i18n.t("Download requested") : i18n.t("Not yet downloaded"),
+    missing: i18n.t("Missing: attach it again"),
+  };
   return (
-    <Badge component="span" variant="light" color="gray" size="sm" ms={6}>
-      {file.state === "uploading" ? i18n.t("Uploading") : missing}
+    <Badge component="span" variant="light" color={file.state === "missing" ? "red" : "gray"} size="sm" ms={6}>
+      {labels[file.state]}
     </Badge>
   );
 }
