@@ -86,7 +86,10 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, links, growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls, customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting, histories, planning}
+var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, links,
+	growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls,
+	customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting,
+	histories, planning}
 
 func sectionNames() string {
 	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")

@@ -128,7 +128,8 @@ func newBareRaft(t *testing.T, host *simnet.Host, n int, o bareOptions) *bareRaf
 		t.Fatal(err)
 	}
 	cfg := raftNodeConfig{Address: string(b.addr), Dial: host.Dial}.withDefaults()
-	transportConfig := &raft.NetworkTransportConfig{Stream: newPlainStream(t, cfg, lis), MaxPool: 3, MaxRPCsInFlight: o.inFlight, Timeout: rpcTimeout, Logger: newRaftLogger(cfg.Logger)}
+	transportConfig := &raft.NetworkTransportConfig{Stream: newPlainStream(t, cfg, lis), MaxPool: 3,
+		MaxRPCsInFlight: o.inFlight, Timeout: rpcTimeout, Logger: newRaftLogger(cfg.Logger)}
 	b.transport = &holdingTransport{out: make(chan raft.RPC), closed: make(chan struct{})}
 	if o.useOurTransport {
 		own := newTransport(transportConfig, func() {})

@@ -77,7 +77,8 @@ func TestPull_BoundsAPartInBytes(t *testing.T) {
 		peakBytes := 0
 		for i := range 64 {
 			it := syncproto.Item{Kind: syncproto.ItemRecord, Entity: catalog.Account, ID: crm.RecordID{15: byte(i)}, Body: bytes.Repeat([]byte{1}, syncproto.MaxBody)}
-			err := p.handleBatch(&syncproto.Batch{Timeline: at.timeline, From: at.rev, To: at.rev + 100, Upto: syncproto.EndOfRev(at.rev + crm.Rev(i)), Items: []syncproto.Item{it}})
+			err := p.handleBatch(&syncproto.Batch{Timeline: at.timeline, From: at.rev, To: at.rev + 100,
+				Upto: syncproto.EndOfRev(at.rev + crm.Rev(i)), Items: []syncproto.Item{it}})
 			b.want(err, nil)
 			size := 0
 			for _, it := range p.part {

@@ -359,7 +359,8 @@ func (m *scriptedMaster) push(node crm.NodeID, f *syncproto.Push) syncproto.Fram
 
 // feed sends batches until the session ends.
 func (m *scriptedMaster) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan *syncproto.Repair, done <-chan struct{}) {
-	f := &scriptedFeed{m: m, node: h.Node, cursor: h.Cursor, sentRev: max(h.Cursor, h.Staged.Upto.Rev), resend: h.Resend, bootstrap: h.Staged.IsZero() && h.Cursor == 0}
+	f := &scriptedFeed{m: m, node: h.Node, cursor: h.Cursor, sentRev: max(h.Cursor, h.Staged.Upto.Rev),
+		resend: h.Resend, bootstrap: h.Staged.IsZero() && h.Cursor == 0}
 	for {
 		m.mu.Lock()
 		changed, hold := m.changed, m.holdFeed

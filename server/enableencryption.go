@@ -20,7 +20,9 @@ import (
 
 // encryptedPatterns matches the files that belong in the encrypted directory. Only the node's identity,
 // the files that it needs to connect to the masters and the admin token stay unencrypted.
-var encryptedPatterns = []string{"journal.db*", "base.db*", datadir.BlobsDir, replica.CopiesFile + "*", "lost-*", "*.scrub", "audit", "audit.damaged-*", "jobs", "lease.json", "plugins.json", "sessions.json", "tokens.json", "uses.json"}
+var encryptedPatterns = []string{"journal.db*", "base.db*", datadir.BlobsDir, replica.CopiesFile + "*", "lost-*",
+	"*.scrub", "audit", "audit.damaged-*", "jobs", "lease.json", "plugins.json", "sessions.json", "tokens.json",
+	"uses.json"}
 
 // EnableDiskEncryption creates the encrypted directory of the replica in s.Dir and moves any existing
 // customer data into it. The replica must be stopped, and a master must be reachable. It is safe to

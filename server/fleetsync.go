@@ -225,7 +225,8 @@ func (f *fleetSync) reports(ctx context.Context, onlyDownstream bool) ([]statusR
 	n := f.node
 	ownHealth, err := n.health(ctx)
 	now := n.env.Now()
-	return append(n.nodeReports.list(now, onlyDownstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(), ExchangeMillis: f.exchangeMillis.Load(), Health: ownHealth}), err
+	return append(n.nodeReports.list(now, onlyDownstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(),
+		ExchangeMillis: f.exchangeMillis.Load(), Health: ownHealth}), err
 }
 
 // sendAll sends all reports to a node. Only masters get the traffic history, which is most of a report's size.

@@ -273,7 +273,8 @@ hooks: [{entity: machine, events: [create]}]`
 		wantPluginError(t, err, api.CodePluginRejected, "second version")
 
 		wantCode(t, installPlugin(t, branch.api, manifest, writingModule()), crm.CodeNotFound)
-		_, err = branch.backend().Commit(ctx, crm.Request{Actor: "admin", Intent: "plugin.install", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityPlugin, Record: branch.app.NewID()}}})
+		_, err = branch.backend().Commit(ctx, crm.Request{Actor: "admin", Intent: "plugin.install",
+			Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityPlugin, Record: branch.app.NewID()}}})
 		wantCode(t, err, crm.CodeForbidden)
 
 		must(t, master.api.Plugins().Remove(ctx, "p"))

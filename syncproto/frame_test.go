@@ -242,7 +242,9 @@ func TestAppendFrame_Refuses(t *testing.T) {
 		{"batch.items[0].body (record, deleted): 0 bytes is below the minimum of 1", &Batch{Items: []Item{{Kind: ItemRecord}}}},
 		{"batch.items[0].territory: only a move-out marker", &Batch{Items: []Item{{Kind: ItemRecord, Body: []byte{1}, Territory: 1}}}},
 		{"batch.items[1].partial: a move-out marker", &Batch{Items: []Item{{Kind: ItemLeft}, {Kind: ItemLeft, Partial: true}}}},
-		{"batch: 2949222 bytes is more than 2097152", &Batch{Items: []Item{{Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}}}},
+		{"batch: 2949222 bytes is more than 2097152",
+			&Batch{Items: []Item{{Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)},
+				{Kind: 1, Body: make([]byte, MaxBody)}}}},
 		{"forward.offset_ms: -281474976710656 is beyond", &Forward{OffsetMillis: -1 << 48}},
 		{"ask.what: 0 is not", &Ask{}},
 	}

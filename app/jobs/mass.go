@@ -62,7 +62,8 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 	if massJob.Matched > 0 || req.Verb == api.MassUndo {
 		massJob.MassUpdate = plan.ID.String()
 	}
-	job, err := j.create(ctx, "start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: massJob}, func(job *jobEntry, _ *reservation) error { return j.saveMassPlan(job.ID, plan) })
+	job, err := j.create(ctx, "start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: massJob},
+		func(job *jobEntry, _ *reservation) error { return j.saveMassPlan(job.ID, plan) })
 	if err == nil {
 		j.cfg.App.ReportSecrets(c, secrets)
 		err = j.acknowledge(ctx, job.ID)

@@ -177,7 +177,8 @@ func readJobFile(tb testing.TB, j *Jobs, path string) []byte {
 func (n *testNode) startJobs(dir string) (j *Jobs, stop func()) {
 	n.tb.Helper()
 	blobs := blobsync.New(blobsync.Config{Dir: blob.Dir(filepath.Join(dir, "blobs"))}) // a copy of dir includes the uploads
-	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: n, Blobs: blobs, Audit: n.audit}), Site: "lisbon", Keys: &keys, CheckEncryption: n.checkEncryption, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
+	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: n, Blobs: blobs, Audit: n.audit}), Site: "lisbon",
+		Keys: &keys, CheckEncryption: n.checkEncryption, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
 		Now:             func() time.Time { return noon },
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
 	must(n.tb, err)

@@ -218,7 +218,8 @@ func (h *Host) acquire(ctx context.Context, p *installed) (*cachedModule, error)
 		defer cancel()
 		pkg, err := h.cfg.Blobs.ReadAll(ctx, p.pkg)
 		if crm.CodeOf(err) == crm.CodeFileUnavailable || errors.Is(err, context.DeadlineExceeded) {
-			err = &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: "this node has not received the whole plug-in yet; retry when it has caught up with the masters"}
+			err = &crm.Error{Code: crm.CodeUnavailable, Item: p.Name,
+				Message: "this node has not received the whole plug-in yet; retry when it has caught up with the masters"}
 		}
 		return pkg, err
 	})

@@ -256,7 +256,8 @@ func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, 
 		}
 		n, readErr := io.ReadFull(body, chunk[:want])
 		if offset+int64(n) > f.size() {
-			return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("the upload exceeds the declared size of %d bytes; attach the file again with the correct size", f.size())}
+			return &crm.Error{Code: crm.CodeTooLarge, Item: "body",
+				Message: fmt.Sprintf("the upload exceeds the declared size of %d bytes; attach the file again with the correct size", f.size())}
 		}
 		if err := c.CheckAccess(); err != nil {
 			return err

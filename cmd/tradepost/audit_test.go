@@ -142,7 +142,8 @@ func TestAudit_PublishedHeads(t *testing.T) {
 // testNode.
 func writeNodeOneIdentity(t *testing.T, dir string) {
 	t.Helper()
-	must(t, os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":2,"cluster":"shop","role":"replica","site":"lisbon","node":1,"masters":["hq:7400"]}`), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "node.json"),
+		[]byte(`{"format":2,"cluster":"shop","role":"replica","site":"lisbon","node":1,"masters":["hq:7400"]}`), 0o600))
 }
 
 // publishHead publishes h as the audit log tree head of node 1.

@@ -111,7 +111,8 @@ func (d *testNode) serve() {
 	must(d.tb, err)
 	must(d.tb, keys.AddRoot())
 	blobs := blobsync.New(blobsync.Config{Dir: blob.Dir(d.tb.TempDir())})
-	core := app.New(app.Config{Node: d, Blobs: blobs, Self: testNodeID, Master: true, Audit: d.audit, Anomalies: d.anomalies, Keys: keys, Logger: slog.New(slog.DiscardHandler),
+	core := app.New(app.Config{Node: d, Blobs: blobs, Self: testNodeID, Master: true, Audit: d.audit,
+		Anomalies: d.anomalies, Keys: keys, Logger: slog.New(slog.DiscardHandler),
 		Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
 	jobRunner, err := jobs.Open(jobs.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), App: core, Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }, MinFreeBytes: 1})
@@ -129,7 +130,9 @@ func (d *testNode) serve() {
 		App: core, Jobs: jobRunner, Plugins: plugins, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Authenticator: authenticator}), Sign: d.sign, Registry: prometheus.NewRegistry(),
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status: func(context.Context) (api.Status, error) {
-			s := api.Status{Role: "replica", Site: d.site, Node: testNodeID, Ready: true, Revision: 12, ReplicaStatus: &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncUpToDate}, Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
+			s := api.Status{Role: "replica", Site: d.site, Node: testNodeID, Ready: true, Revision: 12,
+				ReplicaStatus: &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncUpToDate}, Connected: true,
+					Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
 			if err := d.Ready(); err != nil {
 				s.Ready, s.NotReady = false, err.Error()
 			}

@@ -69,14 +69,16 @@ func newTestMaster(t *testing.T, settings Settings, cluster string, node crm.Nod
 	now := func() time.Time { return time.Now().Add(s.clockOffset) }
 	var err error
 	s.Scheduler, err = NewScheduler(Config{
-		Settings: settings, AllowedNetworks: s3test.Loopback, Cluster: cluster, Node: node, WorkDir: filepath.Join(t.TempDir(), "work"), CheckReady: func() error { return nil },
+		Settings: settings, AllowedNetworks: s3test.Loopback, Cluster: cluster, Node: node,
+		WorkDir: filepath.Join(t.TempDir(), "work"), CheckReady: func() error { return nil },
 		Now: now, Logger: slog.New(slog.DiscardHandler), Metrics: NewMetrics(prometheus.NewRegistry()),
 		Timeline: func() uint64 { return s.timeline },
 		OpenFile: func(ctx context.Context, id blob.ID) (io.ReadCloser, error) { return s.blobs.Open(ctx, id) },
 		TakeSnapshot: func(_ context.Context, dir string) (Snapshot, error) {
 			s.rev++
 			announce := func(context.Context) error { s.announced = s.rev; return s.announceErr }
-			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, CreatedAt: now()}, s.files, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
+			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, CreatedAt: now()},
+				s.files, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
 		},
 	})
 	must(t, err)

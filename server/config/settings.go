@@ -219,7 +219,8 @@ func (s *Settings) Validate() error {
 			return Invalid("mcp_writers", "%q is not the name of a service account; use lower-case letters, digits and dashes, such as assistant", name)
 		}
 	}
-	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateSQL, s.validateMail, s.validateFiles, s.validateBackup, s.validateHost} {
+	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb,
+		s.validateSQL, s.validateMail, s.validateFiles, s.validateBackup, s.validateHost} {
 		if err := check(); err != nil {
 			return err
 		}

@@ -90,10 +90,11 @@ func readServerName(c net.Conn) (name string, _ net.Conn) {
 	var hello bytes.Buffer
 	c.SetReadDeadline(time.Now().Add(peer.MaxAnonymousTime))
 	defer c.SetReadDeadline(time.Time{})
-	_ = tls.Server(&filteredConn{c, io.TeeReader(flow.Watch(c, helloTimeout), &hello), io.Discard}, &tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
-		name = h.ServerName
-		return nil, io.EOF
-	}}).Handshake()
+	_ = tls.Server(&filteredConn{c, io.TeeReader(flow.Watch(c, helloTimeout), &hello), io.Discard},
+		&tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+			name = h.ServerName
+			return nil, io.EOF
+		}}).Handshake()
 	return name, &filteredConn{c, io.MultiReader(&hello, c), c}
 }
 

@@ -12,11 +12,13 @@ import (
 func TestEvaluate_FencesACopyThatStagedMore(t *testing.T) {
 	s := NodeStatus{InMembership: true, Admitted: true, Info: NodeInfo{Active: true},
 		State: store.NodeState{Incarnation: 1, LastSeq: 25, LastHash: crm.ChainHash{25}}}
-	original := syncproto.Hello{Incarnation: 1, NextSeq: 25, Chain: crm.ChainHash{24}, Cursor: 192, Staged: syncproto.Checkpoint{Since: 302, AsOf: 302, Upto: syncproto.EndOfRev(302)}}
+	original := syncproto.Hello{Incarnation: 1, NextSeq: 25, Chain: crm.ChainHash{24}, Cursor: 192,
+		Staged: syncproto.Checkpoint{Since: 302, AsOf: 302, Upto: syncproto.EndOfRev(302)}}
 	s.Admission = s.Evaluate(&original).Admission
 	s.State.Incarnation++
 
-	clone := syncproto.Hello{Incarnation: 1, NextSeq: 27, Chain: crm.ChainHash{26}, Cursor: 192, Staged: syncproto.Checkpoint{Since: 330, AsOf: 330, Upto: syncproto.EndOfRev(330)}}
+	clone := syncproto.Hello{Incarnation: 1, NextSeq: 27, Chain: crm.ChainHash{26}, Cursor: 192,
+		Staged: syncproto.Checkpoint{Since: 330, AsOf: 330, Upto: syncproto.EndOfRev(330)}}
 	if got := s.Evaluate(&clone); got.Answer == nil || got.Answer.Kind() != syncproto.KindFenced {
 		t.Errorf("the copy got %+v, want it to be fenced", got)
 	}

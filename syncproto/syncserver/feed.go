@@ -93,7 +93,8 @@ func (f *Feed) Cursor() crm.Rev { return f.cursor }
 // Rewind resets the feed to the Repair's cursor. The next final batch answers the Repair, ignoring
 // requests for territories that are not granted.
 func (f *Feed) Rewind(r *syncproto.Repair) {
-	*f = Feed{memberships: f.memberships, node: f.node, site: f.site, relayID: f.relayID, partSize: f.partSize, timeline: f.timeline, cursor: r.Cursor, repairNumber: r.Number,
+	*f = Feed{memberships: f.memberships, node: f.node, site: f.site, relayID: f.relayID, partSize: f.partSize,
+		timeline: f.timeline, cursor: r.Cursor, repairNumber: r.Number,
 		territories: map[crm.TerritoryID]*territoryFeed{}, pendingDigests: map[crm.TerritoryID]bool{}, repairRequests: requestsOf(r.Territories)}
 }
 

@@ -143,7 +143,8 @@ func nodeFindings(ctx context.Context, c *cli.Env, cl *client.Client) []prefligh
 	if status.MasterStatus != nil && status.Ready {
 		nodes, err := cl.Nodes(ctx)
 		if err != nil {
-			findings = append(findings, preflight.Finding{Check: "sync of other nodes", Severity: preflight.Warning, Detail: cli.ErrorCause(err), Remedy: "Run tradepost node list."})
+			findings = append(findings, preflight.Finding{Check: "sync of other nodes", Severity: preflight.Warning,
+				Detail: cli.ErrorCause(err), Remedy: "Run tradepost node list."})
 		}
 		findings = append(findings, cluster.StallFindings(nodes)...)
 	}

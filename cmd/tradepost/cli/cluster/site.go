@@ -70,7 +70,8 @@ func settingsFlags(c *cli.Env, cmd *cobra.Command) func() api.SiteSettings {
 		return new(f.Lookup(name).Value.String())
 	}
 	return func() api.SiteSettings {
-		return api.SiteSettings{City: passed("city"), Country: passed("country"), Language: passed("language"), TimeZone: passed("time-zone"), HomeTerritory: passed("default-territory"),
+		return api.SiteSettings{City: passed("city"), Country: passed("country"), Language: passed("language"),
+			TimeZone: passed("time-zone"), HomeTerritory: passed("default-territory"),
 			FileCacheMB: passedInt("file-cache-mb", cacheMB), FileRateKbps: passedInt("file-rate-kbps", rateKbps)}
 	}
 }
@@ -104,7 +105,8 @@ it serves.`,
 			change.SignInFor = signInFor
 		}
 		if change.SiteSettings == (api.SiteSettings{}) {
-			return cli.UsageError("site update", "pass --city, --country, --language, --time-zone, --default-territory, --file-cache-mb, --file-rate-kbps or --signin-for")
+			return cli.UsageError("site update",
+				"pass --city, --country, --language, --time-zone, --default-territory, --file-cache-mb, --file-rate-kbps or --signin-for")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.ChangeSite(ctx, args[0], change, w)

@@ -92,11 +92,14 @@ func TestStatusPage(t *testing.T) {
 		Raft:  api.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", LastContact: "19ms"},
 		Store: api.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
 	r.Ready, r.FieldEncryption, r.NotReady = false, false, "the base is empty"
-	r.ReplicaStatus = &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncOffline}, Traffic: []api.TrafficDay{{Date: "2026-11-20", Received: 3 << 20}, {Date: "2026-11-21", Sent: 1 << 20}},
-		Master: "hq1:7400", LastError: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
+	r.ReplicaStatus = &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncOffline},
+		Traffic: []api.TrafficDay{{Date: "2026-11-20", Received: 3 << 20}, {Date: "2026-11-21", Sent: 1 << 20}},
+		Master:  "hq1:7400", LastError: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
 		Cursor: 500, Verified: 480, Outbox: api.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
 	diverged := r
-	diverged.ReplicaStatus = &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncCatchingUp, Records: 40}, Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Diverged: []crm.TerritoryID{1, 17}, DivergedSince: noon.Add(-90 * time.Second), DivergedBuckets: 3, RepairStuck: true,
+	diverged.ReplicaStatus = &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncCatchingUp, Records: 40},
+		Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Diverged: []crm.TerritoryID{1, 17},
+		DivergedSince: noon.Add(-90 * time.Second), DivergedBuckets: 3, RepairStuck: true,
 		Repaired: 2, RepairedRecords: 5, DiscardedCorruptRecords: 3, Abandoned: 2, Corruption: "scrub: outbox: 0000000000000007: checksum does not match"}
 	for name, s := range map[string]clusterStatus{
 		"status-master.txt":   {Status: m, Nodes: withoutRemoved(sampleNodes())},

@@ -19,7 +19,8 @@ import (
 func TestTop_Screen(t *testing.T) {
 	f := fleetFrame{At: noon}
 	for i := range 200 {
-		f.Nodes = append(f.Nodes, api.Node{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a", Role: "replica", Reachability: api.Reachable, Health: &api.NodeHealth{}})
+		f.Nodes = append(f.Nodes, api.Node{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a",
+			Role: "replica", Reachability: api.Reachable, Health: &api.NodeHealth{}})
 		if i == 150 {
 			f.Nodes[len(f.Nodes)-1].SyncStatus = &api.SyncStatus{State: api.SyncOffline}
 		}

@@ -19,8 +19,10 @@ control the simulated WAN of "tradepost dev".`,
 	},
 		wanProbe(c), wanMatrix(c), wanLinks(c), wanHistory(c), wanDemand(c), wanImport(c), wanExport(c),
 		simulatedWANCommand(c, "cut SITE", "Disconnect a site from the simulated WAN", "  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", (*client.Client).CutWan),
-		simulatedWANCommand(c, "satellite SITE", "Simulate a link of 64 kbit/s and 700 ms that resets every 20 to 40 s", "  tradepost wan satellite lagos", cli.WantArgs("SITE"), "slowed", (*client.Client).SatelliteWan),
-		simulatedWANCommand(c, "heal [SITE]", "Restore the simulated links of one or all sites", "  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", (*client.Client).HealWan),
+		simulatedWANCommand(c, "satellite SITE", "Simulate a link of 64 kbit/s and 700 ms that resets every 20 to 40 s",
+			"  tradepost wan satellite lagos", cli.WantArgs("SITE"), "slowed", (*client.Client).SatelliteWan),
+		simulatedWANCommand(c, "heal [SITE]", "Restore the simulated links of one or all sites",
+			"  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", (*client.Client).HealWan),
 		wanShow(c))
 }
 
