@@ -82,3 +82,10 @@ test("a stall says whether it affects only files", () => {
   expect(sentence(["uploads"])).toMatch(/^Files are not/);
   expect(sentence(["edits", "uploads"])).toMatch(/^Changes are not/);
 });
+
+test.each(["node_removed", "frozen", "fenced"] as const)("a branch with the error %s promises no sync", (code) => {
+  expect(syncStatus({ ...branch, sync: { state: "offline" }, code })).toMatchObject({
+    label: "Sync stopped",
+    sentences: [expect.stringContaining("no longer accepts")],
+  });
+});

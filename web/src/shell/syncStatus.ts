@@ -31,6 +31,12 @@ export function syncStatus(status: Status, unreachable = false): SyncStatus {
       sentences: [i18n.t("You are connected directly to head office. Changes sync immediately.")],
     };
   }
+  if (["node_removed", "frozen", "fenced"].includes(status.code ?? "")) {
+    const sentence = i18n.t(
+      "Head office no longer accepts changes from this server. Tell your administrator. Changes and files that have not synced exist only on this server.",
+    );
+    return { state: "stalled", pending, label: i18n.t("Sync stopped"), sentences: [sentence] };
+  }
   const state = status.sync?.state ?? "offline";
   const sentences: string[] = [];
   if (state === "up_to_date") {
