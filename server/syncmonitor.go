@@ -88,13 +88,14 @@ func (m *syncMonitor) Run(ctx context.Context) error {
 	n := m.node
 	defer m.save()
 	var alert stallAlert
-	for savedAt, wasOffline := time.Now(), true; sleep(ctx, time.Second); {
+	for savedAt, wasOffline, wasCurrent := time.Now(), true, false; sleep(ctx, time.Second); {
 		m.trafficDays()
 		status := m.status()
 		// A power cut often follows the loss of the link.
-		if offline := status.State == api.SyncOffline; offline != wasOffline || time.Since(savedAt) >= statsSaveInterval {
+		offline, current := status.State == api.SyncOffline, wasCurrent || status.State == api.SyncUpToDate
+		if offline != wasOffline || current != wasCurrent || time.Since(savedAt) >= statsSaveInterval {
 			m.save()
-			savedAt, wasOffline = time.Now(), offline
+			savedAt, wasOffline, wasCurrent = time.Now(), offline, current
 		}
 		if stalled := status.Stalled; alert.due(len(stalled) > 0, n.env.Now()) {
 			raiseStallAlert(n, n.id.Node, n.id.Site, stalled)
