@@ -80,7 +80,7 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 	for _, f := range lost {
 		if record, err := crm.ParseRecordID(f.value("record").Str()); err == nil {
 			c.App.Notify(f.Value(crm.FieldCreatedBy).Str(), app.Ref{Entity: f.value("entity").Str(), ID: record}, CodeFileMissing,
-				"head office does not have a file that you attached. If it is still marked as missing, attach it again")
+				fmt.Sprintf("head office does not have your file %q. If it is still marked as missing, attach it again", f.value("name").Str()))
 		}
 	}
 	return nil
