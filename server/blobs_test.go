@@ -25,6 +25,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
@@ -229,6 +230,26 @@ func TestBlobs_UploadOutlivesMoveAndRestore(t *testing.T) {
 	})
 }
 
+func TestBlobs_DrainWaitsForUploads(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		changeSite(t, hq, branch, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(80)}})
+		f := attachRandom(t, branch, "account", branch.mustCreate(t, "account", api.Fields{"name": "Harbor"}), 300_000)
+		_, err := hq.api.Drain(t.Context(), branch.id.Node, true)
+		must(t, err)
+		eventually(t, func() error {
+			fleet, err := hq.commands.readFleet(t.Context())
+			if !slices.ContainsFunc(fleet.Nodes, func(n discovery.Node) bool { return n.Drain.Done() }) {
+				return cmp.Or(err, errors.New(branch.commands.drainWaitReason()))
+			}
+			return nil
+		})
+		if !hq.blobs.IsLocal(f.ID) {
+			t.Error("the branch was drained before the master had its file")
+		}
+	})
+}
+
 func TestBlobs_ParkedUploadIsKept(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
@@ -245,9 +266,10 @@ func TestBlobs_ParkedUploadIsKept(t *testing.T) {
 		must(t, branch.blobs.Collect(ctx))
 		time.Sleep(20 * time.Second)
 		must(t, branch.blobs.Collect(ctx))
-		if s := branch.blobs.Status(); s.Waiting.Files != 1 || s.Upload.Files != 0 {
-			t.Errorf("got %+v, want one file that waits", s)
+		if s := branch.blobs.Status(); s.Waiting.Files+s.Upload.Files != 0 || !branch.blobs.IsLocal(f.ID) {
+			t.Errorf("got %+v, want the file uploaded and kept", s)
 		}
+		branch.stop()
 		hq.mustPatch(t, "rule", rule, api.Fields{"active": false})
 		for _, intent := range []string{"file.attach", "file.complete"} {
 			for item, err := range hq.api.List(ctx, "review", client.Query{Filter: fmt.Sprintf(`intent == %q && status == "open"`, intent)}) {

@@ -156,6 +156,9 @@ func (cr *commandRunner) drain(ctx context.Context) error {
 	if err == nil {
 		err = cr.checkDigests()
 	}
+	if err == nil && cr.node.replica != nil && cr.isPending(cr.ownRecord.Drain) {
+		err = cr.checkFilesUploaded(ctx)
+	}
 	if err != nil {
 		cr.drainBlocker.Store(new(err.Error()))
 		return err
@@ -173,6 +176,17 @@ func (cr *commandRunner) checkJobsFinished() error {
 		}
 	}
 	return nil
+}
+
+func (cr *commandRunner) checkFilesUploaded(ctx context.Context) (err error) {
+	blobs := cr.node.blobs
+	if blobs.Status().Upload.Files == 0 {
+		err = blobs.Collect(ctx) // after a start, this finds the uploads of the previous process
+	}
+	if blobs.Status().Upload.Files > 0 {
+		return errors.New("files are still uploading; run `tradepost status` on the node to see how much is left")
+	}
+	return err
 }
 
 // quiesce returns nil if the node has no writes in flight or unsynced edits, and is not the leader. It

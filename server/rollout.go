@@ -198,7 +198,8 @@ func (r *rolloutAgent) health(ctx context.Context) (rollout.Health, error) {
 // rolloutStatusOf converts a health report for the rollout runner. A replica verifies its own digests. A
 // master's state hash is compared here with this master's hashes.
 func rolloutStatusOf(health api.NodeHealth, reportedAt time.Time, hashes []master.Checkpoint) rollout.NodeStatus {
-	status := rollout.NodeStatus{Ready: health.NotReady == "", DiskFree: health.DiskFree, VerifiedRev: health.Verified, DigestMismatch: health.Diverged, UnsentEdits: health.Pending,
+	status := rollout.NodeStatus{Ready: health.NotReady == "", DiskFree: health.DiskFree, VerifiedRev: health.Verified, DigestMismatch: health.Diverged,
+		UnsentEdits:       health.Pending + health.Sync.Uploads.Files,
 		CertificateExpiry: health.CertificateExpiresAt, Clock: health.Clock, ReceivedAt: reportedAt}
 	if i := slices.IndexFunc(hashes, func(m master.Checkpoint) bool { return m.RaftIndex == health.StateHashIndex }); i >= 0 {
 		status.VerifiedRev, status.DigestMismatch = hashes[i].Rev, hashes[i].Sum != health.StateHash

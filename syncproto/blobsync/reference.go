@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"iter"
-	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -88,7 +87,7 @@ func findReference(rd *store.Reader, id blob.ID) (reference, error) {
 func inReview(rd *store.Reader, owner crm.RecordID) (bool, error) {
 	for e := range rd.Schema().BlobEntities() {
 		for item, err := range crm.ReviewsAbout(rd, e.Ref(owner)) {
-			if err != nil || item.Value(crm.ReviewStatus).Str() == "open" {
+			if err != nil || item.Value(crm.ReviewStatus).Str() == "open" && item.Value(crm.ReviewKind).Str() != crm.KindNotice {
 				return true, err
 			}
 		}
@@ -96,17 +95,16 @@ func inReview(rd *store.Reader, owner crm.RecordID) (bool, error) {
 	return false, nil
 }
 
-// reviewNeedsUpload reports whether a client's own edit of a blob's owner went to review, and needs the content now.
-// It does if someone has applied it. It also does if it waits in a territory that the client does not hold, because
-// the client cannot know how long to keep the content.
+// reviewNeedsUpload reports whether a client's own edit of a blob's owner awaits review, or was applied in a review.
+// The masters take the content before the decision, because the client may be gone by then.
 func reviewNeedsUpload(rd *store.Reader, owner crm.RecordID, client Access, applied bool) (bool, error) {
 	for e := range rd.Schema().BlobEntities() {
 		for item, err := range crm.ReviewsAbout(rd, e.Ref(owner)) {
 			if err != nil {
 				return false, err
 			}
-			elsewhere := item.Value(crm.ReviewStatus).Str() == "open" && !slices.Contains(client.Territories, item.Territory)
-			if (applied || elsewhere) && client.ActsFor(crm.NodeID(item.Value(crm.ReviewNode).Int())) {
+			open := item.Value(crm.ReviewStatus).Str() == "open"
+			if (applied || open) && client.ActsFor(crm.NodeID(item.Value(crm.ReviewNode).Int())) {
 				return true, nil
 			}
 		}

@@ -36,7 +36,7 @@ type sweep struct {
 	uploads    map[blob.ID]*task     // those of the outbox
 	refs       map[blob.ID]reference
 	erased     map[crm.RecordID]bool // has every record that can have a blob
-	inReview   map[blob.ID]bool      // of the uploads without a reference
+	inReview   map[blob.ID]bool      // of the stored blobs without a reference
 	policy     policy
 	resendable func() (map[crm.RecordID]bool, error)
 }
@@ -124,7 +124,7 @@ func (s *sweep) readRecords(rd *store.Reader) (err error) {
 			s.refs[ref.id] = ref
 		}
 	}
-	for id := range s.uploads {
+	for id := range s.stored {
 		if !s.refs[id].exists() {
 			if s.inReview[id], err = inReview(rd, id.Owner); err != nil {
 				return err
@@ -212,6 +212,7 @@ func (s *sweep) removeUnused(ctx context.Context) error {
 		case s.refs[id].exists():
 		case s.erased[id.Owner]:
 			erased = append(erased, id)
+		case s.inReview[id]: // backups omit it, so a branch keeps its copy too
 		case s.r.cfg.Replica || time.Since(usedAt) > grace:
 			unused = append(unused, id)
 		}

@@ -31,7 +31,7 @@ type NodeStatus struct {
 	DiskFree       int64   // bytes
 	VerifiedRev    crm.Rev // revision at which its digests last matched the masters'
 	DigestMismatch bool    // its digests do not match
-	UnsentEdits    int     // edits in its outbox
+	UnsentEdits    int     // edits in its outbox, and files that it has yet to upload
 
 	CertificateExpiry time.Time // zero if unknown
 	Clock             time.Time // the node's clock when it sent the report; zero if unknown

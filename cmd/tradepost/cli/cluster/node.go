@@ -201,8 +201,8 @@ func nodeRemove(c *cli.Env) *cobra.Command {
 		Use:   "remove NODE",
 		Short: "Permanently remove a replica from the cluster",
 		Long: `Permanently remove a replica so that its site can have a new one. Its certificate is no
-longer accepted. Its pending edits are lost, so if the replica is still running, wait
-until its outbox is empty.
+longer accepted. Its pending edits and uploads are lost, so if the replica is still
+running, drain it first.
 
 Run this command against a master. To remove a master, use "tradepost operator raft
 remove-peer".`,
