@@ -102,8 +102,14 @@ func TestBlobDamage_OnlyMasterGetsBranchCopy(t *testing.T) {
 // The backup has only the record, and the branch has purged its copy with the account.
 func TestBlobs_LossInRestoreIsReported(t *testing.T) {
 	if testing.Short() {
-		t.Skip("slow: waits for a branch's periodic report")
+		t.Skip("slow: runs for an hour of virtual time")
 	}
+	for _, offline := range []bool{false, true} {
+		testLossInRestore(t, offline)
+	}
+}
+
+func testLossInRestore(t *testing.T, offline bool) {
 	inVirtualTime(t, func(t *testing.T) {
 		d := newRestoreDrill(t)
 		changeSite(t, d.hq, d.lisbon, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(80)}})
@@ -113,14 +119,18 @@ func TestBlobs_LossInRestoreIsReported(t *testing.T) {
 		d.porto.stop()
 		d.patch(d.hq, "account", account, api.Fields{"territory": "nordics"})
 		f.await(t, blobsync.NotDownloaded, d.lisbon)
-		d.lisbon.stop()
-		d.restore()
-		<-time.After(5 * missingCheckInterval)
-		if err := f.download(t, d.hq); crm.CodeOf(err) != crm.CodeFileUnavailable {
-			t.Errorf("while the branch is offline: got %v, want file_unavailable", err)
+		<-time.After(30 * time.Minute) // the branch's reports become rare
+		if offline {
+			d.lisbon.stop()
 		}
-		d.lisbon = startNode(t, d.lisbon.settings)
-		<-time.After(20 * time.Minute)
+		if d.restore(); offline {
+			<-time.After(5 * missingCheckInterval)
+			if err := f.download(t, d.hq); crm.CodeOf(err) != crm.CodeFileUnavailable {
+				t.Errorf("while the branch is offline: got %v, want file_unavailable", err)
+			}
+			d.lisbon = startNode(t, d.lisbon.settings)
+		}
+		<-time.After(4 * missingCheckInterval)
 		for _, n := range []*testNode{d.hq, d.lisbon} {
 			if err := f.download(t, n); crm.CodeOf(err) != records.CodeFileMissing {
 				t.Errorf("at the %s: got %v, want file_missing", n.id.Role, err)

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -61,19 +60,18 @@ func (n blobNode) moveToBucket(ctx context.Context) error {
 // markMissing makes the leader mark the files whose content will not arrive, until ctx ends. That is the case if the
 // branch at which a file was attached has since reported that it has nothing to send, or if there is no such branch.
 func (n blobNode) markMissing(ctx context.Context) error {
-	for awaitedSince := map[blob.ID]time.Time{}; sleep(ctx, missingCheckInterval); {
-		earlier, now := awaitedSince, n.env.Now()
-		if awaitedSince = map[blob.ID]time.Time{}; !n.master.Leading() {
+	startedAt := n.env.Now() // an earlier report may be from before a restore
+	for suspected := map[blob.ID]bool{}; sleep(ctx, missingCheckInterval); {
+		earlier := suspected
+		if suspected = map[blob.ID]bool{}; !n.master.Leading() {
 			continue
 		}
 		members, err := n.master.Membership()
-		isLost := func(id blob.ID, author crm.NodeID) bool {
-			awaitedSince[id] = cmp.Or(earlier[id], now)
-			idleAt := now
-			if node := members.Nodes[author]; node.Active && node.Role == auth.RoleReplica {
-				idleAt = n.nodeReports.upToDateAt(author)
-			}
-			return idleAt.Sub(awaitedSince[id]) >= missingCheckInterval
+		isLost := func(id blob.ID, attached crm.Stamp) bool {
+			author := members.Nodes[attached.Node]
+			isBranch := author.Active && author.Role == auth.RoleReplica
+			suspected[id] = !isBranch || n.nodeReports.upToDateRev(attached.Node, startedAt) >= attached.Rev
+			return suspected[id] && earlier[id]
 		}
 		if err == nil {
 			caller := app.Caller{Actor: app.ClusterActor, Channel: app.System}

@@ -126,14 +126,15 @@ func (c *reportCache) list(now time.Time, onlyDownstream bool) []statusReport {
 	return out
 }
 
-// upToDateAt returns the time of a replica's last report if that says that it is up to date, and otherwise zero.
-func (c *reportCache) upToDateAt(node crm.NodeID) (at time.Time) {
+// upToDateRev returns the revision at which a replica had nothing to send, if its last report says so and was created
+// after since. Otherwise it returns 0.
+func (c *reportCache) upToDateRev(node crm.NodeID, since time.Time) crm.Rev {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if report := c.byNode[node]; report.Health.Sync.State == api.SyncUpToDate {
-		at = report.reportedAt
+	if report := c.byNode[node]; report.Health.Sync.State == api.SyncUpToDate && report.reportedAt.After(since) {
+		return report.Health.Verified
 	}
-	return at
+	return 0
 }
 
 // health returns a node's last report, which is zero if there is none.

@@ -34,9 +34,9 @@ func CheckNotMissing(ctx context.Context, c *app.Call, id crm.RecordID) error {
 }
 
 // MarkMissing marks the files whose content the masters lack and for which isLost returns true, and tells the admins
-// and the users who attached them. author is the node at which that happened. The edit also makes every branch with a
+// and the users who attached them. attached says where and when they did. The edit also makes every branch with a
 // copy offer it. Files whose content has arrived lose the mark. c must be unrestricted, and at a master.
-func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, author crm.NodeID) bool) error {
+func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, attached crm.Stamp) bool) error {
 	var marked, lost []file
 	blobs := c.App.Env().Blobs
 	err := c.Read(ctx, func(rd *app.Reader) error {
@@ -56,7 +56,7 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 				return err
 			}
 			f := file{e, rec}
-			if id, _ := blobsync.IDOf(e, rec); id == content && !f.Deleted && !f.isMissing() && isLost(id, f.author()) {
+			if id, _ := blobsync.IDOf(e, rec); id == content && !f.Deleted && !f.isMissing() && isLost(id, f.attached()) {
 				lost = append(lost, f)
 			}
 		}
@@ -86,7 +86,7 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 	return nil
 }
 
-func (f file) author() crm.NodeID { return f.Cell(f.e.Blob.Hash).Stamp.Node }
+func (f file) attached() crm.Stamp { return f.Cell(f.e.Blob.Hash).Stamp }
 
 func setMissing(ctx context.Context, c *app.Call, files []file, v crm.Value) error {
 	for batch := range slices.Chunk(files, crm.MaxOps) {
