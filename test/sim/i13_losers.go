@@ -26,7 +26,7 @@ func losingValuesKept(h *History) error {
 		}
 		current := c.after.Value(c.field.ID)
 		seen := c.causallySeen(func(s Screen) bool { return s.Shows(c.field.ID, c.before.Stamp) })
-		if seen || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) {
+		if seen || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) || c.seenConfirmed() {
 			return nil
 		}
 		requested := c.requested
@@ -40,6 +40,19 @@ func losingValuesKept(h *History) error {
 			}
 		}
 		return nil
+	})
+}
+
+// seenConfirmed reports whether the author saw the previous value under the stamp of a later edit that set it again,
+// all at one node. The masters keep the first stamp when an edit does not change a value.
+func (c fieldChange) seenConfirmed() bool {
+	stamp := c.screen.Stamps[c.field.ID]
+	shown, sameNode := editOfActor(stamp.Actor), stamp.Node == c.edit.Node && c.before.Stamp.Node == c.edit.Node
+	if shown == 0 || !sameNode || !c.screen.Values[c.field.ID].Equal(c.before.Value) {
+		return false
+	}
+	return slices.ContainsFunc(c.timeline.Decisions, func(d Decision) bool {
+		return d.Edit == shown && tookEffect(&d) && c.before.Stamp.Rev < d.Rev && d.Rev < c.decision.Rev
 	})
 }
 
