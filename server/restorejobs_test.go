@@ -71,6 +71,10 @@ func TestRestore_Jobs(t *testing.T) {
 			wantJob(t, hq.jobs, awaitJob(t, hq.jobs, kept.ID), api.JobDone, api.JobCounts{Created: 1})
 		}
 
+		if must(t, hq.jobs.Purge(ctx)); countBlobs(t, hq) > 1 {
+			t.Errorf("a purge left %v, want at most the upload of the unfinished job", storedBlobs(t, hq))
+		}
+
 		// Without the files, as at a master that joins, only the counter prevents the reuse of a number.
 		hq.stop()
 		must(t, os.RemoveAll(hq.settings.DataPath("jobs")))

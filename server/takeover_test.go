@@ -365,6 +365,25 @@ func TestTakeover_PurgeWaitsForTheHolder(t *testing.T) {
 	})
 }
 
+// A job whose blobs the remaining masters have lost cannot be purged, but it can be removed.
+func TestTakeover_RemoveWithoutHolder(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m, ctx := newMasterTrio(t), t.Context()
+		job := startAccountImport(t, m.nodes[2].api, 2500)
+		m.kill(2)
+		for _, n := range m.nodes[:2] {
+			for _, id := range storedBlobs(t, n) {
+				must(t, n.blobs.Delete(ctx, id))
+			}
+		}
+		m.nodes[0].awaitQueued(t, "import", api.QueuedFailed)
+		if err := m.nodes[0].jobs.Purge(ctx); crm.CodeOf(err) != crm.CodeUnavailable {
+			t.Errorf("got %v, want unavailable", err)
+		}
+		must(t, errors.Join(m.nodes[0].api.RemoveJob(ctx, job.ID), m.nodes[0].jobs.Purge(ctx)))
+	})
+}
+
 // blockBlobs keeps a node from storing blobs, by putting a file in place of a directory.
 func blockBlobs(t *testing.T, s config.Settings) {
 	must(t, errors.Join(os.MkdirAll(s.DataPath("blobs"), 0o700), os.WriteFile(s.DataPath("blobs", "partial"), nil, 0o600)))

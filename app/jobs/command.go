@@ -62,6 +62,12 @@ func (j *Jobs) control(ctx context.Context, id int, cmd command) (job api.Job, e
 		return job, err
 	}
 	holder := leaseOf(rec).Node
+	if holder == 0 && rec != nil && !rec.Deleted && cmd.Verb == verbRemove { // it is not running, whatever the copy says
+		if err := c.deleteRecord(ctx, id); err != nil {
+			return job, err
+		}
+		return job, c.discard(ctx, id)
+	}
 	if holder == 0 || holder == c.self {
 		return j.execute(ctx, id, cmd)
 	}

@@ -3,11 +3,14 @@ package jobs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 // refreshTimeout limits how long a request waits for a newer copy of a job that this master already has.
@@ -196,8 +199,12 @@ func (c *cluster) purgeCopies(ctx context.Context) error {
 	for _, id := range c.jobNumbers(q) {
 		_, r := c.lookup(id)
 		holder, s := leaseOf(q.records[id]).Node, snapshotOf(q.records[id], q.timeline)
-		if holder == 0 || !s.exists() && !r.Source.exists() {
+		if !s.exists() && !r.Source.exists() {
 			continue
+		}
+		if holder == 0 {
+			return &crm.Error{Code: crm.CodeUnavailable, Item: fmt.Sprint("job ", id), Message: fmt.Sprintf(
+				"no master has all files of the job, so it cannot be purged; start its master, or run `tradepost job remove %d`", id)}
 		}
 		if !purged[holder] {
 			if _, err := c.ask(ctx, holder, request{Job: id, Command: command{Verb: verbPurge}}); err != nil {
@@ -216,5 +223,33 @@ func (c *cluster) purgeCopies(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.collect(ctx)
+	return errors.Join(c.collect(ctx), c.collectEarlierTimelines(ctx))
+}
+
+// collectEarlierTimelines deletes the blobs from before a restore that no job uses. It leaves a bucket alone, because
+// the original cluster may still be running.
+func (c *cluster) collectEarlierTimelines(ctx context.Context) error {
+	var lineage crm.Lineage
+	err := c.readLocal(ctx, func(rd *store.Reader) (err error) {
+		lineage, err = rd.Lineage()
+		return err
+	})
+	if _, shared := c.blobs().Store().(blobsync.SharedStore); err != nil || shared || len(lineage.Forks) == 0 {
+		return err
+	}
+	retained, err := c.RetainedBlobs(ctx)
+	if err != nil {
+		return err
+	}
+	for info, err := range c.blobs().Store().List(ctx) {
+		for _, fork := range lineage.Forks {
+			if _, _, ok := parseBlobOwner(fork.Timeline, info.ID.Owner); ok && !slices.Contains(retained, info.ID) {
+				err = c.blobs().Delete(ctx, info.ID)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -33,11 +33,13 @@ type cluster struct {
 	self    crm.NodeID
 	changed chan struct{} // signaled when a run has ended
 
-	collectNeeded atomic.Bool // see collect
+	collectNeeded atomic.Bool       // see collect
+	fetchedAt     map[int]time.Time // see lostFetchInterval; used only by follow
 }
 
 func newCluster(j *Jobs) *cluster {
-	return &cluster{Jobs: j, masters: j.cfg.Masters, self: j.cfg.App.Env().Self, changed: make(chan struct{}, 1)}
+	return &cluster{Jobs: j, masters: j.cfg.Masters, self: j.cfg.App.Env().Self, changed: make(chan struct{}, 1),
+		fetchedAt: map[int]time.Time{}}
 }
 
 var (

@@ -34,6 +34,9 @@ type Input[B any] struct {
 // authorize returns a crm.CodeNotFound error unless the caller may see the job.
 func (s Service) authorize(ctx context.Context, c *app.Call, id ID) error {
 	job, err := s.Jobs.Get(ctx, id.Job, 0)
+	if crm.CodeOf(err) == crm.CodeFileUnavailable { // its actor is unknown, but an administrator may still remove it
+		err = nil
+	}
 	if err != nil || job.Actor == c.Actor {
 		return err
 	}

@@ -22,6 +22,9 @@ import (
 // takeoverDelay is how long the leader must be without contact to a master before it reassigns that master's jobs.
 const takeoverDelay = 5 * time.Second
 
+// lostFetchInterval is how often a master tries to download the blobs of a job that no master could take over.
+const lostFetchInterval = time.Minute
+
 // run reconciles this master's jobs with the queue until ctx ends. The steps run independently, because two of them
 // may wait for large blobs.
 func (c *cluster) run(ctx context.Context) {
@@ -134,7 +137,10 @@ func (c *cluster) followJobs(ctx context.Context, q queueState) (errs error) {
 		errs = errors.Join(errs, c.follow(ctx, id))
 	}
 	if c.collectNeeded.Swap(false) {
-		errs = errors.Join(errs, c.collect(ctx))
+		if err := c.collect(ctx); err != nil {
+			c.collectNeeded.Store(true)
+			return errors.Join(errs, err)
+		}
 	}
 	return errs
 }
@@ -194,7 +200,14 @@ func (c *cluster) follow(ctx context.Context, id int) error {
 		}
 		return nil
 	case l.Node == 0 && !c.hasBlobs(ctx, s) && (entry == nil || r.Source.exists() || r.isBehind(s)):
-		return nil // a download has failed already
+		if time.Since(c.fetchedAt[id]) < lostFetchInterval {
+			return nil
+		}
+		c.fetchedAt[id] = time.Now()
+		if err := c.updateCopy(ctx, id); err != nil {
+			return err
+		}
+		return c.fetchBlobs(ctx, s)
 	case r.isBehind(s):
 		return c.updateCopy(ctx, id)
 	case entry != nil && (l.Node == 0 || l.Node == c.self || l.Number < r.Version.Lease):
