@@ -43,7 +43,11 @@ func notify(c chan<- struct{}) {
 func wait(ctx context.Context, wake <-chan struct{}, deadline time.Time) {
 	var timeout <-chan time.Time
 	if !deadline.IsZero() {
-		timeout = time.After(time.Until(deadline))
+		left := time.Until(deadline)
+		if left <= 0 { // in virtual time, expired timers can crash the race detector: go.dev/issue/78156
+			return
+		}
+		timeout = time.After(left)
 	}
 	select {
 	case <-ctx.Done():
