@@ -237,12 +237,18 @@ func TestBusiness_ChecksRulesWhenSaved(t *testing.T) {
 		{"computed", "reason", `account.name`, `a computed field can only read its own record`},
 		{"default", "account", `was.account`, `the record's parent or territory`},
 		{"default", "stage", `done ? "open" : amount > 0 ? "wun" : "won"`, `stage cannot be set to "wun": stage: "wun" is not one of`},
+		{"computed", "discount", `amount * 0.1`, `discount takes a plain number`},
+		{"default", "discount", `done ? 0 : round(-amount / 2 + 1, 2)`, `discount takes a plain number`},
+		{"computed", "expected", `amount * amount`, `the result is undefined`},
+		{"computed", "expected", `1 / amount`, `the result is undefined`},
+		{"computed", "pieces", `3 / 2`, `the result is always "1.5"`},
 		{"computed", "pieces", `1.5`, `pieces cannot be set to "1.5"`},
 	} {
 		if out := fx.rule("x", c.kind, c.field, c.expression, ""); out.Kind != crm.Rejected || !strings.Contains(out.Message, c.wantMessage) {
 			t.Errorf("%.60s: %v %q, want %q", c.expression, out.Kind, out.Message, c.wantMessage)
 		}
 	}
+	fx.wantAccepted(fx.rule("ratio", "computed", "discount", `amount > 0 ? expected / amount : 0`, ""))
 	fx.wantAccepted(fx.rule("a", "computed", "reason", `name + "!"`, ""))
 	fx.wantFailure(fx.rule("b", "computed", "name", `reason`, ""), "rejected invalid", "through other computed fields")
 	fx.wantFailure(fx.rule("b", "computed", "reason", `"x"`, ""), "rejected invalid", `already computed by the rule "a"`)
@@ -292,6 +298,9 @@ func TestBusiness_ComputedFieldsReadDerivedFields(t *testing.T) {
 	fx.wantAccepted(rule("a", "opportunity", "computed", "next_step", `probability >= 50 ? "close" : "work"`))
 	fx.wantAccepted(rule("b", "activity", "computed", "location", `due_date >= date("2026-01-10") ? "late" : "early"`))
 	fx.wantFailure(rule("c", "opportunity", "computed", "probability", `size(name)`), "rejected invalid", "probability is already derived from other records")
+	fx.wantFailure(rule("c", "case", "default", "queue", `owner`), "rejected invalid", "queue needs a link to queue")
+	fx.wantFailure(rule("c", "case", "default", "priority", `status`), "rejected invalid", "no option of status")
+	fx.wantFailure(rule("c", "account", "default", "tax_id", `name`), "rejected invalid", "it is encrypted")
 	fx.wantFailure(rule("c", "case", "computed", "closed_at", `created_at`), "rejected invalid", "closed_at is already derived from other records")
 
 	fx.wantAccepted(fx.create("account", "acme", fields{"name": "Acme"}))

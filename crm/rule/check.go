@@ -88,11 +88,8 @@ func (c *compiledRule) checkAssignment() error {
 	if f.ReadOnly || f.Name == c.entity.Parent || f.Name == "territory" {
 		return invalid("field", "a rule cannot set %s: it is the record's parent or territory, or is read-only", f.Name)
 	}
-	for _, s := range c.expr.slots {
-		if s.mayBeResult && !s.constant.IsNull() && coerce(f, s.constant).IsNull() {
-			_, err := f.ParseText(s.constant.String())
-			return invalid("expression", "%s cannot be set to %q: %v", f.Name, s.constant, err)
-		}
+	if err := c.expr.checkStorable(f); err != nil {
+		return err
 	}
 	if c.Kind == crm.RuleDefault {
 		return nil

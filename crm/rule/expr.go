@@ -22,6 +22,7 @@ type Expr struct {
 	slots      []slot
 	program    cel.Program
 	resultType *cel.Type
+	unit       unit // of the result
 }
 
 const parseExpressionOp = "parse expression"
@@ -78,7 +79,7 @@ func compile(r *binder, bind func(*binder, ast.Expr) error) (*Expr, error) {
 	if r.hasLoop {
 		options = append(options, cel.CostLimit(MaxCost), cel.CostTracking(lengthCost{}))
 	}
-	x := &Expr{slots: r.slots, resultType: tree.OutputType()}
+	x := &Expr{slots: r.slots, resultType: tree.OutputType(), unit: r.unitOf(tree.NativeRep().Expr())}
 	if x.program, err = lang.Program(tree, options...); err != nil {
 		return nil, fmt.Errorf("%s: %w", parseExpressionOp, err)
 	}
