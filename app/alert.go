@@ -19,6 +19,13 @@ const maxQueuedAlerts = 256
 // queueReviewItem queues an alert or notice for the recipient's review queue. It does not block, because
 // reads raise alerts and must not wait for a commit.
 func (a *App) queueReviewItem(kind, recipient, entity string, record crm.RecordID, code crm.Code, message string) {
+	select {
+	case a.alerts <- a.reviewItemOp(kind, recipient, entity, record, code, message):
+	default:
+	}
+}
+
+func (a *App) reviewItemOp(kind, recipient, entity string, record crm.RecordID, code crm.Code, message string) crm.Op {
 	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: a.NewID(), Cells: []crm.Input{
 		{Field: crm.ReviewKind, Value: crm.ChoiceValue(kind)}, {Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
 		{Field: crm.ReviewEntity, Value: crm.TextValue(entity)}, {Field: crm.ReviewCode, Value: crm.TextValue(string(code))},
@@ -27,15 +34,29 @@ func (a *App) queueReviewItem(kind, recipient, entity string, record crm.RecordI
 	if !record.IsZero() {
 		op.Cells = slices.Insert(op.Cells, 3, crm.Input{Field: crm.ReviewRecord, Value: crm.TextValue(record.String())})
 	}
-	select {
-	case a.alerts <- op:
-	default:
-	}
+	return op
 }
 
 // RaiseAlert adds an alert about the cluster to the admins' review queue. It does not wait for the commit.
 func (a *App) RaiseAlert(code crm.Code, message string) {
 	a.queueReviewItem(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, code, message)
+}
+
+const codeAutomationStopped crm.Code = "automation_stopped"
+
+// AlertDisabled adds an alert to the edit with which the node disables an automation, so that both are committed or
+// neither. The message must not contain customer data.
+func (a *App) AlertDisabled(req *crm.Request, message string) {
+	req.Ops = append(req.Ops, a.reviewItemOp(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, codeAutomationStopped, message))
+}
+
+// AlertFailing raises an alert about an automation that stays enabled but cannot run. Until the node restarts, it
+// repeats a message at most once in 24 hours. The message must not contain customer data.
+func (a *App) AlertFailing(message string) {
+	if last, ok := a.failing.Load(message); !ok || a.Now().Sub(last.(time.Time)) >= 24*time.Hour {
+		a.failing.Store(message, a.Now())
+		a.RaiseAlert(codeAutomationStopped, message)
+	}
 }
 
 // Notify adds a notice about a record to a user's review queue, like [App.RaiseAlert]. It ignores other actors.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -50,6 +51,7 @@ type Config struct {
 type App struct {
 	cfg               Config
 	alerts            chan crm.Op // review items that Run has yet to commit
+	failing           sync.Map    // by message, when AlertFailing last raised it
 	anonymousRequests anonymousCounter
 	visits            vipVisitTracker
 	refusals          refusalLog

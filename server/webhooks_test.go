@@ -237,6 +237,7 @@ func TestWebhook_BadReceiversDoNotAffectOthers(t *testing.T) {
 	w.newLead()
 	w.awaitDelivery("sync", api.QueuedFailed, 1)
 	w.wantDisabled("410")
+	w.awaitStoppedAlert(t, "the webhook sync was disabled")
 	for _, name := range []string{"sync", "hangs", "metadata"} {
 		must(t, w.api.Webhooks().Remove(t.Context(), name))
 	}

@@ -216,6 +216,7 @@ func (s *sender) fail(ctx context.Context, cause error) error {
 		v, r := channel.Values{"last_error": errorValue(cause)}, queue.Result{Err: cause, RetryAfter: 5 * time.Second << min(s.job.Failures(), 6)}
 		if _, ok := errors.AsType[needsReview](cause); ok {
 			v["status"], v["checksum"], r.RetryAfter = crm.ChoiceValue(paused), crm.Value{}, 0
+			s.job.Call.App.AlertDisabled(req, fmt.Sprintf("the campaign %q was paused. Its page shows why", campaign.text("name")))
 		}
 		campaign.guard(req, "status", "checksum")
 		campaign.patch(req, v)

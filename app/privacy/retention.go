@@ -2,6 +2,7 @@ package privacy
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"time"
 
@@ -62,7 +63,7 @@ func PlanRetention(ctx context.Context, a *app.App, consistency crm.Consistency)
 			return err
 		}
 		for _, name := range invalidRules {
-			log.Warn("skipping retention rule that refers to an unknown entity or field", "rule", name)
+			a.AlertFailing(fmt.Sprintf("the retention rule %q is not applied because it is invalid. Correct or delete it", name))
 		}
 		for _, r := range rules {
 			if !r.Active || r.Action != privacy.Delete && r.Action != privacy.Anonymize {
@@ -70,7 +71,7 @@ func PlanRetention(ctx context.Context, a *app.App, consistency crm.Consistency)
 			}
 			erasable, err := erasableBy(rd, r)
 			if crm.CodeOf(err) == crm.CodeForbidden {
-				log.Warn("skipping retention rule", "rule", r.Name, "error", err)
+				a.AlertFailing(fmt.Sprintf("the retention rule %q is not applied because %s", r.Name, app.ErrorOf(err).Message))
 				continue
 			} else if err != nil {
 				return err

@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -219,6 +220,10 @@ func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, e
 	}()
 	emails, err := s.composeEmails(ctx, sched)
 	if err != nil {
+		if ctx.Err() == nil {
+			const format = "a report that %s scheduled cannot be sent (%s). Check their access and `tradepost record get report_schedule %s`"
+			s.app.AlertFailing(fmt.Sprintf(format, sched.author.Actor, app.ErrorOf(err).Code, sched.id))
+		}
 		return d, cmp.Or(err, s.recordRun(ctx, sched, sched.lastRun, sched.lastRun, app.ErrorOf(err).Message))
 	}
 	if err := s.recordRun(ctx, sched, sched.lastRun, sched.date, "The node stopped while sending this report. It may have been delivered."); err != nil {

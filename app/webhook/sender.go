@@ -39,6 +39,7 @@ var retryDelays = []time.Duration{5 * time.Second, 5 * time.Minute, 30 * time.Mi
 
 // A Sender is the [queue.Handler] for deliveries. Each webhook is a group.
 type Sender struct {
+	App       *app.App          // for alerts
 	Transport http.RoundTripper // from package egress; used directly, so that redirects are not followed
 }
 
@@ -69,7 +70,7 @@ func cursorValues(p store.EventPosition) queue.Values {
 
 // Enqueue adds a delivery for each of the webhook's next events. The same edit advances the webhook's cursor, so an event
 // is queued exactly once.
-func (Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now time.Time) error {
+func (s Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now time.Time) error {
 	hook, err := rd.Record(crm.EntityWebhook, id)
 	if !isEnabled(hook) {
 		return err
@@ -80,7 +81,7 @@ func (Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now t
 	}
 	page, err := rd.Events().Read(cursorOf(hook), nil, eventsPerEdit)
 	if errors.Is(err, store.ErrEventsTrimmed) {
-		return disable(rd, req, id, "events left the event log before they were queued; sync the receiver again")
+		return s.disable(rd, req, id, "events left the event log before they were queued; sync the receiver again")
 	} else if err != nil {
 		return err
 	}
@@ -126,10 +127,12 @@ func Call(rd *store.Reader, req *crm.Request, name string, id crm.RecordID, work
 	return nil
 }
 
-func disable(rd *store.Reader, req *crm.Request, id crm.RecordID, reason string) error {
+func (s Sender) disable(rd *store.Reader, req *crm.Request, id crm.RecordID, reason string) error {
 	hook, err := rd.Record(crm.EntityWebhook, id)
 	if isEnabled(hook) {
 		queue.Update(rd, req, hook, queue.Values{crm.WebhookDisabled: crm.TextValue(reason)})
+		name := hook.Value(crm.WebhookName).Str()
+		s.App.AlertDisabled(req, fmt.Sprintf("the webhook %s was disabled because %s. Check it, then enable it again", name, reason))
 	}
 	return err
 }
@@ -147,7 +150,7 @@ func (s Sender) deliver(ctx context.Context, c *app.Call, j queue.Job) queue.Res
 		return queue.Result{}
 	case status == http.StatusGone:
 		return queue.Result{Err: err, Also: func(rd *store.Reader, req *crm.Request) error {
-			return disable(rd, req, j.Group(), "the receiver answered 410 Gone")
+			return s.disable(rd, req, j.Group(), "the receiver answered 410 Gone")
 		}}
 	case j.Failures() < len(retryDelays):
 		delay := retryDelays[j.Failures()]
@@ -158,7 +161,7 @@ func (s Sender) deliver(ctx context.Context, c *app.Call, j queue.Job) queue.Res
 		if err != nil || len(done.Records) > 0 {
 			return err
 		}
-		return disable(rd, req, j.Group(), "no delivery has succeeded for three days")
+		return s.disable(rd, req, j.Group(), "no delivery has succeeded for three days")
 	}}
 }
 

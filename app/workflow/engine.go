@@ -23,6 +23,7 @@ type Plugins interface {
 
 // An Engine is the [queue.Handler] for workflows. Each workflow is a group. It is safe for concurrent use.
 type Engine struct {
+	App     *app.App // for alerts; set it before the queue runs
 	Plugins Plugins
 
 	cursors sync.Map // of unsavedCursor, by workflow ID

@@ -61,13 +61,13 @@ func (e *Engine) processEvents(t *trigger) error {
 	}
 	p, err := programOf(t.rd.Schema(), t.Record)
 	if err != nil {
-		return t.disable("it no longer fits the schema: " + err.Error())
+		return e.disable(t, "it no longer fits the schema: "+err.Error())
 	}
 	if p.schedule != nil {
 		if scan, err := t.rd.Record(crm.EntityQueuedJob, scanID(t.ID)); err != nil {
 			return err
 		} else if scan == nil || (queue.Job{Record: scan}).State() != api.QueuedWaiting {
-			return t.disable("the job that runs its schedule was canceled or has failed")
+			return e.disable(t, "the job that runs its schedule was canceled or has failed")
 		}
 	}
 	saved := store.EventPosition{Rev: crm.Rev(state.Value(crm.WorkflowCursorRev).Int()), Index: uint32(state.Value(crm.WorkflowCursorIndex).Int())}
@@ -77,7 +77,7 @@ func (e *Engine) processEvents(t *trigger) error {
 	}
 	page, err := t.rd.Events().WithMoves().Read(cursor.EventPosition, []*crm.Entity{p.entity}, opsPerEdit)
 	if errors.Is(err, store.ErrEventsTrimmed) {
-		return t.disable("changes left the event log before the workflow processed them")
+		return e.disable(t, "changes left the event log before the workflow processed them")
 	} else if err != nil {
 		return err
 	}
@@ -98,11 +98,12 @@ func (e *Engine) processEvents(t *trigger) error {
 	return nil
 }
 
-// disable disables the workflow, and adds a failed job so that monitoring notices.
-func (t *trigger) disable(reason string) error {
+// disable disables the workflow, alerts the admins, and adds a failed job so that monitoring notices.
+func (e *Engine) disable(t *trigger, reason string) error {
 	queue.Update(t.rd, t.req, t.Record, queue.Values{crm.WorkflowDisabled: crm.TextValue(reason)})
 	report := queue.Spec{ID: t.ID.Derive(fmt.Sprint("disabled ", uint64(t.Stamp.Rev))), Group: t.ID, Kind: kindRun, Payload: queue.JSON(runState{Version: t.version()}), Due: t.now}
 	t.req.Ops = append(t.req.Ops, refusedRun(report, api.QueuedFailed, "the workflow was disabled because "+reason))
+	e.App.AlertDisabled(t.req, fmt.Sprintf("the workflow %s was disabled because %s. Check it, then enable it again", t.name(), reason))
 	return nil
 }
 

@@ -271,6 +271,8 @@ var Catalog = []Group{
 			"Check the audit log, and ask for the reason."},
 		{"sync_stalled", 0, 0, "A replica connects, but its records, edits or files make no progress.",
 			"Run `tradepost status` on the replica, and follow the runbook SyncStalled."},
+		{"automation_stopped", 0, 0, "A workflow, webhook, campaign, scheduled report or retention rule has stopped working.",
+			"Fix the cause that the alert names. Then enable the workflow or webhook, or resume the campaign."},
 		{"break_glass", 0, 0, "A user was granted break-glass access.",
 			"Check in the audit log what the user did, then dismiss the alert."},
 		{"secret_in_text", 0, 0, "A text field appears to contain a key, a password or a card number.",
