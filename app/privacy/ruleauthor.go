@@ -19,13 +19,7 @@ var ruleFields = []string{"entity", "condition", "counted_from", "months", "acti
 // author is the last editor of one of ruleFields. The error has crm.CodeForbidden if the rule must not run.
 func erasableBy(rd *store.Reader, rule privacy.Rule) (privacy.Records, error) {
 	records, e := allRecords(rd), rd.Schema().EntityByID(rule.Record.Entity)
-	edits := []crm.Stamp{rule.Record.Cell(crm.FieldCreatedBy).Stamp}
-	for _, c := range rule.Record.Cells {
-		if f := e.FieldByID(c.Field); f != nil && slices.Contains(ruleFields, f.Name) && !c.Stamp.Derived() {
-			edits = append(edits, c.Stamp)
-		}
-	}
-	author := access.AuthorOf(slices.MaxFunc(edits, func(a, b crm.Stamp) int { return cmp.Compare(a.Rev, b.Rev) }))
+	author, edits := authorOfRule(e, rule.Record)
 	if changed, err := author.ChangedAtOtherBranch(rd, rule.Record, edits); changed || err != nil {
 		return records, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rule.Name, Message: "a branch wrote part of this rule; review it and create it again"}))
 	}
@@ -53,6 +47,18 @@ func erasableBy(rd *store.Reader, rule privacy.Rule) (privacy.Records, error) {
 		}
 	}
 	return records, nil
+}
+
+// authorOfRule returns the author of a retention rule, and the edits that determine what it erases.
+func authorOfRule(e *crm.Entity, r *crm.Record) (access.Author, []crm.Stamp) {
+	edits := []crm.Stamp{r.Cell(crm.FieldCreatedBy).Stamp}
+	for _, c := range r.Cells {
+		if f := e.FieldByID(c.Field); f != nil && slices.Contains(ruleFields, f.Name) && !c.Stamp.Derived() {
+			edits = append(edits, c.Stamp)
+		}
+	}
+	author := access.AuthorOf(slices.MaxFunc(edits, func(a, b crm.Stamp) int { return cmp.Compare(a.Rev, b.Rev) }))
+	return author, edits
 }
 
 // whyStopped returns the reason why an active rule that erases records is prevented from running, or "" if there

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/dependency"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -39,6 +40,14 @@ type ApplySchemaInput struct {
 // ApplySchema changes entities and fields to match a schema spec. Anything that the spec does not mention
 // stays unchanged.
 func ApplySchema(ctx context.Context, c *app.Call, in ApplySchemaInput) (api.SchemaChangeResult, error) {
+	return SchemaEditor{}.Apply(ctx, c, in)
+}
+
+// A SchemaEditor changes the schema for an administrator.
+type SchemaEditor struct{ Sources dependency.Sources }
+
+// Apply is like [ApplySchema], and also lists the dependents of what the spec retires.
+func (s SchemaEditor) Apply(ctx context.Context, c *app.Call, in ApplySchemaInput) (api.SchemaChangeResult, error) {
 	if in.Body.Entities == nil {
 		return api.SchemaChangeResult{}, app.Invalid("entities", `must be a list, such as [{"name": "machine"}]`)
 	}
@@ -49,7 +58,7 @@ func ApplySchema(ctx context.Context, c *app.Call, in ApplySchemaInput) (api.Sch
 		in.Body = schemadiff.Spec{} // an earlier attempt applied the whole spec
 	}
 	for attempt := 1; ; attempt++ {
-		out, err := planAndCommit(ctx, c, in.Body, in.DryRun)
+		out, err := s.planAndCommit(ctx, c, in.Body, in.DryRun)
 		if crm.CodeOf(err) != crm.CodeExists || attempt == maxPlanAttempts {
 			return out, err
 		}
@@ -58,14 +67,16 @@ func ApplySchema(ctx context.Context, c *app.Call, in ApplySchemaInput) (api.Sch
 
 // planAndCommit plans a schema change against this node's current schema and, unless dryRun is set,
 // commits it.
-func planAndCommit(ctx context.Context, c *app.Call, spec schemadiff.Spec, dryRun bool) (api.SchemaChangeResult, error) {
+func (s SchemaEditor) planAndCommit(ctx context.Context, c *app.Call, spec schemadiff.Spec, dryRun bool) (api.SchemaChangeResult, error) {
 	out := api.SchemaChangeResult{DryRun: dryRun}
 	var p *schemadiff.Plan
+	var retired []api.DependencyTarget
 	err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
 		out.Version = rd.Schema().Version
 		if p, err = schemadiff.New(rd.Schema(), spec); err != nil {
 			return err
 		}
+		retired = dependency.Retired(rd.Schema(), p.Schema)
 		for _, precondition := range p.Preconditions {
 			if err := checkPrecondition(rd, precondition); err != nil {
 				return err
@@ -86,8 +97,8 @@ func planAndCommit(ctx context.Context, c *app.Call, spec schemadiff.Spec, dryRu
 	if out.Changes = p.Changes; out.Changes == nil {
 		out.Changes = []schemadiff.Change{}
 	}
-	if dryRun {
-		return out, nil
+	if out.Dependents, err = s.Sources.Find(ctx, c, retired...); dryRun || err != nil {
+		return out, err
 	}
 	for i, ops := range p.Steps {
 		if _, err := c.Commit(ctx, crm.Request{Intent: "schema.apply", Ops: ops, Result: crm.Result{HasMoreEdits: i+1 < len(p.Steps)}}); err != nil {

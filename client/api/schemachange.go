@@ -10,4 +10,6 @@ type SchemaChangeResult struct {
 	Version crm.Rev             `json:"version"`           // the current schema version
 	Changes []schemadiff.Change `json:"changes"`           // ordered by entity and field
 	DryRun  bool                `json:"dry_run,omitempty"` // nothing was changed
+
+	Dependents []Dependent `json:"dependents,omitempty" doc:"What uses the entities, fields and options that are retired"`
 }

@@ -31,6 +31,7 @@ func (s *Server) recordRoutes() []route {
 	const recordPath = "/api/v1/{entity}/{id}"
 	files := records.Files{DetectType: http.DetectContentType}
 	feed := records.Feed{Stopping: s.stopping}
+	sources := s.dependencySources()
 	return withTag("records",
 		newRoute("GET /api/v1/{entity}", "list", staffAndCustomers, app.AuditRead, handleRead("list", records.List), "List {entity} records"),
 		newRoute("POST /api/v1/{entity}", "create", staffAndCustomers, app.AuditEdit, handleCall(records.Create), "Create one {entity}", created),
@@ -78,7 +79,8 @@ func (s *Server) recordRoutes() []route {
 
 		newRoute("GET /openapi.json", "", staffAndCustomers, app.AuditDenials, handleRead("point", cachedBySchema[app.None](s.openAPI)), ""),
 		newRoute("GET /api/v1/schema", "get_schema", staffAndCustomers, app.AuditDenials, handleRead("point", cachedBySchema[api.Schema](func(schema *crm.Schema) any { return records.ToAPISchema(schema) })), "Get the live schema", whileDrained),
-		newRoute("POST /api/v1/schema", "change_schema", admins, app.AuditEdit, handleCall(records.ApplySchema), "Create or change entities and fields, at a master"),
+		newRoute("POST /api/v1/schema", "change_schema", admins, app.AuditEdit, handleCall(records.SchemaEditor{Sources: sources}.Apply), "Create or change entities and fields, at a master"),
+		newRoute("GET /api/v1/schema/dependents", "list_dependents", admins, app.AuditRead, handleCall(sources.List), "List what uses an entity, field, option or record"),
 		newRoute("POST /api/v1/rules/test", "test_rule", admins, app.AuditRead, handleCall(records.TestRule).withQueryMetrics("report"), "Count the records that would violate a rule"),
 		newRoute("POST /api/v1/rules/apply", "apply_rule", admins, app.AuditEdit, handleCall(records.ApplyRule), "Recompute a field for the next page of records", editsCustomerData),
 	)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A root is what a path starts from.
@@ -40,17 +39,27 @@ func (f *field) split(e *crm.Entity) (root, []string) {
 
 var addressParts = []string{"street", "city", "state", "postal_code", "country"}
 
+// Schemas gives the schema that a caller sees, and the complete one. A store.Reader implements it.
+type Schemas interface {
+	Schema() *crm.Schema
+	FullSchema() *crm.Schema
+}
+
 // Check returns a crm.CodeUnknownField error if a merge field does not exist for records of e, and a crm.CodeInvalid
 // error if it is encrypted. If e is nil, the fields must exist for a contact, a lead and an account. A field that is
 // hidden from the caller is not an error; it renders as missing.
-func (c *Compiled) Check(rd *store.Reader, e *crm.Entity) error {
+func (c *Compiled) Check(rd Schemas, e *crm.Entity) error {
 	entities, advice := recipientEntities, " (a template without an entity can use recipient, sender, letterhead and today)"
 	if e != nil {
 		entities, advice = []string{e.Name}, ""
 	}
 	for _, f := range c.fields {
 		for _, name := range entities {
-			if err := f.check(rd, rd.FullSchema().Entity(name)); err != nil {
+			e, err := app.EntityOf(rd.FullSchema(), name)
+			if err != nil {
+				return err
+			}
+			if err := f.check(rd, e); err != nil {
 				problem := app.ErrorOf(err)
 				return &crm.Error{Code: problem.Code, Item: f.in, Message: fmt.Sprintf("merge field {{ %s }}: %s%s", app.Truncate(f.name), problem.Message, advice)}
 			}
@@ -59,7 +68,7 @@ func (c *Compiled) Check(rd *store.Reader, e *crm.Entity) error {
 	return nil
 }
 
-func (f *field) check(rd *store.Reader, e *crm.Entity) error {
+func (f *field) check(rd Schemas, e *crm.Entity) error {
 	switch from, path := f.split(e); from {
 	case rootRecipient:
 		err := checkPath(rd, recipientEntities[0], path)
@@ -78,7 +87,7 @@ func (f *field) check(rd *store.Reader, e *crm.Entity) error {
 	}
 }
 
-func checkPath(rd *store.Reader, entity string, path []string) error {
+func checkPath(rd Schemas, entity string, path []string) error {
 	e := rd.FullSchema().Entity(entity)
 	if len(path) == 0 || e == nil {
 		return nil

@@ -104,7 +104,7 @@ func validateLanguage(rd *store.Reader, r Record) error {
 	return err
 }
 
-func validateText(rd *store.Reader, r Record) error {
+func validateText(rd Schemas, r Record) error {
 	c, err := Compile(templateOf(r))
 	if err != nil {
 		return err

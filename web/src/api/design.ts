@@ -16,8 +16,8 @@ export type SchemaChange = Api["SchemadiffChange"];
 const postSchema = (entities: EntityDesign[], dry_run?: boolean) =>
   callApi("POST", "schema", { params: { dry_run }, body: { entities } });
 
-// previewDesign returns the changes that a design would make.
-export const previewDesign = async (design: EntityDesign) => (await postSchema([design], true)).changes;
+// previewDesign returns the changes that a design would make, and what uses the things that it retires.
+export const previewDesign = (design: EntityDesign) => postSchema([design], true);
 
 // applyDesign applies a design and reloads the schema.
 export async function applyDesign(design: EntityDesign): Promise<void> {

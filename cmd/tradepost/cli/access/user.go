@@ -145,6 +145,9 @@ func userEdit(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return client.EditResult{}, err
 			}
+			if !active {
+				cli.NoteRecordDependents(ctx, c, api, "user", record.ID)
+			}
 			return api.Patch(ctx, "user", record.ID, record.ETag, fields, w)
 		})
 	}

@@ -17,7 +17,7 @@ func Commands(c *cli.Env) []*cobra.Command {
 	schema := cli.CommandGroup(&cobra.Command{Use: "schema", Short: "Manage entities, fields and rules",
 		Long: `Manage entities, fields and rules. The web app calls entities "objects" and link fields
 "lookups".`},
-		entityCommand(c), fieldCommand(c), ruleCommand(c))
+		entityCommand(c), fieldCommand(c), ruleCommand(c), dependentsCommand(c))
 	return []*cobra.Command{
 		record, searchCommand(c), importCommand(c), exportCommand(c), jobCommand(c), fileCommand(c), undoCommand(c),
 		duplicateCommand(c), reviewCommand(c), reportCommand(c), leadCommand(c), sales, schema, webhookCommand(c), workflowCommand(c), pluginCommand(c),

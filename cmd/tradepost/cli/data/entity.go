@@ -212,9 +212,20 @@ func changeSchema(c *cli.Env, cmd *cobra.Command, spec schemadiff.Spec, dryRun b
 }
 
 func applySchemaSpec(ctx context.Context, c *cli.Env, api *client.Client, spec schemadiff.Spec, dryRun bool) error {
-	result, err := api.ApplySchema(ctx, spec, dryRun)
+	result, err := api.ApplySchema(ctx, spec, true)
 	if err != nil {
 		return err
+	}
+	cli.NoteDependents(c, result.Dependents)
+	if !dryRun {
+		if len(result.Dependents) > 0 {
+			if err := c.Confirm("retire something that is in use"); err != nil {
+				return err
+			}
+		}
+		if result, err = api.ApplySchema(ctx, spec, false); err != nil {
+			return err
+		}
 	}
 	g := cli.NewGrid("action", "entity", "field", "details")
 	g.NoTruncate = true

@@ -272,6 +272,11 @@ func recordDelete(c *cli.Env) *cobra.Command {
 	wait.Register(cmd)
 	cmd.Flags().StringVar(&baseVersion, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		cli.NoteRecordDependents(cmd.Context(), c, cl, args[0], args[1])
 		if err := c.Confirm("delete the " + args[0] + " " + args[1]); err != nil {
 			return err
 		}

@@ -18,6 +18,7 @@ import { queryClient, useEntity } from "../../api/hooks";
 import { useRecords } from "../../api/lists";
 import { createRecord, etagOf, mutate, newID, type Op } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
+import { RecordDependents } from "../../ui/Dependents";
 import { Icon } from "../../ui/Icon";
 
 // PipelinesPage edits opportunity pipelines and their stages.
@@ -108,10 +109,10 @@ function PipelineEditor({ pipeline, stages, stage }: { pipeline: Item; stages: I
     if (moved) next.splice(i - 1, 0, moved);
     setDrafts(next);
   };
+  const removed = stages.filter((s) => !drafts.some((draft) => draft.id === s.id));
   const save = async () => {
     setBusy(true);
     setSaveError("");
-    const removed = stages.filter((s) => !drafts.some((draft) => draft.id === s.id));
     const ops: Op[] = [
       ...removed.map((s): Op => ({ op: "delete", entity: "stage", record: s.id, etag: etagOf(s) })),
       ...drafts.map(({ id, original, probability, ...values }, i): Op => {
@@ -222,6 +223,9 @@ function PipelineEditor({ pipeline, stages, stage }: { pipeline: Item; stages: I
           </Table.Tbody>
         </Table>
       </Table.ScrollContainer>
+      {removed.map((s) => (
+        <RecordDependents key={s.id} entity="stage" record={s.id} name={String(s.name)} />
+      ))}
       <Group mt="xs">
         <Button
           variant="light"

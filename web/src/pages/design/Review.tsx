@@ -3,11 +3,13 @@ import { Alert, Badge, Button, Group, List, Modal, Stack, Text } from "@mantine/
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
 import { applyDesign, type EntityDesign, previewDesign, type SchemaChange } from "../../api/design";
+import type { Api } from "../../api/types";
+import { Dependents } from "../../ui/Dependents";
 import { describeDetail, type FormError, offlineImpact, toFormError } from "./labels";
 
 interface Proposal {
   design: EntityDesign;
-  changes: SchemaChange[];
+  preview: Api["SchemaChangeResult"];
   onDone: () => void;
 }
 
@@ -30,7 +32,7 @@ export function useSchemaProposal() {
     }
   };
   const propose = (design: EntityDesign, onDone: () => void) =>
-    runFormAction(async () => setProposal({ design, changes: await previewDesign(design), onDone }));
+    runFormAction(async () => setProposal({ design, preview: await previewDesign(design), onDone }));
   const confirm = () =>
     runFormAction(async () => {
       if (!proposal) return;
@@ -44,20 +46,29 @@ export function useSchemaProposal() {
       proposal.onDone();
     });
   const review = proposal && (
-    <ReviewDialog changes={proposal.changes} busy={busy} onConfirm={confirm} onBack={() => setProposal(undefined)} />
+    <ReviewDialog preview={proposal.preview} busy={busy} onConfirm={confirm} onBack={() => setProposal(undefined)} />
   );
   return { propose, formError, busy, review };
 }
 
-function ReviewDialog(props: { changes: SchemaChange[]; busy: boolean; onConfirm: () => void; onBack: () => void }) {
-  const { changes } = props;
+function ReviewDialog(props: {
+  preview: Api["SchemaChangeResult"];
+  busy: boolean;
+  onConfirm: () => void;
+  onBack: () => void;
+}) {
+  const { changes, dependents = [] } = props.preview;
   const noChanges = changes.length === 0;
   return (
     <Modal opened onClose={props.onBack} title={i18n.t("Review changes")} size="lg">
       <Stack>
         {noChanges && <Text>{i18n.t("No changes to save.")}</Text>}
         {changes.map((change) => (
-          <ChangeSummary key={`${change.entity}.${change.field}`} change={change} />
+          <ChangeSummary
+            key={`${change.entity}.${change.field}`}
+            change={change}
+            dependents={dependents.filter(({ uses }) => uses.entity === change.entity && uses.field === change.field)}
+          />
         ))}
         <Group justify="flex-end">
           <Button variant="default" onClick={props.onBack}>
@@ -74,7 +85,7 @@ function ReviewDialog(props: { changes: SchemaChange[]; busy: boolean; onConfirm
   );
 }
 
-function ChangeSummary({ change }: { change: SchemaChange }) {
+function ChangeSummary({ change, dependents }: { change: SchemaChange; dependents: Api["Dependent"][] }) {
   const actionLabels = {
     add: i18n.t("New"),
     change: i18n.t("Changed"),
@@ -95,6 +106,7 @@ function ChangeSummary({ change }: { change: SchemaChange }) {
           <List.Item key={detail}>{describeDetail(detail)}</List.Item>
         ))}
       </List>
+      <Dependents name={change.field ?? change.entity} items={dependents} />
       {change.records !== undefined && (
         <Alert color="orange" mt="xs" p="xs">
           {i18n.t(

@@ -27,6 +27,7 @@ const ConvertLead = lazy(() => import("./ConvertLead").then((m) => ({ default: m
 const LetterDialog = lazy(() => import("../letters/LetterDialog").then((m) => ({ default: m.LetterDialog })));
 const FaxDialog = lazy(() => import("../letters/FaxDialog").then((m) => ({ default: m.FaxDialog })));
 const MergeDialog = lazy(() => import("./MergeDialog").then((m) => ({ default: m.MergeDialog })));
+const DeleteDialog = lazy(() => import("../../ui/Dependents").then((m) => ({ default: m.DeleteDialog })));
 const ShareDialog = lazy(() => import("./ShareDialog").then((m) => ({ default: m.ShareDialog })));
 const PortalInvite = lazy(() => import("./Portal").then((m) => ({ default: m.PortalInvite })));
 
@@ -44,7 +45,7 @@ interface Props {
 
 // RecordHeader shows a record's title, its key figures and the actions that apply to the whole record.
 export function RecordHeader({ entity, item, title, locked, onEdit, status, actions, figures, children }: Props) {
-  const [dialog, setDialog] = useState<"share" | "merge" | "letter" | "fax">();
+  const [dialog, setDialog] = useState<"share" | "merge" | "letter" | "fax" | "delete">();
   const deleteRecord = useMutation({
     mutationFn: () => removeRecord(entity.name, item.id, etagOf(item)),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name, item.id] }),
@@ -144,7 +145,10 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
               <Menu.Item onClick={() => setDialog("share")}>{i18n.t("Share…")}</Menu.Item>
               {!locked && onEdit && <Menu.Item onClick={() => setDialog("merge")}>{i18n.t("Merge…")}</Menu.Item>}
               {!locked && !fulfilled && onEdit && (
-                <Menu.Item color="red" onClick={() => deleteRecord.mutate()}>
+                <Menu.Item
+                  color="red"
+                  onClick={() => (entity.home === "shared" ? setDialog("delete") : deleteRecord.mutate())}
+                >
                   {i18n.t("Delete")}
                 </Menu.Item>
               )}
@@ -176,6 +180,15 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
           <LetterDialog selection={{ entity: entity.name, records: [item.id] }} name={title} onClose={close} />
         )}
         {dialog === "fax" && <FaxDialog entity={entity.name} record={item.id} title={title} onClose={close} />}
+        {dialog === "delete" && (
+          <DeleteDialog
+            entity={entity.name}
+            record={item.id}
+            name={title}
+            action={() => deleteRecord.mutateAsync()}
+            onClose={close}
+          />
+        )}
         {dialog === "share" && <ShareDialog entity={entity} id={item.id} title={title} onClose={close} />}
         {dialog === "merge" && <MergeDialog entity={entity} item={item} title={title} onClose={close} />}
       </Suspense>

@@ -10,6 +10,7 @@ import { useSidebar } from "../../api/sidebar";
 import { useTemplateList } from "../../api/templates";
 import type { Entity, Item, RecordRef } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
+import { DeleteDialog } from "../../ui/Dependents";
 import { useDraft } from "../../ui/draft";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { InputLink } from "../../ui/InputLink";
@@ -68,10 +69,11 @@ function Editor(props: { entity: Entity; saved?: Item; initial: Record<string, u
       if (!saved) await navigate({ to: `/${entity.name}/${(record as Item).id}`, replace: true });
     },
   });
-  const remove = useMutation({
-    mutationFn: (item: Item) => removeRecord(entity.name, item.id, etagOf(item)),
-    onSuccess: () => navigate({ to: `/${entity.name}` }).then(refresh),
-  });
+  const [deleting, setDeleting] = useState(false);
+  const remove = async (item: Item) => {
+    await removeRecord(entity.name, item.id, etagOf(item));
+    await navigate({ to: `/${entity.name}` }).then(refresh);
+  };
   const objects = (useSchema().data?.entities ?? []).filter(
     (e) => hasRecipient(e.name) || e.id >= firstCustomId || e.name === value("entity"),
   );
@@ -85,12 +87,21 @@ function Editor(props: { entity: Entity; saved?: Item; initial: Record<string, u
         actions={
           saved &&
           canEdit && (
-            <Button variant="default" loading={remove.isPending} onClick={() => remove.mutate(saved)}>
+            <Button variant="default" onClick={() => setDeleting(true)}>
               {i18n.t("Delete")}
             </Button>
           )
         }
       />
+      {deleting && saved && (
+        <DeleteDialog
+          entity={entity.name}
+          record={saved.id}
+          name={String(saved.name)}
+          action={() => remove(saved)}
+          onClose={() => setDeleting(false)}
+        />
+      )}
       {initial.id !== undefined && <Translations of={initial as Item} isNew={!saved} />}
       <SimpleGrid cols={{ base: 1, md: 2 }}>
         <Stack gap="sm">
@@ -117,7 +128,7 @@ function Editor(props: { entity: Entity; saved?: Item; initial: Record<string, u
               example: "{{ recipient.first_name | … }}",
             })}
           </Text>
-          <ErrorAlert error={save.error ?? remove.error} />
+          <ErrorAlert error={save.error} />
           {canEdit && (
             <Group gap="xs">
               <Button

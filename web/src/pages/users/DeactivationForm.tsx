@@ -8,6 +8,7 @@ import { massUpdate } from "../../api/mass";
 import { updateRecord } from "../../api/records";
 import type { Entity } from "../../api/types";
 import { type User, useUsers } from "../../api/users";
+import { RecordDependents } from "../../ui/Dependents";
 import { pluralOf } from "../../ui/labels";
 
 const ownableEntities = ["account", "contact", "lead", "opportunity", "quote", "order", "case", "activity"];
@@ -78,6 +79,7 @@ export function DeactivationForm({ user }: { user: User }) {
           })}
         </Text>
       )}
+      <RecordDependents entity="user" record={user.id} name={user.name} exceptOwned />
       {totalOwned > 0 && (
         <>
           <Text>{i18n.t("Records owned by this user:")}</Text>

@@ -1,0 +1,31 @@
+package campaign
+
+import (
+	"cmp"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/dependency"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Describe describes a campaign for [dependency.Sources].
+func Describe(rd *store.Reader, r *crm.Record) (d dependency.Definition, err error) {
+	campaign := record{r, rd}
+	if campaign.has("finished_at") {
+		return d, nil
+	}
+	d.Names = dependency.Names{catalog.MessageTemplate: {campaign.text("template")}}
+	if campaign.has("checksum") {
+		d.Names[catalog.User] = []string{campaign.stampOf("checksum").Actor}
+	}
+	d.Compile = func(s *crm.Schema) error {
+		e, err := app.EntityOf(s, campaign.text("audience"))
+		if err != nil {
+			return err
+		}
+		return cmp.Or(app.CheckFilter(s, e, campaign.text("filter")), app.CheckFilter(s, e, campaign.text("exclude")))
+	}
+	return d, nil
+}

@@ -1,0 +1,32 @@
+package workflow
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app/dependency"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Describe describes the current version of a workflow for [dependency.Sources].
+func Describe(_ *store.Reader, r *crm.Record) (d dependency.Definition, err error) {
+	def := versionOf(r).Definition
+	d.Names = dependency.Names{catalog.User: addressesIn(def.Steps)}
+	d.Compile = func(s *crm.Schema) error {
+		_, err := compile(s, def)
+		return err
+	}
+	return d, nil
+}
+
+// addressesIn returns the email addresses that steps have as recipients or values.
+func addressesIn(steps []api.WorkflowStep) (out []string) {
+	for _, s := range steps {
+		out = slices.Concat(out, s.To, slices.Collect(maps.Values(s.Set)), addressesIn(s.Then), addressesIn(s.Else))
+	}
+	return slices.DeleteFunc(out, func(text string) bool { return !strings.Contains(text, "@") })
+}
