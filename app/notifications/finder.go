@@ -48,16 +48,12 @@ func (f *finder) cell(rec *crm.Record, field string) *crm.Cell {
 // list returns the first maxExamined records that meet all conditions. It returns none if the user cannot see the
 // entity, or a field that the conditions use.
 func (f *finder) list(entity, sort string, conditions ...string) ([]*crm.Record, error) {
-	l := query.List{Entity: f.rd.Schema().Entity(entity), Limit: maxExamined}
-	if l.Entity == nil {
-		return nil, nil
+	where := strings.Join(slices.DeleteFunc(conditions, func(c string) bool { return c == "" }), " && ")
+	l, visible, err := app.BuiltinList(f.rd.Schema(), entity, where, sort)
+	if !visible {
+		return nil, err
 	}
-	var whereErr, sortErr error
-	l.Where, whereErr = query.Parse(f.rd.Schema(), l.Entity, strings.Join(slices.DeleteFunc(conditions, func(c string) bool { return c == "" }), " && "))
-	l.Sort, sortErr = query.ParseSort(l.Entity, sort)
-	if whereErr != nil || sortErr != nil {
-		return nil, nil
-	}
+	l.Limit = maxExamined
 	page, err := f.rd.List(l)
 	f.rd.RecordsScanned += page.Scanned
 	return page.Records, err

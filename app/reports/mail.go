@@ -108,7 +108,11 @@ func (sched schedule) senderNode(rd *app.Reader) (node crm.NodeID, isBranch bool
 		if err != nil {
 			return 0, false, err
 		}
-		if user, err := rd.Record(e.ID, id); ok && user != nil && err == nil {
+		user, err := rd.Record(e.ID, id)
+		if err != nil {
+			return 0, false, err
+		}
+		if ok && user != nil {
 			site = user.Value(e.Field("site").ID).Str()
 		}
 	}

@@ -128,7 +128,7 @@ func (a *agenda) findByIDOrKey(entity, key, text string) (*crm.Record, error) {
 }
 
 // addSource adds the records of one entry of agendaSources to the agenda. If there are too many, it keeps
-// those due closest to now. A source whose fields are missing or different in this schema is skipped.
+// those due closest to now. A source whose fields are hidden from the caller is skipped.
 func (a *agenda) addSource(kind, entity, dueField, where string) error {
 	e := a.rd.Schema().Entity(entity)
 	if e == nil || e.Field(dueField) == nil {
@@ -149,14 +149,11 @@ func (a *agenda) addSource(kind, entity, dueField, where string) error {
 }
 
 func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort string) error {
-	l := query.List{Entity: e, Limit: maxAgendaItems}
-	var err error
-	if l.Where, err = query.Parse(a.rd.Schema(), e, where); err != nil {
-		return nil
+	l, visible, err := app.BuiltinList(a.rd.Schema(), e.Name, where, sort)
+	if !visible {
+		return err
 	}
-	if l.Sort, err = query.ParseSort(e, sort); err != nil {
-		return nil
-	}
+	l.Limit = maxAgendaItems
 	page, err := a.rd.List(l)
 	if err != nil {
 		return err

@@ -119,33 +119,27 @@ func (o *overviewWriter) setCurrency(e *crm.Entity, account *crm.Record) {
 	}
 }
 
-// sectionQuery returns the query for a section's records. ok is false if the schema lacks the entity or
-// fields that the section needs.
+// sectionQuery returns the query for a section's records. ok is false if the section is hidden from the caller, or
+// after an error.
 func (o *overviewWriter) sectionQuery(s section) (l query.List, ok bool) {
-	e := o.rd.Schema().Entity(s.entity)
-	if e == nil || e.Field(o.linkField) == nil {
-		return l, false
-	}
 	where := o.linkField + " == " + query.Literal(crm.TextValue(o.id.String()))
 	if s.where != "" {
 		where += " && " + s.where
 	}
-	l = query.List{Entity: e, Limit: o.limit}
+	l, ok, err := app.BuiltinList(o.rd.Schema(), s.entity, where, s.sort)
+	o.err, l.Limit = cmp.Or(o.err, err), o.limit
 	if s.where != "" { // filtered records can only be counted by reading them
 		l.Limit = query.MaxLimit
 	}
-	var err error
-	if l.Where, err = query.Parse(o.rd.Schema(), e, where); err == nil {
-		l.Sort, err = query.ParseSort(e, s.sort)
-	}
-	return l, err == nil // parsing fails only if a custom entity has the same name as the built-in one
+	return l, ok
 }
 
 // writeSection writes a section as {"items":[…],"more":n}, where n is the number of records not shown. The
 // activities section also gets "next", the cursor of its next page.
 func (o *overviewWriter) writeSection(s section) {
 	if s.entity == "opportunity" {
-		s.where = o.openStageFilter()
+		where, err := openStageFilter(o.rd)
+		s.where, o.err = where, cmp.Or(o.err, err)
 	}
 	o.out = append(append(append(o.out, `,"`...), s.name...), `":{"items":[`...)
 	l, ok := o.sectionQuery(s)
@@ -174,7 +168,7 @@ func (o *overviewWriter) writeSection(s section) {
 	more := len(page.Records) - len(items)
 	if page.Next != "" && s.where == "" {
 		total, err := o.rd.CountChildren(crm.Child{Entity: l.Entity, Field: l.Entity.Field(o.linkField)}, o.id, maxRemainingCount)
-		o.err, more = err, total-len(items)
+		o.err, more = cmp.Or(o.err, err), total-len(items)
 	}
 	o.out = strconv.AppendInt(append(o.out, `],"more":`...), int64(more), 10)
 	if page.Next != "" && s.entity == "activity" {
@@ -184,24 +178,50 @@ func (o *overviewWriter) writeSection(s section) {
 }
 
 // openStageFilter returns a filter that excludes won and lost opportunities.
-func (o *overviewWriter) openStageFilter() string {
-	e := o.rd.Schema().Entity("stage")
+func openStageFilter(rd *app.Reader) (string, error) {
+	e := rd.Schema().Entity("stage")
 	if e == nil || e.Field("result") == nil || e.Field("name") == nil {
-		return ""
+		return "", nil
+	}
+	var closed []*crm.Record
+	name, isOpen := e.Field("name").ID, map[string]bool{}
+	for stage, err := range rd.Scan(e) {
+		switch {
+		case err != nil:
+			return "", err
+		case stage.Value(e.Field("result").ID).Str() == "open":
+			isOpen[crm.FoldText(stage.Value(name).Str())] = true
+		default:
+			closed = append(closed, stage)
+		}
 	}
 	var out []string
-	for rec, err := range o.rd.Scan(e) {
-		if err != nil {
-			o.err = cmp.Or(o.err, err)
-			break
-		}
-		if rec.Value(e.Field("result").ID).Str() != "open" {
-			if condition := "stage != " + query.Literal(rec.Value(e.Field("name").ID)); !slices.Contains(out, condition) { // different pipelines can use the same stage name
-				out = append(out, condition)
+	for _, stage := range closed {
+		condition := "stage != " + query.Literal(stage.Value(name))
+		if isOpen[crm.FoldText(stage.Value(name).Str())] { // in another pipeline
+			pipeline, err := app.LinkedRecord(rd.Reader, e, stage, "pipeline")
+			if err != nil {
+				return "", err
 			}
+			if pipeline == nil {
+				continue
+			}
+			condition = "(" + condition + " || " + outsidePipeline(rd.Schema().EntityByID(pipeline.Entity).TitleOf(pipeline)) + ")"
+		}
+		if !slices.Contains(out, condition) {
+			out = append(out, condition)
 		}
 	}
-	return strings.Join(out, " && ")
+	return strings.Join(out, " && "), nil
+}
+
+// outsidePipeline returns a filter for the opportunities that are not in the named pipeline.
+func outsidePipeline(name string) string {
+	filter := "pipeline != " + query.Literal(crm.TextValue(name))
+	if strings.EqualFold(name, derive.SalesPipeline) {
+		filter += " && pipeline != null"
+	}
+	return filter
 }
 
 // fieldsOf returns the fields of e with the given space-separated names, and skips unknown names.

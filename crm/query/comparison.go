@@ -250,6 +250,9 @@ func (p *parser) parseText(path *Path, lit RawLiteral) (crm.Value, error) {
 	if err == nil {
 		return v, nil
 	}
+	if p.anyChoice && f.Kind == crm.Choice {
+		return crm.ChoiceValue(lit.Text), nil
+	}
 	perr := parseError{code: crm.CodeOf(err), text: err.Error()}
 	if e, ok := errors.AsType[*crm.Error](err); ok {
 		perr.text = path.String() + ": " + e.Message

@@ -40,6 +40,8 @@ type Options struct {
 	// Segments resolves segment("name") while the filter is parsed, and its errors are returned unchanged. If it is
 	// nil, such filters are rejected.
 	Segments Segments
+	// AnyChoice allows comparing a choice with a value that is not one of its options.
+	AnyChoice bool
 }
 
 // ParseWith is like Parse, with options.
@@ -54,7 +56,7 @@ func ParseWith(schema *crm.Schema, e *crm.Entity, text string, opts Options) (*E
 	if at >= 0 {
 		return nil, ErrorAt(parseFilterOp, text, at, message)
 	}
-	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone, international: opts.International, segments: opts.Segments}
+	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone, international: opts.International, segments: opts.Segments, anyChoice: opts.AnyChoice}
 	return p.parse()
 }
 
@@ -62,6 +64,7 @@ const parseFilterOp = "parse filter"
 
 type parser struct {
 	schema    *crm.Schema
+	anyChoice bool // see Options.AnyChoice
 	entity    *crm.Entity
 	src       string
 	tokens    []token // the last token has kind end

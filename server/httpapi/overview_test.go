@@ -129,6 +129,24 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 	}
 }
 
+// The won stages of another pipeline need not be options, and may have the names of open stages.
+func TestOverview_NewWonStageKeepsOpenDeals(t *testing.T) {
+	s := newTestServer(t, nil)
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	for name, stages := range map[string]map[string]string{"Retail": {"Prospecting": "open"}, "Fitting": {"Fitted": "won", "Prospecting": "won"}} {
+		pipeline := s.mustCreate(t, "pipeline", api.Fields{"name": name}).Item.ID
+		for stage, result := range stages {
+			s.mustCreate(t, "stage", api.Fields{"pipeline": pipeline, "name": stage, "result": result})
+		}
+		s.mustCreate(t, "opportunity", api.Fields{"name": name, "account": account, "pipeline": name, "stage": "Prospecting"})
+	}
+	o, _, err := s.client.Overview(t.Context(), "account", account, 0)
+	must(t, err)
+	if got := o.Opportunities.Items; len(got) != 1 || got[0].Text("name") != "Retail" {
+		t.Errorf("got %+v, want only the open deal", got)
+	}
+}
+
 func TestOverview_Refuses(t *testing.T) {
 	s := newTestServer(t, nil)
 	s.run(t, scenario{name: "unknown account", method: "GET", path: "/api/v1/account/" + missingID + "/overview", status: 404, code: "not_found"})

@@ -43,7 +43,12 @@ func newComposer(rd *app.Reader, text api.MergeText) (*composer, error) {
 
 // compose returns the text for a record, with sanitized HTML.
 func (c *composer) compose(r merge.Record) (out merge.Result, err error) {
-	language := cmp.Or(c.text.Language, merge.Language(c.rd.Reader, r.Entity, r.Data))
+	language := c.text.Language
+	if language == "" {
+		if language, err = merge.Language(c.rd.Reader, r.Entity, r.Data); err != nil {
+			return out, err
+		}
+	}
 	if c.translations[language] == nil {
 		t := merge.Template{Subject: c.text.Subject, HTML: c.text.HTML, Language: c.text.Language}
 		if c.text.Template != "" {

@@ -63,7 +63,10 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		if err != nil {
 			return err
 		}
-		out.Entity, out.Record, out.To, out.Language = e.Name, c.Disclose(e.Name, r.ID), []string{}, merge.Language(rd, e, r)
+		out.Entity, out.Record, out.To = e.Name, c.Disclose(e.Name, r.ID), []string{}
+		if out.Language, err = merge.Language(rd, e, r); err != nil {
+			return err
+		}
 		personEntity, person, err := merge.Addressee(rd, e, r)
 		if err != nil {
 			return err

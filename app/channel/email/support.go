@@ -169,7 +169,11 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 // renderAcknowledgment reads with the permissions of the template's last editor. Otherwise, whoever may edit or
 // translate the template could have hidden values sent to them.
 func (box *mailbox) renderAcknowledgment(rd *store.Reader, e *crm.Entity, c *crm.Record, now time.Time) (merge.Result, error) {
-	t, err := merge.Find(rd, box.Acknowledge, merge.Language(rd, e, c))
+	language, err := merge.Language(rd, e, c)
+	if err != nil {
+		return merge.Result{}, err
+	}
+	t, err := merge.Find(rd, box.Acknowledge, language)
 	if err != nil {
 		return merge.Result{}, err
 	}

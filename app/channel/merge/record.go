@@ -135,10 +135,10 @@ func (r Record) towardAddressee(rd *store.Reader) (Record, error) {
 	return Record{}, nil
 }
 
-// Language returns the language tag of the recipient for rec, or "" if it is not known or cannot be read.
-func Language(rd *store.Reader, e *crm.Entity, rec *crm.Record) string {
-	to, _ := Record{e, rec}.Addressee(rd)
-	return string(locale.Parse(to.Text("locale")))
+// Language returns the language tag of the recipient for rec, or "" if it is not known.
+func Language(rd *store.Reader, e *crm.Entity, rec *crm.Record) (string, error) {
+	to, err := Record{e, rec}.Addressee(rd)
+	return string(locale.Parse(to.Text("locale"))), err
 }
 
 // Sender returns the user for whom rd reads. It does not exist if the actor is not a user.
