@@ -3,7 +3,6 @@ package crm
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -350,13 +349,7 @@ func (s *Schema) OwnedChildren(e *Entity) []Child {
 
 // TitleOf returns the record's display name.
 func (e *Entity) TitleOf(r *Record) string {
-	var parts []string
-	for _, name := range e.Title {
-		if s := r.Value(e.Field(name).ID).String(); s != "" {
-			parts = append(parts, s)
-		}
-	}
-	return strings.Join(parts, " ")
+	return e.TitleFrom(func(name string) string { return r.Value(e.Field(name).ID).String() })
 }
 
 // ActiveFields returns the fields that are not retired, sorted by id.

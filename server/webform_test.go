@@ -45,7 +45,7 @@ func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 	owner, queue := addSalesUser(t, master, branch, "ana@example.com"), master.mustCreate(t, "queue", api.Fields{"name": "Support"})
 	master.mustCreate(t, "web_form", api.Fields{"name": "sales", "title": "Sales", "form_fields": "first_name, last_name, phone, description", "assignee": owner,
 		"lead_territory": "iberia", "campaign": master.mustCreate(t, "campaign", api.Fields{"name": "Fair"}), "consent_purpose": "news", "consent_text": "Send me news."})
-	master.mustCreate(t, "web_form", api.Fields{"name": "help", "title": "Help", "creates": "case", "form_fields": "subject", "queue": queue})
+	master.mustCreate(t, "web_form", api.Fields{"name": "help", "title": "Help", "creates": "case", "form_fields": "last_name,subject", "queue": queue})
 	master.applyWorkflow(t, `{name: rate, entity: lead, trigger: {type: created}, steps: [{type: update, set: {title: Seen}}]}`)
 	catchUp(t, branch)
 	master.stop()
@@ -91,7 +91,7 @@ func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 func testFormBadInput(t *testing.T, n *testNode) {
 	const valid = "last_name=Gomes&email=gomes@example.com"
 	page := n.submitForm(t, "sales?lang=fr", 4, "first_name=%22><script>&email=gomes", 400)
-	for _, want := range []string{`value="&#34;&gt;&lt;script&gt;"`, `id="sales-email-error"`, `id="sales-last_name-error"`, "Prénom"} {
+	for _, want := range []string{`value="&#34;&gt;&lt;script&gt;"`, `id="sales-email-error"`, "Prénom"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %s: %s", want, page)
 		}
@@ -107,7 +107,8 @@ func testFormBadInput(t *testing.T, n *testNode) {
 	wantCount(t, n, "lead", `last_name == "Gomes"`, 0)
 	n.submitForm(t, "sales", 4, valid+"&description="+strings.Repeat("a", 14_000), 200)
 
-	n.mustCreate(t, "web_form", api.Fields{"name": "flood", "title": "Flood", "form_fields": "first_name,phone", "hourly_limit": 12})
+	n.mustCreate(t, "web_form", api.Fields{"name": "flood", "title": "Flood", "form_fields": "first_name,last_name,phone", "hourly_limit": 12})
+	n.submitForm(t, "flood", 9, "phone=12345678", 400) // no name
 	for host, accepted := range []int{10, 2} {
 		for i := range 20 {
 			n.submitForm(t, "flood", 10+host, fmt.Sprintf("last_name=Flood&first_name=%d-%d", host, i), map[bool]int{true: 200, false: 429}[i < accepted])
@@ -138,7 +139,7 @@ func testFormAuthor(t *testing.T, master, branch *testNode) {
 	}
 	_, service := master.userWithRole(t, "service")
 	_, sales := master.userWithRole(t, "sales")
-	form := api.Fields{"name": "north", "title": "North", "form_fields": "email", "lead_territory": "nordics"}
+	form := api.Fields{"name": "north", "title": "North", "form_fields": "last_name,email", "lead_territory": "nordics"}
 	_, err = service.Create(ctx, "web_form", form, 0)
 	wantCode(t, err, crm.CodeForbidden)
 	saved, err := sales.Create(ctx, "web_form", form, 0)
@@ -161,8 +162,8 @@ func testFormAuthor(t *testing.T, master, branch *testNode) {
 
 func testFormReachesAssignee(t *testing.T, master, branch *testNode) {
 	owner := addSalesUser(t, master, branch, "rui@example.com")
-	master.mustCreate(t, "web_form", api.Fields{"name": "quote", "title": "Quote", "form_fields": "email", "assignee": owner})
-	master.mustCreate(t, "web_form", api.Fields{"name": "repair", "title": "Repair", "creates": "case", "form_fields": "subject", "assignee": owner})
+	master.mustCreate(t, "web_form", api.Fields{"name": "quote", "title": "Quote", "form_fields": "last_name,email", "assignee": owner})
+	master.mustCreate(t, "web_form", api.Fields{"name": "repair", "title": "Repair", "creates": "case", "form_fields": "last_name,subject", "assignee": owner})
 	master.submitForm(t, "quote", 7, "last_name=Melo", 200)
 	master.submitForm(t, "repair", 7, "last_name=Neves&email=neves@example.com&subject=Leak", 200)
 	catchUp(t, branch)

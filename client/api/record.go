@@ -114,12 +114,4 @@ func formatObject(raw json.RawMessage) string {
 }
 
 // Title returns the record's display name, provided that its title fields were fetched.
-func (r Record) Title(e *crm.Entity) string {
-	var title []string
-	for _, name := range e.Title {
-		if text := r.Text(name); text != "" {
-			title = append(title, text)
-		}
-	}
-	return strings.Join(title, " ")
-}
+func (r Record) Title(e *crm.Entity) string { return e.TitleFrom(r.Text) }

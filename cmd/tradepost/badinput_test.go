@@ -240,7 +240,7 @@ func (b *inputFixture) newRecord(entity string) string {
 func (b *inputFixture) validRow(e *crm.Entity) inputRow {
 	row := inputRow{}
 	for _, f := range e.Fields {
-		if _, known := validFieldValues[e.Name][f.Name]; known || f.Required && f.Default == "" && f.Series == "" && !f.ReadOnly {
+		if _, known := validFieldValues[e.Name][f.Name]; known || f.Name == "last_name" || f.Required && f.Default == "" && f.Series == "" && !f.ReadOnly {
 			row[f.Name] = b.validValue(e, f)
 		}
 	}
@@ -361,7 +361,7 @@ func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badV
 		b.t.Errorf("%s.%s: no bad values are known for the kind %s", e.Name, f.Name, f.Kind)
 	}
 	switch {
-	case f.Required && f.Default == "" && f.Series == "":
+	case f.Required && f.Default == "" && f.Series == "", f.Name == "last_name": // a valid row has no other name
 		invalidInValidRecord("required value missing", "", crm.CodeRequired, "")
 	case f.Required && len(f.Moves) > 0:
 		invalidInValidRecord("status cleared", "", crm.CodeTransition, "update")

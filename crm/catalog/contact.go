@@ -15,7 +15,7 @@ func contact() *crm.Entity {
 			text(19, "salutation", "Salutation", maxBytes(40), alias("TitleOfCourtesy", "Honorific", "honorificPrefix", "Name prefix")),
 			text(20, "first_name", "First name", searchable, maxBytes(120), alias("Given name", "Forename", "contactFirstName", "Prénom", "Vorname", "Nombre")),
 			text(21, "middle_name", "Middle name", maxBytes(120), alias("additionalName")),
-			text(22, "last_name", "Last name", required, searchable, maxBytes(120), alias("Surname", "Family name", "contactLastName", "Nom", "Nachname", "Apellidos")),
+			text(22, "last_name", "Last name", searchable, maxBytes(120), alias("Surname", "Family name", "contactLastName", "Nom", "Nachname", "Apellidos")),
 			text(23, "suffix", "Suffix", maxBytes(40), alias("Name suffix", "honorificSuffix")),
 			text(24, "title", "Title", searchable, maxBytes(120), alias("Job title", "Position", "ContactTitle")),
 			text(25, "department", "Department", maxBytes(120), alias("Dept")),

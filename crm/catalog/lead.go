@@ -11,7 +11,7 @@ func lead() *crm.Entity {
 			owner("Lead owner", "Contact owner", "Sales rep"),
 			text(18, "salutation", "Salutation", maxBytes(40), alias("Honorific")),
 			text(19, "first_name", "First name", searchable, maxBytes(120), alias("Given name")),
-			text(20, "last_name", "Last name", required, searchable, maxBytes(120), alias("Surname", "Family name", "Name")),
+			text(20, "last_name", "Last name", searchable, maxBytes(120), alias("Surname", "Family name", "Name")),
 			text(21, "company", "Company", indexed, searchable, maxBytes(255), alias("Company name", "AccountName", "Organization", "Organisation")),
 			text(22, "title", "Title", maxBytes(120), alias("Job title", "Position")),
 			email(23, "email", "Email", indexed, searchable, alias("Email address")),

@@ -13,6 +13,11 @@ func (d *decider) checkField(t touchedField) error {
 		if t.field.Required && !d.mayStayEmpty(r.Entity, t.field) {
 			return reject(crm.CodeRequired, t.field.Name, "the field must not be empty")
 		}
+		if d.identifiesPerson(r, t.field) {
+			if err := d.Schema().EntityByID(r.Entity).CheckPerson(r.Value); err != nil {
+				return &rejection{reason: *err}
+			}
+		}
 		return nil
 	}
 	if t.field.Unique {
@@ -24,6 +29,14 @@ func (d *decider) checkField(t touchedField) error {
 		return d.checkLink(r, t.field, v.Link())
 	}
 	return nil
+}
+
+func (d *decider) identifiesPerson(r *crm.Record, f *crm.Field) bool {
+	if f.Kind != crm.Text && f.Kind != crm.Email {
+		return false
+	}
+	e := d.Schema().EntityByID(r.Entity)
+	return e != nil && e.IdentifiesPerson(f)
 }
 
 func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {

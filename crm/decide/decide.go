@@ -99,7 +99,7 @@ type touchedField struct {
 
 // touch schedules the checks of a field, if it has any.
 func (d *decider) touch(r *crm.Record, f *crm.Field) {
-	if f.Required || f.Unique || f.Kind == crm.Link {
+	if f.Required || f.Unique || f.Kind == crm.Link || d.identifiesPerson(r, f) {
 		d.touched = append(d.touched, touchedField{record: r.Ref(), field: f})
 	}
 }

@@ -206,6 +206,11 @@ func (p *Plan) redactOp(s Step, version crm.Version) (*crm.Op, error) {
 		}
 		op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: v})
 	}
+	if s.Entity.IsPerson() && s.Entity.CheckPerson(s.Record.WithMutation(&crm.Mutation{Ops: []crm.Op{*op}}).Value) != nil {
+		// The record had only the erased email address, and needs a name instead.
+		op.Cells = append(op.Cells, crm.Input{Field: s.Entity.Field("last_name").ID, Value: crm.TextValue(crm.ErasedText)})
+		slices.SortFunc(op.Cells, func(a, b crm.Input) int { return cmp.Compare(a.Field, b.Field) })
+	}
 	return op, nil
 }
 

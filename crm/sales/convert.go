@@ -49,7 +49,7 @@ func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 
 	values := copyFields(lead, c.Lead, account, accountFieldNames, notForAccount)
 	if values.get(account, "name").IsNull() {
-		values.set(account, "name", crm.TextValue(strings.TrimSpace(c.text(lead, "first_name")+" "+c.text(lead, "last_name"))))
+		values.set(account, "name", crm.TextValue(c.personName(lead)))
 	}
 	if c.Territory != "" && c.Account == nil {
 		values.set(account, "territory", crm.TextValue(c.Territory))
@@ -108,7 +108,7 @@ func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []
 	for _, name := range []string{"lead_source", "campaign", "owner"} {
 		values.set(opportunity, name, c.value(lead, name))
 	}
-	name := cmp.Or(c.text(lead, "company"), strings.TrimSpace(c.text(lead, "first_name")+" "+c.text(lead, "last_name")))
+	name := cmp.Or(c.text(lead, "company"), c.personName(lead))
 	if c.Account != nil {
 		name = cmp.Or(targets[0].Entity.TitleOf(c.Account), name)
 	}
@@ -121,6 +121,11 @@ func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []
 	values.set(opportunity, "account", crm.LinkValue(targets[0].ID))
 	values.set(opportunity, "contact", crm.LinkValue(targets[1].ID))
 	return values
+}
+
+// personName returns the lead's name, or else their email address.
+func (c *Conversion) personName(lead *crm.Entity) string {
+	return cmp.Or(strings.TrimSpace(c.text(lead, "first_name")+" "+c.text(lead, "last_name")), c.text(lead, "email"))
 }
 
 func (c *Conversion) value(lead *crm.Entity, name string) crm.Value {

@@ -135,7 +135,7 @@ func (m *permissionMatrix) createMarkedRecord(t *testing.T, e *crm.Entity, owner
 		v := m.newMarkedField(e, f)
 		switch {
 		case f.Name == "owner" || f.ReadOnly || v.value == nil:
-		case f.Required || f.Immutable || f.Name == e.Parent:
+		case f.Required || f.Name == "last_name" || f.Immutable || f.Name == e.Parent:
 			initialFields[f.Name] = v.value
 			if v.marker != "" {
 				m.fields = append(m.fields, v)

@@ -148,7 +148,8 @@ func order(e *crm.Entity, f *crm.Field) int {
 }
 
 // neededFields are optional in the schema, but a record without them is refused or has no effect.
-var neededFields = strings.Fields(`user.site letterhead.site share.user share.edit saved_report.group saved_report.measure
+var neededFields = strings.Fields(`contact.last_name lead.last_name
+	user.site letterhead.site share.user share.edit saved_report.group saved_report.measure
 	report_schedule.report report_schedule.node report_schedule.every report_schedule.format retention_rule.counted_from
 	retention_rule.active credential.secret order_line.product order_line.unit_price quote_line.unit_price
 	invoice_line.unit_price`)

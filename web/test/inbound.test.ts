@@ -149,12 +149,11 @@ test("a form on another site creates a lead, in a frame and as plain HTML", asyn
   await click(admin, "Save");
   await admin.getByRole("dialog").waitFor({ state: "detached" });
   await visitor.goto(`${site}/plain`);
-  await visitor.getByLabel("Last name").fill(" ");
-  await visitor.getByLabel("Email").fill("plainfield@example.com");
+  await visitor.locator("form").evaluate((form) => form.setAttribute("novalidate", ""));
   await click(visitor, "Send");
   await visitor.getByText("This field is required.").waitFor();
   await checkState(visitor, "web-form-invalid");
-  await visitor.getByLabel("Last name").fill("Plainfield");
+  await visitor.getByLabel("Email").fill("plainfield@example.com");
   await click(visitor, "Send");
   await heading(visitor, "Thanks");
   expect(await cluster.list("m2", "lead", `email == "plainfield@example.com" && consents == null`)).toHaveLength(1);

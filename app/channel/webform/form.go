@@ -134,8 +134,14 @@ func formOf(schema *crm.Schema, r *crm.Record) *Form {
 			f.Fields = append(f.Fields, allowed[i])
 		}
 	}
+	if i := indexOf(allowed, "last_name"); i >= 0 && !slices.ContainsFunc(f.Fields, Field.identifiesPerson) {
+		allowed[i].Mandatory = true
+		f.Fields = append(f.Fields, allowed[i])
+	}
 	return f
 }
+
+func (f Field) identifiesPerson() bool { return f.Entity.IdentifiesPerson(f.Field) }
 
 // Validate is an [app.Validator] for web forms. It also refuses a form whose records its editor could not create.
 func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {

@@ -128,6 +128,12 @@ func (f *Form) parse(in Submission, now time.Time) (*entry, Problems) {
 			e.values[field.Entity.ID][field.Name], e.text = v, e.text+line
 		}
 	}
+	isGiven := func(field Field) bool {
+		return field.identifiesPerson() && (!e.values[f.person][field.Name].IsNull() || problems[field.Name] != "")
+	}
+	if i := slices.IndexFunc(f.Fields, Field.identifiesPerson); i >= 0 && !slices.ContainsFunc(f.Fields, isGiven) {
+		problems[f.Fields[i].Name] = crm.CodeRequired
+	}
 	version := in.Values.Get(ConsentInput)
 	if e.consents = version != "" && f.ConsentText != ""; e.consents && version != f.ConsentVersion() {
 		problems[ConsentInput] = crm.CodeInvalid

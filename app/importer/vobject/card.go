@@ -12,8 +12,9 @@ import (
 func (t Table) cardValues(c *component) (values map[string]string, skippedType string) {
 	kind := strings.ToUpper(c.text("KIND", "X-ADDRESSBOOKSERVER-KIND"))
 	name := c.structuredName("N")
+	org, formattedName := c.structuredName("ORG")[0], c.text("FN")
 	company := kind == "ORG" || strings.EqualFold(c.text("X-ABSHOWAS"), "COMPANY") ||
-		strings.Join(name, "") == "" && c.structuredName("ORG")[0] != "" && (c.text("FN") == "" || c.text("FN") == c.structuredName("ORG")[0])
+		strings.Join(name, "") == "" && org != "" && (formattedName == "" || formattedName == org && org != c.text("EMAIL"))
 	switch {
 	case c.err != nil: // an unreadable card could be a person or a company
 		return nil, ""
@@ -82,19 +83,18 @@ func (c *component) personValues(name []string) map[string]string {
 		"title": c.text("TITLE"), "description": c.notes(), "tags": c.tags(), "locale": c.text("LANG"),
 		"nickname": c.text("NICKNAME"), "role": c.text("ROLE"), "url": c.text("URL"),
 	}
-	if name[0] == "" { // a single name is used as the last name
-		values["last_name"], values["first_name"] = name[1], ""
-	}
-	if values["last_name"] == "" {
-		formattedName := c.text("FN")
+	if formattedName := c.text("FN"); name[0]+name[1] == "" && formattedName != c.text("EMAIL") {
 		last, first, ok := strings.Cut(formattedName, ", ")
 		if i := strings.LastIndexByte(formattedName, ' '); !ok {
 			first, last = formattedName[:max(i, 0)], formattedName[i+1:]
 		}
 		values["first_name"], values["last_name"] = strings.TrimSpace(first), last
 	}
-	if values["last_name"] == "" { // phones often store a number or address without a name
-		values["last_name"] = c.text("NICKNAME", "EMAIL", "TEL")
+	if values["first_name"]+values["last_name"] == "" {
+		values["last_name"] = c.text("NICKNAME")
+		if c.text("NICKNAME", "EMAIL") == "" { // phones often store a number without a name
+			values["last_name"] = c.text("TEL")
+		}
 	}
 	org := c.structuredName("ORG")
 	values["account.name"], values["department"] = org[0], org[1]

@@ -65,7 +65,7 @@ func TestReader_Cards(t *testing.T) {
 		"CR CR LF line endings":          {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r\r\n"), []string{"last_name=Berg description=ab"}},
 		"CR line endings":                {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r"), []string{"last_name=Berg description=ab"}},
 		"preferred email wins":           {card("N:Berg", "EMAIL:a@b.no", "EMAIL;PREF=1:c@d.no"), []string{"last_name=Berg email=c@d.no more emails=a@b.no"}},
-		"one name":                       {card("N:;Madonna;;;"), []string{"last_name=Madonna"}},
+		"one name":                       {card("N:;Madonna;;;"), []string{"first_name=Madonna"}},
 		"FN only":                        {card("FN:Anna Maria Berg"), []string{"first_name=Anna Maria last_name=Berg"}},
 		"FN only, the last name first":   {card("FN:Berg, Anna Maria"), []string{"first_name=Anna Maria last_name=Berg"}},
 		"literal comma":                  {card("N:Berg, Jr.;Ann;Eva,Marie"), []string{"first_name=Ann middle_name=Eva Marie last_name=Berg, Jr."}},

@@ -1,6 +1,7 @@
 package vobject
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"strconv"
@@ -118,7 +119,7 @@ func (w *Writer) card(values map[string]string) {
 		w.line("N", ";;;;")
 	} else {
 		name := []string{values["salutation"], values["first_name"], values["middle_name"], values["last_name"], values["suffix"]}
-		w.line("FN", escape(strings.Join(slices.DeleteFunc(name, func(s string) bool { return s == "" }), " ")))
+		w.line("FN", escape(cmp.Or(strings.Join(slices.DeleteFunc(name, func(s string) bool { return s == "" }), " "), values["email"])))
 		w.structured("N", values["last_name"], values["first_name"], values["middle_name"], values["salutation"], values["suffix"])
 		w.structured("ORG", values["account.name"], values["department"])
 	}

@@ -64,7 +64,6 @@ function ProfileForm({ contact }: { contact: Item }) {
             key={name}
             label={label}
             autoComplete={autoComplete}
-            required={name === "last_name"}
             error={failure?.item === name && errorMessage(failure)}
             value={edits[name] ?? String(contact[name] ?? "")}
             onChange={(e) => setEdits({ ...edits, [name]: e.currentTarget.value })}

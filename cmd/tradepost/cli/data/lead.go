@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -122,7 +123,7 @@ func (output leadConvertOutput) write(w io.Writer) {
 	for _, record := range slices.DeleteFunc([]*api.Record{output.Account, output.Contact, output.Opportunity}, func(record *api.Record) bool { return record == nil }) {
 		name := record.Text("name")
 		if record.Entity == "contact" {
-			name = fullName(record)
+			name = cmp.Or(fullName(record), record.Text("email"))
 		}
 		fmt.Fprintf(w, "%s %s %s\n", cli.Cell(record.Entity), cli.Cell(record.ID), cli.Cell(name))
 	}

@@ -3,7 +3,7 @@ import { keepPreviousData, useQueries, useQuery } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
 import { useSession } from "../../api/currentUser";
 import type { Entity, Field, Item, Schema } from "../../api/types";
-import { titleOf } from "../../ui/title";
+import { titleFieldNames, titleOf } from "../../ui/title";
 import { addDays, dayOf, startOfDay } from "./days";
 
 // A Source is a date or time field whose records appear in the calendar.
@@ -95,7 +95,7 @@ export function useEntries(sources: Source[], days: string[], ownerID: string | 
       const hasField = (name: string) => entity.fields.some((f) => f.name === name);
       const query = {
         filter: buildSourceFilter(source, days, ownerID),
-        fields: [...new Set([field.name, ...entity.title, ...extraFields.filter(hasField)])].join(","),
+        fields: [...new Set([field.name, ...titleFieldNames(entity), ...extraFields.filter(hasField)])].join(","),
         sort: field.name,
         expand: "*",
         limit: maxEntries,

@@ -17,6 +17,7 @@ import { lazy } from "../../ui/lazy";
 import { PageHeader, RowsSkeleton } from "../../ui/Panel";
 import { defaultSortOf, presetsOf } from "../../ui/presets";
 import { statusFields } from "../../ui/status";
+import { titleFieldNames } from "../../ui/title";
 import { ColumnsMenu } from "./ColumnsMenu";
 import { fieldsByName, moveBefore, titleColumnFields, useColumnPreferences } from "./columns";
 import { EmptyList, ListError } from "./EmptyList";
@@ -80,7 +81,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
   const filter = allOf(viewFilter, searchFilter(entity, params.q));
   const sort = params.sort || preset?.sort || defaultSortOf(entity);
   const otherNames = [
-    ...entity.title,
+    ...titleFieldNames(entity),
     ...(entity.effective_layout.card ?? []),
     ...statusFields,
     params.board,

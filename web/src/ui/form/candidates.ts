@@ -3,7 +3,7 @@ import type { Entity, Item, RecordRef } from "../../api/types";
 import { allOf, searchFilter } from "../filter/text";
 import { fieldsNamed } from "../labels";
 import { defaultSortOf } from "../presets";
-import { titleOf } from "../title";
+import { titleFieldNames, titleOf } from "../title";
 import { textOf } from "../Value";
 
 // A Candidate is a record that a picker offers.
@@ -31,7 +31,7 @@ export async function findCandidates(
   const details = fieldsNamed(entity, entity.effective_layout.card).filter(
     (f) => f.target !== "user" && !entity.title.includes(f.name),
   );
-  const params = { fields: [...entity.title, ...details.map((f) => f.name)].join(","), expand: "*", limit };
+  const params = { fields: [...titleFieldNames(entity), ...details.map((f) => f.name)].join(","), expand: "*", limit };
   const list = async (filter: string) =>
     (await fetchPage(entity.name, { ...params, filter, sort: defaultSortOf(entity) }, signal)).items;
   const byIDs = async (ids: string[]): Promise<Item[]> => {

@@ -5,6 +5,7 @@ import { useRecords } from "../../../api/lists";
 import type { Entity, Field } from "../../../api/types";
 import { allOf, quoted } from "../../../ui/filter/text";
 import { lazy } from "../../../ui/lazy";
+import { titleFieldNames } from "../../../ui/title";
 import { textOf } from "../../../ui/Value";
 import { TitleLink } from "../Cell";
 import classes from "./map.module.css";
@@ -124,7 +125,7 @@ function PlaceRecords({ entity, field, filter, measureField, place, onBack }: Pl
     entity: entity.name,
     filter: allOf(filter, addressCondition("city", place.city), addressCondition("country", place.country)),
     sort: entity.title[0] ?? "",
-    fields: entity.title.join(","),
+    fields: titleFieldNames(entity).join(","),
   });
   return (
     <>
