@@ -58,6 +58,11 @@ func (c *Client) Import(ctx context.Context, id int, spec api.ImportSpec, dryRun
 	return c.withoutTimeout().doJobRequest(ctx, request{method: "POST", idempotent: true, path: path("jobs", strconv.Itoa(id), "start"), body: body})
 }
 
+// PreviewImport returns the expected outcome of the first rows of a job's file. It changes nothing.
+func (c *Client) PreviewImport(ctx context.Context, id int, spec api.ImportSpec) (api.ImportPreview, error) {
+	return fetch[api.ImportPreview](ctx, c.withoutTimeout(), request{method: "POST", path: path("jobs", strconv.Itoa(id), "preview"), body: spec})
+}
+
 // ControlJob applies an action to a job: "cancel", "resume" or "undo".
 func (c *Client) ControlJob(ctx context.Context, id int, action string) (api.Job, error) {
 	return c.doJobRequest(ctx, request{method: "POST", idempotent: action != "cancel", path: path("jobs", strconv.Itoa(id), action)})

@@ -135,7 +135,7 @@ func (r *runner) needsMissingRecord(it *item) bool {
 		return false
 	}
 	return it.err.code == crm.CodeDependsOn ||
-		it.err.code == crm.CodeNotFound && slices.ContainsFunc(r.mapping.links, func(lm *linkMapping) bool { return lm.create || lm.mapping.entity == r.mapping.entity })
+		it.err.code == crm.CodeNotFound && slices.ContainsFunc(r.mapping.links, func(lm *linkMapping) bool { return lm.createsTargets() || lm.mapping.entity == r.mapping.entity })
 }
 
 // addResult adds a row's result to the batch's results. If recordsMayBeMissing is true, a row that failed

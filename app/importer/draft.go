@@ -36,6 +36,7 @@ type addressPart struct {
 // by id.
 type linkRef struct {
 	*linkMapping
+	text      string // the cell
 	value     crm.Value
 	column    int
 	optional  bool
@@ -211,7 +212,7 @@ func (d *draft) putLink(t target, text string) error {
 	if err != nil {
 		return err
 	}
-	d.links = append(d.links, linkRef{linkMapping: t.link, value: v, column: t.column, optional: t.optional})
+	d.links = append(d.links, linkRef{linkMapping: t.link, text: text, value: v, column: t.column, optional: t.optional})
 	return nil
 }
 
@@ -267,6 +268,8 @@ func (m *mapping) keyCells(row fileRow) (cells []string) {
 	}
 	return cells
 }
+
+func (d *draft) value(f *crm.Field) crm.Value { return d.values[f] }
 
 func (d *draft) inputs() (out []crm.Input) {
 	for f, v := range d.values {
@@ -353,15 +356,21 @@ func mergeAddress(a crm.PostalAddress, list []addressPart) crm.PostalAddress {
 	return a
 }
 
-// missingRequiredField returns a required field that would be empty in a record created from d, or nil if
-// there is none. The links in pending are not resolved yet, but count as filled.
-func (m *mapping) missingRequiredField(d *draft, pending ...linkRef) *crm.Field {
+// checkRequired returns an error if a record created from d would lack a required value.
+// The links in pending are not resolved yet, but count as filled.
+func (m *mapping) checkRequired(d *draft, pending ...linkRef) *rowError {
+	missing := func(field, message string) *rowError {
+		return &rowError{line: d.row.line, code: crm.CodeRequired, subject: m.pathPrefix + field, text: m.pathPrefix + field + ": " + message}
+	}
+	if err := m.entity.CheckPerson(func(id crm.FieldID) crm.Value { return d.values[m.entity.FieldByID(id)] }); err != nil {
+		return missing(err.Item, err.Message)
+	}
 	for _, f := range m.entity.Fields {
 		if !f.Required || f.Default != "" || f.Series != "" || f.ReadOnly {
 			continue
 		}
 		if v, ok := d.values[f]; (!ok || v.IsNull()) && len(d.address[f]) == 0 && !slices.ContainsFunc(pending, func(l linkRef) bool { return l.field == f }) {
-			return f
+			return missing(f.Name, "required for a new "+m.entity.Name)
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 )
 
 // A hierarchy holds the links between the rows of a file, such as those from companies to their parents. It
-// has up to maxCached entries for the first rows, and as many again for the values that rows link to.
+// has up to maxCached entries per lookup for the first rows, and as many again for the values that rows link to.
 type hierarchy struct {
 	mapping         *mapping
 	links           []selfLink
@@ -46,8 +46,8 @@ func newHierarchy(m *mapping) *hierarchy {
 		if t.field.Kind != crm.Link || t.field.Target != m.entity.Name {
 			continue
 		}
-		if t.link != nil {
-			h.links = append(h.links, selfLink{t, t.link.lookupField})
+		for lm := range t.link.lookups() {
+			h.links = append(h.links, selfLink{t, lm.lookupField})
 		}
 		if m.key != nil && m.key.ID == crm.FieldIDField {
 			h.links = append(h.links, selfLink{t, m.key})
@@ -70,6 +70,9 @@ func (h *hierarchy) ownValue(row fileRow, f *crm.Field) crm.Value {
 	m := h.mapping
 	if f == m.key && m.keyFrom != nil {
 		return hierarchyValue(f, strings.Join(m.keyCells(row), "-"))
+	}
+	if isFullName(f) { // a column that is split counts as the first name
+		return lookupValue(m.entity, f, func(part *crm.Field) crm.Value { return h.ownValue(row, part) })
 	}
 	if i := slices.IndexFunc(m.targets, func(t target) bool { return t.field == f }); i >= 0 {
 		return hierarchyValue(f, m.textFor(row, m.targets[i]))
@@ -99,20 +102,21 @@ func (h *hierarchy) add(row fileRow) {
 	if !h.includes(row) {
 		return
 	}
+	limit := maxCached * len(h.links)
 	for _, l := range h.links {
 		own, parent := h.ownValue(row, l.lookupField), h.parentValue(row, l)
 		if !own.IsNull() {
 			// The first row with a unique value creates the record. Any other value may belong to several
 			// records, and the lookup must see them all.
 			k, unique := l.key(own), l.lookupField.Unique || l.lookupField == h.mapping.key
-			if old, known := h.rows[k]; (known || len(h.rows) < maxCached) && (old.line == 0 || !unique) {
+			if old, known := h.rows[k]; (known || len(h.rows) < limit) && (old.line == 0 || !unique) {
 				h.rows[k] = hierarchyRow{row.line, parent, old.linked}
 				h.hasForwardLinks = h.hasForwardLinks || old.linked
 			}
 		}
 		if !parent.IsNull() {
 			k := l.key(parent)
-			if old, known := h.rows[k]; known || len(h.rows) < 2*maxCached {
+			if old, known := h.rows[k]; known || len(h.rows) < 2*limit {
 				h.rows[k] = hierarchyRow{old.line, old.parent, true}
 			}
 		}

@@ -18,14 +18,19 @@ type linkMapping struct {
 	create      bool       // create the target if it is missing
 	mapping     *mapping   // the mapping for the target entity
 	targetPath  string     // the part of the path after the link
+
+	anyField        bool         // the path names no lookup field; see addFallbacks
+	fallback        *linkMapping // the lookup to try if this one finds nothing; may be nil
+	isFallback      bool
+	createByDefault bool // create a missing target if the user has permission, although create is false
 }
 
 // parseLinkMapping parses rest, the part of a path after the link field f. An empty rest means
-// external_id. It returns nil if the cells can hold only record ids. A cell may hold a record id even if
-// there is a link mapping.
+// external_id and its fallbacks. It returns nil if the cells can hold only record ids. A cell may hold a
+// record id even if there is a link mapping.
 func (m *mapping) parseLinkMapping(f *crm.Field, rest string) (*linkMapping, error) {
-	targetEntity := m.schema.Entity(f.Target)
-	if rest == "" {
+	targetEntity, anyField := m.schema.Entity(f.Target), rest == ""
+	if anyField {
 		rest = "external_id"
 		if targetEntity == nil || targetEntity.Field(rest) == nil {
 			return nil, nil
@@ -42,7 +47,7 @@ func (m *mapping) parseLinkMapping(f *crm.Field, rest string) (*linkMapping, err
 	case nested && lookupField != nil && lookupField.Kind != crm.Link && lookupField.Kind != crm.Address:
 		return nil, usageError("--map", "%s.%s has no parts", f.Name, name)
 	}
-	return &linkMapping{field: f, targetPath: rest, create: m.createsLink(f.Name)}, nil
+	return &linkMapping{field: f, targetPath: rest, anyField: anyField, create: m.createsLink(f.Name)}, nil
 }
 
 // createsLink reports whether --create-links covers the link, either by naming it or by naming a parent
@@ -52,7 +57,10 @@ func (m *mapping) createsLink(name string) bool {
 }
 
 // checkCreateLinks rejects a --create-links path that contains anything but links.
-func (m *mapping) checkCreateLinks(api.ImportSpec) error {
+func (m *mapping) checkCreateLinks(spec api.ImportSpec) error {
+	if createsNoLinks(spec) {
+		return nil
+	}
 	for _, path := range m.createLinks {
 		e := m.entity
 		for name := range strings.SplitSeq(path, ".") {

@@ -70,11 +70,15 @@ func findAsWritten(rd *store.Reader, e *crm.Entity, f *crm.Field, values []crm.V
 		for _, v := range values {
 			wanted[linkKeyOf(f, v)] = true
 		}
-		return findByValues(rd, e, f, values, func(rec *crm.Record) {
-			if v := rec.Value(f.ID); wanted[linkKeyOf(f, v)] {
+		check := func(rec *crm.Record) {
+			if v := lookupValue(e, f, func(f *crm.Field) crm.Value { return rec.Value(f.ID) }); wanted[linkKeyOf(f, v)] {
 				fn(rec, v)
 			}
-		})
+		}
+		if isFullName(f) {
+			return findByFullNames(rd, e, values, check)
+		}
+		return findByValues(rd, e, f, values, check)
 	}
 	for _, v := range values {
 		rec, err := rd.RecordByKey(e, f, v)
@@ -102,7 +106,7 @@ func bestCandidates(f *crm.Field, v crm.Value, candidates []candidate) (ids []cr
 }
 
 func ambiguousLinkError(e *crm.Entity, f *crm.Field, v crm.Value) error {
-	return &crm.Error{Code: crm.CodeInvalid, Message: fmt.Sprintf("more than one %s has the %s %q; look it up by a unique field, or use its id", e.Name, f.Name, v)}
+	return &crm.Error{Code: crm.CodeInvalid, Message: fmt.Sprintf("more than one %s has the %s %q; use the external ID or the ID of the right one, or merge or rename them", e.Name, f.Name, v)}
 }
 
 // FindLinkTarget returns the live record of e that an import links to for the value v of the field f.

@@ -20,9 +20,13 @@ func (r *runner) resolveLinks(rd *store.Reader, items []*item) error {
 	for _, it := range items {
 		drafts = append(drafts, it.draft)
 	}
+	denied := CheckPermission(rd, "account")
+	if denied != nil && crm.CodeOf(denied) != crm.CodeForbidden {
+		return denied
+	}
+	queued := map[linkKey]bool{}
 	for len(drafts) > 0 {
 		lookups := map[*crm.Field][]linkRef{}
-		queued := map[linkKey]bool{}
 		for _, d := range drafts {
 			for _, l := range d.links {
 				if k := l.key(); len(r.linkTargets[k]) == 0 && r.newTargets[k] == nil && !queued[k] {
@@ -36,7 +40,9 @@ func (r *runner) resolveLinks(rd *store.Reader, items []*item) error {
 				return err
 			}
 		}
-		drafts = r.draftMissingTargets(drafts)
+		if !r.useFallbacks(drafts) {
+			drafts = r.draftMissingTargets(drafts, denied == nil)
+		}
 	}
 	return nil
 }
@@ -96,7 +102,7 @@ func (r *runner) addDryRunTargets() {
 			if it.draft == nil || it.record.IsZero() || !it.viable() {
 				continue
 			}
-			v := it.draft.values[l.lookupField]
+			v := lookupValue(r.mapping.entity, l.lookupField, it.draft.value)
 			if k := l.key(v); r.hierarchy.rows[k].linked && len(r.dryRunTargets[k.linkKey]) < maxDryRunCandidates {
 				r.dryRunTargets[k.linkKey] = addCandidate(r.dryRunTargets[k.linkKey], candidate{it.record, v})
 			}
@@ -115,27 +121,33 @@ func (r *runner) countLinkTarget(e Edit, seqs []crm.Seq) {
 	}
 }
 
+// hasTarget reports whether a record, a new link target or a row of the file has the link's value.
+func (r *runner) hasTarget(l linkRef) bool {
+	k := l.key()
+	return len(r.linkTargets[k]) > 0 || r.newTargets[k] != nil || r.hierarchy.rowFor(l.linkMapping, l.value).line != 0
+}
+
 // draftMissingTargets drafts the missing link targets that may be created. If several rows name one
 // target, the first row with enough data creates it. A target that has its own row is left to that row.
-func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
+func (r *runner) draftMissingTargets(drafts []*draft, mayImportAccounts bool) (out []*draft) {
 	for _, d := range drafts {
 		for i, l := range d.links {
-			k := l.key()
-			if len(r.linkTargets[k]) > 0 || r.newTargets[k] != nil || !l.create || r.hierarchy.rowFor(l.linkMapping, l.value).line != 0 {
+			if create := l.create || l.createByDefault && mayImportAccounts; !create || r.hasTarget(l) || !l.mayBeName() {
 				continue
 			}
 			linkTarget, rowErr := l.mapping.parseValues(d.row, r.cellOpts)
 			if rowErr == nil {
-				if f := l.mapping.missingRequiredField(linkTarget, linkTarget.links...); f != nil && len(l.mapping.targets) == 1 {
+				if rowErr = l.mapping.checkRequired(linkTarget, linkTarget.links...); rowErr != nil && len(l.mapping.targets) == 1 {
 					continue // the lookup value alone is not enough to create it
-				} else if f != nil {
-					rowErr = &rowError{d.row.line, crm.CodeRequired, l.mapping.pathPrefix + f.Name, l.mapping.pathPrefix + f.Name + ": required for a new " + l.mapping.entity.Name, nil}
 				}
+			}
+			if rowErr == nil {
+				rowErr = r.passOwner(d, l, linkTarget)
 			}
 			if d.links[i].createErr = rowErr; rowErr != nil {
 				continue
 			}
-			r.newTargets[k] = &newTarget{linkRef: l, draft: linkTarget, id: r.targetID(l), err: errNotPlanned}
+			r.newTargets[l.key()] = &newTarget{linkRef: l, draft: linkTarget, id: r.targetID(l), err: errNotPlanned}
 			out = append(out, linkTarget)
 		}
 	}
@@ -203,6 +215,12 @@ func (r *runner) linkValue(l linkRef, oldValue crm.Value) (crm.Value, error) {
 // linkNotFoundMessage returns the message for a link target that was not found, with advice.
 func (r *runner) linkNotFoundMessage(l linkRef) string {
 	s := fmt.Sprintf("no %s whose %s is %q is visible to you at this node", l.mapping.entity.Name, l.lookupField.Name, l.value)
+	if l.isFallback {
+		s = fmt.Sprintf("no %s with the name, email address or key %q is visible to you at this node", l.mapping.entity.Name, l.text)
+	}
+	if l.mapping.entity.Name == "user" && l.isFallback {
+		return s + "; invite the user first, or name another"
+	}
 	title, link := l.mapping.entity.Title, l.mapping.pathPrefix[:len(l.mapping.pathPrefix)-1]
 	if l.column < 0 { // the value is a constant from the command line, not a cell of a file
 		if len(title) == 1 && title[0] != l.lookupField.Name {
@@ -212,7 +230,7 @@ func (r *runner) linkNotFoundMessage(l linkRef) string {
 	}
 	s += "; import those first"
 	switch {
-	case !l.create && l.mapping.missingRequiredField(&draft{values: map[*crm.Field]crm.Value{l.lookupField: l.value}}) == nil:
+	case !l.create && !l.createByDefault && l.mayBeName() && l.valueSuffices():
 		return s + ", or create them with --create-links " + link
 	case len(title) == 1 && title[0] != l.lookupField.Name && l.column < len(r.mapping.header):
 		return s + fmt.Sprintf(`, or look them up by another field, such as --map "%s=%s.%s"`, r.mapping.header[l.column], link, title[0])

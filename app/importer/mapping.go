@@ -99,7 +99,11 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 	if m.key == nil && spec.Mode == api.ImportUpdate {
 		return nil, usageError("--key", "an update needs a key to identify each record; map a column to external_id or pass --key")
 	}
-	return m, m.chooseLinkKeys()
+	if err := m.chooseLinkKeys(); err != nil {
+		return nil, err
+	}
+	m.addFallbacks()
+	return m, nil
 }
 
 // unmappedError returns the error for columns without a field. It has the code that the API would return
@@ -334,6 +338,9 @@ func (m *mapping) match(header, key string) (t target, matchedBy string) {
 		}
 	}
 	t, ok := m.matchAlias(header)
+	if !ok {
+		t, ok = m.matchFullName(header)
+	}
 	switch {
 	case !ok:
 		return t, ""

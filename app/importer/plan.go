@@ -121,6 +121,7 @@ func (p *Plan) fillProfile(result analysis, prof *profiler) {
 	if p.mapping.key != nil {
 		p.Key = p.mapping.key.Name
 	}
+	p.CreatesLinks = slices.ContainsFunc(p.mapping.links, (*linkMapping).createsTargets)
 	paths := make([][]string, len(p.mapping.header))
 	p.mapping.eachColumn(func(i int, path string) { paths[i] = append(paths[i], path) })
 	for i, h := range p.mapping.header {
@@ -139,7 +140,7 @@ func (m *mapping) eachColumn(yield func(i int, path string)) {
 	for _, t := range m.targets {
 		path := m.pathPrefix + t.field.Name
 		switch {
-		case t.link != nil:
+		case t.link != nil && t.link.fallback == nil:
 			t.link.mapping.eachColumn(yield)
 			continue
 		case t.lastWordField != nil:

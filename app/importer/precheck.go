@@ -73,8 +73,8 @@ func (r *runner) checkModeAndRequired(it *item) *rowError {
 	case r.spec.Mode == api.ImportUpdate:
 		return r.notFoundError(d)
 	}
-	if f := r.mapping.missingRequiredField(d); f != nil {
-		return &rowError{line: d.row.line, code: crm.CodeRequired, subject: f.Name, text: f.Name + ": required for a new " + r.mapping.entity.Name}
+	if rowErr := r.mapping.checkRequired(d); rowErr != nil {
+		return rowErr
 	}
 	for _, t := range r.mapping.targets {
 		if v := d.values[t.field]; t.field.Historical && v.Kind() == crm.Instant && !r.file.UploadedAt.IsZero() && v.Time().After(r.file.UploadedAt) {

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // The outcomes of a row.
@@ -57,7 +59,8 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 	if err := r.flush(ctx); err != nil {
 		return nil, err
 	}
-	return out, nil
+	_, err = node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error { return nameOwners(rd, actor, out) })
+	return out, err
 }
 
 // firstRows sorts rows by line, and keeps up to n that fit in MaxResponseBytes.
@@ -91,6 +94,13 @@ func (r *runner) preview(it *item, p *Problem) api.PreviewRow {
 	}
 	for _, l := range it.draft.links {
 		row.Fields[l.field.Name] = api.RecordRef{Title: l.value.String()}
+	}
+	if it.viable() && it.repeatOf == nil {
+		row.Owner = expectedOwner(r.mapping.entity, it.draft, it.existing)
+		for _, nt := range r.neededTargets(it.draft, it.existing) {
+			e := nt.mapping.entity
+			row.Creates = append(row.Creates, api.PreviewLink{Entity: e.Name, Title: nt.text, Owner: expectedOwner(e, nt.draft, nil)})
+		}
 	}
 	if row.Outcome == Updated {
 		changes, _ = it.draft.changes(it.existing) // the same call succeeded during planning

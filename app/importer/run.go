@@ -271,7 +271,14 @@ func (r *runner) dependsOnBatch(it *item) bool {
 	if it.draft == nil {
 		return false
 	}
-	byValue := func(l linkRef) bool { return l.mapping.entity == r.mapping.entity && r.linkKeys[l.key()] }
+	byValue := func(l linkRef) bool {
+		for ok := l.mapping.entity == r.mapping.entity; ok; l, ok = l.next() {
+			if r.linkKeys[l.key()] {
+				return true
+			}
+		}
+		return false
+	}
 	byID := func(l selfLink) bool { return r.itemsByID[it.draft.values[l.field].Link()] != nil }
 	return slices.ContainsFunc(it.draft.links, byValue) || slices.ContainsFunc(r.hierarchy.links, byID)
 }
@@ -283,7 +290,10 @@ func (r *runner) add(it *item) {
 	r.cellBytes += it.row.memoryBytes()
 	for _, lm := range r.mapping.links {
 		if lm.mapping.entity == r.mapping.entity && it.draft != nil {
-			r.linkKeys[linkKeyOf(lm.lookupField, it.draft.values[lm.lookupField])] = true
+			for lookup := range lm.lookups() {
+				f := lookup.lookupField
+				r.linkKeys[linkKeyOf(f, lookupValue(r.mapping.entity, f, it.draft.value))] = true
+			}
 		}
 	}
 	if it.draft == nil || r.mapping.key == nil {

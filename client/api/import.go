@@ -23,6 +23,7 @@ type FileProfile struct {
 	SourceSystem         string           `json:"source_system,omitempty"`         // the system that exported the file
 	Key                  string           `json:"key,omitempty"`                   // the field that identifies rows; "" if rows are identified by line number
 	Columns              []ImportColumn   `json:"columns"`
+	CreatesLinks         bool             `json:"creates_links,omitempty"`    // missing linked records are created
 	Warnings             []string         `json:"warnings,omitempty"`         // warnings about settings that were guessed
 	SkippedItems         []SkippedContent `json:"skipped_items,omitempty"`    // items of a vCard or calendar file that are not imported
 	UnmappedColumns      []SkippedContent `json:"unmapped_columns,omitempty"` // non-empty columns of a vCard or calendar file that have no matching field
@@ -84,6 +85,9 @@ const (
 	ImportUpdate = "update" // a row whose key does not exist fails
 )
 
+// CreateNoLinks, as the only element of ImportSpec.CreateLinks, turns off the creation of linked records.
+const CreateNoLinks = "none"
+
 // The orders of day, month and year in a date.
 const (
 	DayFirst   = "dmy"
@@ -116,7 +120,7 @@ type ImportSpec struct {
 	SkipEmpty      []string `json:"skip_empty,omitempty"`      // headers; a row is skipped if one of these cells is empty
 	Skip           []string `json:"skip,omitempty"`            // conditions for skipping a row, each as "Header=cell", where * is a wildcard
 	SkipDuplicates bool     `json:"skip_duplicates,omitempty"` // skip rows that definitely duplicate a record with another key
-	CreateLinks    []string `json:"create_links,omitempty"`    // paths of links whose missing targets are created
+	CreateLinks    []string `json:"create_links,omitempty"`    // paths of links whose missing targets are created, or "none"; by default, the accounts in a column such as Company
 
 	Mode      string `json:"mode,omitempty"`      // "" means ImportUpsert
 	Currency  string `json:"currency,omitempty"`  // ISO 4217 code for amounts without a currency, and for symbols such as $
@@ -209,7 +213,17 @@ type PreviewRow struct {
 	Columns []string `json:"columns,omitempty"` // headers of the invalid cells
 	Message string   `json:"message,omitempty"` // the error message
 
+	Owner   *RecordRef    `json:"owner,omitempty"`   // the record's owner after the import, unless a rule or workflow assigns another
+	Creates []PreviewLink `json:"creates,omitempty"` // the new linked records that the row needs; rows can share one
+
 	Existing crm.RecordID `json:"-"` // the record that the row was compared with, for the audit log; zero if none
+}
+
+// A PreviewLink is a record that an import creates because a row links to it.
+type PreviewLink struct {
+	Entity string     `json:"entity"`
+	Title  string     `json:"title"`
+	Owner  *RecordRef `json:"owner,omitempty"`
 }
 
 // An InvalidRow is a row that failed, or would fail.

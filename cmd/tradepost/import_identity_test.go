@@ -207,7 +207,7 @@ func TestImport_ExplainsMissingParent(t *testing.T) {
 	d := newTestNode(t)
 	name := tempCSV(t, "external_id,name,parent\nA,Acme,B\nB,Bolt,A\nC,Cog,C\nD,Dock,E\nE,Elm,\nF,Fir,X\n")
 	r := tradepost(t, d, "", "import", "account", name)
-	wantContains(t, r.stdout+r.stderr, "cycle: A → B → A", "cycle: B → A → B", "cycle: C → C", `external_id is "X"`)
+	wantContains(t, r.stdout+r.stderr, "cycle: A → B → A", "cycle: B → A → B", "cycle: C → C", `or key "X"`)
 	wantExportedRows(t, d, "account", "external_id", `parent.external_id == "E"`, "D")
 }
 

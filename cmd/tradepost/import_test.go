@@ -249,13 +249,6 @@ func TestImportLinks(t *testing.T) {
 			t.Errorf("failed rows do not contain %q:\n%s", want, failures)
 		}
 	}
-	company := tempCSV(t, "external_id,last_name,company\nA,Berg,Corner\n")
-	if got := runImport(t, d, cli.ExitFailed, "contact", company, "--create-links", "account"); !strings.Contains(got.Failures[0].Error, `--map "company=account.name"`) {
-		t.Errorf("linking by external ID must not create an account: %+v", got)
-	}
-	if got := runImport(t, d, cli.ExitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").JobCounts; got != (api.JobCounts{Created: 1, Linked: 1}) {
-		t.Errorf("with the suggested --map: %+v", got)
-	}
 }
 
 // A trade show list contains existing contacts under different external IDs.

@@ -84,6 +84,13 @@ func TestImport_PermissionAppliesToEveryStep(t *testing.T) {
 		t.Errorf("got %+v %+v, want only the other user's contact to be forbidden", c, result.Failures)
 	}
 
+	job = m.upload(t, clerk, "Name,Company\nReis,\nLopes,Nova\n")
+	var preview api.ImportPreview
+	must(t, json.Unmarshal([]byte(m.do(t, clerk, "POST", job+"/preview", `{"entity":"contact"}`, 200)), &preview))
+	if rows := preview.Items; rows[0].Owner == nil || rows[0].Owner.Title == "" || rows[1].Outcome != "failed" {
+		t.Errorf("got %+v, want the clerk as the owner, and no new account", rows)
+	}
+
 	job = m.upload(t, clerk, "last_name\nReis\n")
 	m.do(t, "system", "PATCH", "/api/v1/permission/"+permission, `{"import":"none"}`, 200)
 	for _, step := range [][3]string{

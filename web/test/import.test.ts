@@ -58,3 +58,19 @@ test("invalid cells can be fixed before an import, and the import can be undone"
   await page.getByText("4 new records were deleted").waitFor();
   expect(await importedAccounts()).toEqual([]);
 });
+
+test("a first spreadsheet imports with the default settings", async ({ cluster, open }) => {
+  const people = "Company,First Name,Last Name,Email\nFinch Tearoom,Una,,\nFinch Tearoom,,,rex@finch.example\n";
+  const page = await open("sydney");
+  await page.goto("/app/contact");
+  await page.getByRole("main").getByRole("button", { name: "More", exact: true }).click();
+  await page.getByRole("menuitem", { name: "Import", exact: true }).click();
+  await page
+    .locator("input[type=file]")
+    .setInputFiles({ name: "people.csv", mimeType: "text/csv", buffer: Buffer.from(people) });
+  await page.getByText("Account: Finch Tearoom (owner: ").first().waitFor();
+  await page.getByRole("button", { name: "Validate all rows" }).click();
+  await page.getByRole("button", { name: "Import 2 records" }).click();
+  await page.getByRole("button", { name: "Undo import" }).waitFor();
+  expect(await cluster.list("sydney", "contact", 'account.name == "Finch Tearoom"')).toHaveLength(2);
+});

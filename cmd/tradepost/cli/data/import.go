@@ -54,9 +54,11 @@ An empty cell or NULL clears a field, unless the value was filled in automatical
 a document number or a default. To clear an opt-out such as do_not_call, write false.
 Fields without a column are left unchanged.
 
-Links are looked up by external_id by default. --create-links order creates missing orders
-from the mapped columns, and the records that they link to, so one flat file can produce
-accounts, orders and order lines.
+A link is looked up by key, then by email address, then by name. A row fails if several
+records match. The missing accounts in a column such as Company are created for contacts
+and opportunities, unless you pass --create-links none. --create-links order creates
+missing orders from the mapped columns, and the records that they link to, so one flat
+file can produce accounts, orders and order lines.
 
 Date and number formats are detected from the whole file. A row fails if a value such as
 3/4/2026, 1.200, $20 or a discount of 0.15 is still ambiguous. The error names the flag
@@ -86,7 +88,7 @@ other data has its own columns, which you can map: --map "more emails=descriptio
 --create-links account creates the contacts' companies.
 
 --dry-run parses the file and looks up keys and links, but does not check whether the node
-would accept each edit.`,
+would accept each edit. It lists the owners and new linked records of the first rows.`,
 		Example: `  tradepost import account customers.csv --ignore-unmapped
   tradepost import opportunity pipeline.csv --map-value "deal_stage:Won=Closed Won" --currency USD --dry-run
   tradepost import contact people.vcf --create-links account`,
@@ -124,7 +126,7 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.StringVar(&s.Decimals, "decimals", "", "decimal separator: point or comma (default: detect)")
 	f.StringVar(&s.Percentages, "percentages", "", "how 15% is written without a percent sign: percent for 15, or fraction for 0.15 (default: detect)")
 	f.StringVar(&s.Zone, "zone", "", "time zone for times without one, such as Europe/Oslo (default: local time zone)")
-	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "link fields, such as account, for which missing records are created")
+	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "link fields, such as account, for which missing records are created, or none (default: the accounts in a Company column)")
 	f.StringVar(&s.Delimiter, "delimiter", "", `column delimiter, a character or "tab" (default: detect comma, semicolon, tab or |)`)
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be imported without changing any records")
 	f.BoolVar(&o.resume, "resume", false, "resume an interrupted import")

@@ -1,10 +1,12 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/client"
@@ -23,6 +25,8 @@ type ImportOutput struct {
 	Reasons    []api.JobReason  `json:"reasons"` // why rows failed or were skipped
 	FailedFile string           `json:"failed_file,omitempty"`
 	Failures   []api.RowProblem `json:"failures"` // the first failed rows
+
+	Preview []api.PreviewRow `json:"preview,omitempty"` // of a dry run: the first rows
 }
 
 func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job, name string) error {
@@ -42,6 +46,13 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		if err := downloadFailedRows(ctx, c, cl, job.ID, output.FailedFile); err != nil {
 			return err
 		}
+	}
+	if job.DryRun {
+		preview, err := cl.PreviewImport(ctx, job.ID, previewSpec(job))
+		if err != nil {
+			return err
+		}
+		output.Preview = preview.Items
 	}
 	if err := c.Print(output, output.write); err != nil {
 		return err
@@ -87,8 +98,42 @@ func (output ImportOutput) write(w io.Writer) {
 	if output.Linked > 0 {
 		fmt.Fprintf(w, "\nadditional linked records: %d\n", output.Linked)
 	}
+	writePreview(w, output.Preview)
 	writeReasons(w, output.Reasons)
 	writeFailures(w, output.Failures)
+}
+
+// previewSpec returns the job's spec with the formats of the whole file, which the first rows may not show.
+func previewSpec(job api.Job) api.ImportSpec {
+	spec := job.Spec
+	if p := job.Profile; p != nil {
+		spec.Dates, spec.Decimals = cmp.Or(spec.Dates, p.Dates), cmp.Or(spec.Decimals, p.Decimals)
+	}
+	return spec
+}
+
+// writePreview writes the owners and the new linked records of the first rows, if there are any.
+func writePreview(w io.Writer, rows []api.PreviewRow) {
+	if !slices.ContainsFunc(rows, func(row api.PreviewRow) bool { return row.Owner != nil || row.Creates != nil }) {
+		return
+	}
+	name := func(owner *api.RecordRef) string {
+		if owner == nil {
+			return "none"
+		}
+		return cmp.Or(owner.Title, owner.ID)
+	}
+	fmt.Fprintln(w)
+	g := cli.NewGrid("line", "result", "owner", "new linked records")
+	g.NoTruncate = true
+	for _, row := range rows {
+		var created []string
+		for _, l := range row.Creates {
+			created = append(created, fmt.Sprintf("%s %s (owner: %s)", l.Entity, l.Title, name(l.Owner)))
+		}
+		g.Add(row.Line, row.Outcome, name(row.Owner), strings.Join(created, ", "))
+	}
+	g.Render(w)
 }
 
 // writePending writes the number of rows that the masters have not confirmed yet.

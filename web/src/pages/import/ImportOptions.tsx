@@ -32,7 +32,7 @@ export function ImportOptions({ schema, entity, setup, profile, onChange }: Prop
   const updateSettings = (patch: Partial<ImportSettings>) => onChange({ ...setup, ...patch });
   const mappedPaths = profile.columns.map((c) => mappedPathOf(setup, c)).filter(Boolean);
   const mappedFields = entity.fields.filter((f) => mappedPaths.some((p) => p.split(/[.+?]/).includes(f.name)));
-  const hasLinks = mappedFields.some((f) => f.kind === "link");
+  const hasLinks = mappedFields.some((f) => f.kind === "link" && f.target !== "user");
   const isCustomer = ["account", "contact", "lead"].includes(entity.name);
   const keyColumn = profile.columns.find((c) => mappedPathOf(setup, c) === profile.key)?.header;
   return (
@@ -69,7 +69,7 @@ export function ImportOptions({ schema, entity, setup, profile, onChange }: Prop
       {hasLinks && (
         <Checkbox
           label={i18n.t("Create missing related records, such as a contact’s company")}
-          checked={setup.create}
+          checked={setup.create ?? profile.creates_links ?? false}
           onChange={(e) => updateSettings({ create: e.currentTarget.checked })}
         />
       )}

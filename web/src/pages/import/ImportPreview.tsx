@@ -1,14 +1,26 @@
 import { i18n } from "@lingui/core";
 import { Badge, Table } from "@mantine/core";
 import type { PreviewRow } from "../../api/imports";
-import type { Entity } from "../../api/types";
+import type { Entity, Schema } from "../../api/types";
 import { textOf } from "../../ui/Value";
 import classes from "./import.module.css";
 import { stripCliHints } from "./settings";
 
-// ImportPreview shows rows of the file as the records they would become.
-export function ImportPreview({ entity, rows }: { entity: Entity; rows: PreviewRow[] }) {
-  const populatedFields = new Set(rows.flatMap((r) => Object.keys(r.fields ?? {})));
+// ImportPreview shows rows of the file as the records they would become, with their owners and new linked records.
+export function ImportPreview({ schema, entity, rows }: { schema: Schema; entity: Entity; rows: PreviewRow[] }) {
+  const valuesOf = (row: PreviewRow): Record<string, unknown> => ({
+    ...row.fields,
+    ...(row.owner && { owner: row.owner }),
+  });
+  const populatedFields = new Set(rows.flatMap((r) => Object.keys(valuesOf(r))));
+  const createsLinks = rows.some((r) => r.creates?.length);
+  const newRecords = (row: PreviewRow) =>
+    (row.creates ?? [])
+      .map(({ entity: name, title, owner }) => {
+        const record = `${schema.entities.find((e) => e.name === name)?.label ?? name}: ${title}`;
+        return owner?.title ? i18n.t("{record} (owner: {owner})", { record, owner: owner.title }) : record;
+      })
+      .join(", ");
   const fields = entity.fields.filter((f) => populatedFields.has(f.name));
   return (
     <Table.ScrollContainer minWidth={300} mah={420} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
@@ -20,6 +32,7 @@ export function ImportPreview({ entity, rows }: { entity: Entity; rows: PreviewR
             {fields.map((f) => (
               <Table.Th key={f.name}>{f.label}</Table.Th>
             ))}
+            {createsLinks && <Table.Th>{i18n.t("New related records")}</Table.Th>}
           </Table.Tr>
         </Table.Thead>
         <Table.Tbody>
@@ -36,10 +49,11 @@ export function ImportPreview({ entity, rows }: { entity: Entity; rows: PreviewR
               ) : (
                 fields.map((f) => (
                   <Table.Td key={f.name} data-changed={row.changed?.includes(f.name) || undefined}>
-                    {textOf(f, row.fields?.[f.name])}
+                    {textOf(f, valuesOf(row)[f.name])}
                   </Table.Td>
                 ))
               )}
+              {createsLinks && <Table.Td maw="none">{newRecords(row)}</Table.Td>}
             </Table.Tr>
           ))}
         </Table.Tbody>

@@ -136,7 +136,13 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
       />
       <ImportOptions
         {...{ schema, entity, setup, onChange }}
-        profile={{ ...analysis, ...preview.data?.profile, columns, key: preview.data?.profile.key }}
+        profile={{
+          ...analysis,
+          ...preview.data?.profile,
+          columns,
+          key: preview.data?.profile.key,
+          creates_links: (preview.data?.profile ?? analysis).creates_links,
+        }}
       />
       {unmapped.length > 0 && setup.mode !== "update" && (
         <Alert color="orange">
@@ -151,7 +157,7 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
       ) : preview.error ? (
         <Alert color="red">{stripCliHints(preview.error.message)}</Alert>
       ) : preview.data ? (
-        <ImportPreview entity={entity} rows={preview.data.items} />
+        <ImportPreview schema={schema} entity={entity} rows={preview.data.items} />
       ) : (
         <Skeleton height={200} />
       )}

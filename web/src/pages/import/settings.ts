@@ -11,7 +11,7 @@ export interface ImportSettings {
   constants: { path: string; value: string }[];
   values: { header: string; cell: string; value: string }[]; // each entry replaces cell with value wherever it occurs in the column named by header
   matchOn: string[]; // columns that identify a record
-  create: boolean; // create linked records that are missing
+  create?: boolean; // create linked records that are missing; by default, only the accounts in a Company column
   skipDuplicates: boolean; // skip customers that already exist
   mode: string;
   currency: string;
@@ -28,7 +28,6 @@ export const emptySettings: ImportSettings = {
   constants: [],
   values: [],
   matchOn: [],
-  create: false,
   skipDuplicates: false,
   mode: "",
   currency: "",
@@ -59,7 +58,9 @@ export function toImportSpec(entity: Entity, setup: ImportSettings, profile: Fil
   ];
   const [matchColumn = ""] = setup.matchOn;
   const uniqueField = entity.fields.find((f) => f.unique && f.name === mapping.find(([h]) => h === matchColumn)?.[1]);
-  const links = mapping.map(([, path]) => rootFieldOf(path)).filter((n) => fieldOf(entity, n)?.kind === "link");
+  const links = mapping
+    .map(([, path]) => rootFieldOf(path))
+    .filter((n) => fieldOf(entity, n)?.kind === "link" && fieldOf(entity, n)?.target !== "user");
   return {
     entity: entity.name,
     map,
@@ -68,7 +69,7 @@ export function toImportSpec(entity: Entity, setup: ImportSettings, profile: Fil
     ignore_unmapped: true,
     key: setup.matchOn.length === 1 && uniqueField ? uniqueField.name : "",
     key_from: setup.matchOn.length > 0 && !(setup.matchOn.length === 1 && uniqueField) ? setup.matchOn : [],
-    create_links: setup.create ? [...new Set(links)] : [],
+    create_links: setup.create === undefined ? [] : setup.create ? [...new Set(links)] : ["none"],
     skip_duplicates: setup.skipDuplicates,
     mode: setup.mode,
     currency: setup.currency,
@@ -98,8 +99,8 @@ const addressPartLabels = () => ({
   country: i18n.t("Country"),
 });
 
-// mappingTargetsOf returns the field paths that a column can map to. A linked record is looked up by a
-// title field or a unique field.
+// mappingTargetsOf returns the field paths that a column can map to. A linked record is looked up by
+// whichever value a cell has, or by one title field or unique field.
 export function mappingTargetsOf(schema: Schema, entity: Entity): MappingTarget[] {
   const writableFields = [
     ...entity.fields.filter((f) => !f.retired && (!f.read_only || f.historical)),
@@ -130,7 +131,10 @@ function fieldTargets(schema: Schema, field: Field): MappingTarget[] {
   const lookupFields = linkedEntity.fields.filter(
     (f) => !f.retired && f.kind !== "link" && (f.unique || linkedEntity.title.includes(f.name)),
   );
-  return lookupFields.map((f) => ({ value: `${field.name}.${f.name}`, label: `${field.label}: ${f.label}`, field }));
+  return [
+    { value: field.name, label: field.label, field },
+    ...lookupFields.map((f) => ({ value: `${field.name}.${f.name}`, label: `${field.label}: ${f.label}`, field })),
+  ];
 }
 
 // sharedPaths returns the field paths that several columns map to, with the headers of those columns.
