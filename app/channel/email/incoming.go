@@ -52,6 +52,7 @@ func newIncoming(f mailfetch.Folder, e mailfetch.Entry, raw []byte, now time.Tim
 		m.Attachments, m.Problem = m.Attachments[:maxAttachments], fmt.Sprintf("it has more than %d attachments", maxAttachments)
 	}
 	m.activity = activityID(m.Message, raw)
+	m.Text, m.HTML = redactSignInLinks(m.Text), redactSignInLinks(m.HTML)
 	if m.Arrived.After(now) || m.Arrived.Unix() <= 0 {
 		m.Arrived = now
 	}
