@@ -29,7 +29,7 @@ SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Clone|Feed|FSM|Grants|Intake|Outcom
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
-.PHONY: all build release image web demo test test-smoke test-e2e test-slow test-all test-web test-sdk sdk check-sdk e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
+.PHONY: all build release image web setup demo test test-smoke test-e2e test-slow test-all test-web test-sdk sdk check-sdk e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
 
 all: require-go require-node check test
 
@@ -79,12 +79,18 @@ client/ts/node_modules/.package-lock.json: client/ts/package-lock.json | require
 demo: build
 	./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
 
+# Creates an empty install in tradepost-data and runs it. Later starts use `./tradepost serve`, which fails if the data
+# is missing instead of creating a new cluster.
+setup: build
+	./tradepost init --site hq
+	./tradepost serve --log-level warn
+
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
 test: web
 	$(GOTEST) -short $(PACKAGES)
 	cd web && npm test
 
-# The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and four browser flows.
+# The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and five browser flows.
 test-smoke: build
 	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./test/e2e
 	$(GOTEST) -count 1 -run '^(TestSeeds|TestFixedSeeds)$$' ./test/sim -seed 1 -seeds 20

@@ -1,8 +1,6 @@
 package app
 
 import (
-	"context"
-
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -11,7 +9,7 @@ import (
 // A Mailer sends the node's email. The zero value sends none.
 type Mailer struct {
 	Sender  *mail.Sender // nil: no server is configured
-	Company string       // company name shown in emails
+	Company string       // stands in for the name on the default letterhead until there is one
 	BaseURL string       // the node's public base URL for links, such as https://lisbon.example.com
 }
 
@@ -35,18 +33,6 @@ func (m Mailer) Ready() error {
 		return &crm.Error{Code: mail.CodeUnavailable, Op: "send mail", Message: "email is not configured on this node: share the link yourself, or add an SMTP server to the mail setting"}
 	}
 	return nil
-}
-
-// SendLink sends an email with a link to a path on this node.
-func (m Mailer) SendLink(ctx context.Context, kind mail.Kind, to Recipient, path string) error {
-	if err := m.Ready(); err != nil {
-		return err
-	}
-	msg, err := mail.Compose(kind, to.Email, mail.TemplateData{Company: m.Company, Name: to.Name, Link: m.BaseURL + path}, to.Language)
-	if err != nil {
-		return err
-	}
-	return m.Sender.Send(ctx, msg)
 }
 
 // checkSendsEmail refuses an edit that would queue an email as a side effect, such as an import of exported activities.

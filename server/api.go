@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
+	"github.com/tradepost-crm/tradepost/app/company"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/privacy"
@@ -34,7 +35,7 @@ func (n *Node) appConfig() app.Config {
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now,
 		Rand: n.env.Rand}
 	c.Validators = append(c.Validators, merge.ValidateTemplates)
-	c.Validators = append(c.Validators, campaign.Validate)
+	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo)
 	if n.env.Hosted {
 		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)
 	}

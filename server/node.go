@@ -246,6 +246,9 @@ func (n *Node) open() error {
 		return err
 	}
 	n.accounts = accounts.New(accounts.Service{App: n.app, Authenticator: n.authenticator, Portal: n.portal, Tokens: n.tokens, ServiceAccountUses: n.serviceAccountUses})
+	if n.master != nil {
+		n.accounts.Setup = &accounts.Setup{App: n.app, Authenticator: n.authenticator, Site: n.id.Site}
+	}
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)
 	api.Sign = cert.SignStatement

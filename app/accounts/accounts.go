@@ -1,11 +1,13 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -21,15 +23,16 @@ type Service struct {
 	App                *app.App
 	Authenticator      *identity.Authenticator // signs users in; may be nil
 	Portal             *identity.Portal        // signs customers in; may be nil
+	Setup              *Setup                  // creates the first admin; may be nil
 	Tokens             *auth.Tokens            // API tokens of users and customers; may be nil
 	ServiceAccountUses *auth.UsageLog          // when each service account was last used; nil: idle accounts are not rejected
 
-	linkRequests chan api.SignInLinkRequest // sign-in links that Run has yet to send
+	linkRequests chan func(context.Context) error // each sends a requested link when Run calls it
 }
 
 // New returns a Service with the exported fields of s.
 func New(s Service) *Service {
-	s.linkRequests = make(chan api.SignInLinkRequest, maxQueuedLinks)
+	s.linkRequests = make(chan func(context.Context) error, maxQueuedLinks)
 	return &s
 }
 
@@ -66,22 +69,40 @@ func (s *Service) SetPassword(ctx context.Context, c *app.Call, in Input[api.Pas
 	return app.None{}, s.Authenticator.SetPassword(ctx, c.Actor, id, in.Body.Password)
 }
 
+// invitationPath is followed by the secret of an invitation. A URL fragment does not reach servers or logs.
+const invitationPath = "/signin#invitation="
+
+// RequestPasswordReset queues an email with a link that sets a new password. Run sends it later, so that neither the
+// result nor its timing reveals whether a user has that address.
+func (s *Service) RequestPasswordReset(client identity.Client, in api.SignInLinkRequest) error {
+	if err := cmp.Or(s.App.Env().Mail.Ready(), s.Authenticator.ThrottleResetRequest(client)); err != nil {
+		return err
+	}
+	return s.queueLink(func(ctx context.Context) error {
+		usr, secret, err := s.Authenticator.BeginPasswordReset(ctx, in.Email)
+		if err != nil || secret == "" {
+			return err
+		}
+		to := app.Recipient{Email: usr.Email, Name: usr.Name, Language: in.Language}
+		return company.SendLink(ctx, s.App, mail.PasswordReset, to, invitationPath+secret)
+	})
+}
+
 // Invite creates a single-use link with which a user can set a password.
 func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRequest]) (out api.Invitation, err error) {
-	mailer := c.App.Env().Mail
 	id, recipient, err := s.loadUser(ctx, c, in.ID)
 	if err == nil && in.Body.SendEmail {
-		err = mailer.Ready()
+		err = c.App.Env().Mail.Ready()
 	}
 	if err != nil {
 		return out, err
 	}
 	secret, expiresAt, err := s.Authenticator.Invite(ctx, c.Actor, id, in.Body.ResetCredentials)
-	path := "/signin#invitation=" + secret
+	path := invitationPath + secret
 	if err != nil || !in.Body.SendEmail {
 		return api.Invitation{Path: path, ExpiresAt: expiresAt}, err
 	}
-	return api.Invitation{SentTo: recipient.Email, ExpiresAt: expiresAt}, mailer.SendLink(ctx, mail.Invitation, recipient, path)
+	return api.Invitation{SentTo: recipient.Email, ExpiresAt: expiresAt}, company.SendLink(ctx, c.App, mail.Invitation, recipient, path)
 }
 
 // SignOut ends a user's sessions and tokens at every node.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -25,8 +26,12 @@ func (s *Service) RequestLink(client identity.Client, in api.SignInLinkRequest) 
 	if err := cmp.Or(s.App.Env().Mail.Ready(), s.Portal.ThrottleLinkRequest(client)); err != nil {
 		return err
 	}
+	return s.queueLink(func(ctx context.Context) error { return s.sendLink(ctx, in) })
+}
+
+func (s *Service) queueLink(send func(context.Context) error) error {
 	select {
-	case s.linkRequests <- in:
+	case s.linkRequests <- send:
 		return nil
 	default:
 		return &crm.Error{Code: mail.CodeUnavailable, Item: "link", Message: "too many sign-in links have been requested: try again in a few minutes"}
@@ -43,9 +48,9 @@ func (s *Service) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case in := <-s.linkRequests:
-			if err := s.sendLink(ctx, in); err != nil {
-				log.Warn("failed to send portal sign-in link", "error", err)
+		case send := <-s.linkRequests:
+			if err := send(ctx); err != nil {
+				log.Warn("failed to send sign-in or password reset link", "error", err)
 			}
 		case <-tick.C:
 			if s.Portal == nil || s.App.Ready() != nil { // a node that is not ready may not have all contacts yet, and would revoke valid credentials
@@ -68,7 +73,7 @@ func (s *Service) sendLink(ctx context.Context, in api.SignInLinkRequest) error 
 }
 
 func (s *Service) emailLink(ctx context.Context, kind mail.Kind, link identity.Link) error {
-	return s.App.Env().Mail.SendLink(ctx, kind, app.Recipient{Email: link.Email, Name: link.Name, Language: link.Language}, linkPath(link))
+	return company.SendLink(ctx, s.App, kind, app.Recipient{Email: link.Email, Name: link.Name, Language: link.Language}, linkPath(link))
 }
 
 // linkPath returns the path of a sign-in link. The secret is in the URL fragment, so it does not reach

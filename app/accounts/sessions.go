@@ -43,6 +43,7 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 		return api.Session{}, err
 	}
 	out := ToAPISession(x, c.Session)
+	out.Mail = c.App.Env().Mail.Ready() == nil
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
 		out.CanImport = importer.CheckPermission(rd.Reader, "") == nil
 		if out.Privileges, err = privilegesOf(rd); err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -52,7 +53,11 @@ func (s Service) Discover(ctx context.Context, c *app.Call, in DiscoverInput) (o
 	if s.Hints != nil {
 		hints = s.Hints(fleet, cmp.Or(q.Site, self.Site))
 	}
-	return api.DiscoveryResponse{Organization: env.Mail.Company, Node: env.Self, Role: role, Site: q.Site, Portable: access.IsServiceAccount(c.Actor),
+	brand, err := company.ReadBrand(ctx, c.App)
+	if err != nil {
+		return out, err
+	}
+	return api.DiscoveryResponse{Organization: brand.Name, Node: env.Self, Role: role, Site: q.Site, Portable: access.IsServiceAccount(c.Actor),
 		Nodes: append([]discovery.Endpoint{}, fleet.Nearest(q, hints)...)}, nil
 }
 

@@ -50,7 +50,7 @@ type Authenticator struct {
 	flows    pendingFlows
 	attempts *prometheus.CounterVec // by method and outcome
 
-	addressThrottle, accountThrottle, flowStartThrottle auth.Throttle
+	addressThrottle, accountThrottle, flowStartThrottle, resetThrottle auth.Throttle
 
 	mu           sync.Mutex
 	lastCounters map[crm.RecordID]int64 // last accepted TOTP time step or passkey signature count per credential (1 for a used recovery code), to prevent replay
@@ -62,6 +62,7 @@ func New(cfg Config) *Authenticator {
 		attempts:          meter.Counters("sign_ins_total", "Sign-in and reauthentication attempts.", "method", "outcome"),
 		addressThrottle:   auth.Throttle{Burst: 30, Every: 10 * time.Second},
 		accountThrottle:   auth.Throttle{Burst: 5, Every: 15 * time.Second},
+		resetThrottle:     auth.Throttle{Burst: 3, Every: 15 * time.Minute},
 		flowStartThrottle: auth.Throttle{Burst: 60, Every: time.Second},
 	}
 	if cfg.Registry != nil {

@@ -284,7 +284,7 @@ func (s *Service) composeEmails(ctx context.Context, sched schedule) (emails []m
 		return nil, err
 	}
 	for _, to := range sched.recipients {
-		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Company: env.Mail.Company, Name: sched.author.Actor, Report: doc.title, Link: env.Mail.BaseURL + doc.pagePath}, sched.language)
+		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Name: sched.author.Actor, Report: doc.title, Link: env.Mail.BaseURL + doc.pagePath}, sched.language)
 		if err != nil {
 			return nil, err
 		}

@@ -3,6 +3,7 @@ package api
 // PortalInfo is the portal's public information, which needs no sign-in.
 type PortalInfo struct {
 	Company string `json:"company"`
+	Logo    string `json:"logo,omitempty"` // a PNG or JPEG image as a data URL
 	Color   string `json:"color,omitempty"`
 	Mail    bool   `json:"mail"` // sign-in links can be requested by email
 }

@@ -18,6 +18,7 @@ type Session struct {
 	Roles           []string   `json:"roles,omitempty"`                                            // the user's roles
 	CanCreate       []string   `json:"can_create,omitempty"`                                       // the entities of which the user may create records
 	CanImport       bool       `json:"can_import,omitempty"`                                       // the user may import records of some entity
+	Mail            bool       `json:"mail,omitempty"`                                             // this node has a mail server for invitations and password resets
 	PendingMFA      string     `json:"pending_mfa,omitempty" enum:"set_up,confirm"`                // set_up or confirm: other requests are refused until the user has set up or presented a second factor
 }
 
@@ -38,5 +39,13 @@ type SignInRequest struct {
 
 // A PasswordRequest sets a password.
 type PasswordRequest struct {
+	Password string `json:"password" format:"password"`
+}
+
+// A SetupRequest creates the first admin of a cluster.
+type SetupRequest struct {
+	Secret   string `json:"secret" format:"password" doc:"The secret in the setup link"`
+	Name     string `json:"name"`
+	Email    string `json:"email"`
 	Password string `json:"password" format:"password"`
 }

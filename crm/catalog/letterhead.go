@@ -2,6 +2,9 @@ package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
+// LetterheadLogo holds a PNG or JPEG image as a data URL (RFC 2397).
+const LetterheadLogo crm.FieldID = 89
+
 // letterhead holds the seller details that are legally required on an invoice, and the company's fiscal
 // year. A site's letterhead takes precedence over the default one, which has no site.
 func letterhead() *crm.Entity {
@@ -21,5 +24,6 @@ func letterhead() *crm.Entity {
 			text(27, "footer", "Footer", maxBytes(1000), alias("Small print")),
 			choice(88, "fiscal_year_start", "First month of fiscal year",
 				options("january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december")),
+			text(LetterheadLogo, "logo", "Logo"),
 		}}
 }

@@ -14,10 +14,11 @@ type Kind string
 
 // Email kinds.
 const (
-	Invitation Kind = "invitation" // a user is invited to set up an account
-	Welcome    Kind = "welcome"    // a customer is given portal access
-	SignIn     Kind = "sign-in"    // a customer requested a sign-in link
-	Report     Kind = "report"     // a scheduled report is attached
+	Invitation    Kind = "invitation"     // a user is invited to set up an account
+	PasswordReset Kind = "password-reset" // a user has forgotten their password
+	Welcome       Kind = "welcome"        // a customer is given portal access
+	SignIn        Kind = "sign-in"        // a customer requested a sign-in link
+	Report        Kind = "report"         // a scheduled report is attached
 )
 
 // TemplateData holds the values that are substituted into a template.

@@ -8,7 +8,7 @@ import (
 
 // Company is the branding that customers see.
 type Company struct {
-	Name  string `yaml:"name"`  // company name, shown in emails and in the portal header
+	Name  string `yaml:"name"`  // name shown until an admin sets one under Settings > Company; on a host, the provider's name
 	Color string `yaml:"color"` // portal color, such as #1864ab
 }
 

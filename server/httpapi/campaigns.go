@@ -42,7 +42,7 @@ func (s *Server) unsubscribePage(x *exchange, r *http.Request) error {
 	data := struct {
 		*web.Texts
 		Company, State string
-	}{web.SignInTexts(web.PreferredLanguages("", r.Header.Get("Accept-Language"))...), s.cfg.App.Env().Mail.Company, state}
+	}{web.SignInTexts(web.PreferredLanguages("", r.Header.Get("Accept-Language"))...), s.brand(x.ctx()).Name, state}
 	var b bytes.Buffer
 	if err := pageTemplates.ExecuteTemplate(&b, "unsubscribe.html", data); err != nil {
 		return err

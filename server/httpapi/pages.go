@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"embed"
 	"encoding/base64"
 	"errors"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/campaign"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -67,18 +69,45 @@ func (s *Server) pageRoutes() []route {
 	return out
 }
 
+// brand returns the company's name and logo for a public page, which must open even if the node has no data yet.
+func (s *Server) brand(ctx context.Context) company.Brand {
+	brand, err := company.ReadBrand(ctx, s.cfg.App)
+	if err != nil {
+		s.log.WarnContext(ctx, "failed to read the company's name; showing the configured one", "error", err)
+	}
+	return brand
+}
+
 func (s *Server) templateHandler(name string) pageFunc {
 	return func(x *exchange, r *http.Request) error {
 		selectedLanguage := "" // the language selected in the web app
 		if c, err := r.Cookie("language"); err == nil {
 			selectedLanguage = c.Value
 		}
+		brand := s.brand(x.ctx())
 		data := struct {
 			*web.Texts
-			Providers any
-			Next      string
-			Failed    bool
-		}{web.SignInTexts(web.PreferredLanguages(selectedLanguage, r.Header.Get("Accept-Language"))...), s.cfg.Accounts.Authenticator.Providers(), safeRedirectPath(r.URL.Query().Get("next")), r.URL.Query().Get("failed") != ""}
+			Providers        any
+			Next             string
+			Failed           bool
+			Company          string
+			Logo             template.URL
+			Mail, NeedsSetup bool
+		}{
+			Texts:     web.SignInTexts(web.PreferredLanguages(selectedLanguage, r.Header.Get("Accept-Language"))...),
+			Providers: s.cfg.Accounts.Authenticator.Providers(),
+			Next:      safeRedirectPath(r.URL.Query().Get("next")),
+			Failed:    r.URL.Query().Get("failed") != "",
+			Company:   brand.Name,
+			Logo:      template.URL(brand.Logo), // ReadBrand returns only PNG and JPEG data
+			Mail:      s.cfg.App.Env().Mail.Ready() == nil,
+		}
+		if setup := s.cfg.Accounts.Setup; setup != nil {
+			var err error
+			if data.NeedsSetup, err = setup.Needed(x.ctx(), app.Local); err != nil {
+				return err
+			}
+		}
 		var b bytes.Buffer
 		if err := pageTemplates.ExecuteTemplate(&b, name, data); err != nil {
 			return err

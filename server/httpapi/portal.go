@@ -43,9 +43,9 @@ func hideInternalEntities(serve func(*exchange) error) func(*exchange) error {
 	}
 }
 
-func (s *Server) aboutPortal(context.Context) (api.PortalInfo, error) {
-	mailer := s.cfg.App.Env().Mail
-	return api.PortalInfo{Company: mailer.Company, Color: s.cfg.PortalColor, Mail: mailer.Ready() == nil}, nil
+func (s *Server) aboutPortal(ctx context.Context) (api.PortalInfo, error) {
+	brand, mailer := s.brand(ctx), s.cfg.App.Env().Mail
+	return api.PortalInfo{Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: mailer.Ready() == nil}, nil
 }
 
 func (s *Server) requestSignInLink(x *exchange, in api.SignInLinkRequest) error {

@@ -121,6 +121,8 @@ func (s *Server) accountRoutes() []route {
 	return withTag("access",
 		newRoute("POST /api/v1/session", "sign_in", anyone, app.AuditSignIn, signInOnly(handle(s.signIn)), "Sign in with a password, a passkey or an invitation", created),
 		newRoute("POST /api/v1/session/passkey", "begin_passkey", anyone, app.AuditSignIn, signInOnly(handle(s.beginPasskey)), "Get the challenge for signing in with a passkey"),
+		newRoute("POST /api/v1/session/setup", "set_up", anyone, app.AuditSignIn, handleNoResult(s.setUp).onlyIf(a.Setup != nil, "set up", "a master"), "Create the first admin with the secret of the setup link"),
+		newRoute("POST /api/v1/session/password-reset", "request_password_reset", anyone, app.AuditSignIn, signInOnly(handleNoResult(s.requestPasswordReset)), "Request a password reset link by email"),
 		newRoute("GET /api/v1/session", "get_session", staffPendingMFA, app.AuditRead, handle(s.showSession), "Get the session of this request", whileLocked),
 		newRoute("DELETE /api/v1/session", "sign_out", staffPendingMFA, app.AuditSignIn, handleNoResult(s.signOut), "Sign out", whileLocked),
 		newRoute("POST /api/v1/session/confirm", "confirm_session", staffPendingMFA, app.AuditSession, handle(s.reauthenticate), "Reauthenticate, as required for exports and administration", whileLocked, hashesPassword),
@@ -149,7 +151,7 @@ func (s *Server) accountRoutes() []route {
 // portalOnlyRoutes returns the routes that exist only in the portal.
 func (s *Server) portalOnlyRoutes() []route {
 	routes := withTag("portal",
-		newRoute("GET /api/v1/about", "portal_about", anyone, app.AuditDenials, handleNoInput(s.aboutPortal), "Get the name and color of the portal"),
+		newRoute("GET /api/v1/about", "portal_about", anyone, app.AuditDenials, handleNoInput(s.aboutPortal), "Get the name, logo and color of the portal"),
 		newRoute("POST /api/v1/link", "portal_request_link", anyone, app.AuditSignIn, handleNoResult(s.requestSignInLink), "Request a sign-in link by email"),
 		newRoute("POST /api/v1/session", "portal_sign_in", anyone, app.AuditSignIn, handle(s.signInCustomer), "Sign in with a link or a password", created),
 		newRoute("GET /api/v1/session", "portal_get_session", staffAndCustomers, app.AuditRead, handle(s.showCustomer), "Get the customer who is signed in"),

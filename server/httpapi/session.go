@@ -57,6 +57,14 @@ func (s *Server) completeSignIn(x *exchange, result identity.SignInResult, err e
 	return nil
 }
 
+func (s *Server) setUp(x *exchange, in api.SetupRequest) error {
+	return s.cfg.Accounts.Setup.Complete(x.ctx(), in)
+}
+
+func (s *Server) requestPasswordReset(x *exchange, in api.SignInLinkRequest) error {
+	return s.cfg.Accounts.RequestPasswordReset(clientInfo(x.r), in)
+}
+
 func (s *Server) beginPasskey(x *exchange, _ app.None) (*protocol.CredentialAssertion, error) {
 	options, secret, err := s.cfg.Accounts.Authenticator.BeginPasskeySignIn(clientInfo(x.r))
 	if err == nil {

@@ -21,6 +21,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/company",
+    component: lazyPage(() => import("./pages/company/CompanyPage"), "CompanyPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/users",
     component: lazyPage(() => import("./pages/users/UsersPage"), "UsersPage"),
   }),

@@ -71,12 +71,13 @@ test("an administrator invites a user, who sets a password", async ({ cluster, b
   await page.goto("/app/admin/users");
   await page.getByRole("button", { name: "Invite user" }).click();
   const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Email").fill("eva@example.com");
+  await dialog.getByLabel(/^Email/).fill("eva@example.com");
   await dialog.getByLabel("Name").fill("Eva Novak");
   await dialog.getByLabel("Roles").click();
   await page.getByRole("option", { name: "service" }).click();
   await page.keyboard.press("Escape");
-  await dialog.getByRole("button", { name: "Create invitation" }).click();
+  await dialog.getByLabel("Send by email").uncheck();
+  await dialog.getByRole("button", { name: "Create invitation links" }).click();
   const link = await dialog.getByLabel("Link for eva@example.com").inputValue();
 
   const inviteePage = await (await browser.newContext()).newPage();

@@ -1,5 +1,7 @@
 import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -147,4 +149,34 @@ export async function startCluster(branches: number, accounts: number): Promise<
   }
   await stop();
   throw new Error("the cluster exited before it was ready");
+}
+
+// freeAddresses returns flags that give each listener an unused loopback port.
+async function freeAddresses(...flags: string[]): Promise<string[]> {
+  const servers = flags.map(() => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const out = servers.map((server, i) => `${flags[i]}=127.0.0.1:${(server.address() as AddressInfo).port}`);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return out;
+}
+
+// startEmptyInstall runs the commands of `make setup` in an empty directory, and waits for the setup link.
+export async function startEmptyInstall(): Promise<{ node: ClusterNode; link: string; stop: () => Promise<void> }> {
+  const cwd = await mkdtemp(join(tmpdir(), "tradepost-web-"));
+  const addresses = await freeAddresses("--http", "--sync", "--raft");
+  await promisify(execFile)(binary, ["init", "--site", "hq", ...addresses], { cwd });
+  const child = spawn(binary, ["serve", "--log-level", "error"], { cwd, stdio: ["ignore", "pipe", "inherit"] });
+  const exited = once(child, "exit");
+  const stop = async () => {
+    child.kill("SIGINT");
+    await exited;
+    await rm(cwd, { recursive: true, force: true });
+  };
+  const token = join(cwd, "tradepost-data", "admin.token");
+  for await (const line of createInterface({ input: child.stdout })) {
+    const link = line.trim();
+    if (link.includes("#setup=")) return { node: { name: "hq", address: new URL(link).origin, token }, link, stop };
+  }
+  await stop();
+  throw new Error("the node exited without printing a setup link");
 }

@@ -27,6 +27,7 @@ const pages = {
   reports: "/app/reports",
   report: "/app/reports/new",
   settings: "/app/admin",
+  company: "/app/admin/company",
   users: "/app/admin/users",
   roles: "/app/admin/roles",
   role: "/app/admin/roles/sales",

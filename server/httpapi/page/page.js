@@ -48,14 +48,38 @@ const handler = (action, id) => async (event) => {
 
 // createSession signs in and redirects to the requested page, or to the account page if 2FA is still
 // required.
-async function createSession(credentials) {
+async function createSession(credentials, next = document.body.dataset.next) {
   await request("POST", "session", credentials);
-  location.assign((await request("GET", "session")).pending_mfa ? "/signin/account" : document.body.dataset.next);
+  location.assign((await request("GET", "session")).pending_mfa ? "/signin/account" : next);
+}
+
+// showSetup replaces the sign-in form with the one that creates the first admin.
+function showSetup(secret) {
+  const form = byId("setup");
+  if (!form) return showMessage(t("This setup link is no longer valid, because the first user already exists. Sign in instead."));
+  document.querySelector("h1").textContent = t("Create your account");
+  for (const id of ["setup-hint", "signin", "others", "sites-note"]) byId(id).remove();
+  form.hidden = false;
+  form.elements.name.focus();
+  form.addEventListener("submit", handler(async () => {
+    const { name, email, password } = Object.fromEntries(new FormData(form));
+    await request("POST", "session/setup", { secret, name, email, password });
+    await createSession({ email, password }, "/app/");
+  }));
+}
+
+async function requestPasswordReset() {
+  const { email } = byId("signin"), show = (text) => showMessage(text, "forgot-result");
+  if (!("mail" in byId("forgot").dataset)) return show(t("This server does not send email. Ask an administrator to reset your password."));
+  if (!email.reportValidity()) return;
+  await request("POST", "session/password-reset", { email: email.value, language });
+  show(t("If {email} has a password at this site, we will email a link to reset it.", { email: email.value }));
 }
 
 function signin() {
   const form = byId("signin");
-  const invitation = new URLSearchParams(location.hash.slice(1)).get("invitation");
+  const { invitation, setup } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  addEventListener("hashchange", () => location.reload()); // a link was pasted into this tab
   if (!isSecureContext) showMessage(t("This page requires HTTPS."));
   if (invitation) {
     document.querySelector("h1").textContent = t("Choose your password");
@@ -72,7 +96,7 @@ function signin() {
     if (invitation) credentials.invitation = invitation; else credentials.email = form.email.value;
     if (form.code.value) credentials.code = form.code.value;
     try {
-      await createSession(credentials);
+      await createSession(credentials, invitation && "/app/");
     } catch (e) {
       if (e.code !== "second_factor_required") throw e;
       byId("code-row").hidden = false;
@@ -80,6 +104,8 @@ function signin() {
     }
   }));
   byId("passkey").addEventListener("click", handler(async () => createSession(await getPasskey())));
+  byId("forgot").addEventListener("click", handler(requestPasswordReset));
+  if (setup) showSetup(setup);
 }
 
 // withStepUp runs an action, prompting the user to reauthenticate if the last sign-in is too old.

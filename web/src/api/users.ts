@@ -66,9 +66,9 @@ export const useSignIns = () =>
 
 export type Invitation = Api["Invitation"];
 
-export const invite = async (user: string, resetCredentials: boolean): Promise<Invitation> => {
+export const invite = async (user: string, resetCredentials: boolean, sendEmail = false): Promise<Invitation> => {
   const invitation = await callApi("POST", `user/${user}/invitation`, {
-    body: { reset_credentials: resetCredentials },
+    body: { reset_credentials: resetCredentials, send_email: sendEmail },
   });
   queryClient.invalidateQueries({ queryKey: ["list", "user"] });
   return invitation;

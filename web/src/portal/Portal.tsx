@@ -14,6 +14,7 @@ import {
   Title,
 } from "@mantine/core";
 import { useEffect, useState } from "react";
+import { Logo } from "../ui/Logo";
 import { callApi, errorMessage, onSessionEnd, type PortalError, watchChanges } from "./api";
 import { Cases } from "./Cases";
 import { clearDrafts } from "./drafts";
@@ -85,9 +86,12 @@ function Layout({ about }: { about: PortalInfo }) {
   return (
     <div className="page" key={lingui.locale}>
       <Group component="header" justify="space-between" mb="md" className="no-print">
-        <Text fw={700} size="lg">
-          {about.company}
-        </Text>
+        <Group gap="sm">
+          {about.logo && <Logo src={about.logo} alt="" />}
+          <Text fw={700} size="lg">
+            {about.company}
+          </Text>
+        </Group>
         <Group gap="xs">
           <NativeSelect
             size="xs"

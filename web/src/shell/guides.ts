@@ -153,6 +153,14 @@ export const guides = (): Guide[] => [
     ],
   },
   {
+    screen: "company",
+    label: i18n.t("Set up your company"),
+    steps: [
+      i18n.t("Changes apply as soon as you save them."),
+      i18n.t("The currency is used for totals. Changing it does not change any stored amount."),
+    ],
+  },
+  {
     screen: "users",
     label: i18n.t("Add and remove users"),
     steps: [

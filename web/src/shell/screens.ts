@@ -17,6 +17,7 @@ export type Screen =
 
 type SettingsScreen = (typeof settingsScreens)[number];
 const settingsScreens = [
+  "company",
   "users",
   "roles",
   "territories",

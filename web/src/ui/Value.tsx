@@ -3,6 +3,7 @@ import { Anchor } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import type { Address, Field, Money } from "../api/types";
 import { dateFormat, numberFormat } from "./format";
+import { Logo } from "./Logo";
 import { Phone } from "./Phone";
 import { telURI } from "./telURI";
 
@@ -10,6 +11,7 @@ import { telURI } from "./telURI";
 // numbers, URLs and linked records clickable.
 export function Value({ field, value, links }: { field: Field; value: unknown; links?: boolean }) {
   const text = textOf(field, value);
+  if (field.name === "logo" && text.startsWith("data:image/")) return <Logo src={text} alt={field.label} />;
   if (!links || text === "") return <>{text}</>;
   switch (field.kind) {
     case "email":

@@ -240,6 +240,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Limit", message: "Limit" });
   i18n.t({ id: "label/Line", message: "Line" });
   i18n.t({ id: "label/Location", message: "Location" });
+  i18n.t({ id: "label/Logo", message: "Logo" });
   i18n.t({ id: "label/Loss reason", message: "Loss reason" });
   i18n.t({ id: "label/Lost to this competitor", message: "Lost to this competitor" });
   i18n.t({ id: "label/Mailbox", message: "Mailbox" });

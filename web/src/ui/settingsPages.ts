@@ -5,7 +5,7 @@ import type { IconName } from "./Icon";
 // A SettingsPage describes one page under Settings.
 export interface SettingsPage {
   to: string;
-  group: "people" | "records" | "system";
+  group: "general" | "people" | "records" | "system";
   icon: IconName;
   label: string;
   description: string;
@@ -15,6 +15,7 @@ export interface SettingsPage {
 
 // settingsGroups returns the groups of settings pages, with their headings.
 export const settingsGroups = (): [SettingsPage["group"], string][] => [
+  ["general", i18n.t("General")],
   ["people", i18n.t("Users and security")],
   ["records", i18n.t("Customization")],
   ["system", i18n.t("System")],
@@ -26,6 +27,15 @@ export const settingsPagesFor = (privileges: Privilege[] = []) =>
 
 // settingsPages returns the pages under Settings in display order.
 export const settingsPages = (): SettingsPage[] => [
+  {
+    to: "/admin/company",
+    group: "general",
+    icon: "building",
+    label: i18n.t("Company"),
+    description: i18n.t("Set your company’s name, logo, and regional settings"),
+    keywords: i18n.t("logo, country, currency, time zone, language, organization"),
+    privilege: "administer",
+  },
   {
     to: "/admin/users",
     group: "people",

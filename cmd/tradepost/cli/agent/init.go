@@ -37,7 +37,7 @@ func initCommand(c *cli.Env) *cobra.Command {
 		Short: "Create a new cluster and its first master",
 		Long: `Initialize the data directory of a new cluster's first master. This creates the cluster
 CA, the node certificate, a gossip key and the first API token (admin.token). Run
-"tradepost serve" afterward to start the cluster.`,
+"tradepost serve" afterward to start the cluster and get the link that creates the first admin.`,
 		Example: `  tradepost init --site hq --city Lisbon --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
 		Args: cli.WantArgs(),

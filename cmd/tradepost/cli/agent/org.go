@@ -41,7 +41,7 @@ func withOrg(c *cli.Env, do func(ctx context.Context, orgs client.Orgs, name str
 
 // orgChangeFlags registers the flags for an organization's settings. A flag that is not given leaves its field nil.
 func orgChangeFlags(f *pflag.FlagSet, change *api.OrgChange) {
-	optionalString(f, &change.Company, "company", "company `name` in emails and the portal")
+	optionalString(f, &change.Company, "company", "company `name` in emails and the portal, until an admin sets one in the app")
 	for _, quota := range []struct {
 		field      **int
 		name, help string

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -38,6 +39,9 @@ func serveCommand(c *cli.Env) *cobra.Command {
 		Use:   "serve",
 		Short: "Run a node",
 		Long: `Run the node in --dir until it receives SIGTERM or SIGINT.
+
+While the cluster has no users, a master prints a setup link at each start. Open it in a
+browser to create the first admin. It works once, within 24 hours.
 
 Settings are taken from these sources, highest precedence first: flags, TRADEPOST_*
 environment variables (such as TRADEPOST_LISTEN_HTTP), the --config file, and defaults.
@@ -73,9 +77,23 @@ Addresses default to those passed to init or join.`,
 		if err != nil {
 			return err
 		}
-		return restartIfRequested(cmd.Context(), c, s.Dir, errors.Join(runSupervised(cmd.Context(), c, n.Run, n.Status), n.Close()))
+		return restartIfRequested(cmd.Context(), c, s.Dir, errors.Join(runNode(cmd.Context(), c, n), n.Close()))
 	}
 	return cmd
+}
+
+// runNode runs a node, and prints the setup link if the cluster needs one.
+func runNode(ctx context.Context, c *cli.Env, n *server.Node) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wg.Go(func() {
+		if link := server.AwaitSetupLink(ctx, n); link != "" {
+			fmt.Fprintf(c.Stdout, "\nOpen this link to set up your company. It works once, within 24 hours:\n\n  %s\n\n", link)
+		}
+	})
+	return runSupervised(ctx, c, n.Run, n.Status)
 }
 
 // nodeEnv returns the clock, logger and fatal error handler for a node that runs in this process.

@@ -1,8 +1,11 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, SegmentedControl, Stack } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
+import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
-import { useSession } from "../../api/currentUser";
+import { Suspense } from "react";
+import { letterheadQuery } from "../../api/company";
+import { useHasPrivilege, useSession } from "../../api/currentUser";
 import { useEntity } from "../../api/hooks";
 import { useUpdates } from "../../api/notifications";
 import { useOpenReviewCount } from "../../shell/Navigation";
@@ -10,6 +13,7 @@ import { Deferred } from "../../ui/Deferred";
 import { NewButton, newLabel } from "../../ui/form/NewButton";
 import { dateFormat } from "../../ui/format";
 import { Icon } from "../../ui/Icon";
+import { lazy } from "../../ui/lazy";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Rows } from "../../ui/Rows";
 import { UpdateRow } from "../../ui/UpdateRow";
@@ -19,8 +23,24 @@ import { homeLayoutFor } from "./layout";
 import { Tasks } from "./Tasks";
 import { Pipeline, Tile, ViewList } from "./views";
 
-// HomePage shows what the user's role has to do next.
+const CompanyPage = lazy(() => import("../company/CompanyPage").then((m) => ({ default: m.CompanyPage })));
+const Checklist = lazy(() => import("./Checklist").then((m) => ({ default: m.Checklist })));
+
+// HomePage shows what the user's role has to do next. For an admin, that starts with setting up the company.
 export function HomePage() {
+  const isAdmin = useHasPrivilege("administer");
+  const letterhead = useQuery({ ...letterheadQuery, enabled: isAdmin });
+  if (letterhead.isLoading) return <RowsSkeleton />;
+  return letterhead.data === null ? (
+    <Suspense>
+      <CompanyPage />
+    </Suspense>
+  ) : (
+    <Overview isAdmin={isAdmin} />
+  );
+}
+
+function Overview({ isAdmin }: { isAdmin: boolean }) {
   const session = useSession().data;
   const layout = homeLayoutFor(session?.roles ?? []);
   const [whose, setWhose] = useLocalStorage({
@@ -62,6 +82,7 @@ export function HomePage() {
       />
       {callDialog}
       <ReviewNotice />
+      <Suspense>{isAdmin && <Checklist />}</Suspense>
       <Deferred>
         <ul className={classes.tiles} aria-label={i18n.t("Key figures")}>
           {layout.tiles.map((ref) => (

@@ -11,7 +11,7 @@ export function InvitationLink({
 }: {
   invitation: Invitation;
   email: string;
-  onClose: () => void;
+  onClose?: () => void;
 }) {
   const until = new Date(invitation.expires_at).toLocaleString(i18n.locale, { dateStyle: "full", timeStyle: "short" });
   const message = new URLSearchParams({
@@ -38,9 +38,11 @@ export function InvitationLink({
         >
           {i18n.t("Send by email")}
         </Button>
-        <Button variant="default" onClick={onClose}>
-          {i18n.t("Done")}
-        </Button>
+        {onClose && (
+          <Button variant="default" onClick={onClose}>
+            {i18n.t("Done")}
+          </Button>
+        )}
       </Group>
     </Stack>
   );

@@ -26,7 +26,7 @@ export function UsersPage() {
       <Group justify="space-between">
         <Title order={1}>{i18n.t("Users")}</Title>
         <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
-          {i18n.t("Invite user")}
+          {i18n.t("Invite users")}
         </Button>
       </Group>
       <HeadOfficeNotice />

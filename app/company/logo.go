@@ -1,0 +1,61 @@
+package company
+
+import (
+	"bytes"
+	"encoding/base64"
+	"image"
+	_ "image/jpeg" // registers the format
+	_ "image/png"  // registers the format
+	"regexp"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// maxLogoSide limits the width and height of a logo in pixels, because a small file can describe a huge image.
+const maxLogoSide = 1024
+
+// logoPattern excludes SVG, which can contain scripts and links.
+var logoPattern = regexp.MustCompile(`^data:image/(png|jpeg);base64,([A-Za-z0-9+/=]+)$`)
+
+// ValidateLogo is an [app.Validator] that refuses a letterhead's logo unless it is the data URL of an intact PNG or
+// JPEG image of at most 1,024 by 1,024 pixels. The error has crm.CodeInvalid.
+func ValidateLogo(_ *store.Reader, req *crm.Request, _ time.Time) error {
+	for _, op := range req.Ops {
+		if op.Entity != catalog.Letterhead {
+			continue
+		}
+		if logo := op.Draft().Value(catalog.LetterheadLogo).Str(); logo != "" {
+			if err := checkLogo(logo); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func checkLogo(url string) error {
+	notImage := app.Invalid("logo", "not an intact PNG or JPEG image in a data URL; upload one under Settings > Company")
+	parts := logoPattern.FindStringSubmatch(url)
+	if parts == nil {
+		return notImage
+	}
+	content, err := base64.StdEncoding.DecodeString(parts[2])
+	if err != nil {
+		return notImage
+	}
+	size, format, err := image.DecodeConfig(bytes.NewReader(content))
+	if err != nil || format != parts[1] {
+		return notImage
+	}
+	if side := max(size.Width, size.Height); side > maxLogoSide {
+		return app.Invalid("logo", "a side of the image has %d pixels; scale it down to %d", side, maxLogoSide)
+	}
+	if _, _, err := image.Decode(bytes.NewReader(content)); err != nil {
+		return notImage
+	}
+	return nil
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// AwaitSetupLink waits until a running master knows whether its cluster has users. If it has none, AwaitSetupLink
+// returns the link that creates the first admin. It returns "" otherwise, at a replica, and when ctx ends.
+func AwaitSetupLink(ctx context.Context, n *Node) string {
+	if n.accounts == nil || n.accounts.Setup == nil {
+		return ""
+	}
+	for {
+		if n.master.Ready() == nil {
+			needed, err := n.accounts.Setup.Needed(ctx, app.Local)
+			if needed { // this master may be behind
+				needed, err = n.accounts.Setup.Needed(ctx, crm.Consistency{Level: crm.Leader})
+			}
+			switch {
+			case err != nil:
+				n.log().Debug("failed to check for users; will retry", "error", err)
+			case needed:
+				return webURL(n) + n.accounts.Setup.NewLink()
+			default:
+				return ""
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return ""
+		case <-time.After(250 * time.Millisecond):
+		}
+	}
+}
+
+// webURL returns the URL at which a browser reaches the node, without a final slash.
+func webURL(n *Node) string {
+	scheme, address := "http://", cmp.Or(n.settings.Advertise.HTTP, n.HTTPAddr())
+	if n.settings.WebCert != "" {
+		scheme = "https://"
+	}
+	if host, port, err := net.SplitHostPort(address); err == nil && net.ParseIP(host).IsUnspecified() {
+		address = net.JoinHostPort("localhost", port)
+	}
+	return cmp.Or(strings.TrimRight(n.settings.WebAddress, "/"), scheme+address)
+}

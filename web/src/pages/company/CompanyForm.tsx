@@ -1,0 +1,140 @@
+import { i18n } from "@lingui/core";
+import { Button, Fieldset, FileButton, Group, Input, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { useMemo, useState } from "react";
+import { hasRecords } from "../../api/company";
+import { ErrorAlert } from "../../ui/ErrorAlert";
+import { ActionDialog } from "../../ui/form/ActionDialog";
+import { Logo } from "../../ui/Logo";
+import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
+import { logoTypes, readLogo } from "./logo";
+import { countryOptions, currencyOptions, including, languageOptions } from "./options";
+import { type Company, type Settings, saveCompany } from "./settings";
+
+// suggest fills in what the browser knows, for a company that is being set up.
+const suggest = (settings: Settings): Settings => ({
+  ...settings,
+  country: settings.country || (/-([A-Z]{2})$/.exec(navigator.language)?.[1] ?? ""),
+  time_zone: settings.time_zone || new Intl.DateTimeFormat().resolvedOptions().timeZone,
+  language: settings.language || i18n.locale,
+});
+
+// CompanyForm edits the company's settings, during setup and afterward.
+export function CompanyForm({ company, disabled }: { company: Company; disabled?: boolean }) {
+  const isSetup = !company.letterhead;
+  // A draft keeps the record versions that the user saw, so that a concurrent change is detected.
+  const [draft, setDraft] = useState<{ base: Company; values: Settings }>();
+  const initial = { base: company, values: isSetup ? suggest(company.settings) : company.settings };
+  const { base, values } = draft ?? initial;
+  const set = (name: keyof Settings) => (value: string | null) =>
+    setDraft((old = initial) => ({ ...old, values: { ...old.values, [name]: value ?? "" } }));
+  const [confirming, setConfirming] = useState(false);
+  const [from, to] = [base.settings.currency, values.currency];
+  const save = async () => {
+    await saveCompany(base, values);
+    setDraft(undefined);
+  };
+  const submit = useMutation({
+    mutationFn: async () => (from && from !== to && (await hasRecords("invoice")) ? setConfirming(true) : save()),
+  });
+  const countries = useMemo(countryOptions, []);
+  const currencies = useMemo(currencyOptions, []);
+  const select = (name: keyof Settings) => ({
+    value: values[name],
+    onChange: set(name),
+    required: isSetup,
+    searchable: true,
+    clearable: false,
+    allowDeselect: false,
+    nothingFoundMessage: i18n.t("No results"),
+  });
+  return (
+    <>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          submit.mutate();
+        }}
+      >
+        <Fieldset variant="unstyled" disabled={disabled}>
+          <Stack>
+            <TextInput
+              required
+              autoFocus={isSetup}
+              autoComplete="organization"
+              maxLength={100}
+              label={i18n.t("Company name")}
+              description={i18n.t("Shown on documents, in emails, and in the customer portal")}
+              value={values.name}
+              onChange={(e) => set("name")(e.currentTarget.value)}
+            />
+            <LogoInput value={values.logo} onChange={set("logo")} />
+            <SimpleGrid cols={{ base: 1, sm: 2 }}>
+              <Select {...select("country")} label={i18n.t("Country")} data={including(countries, values.country)} />
+              <Select {...select("currency")} label={i18n.t("Currency")} data={including(currencies, to)} />
+              <TimeZoneSelect {...select("time_zone")} />
+              <Select
+                {...select("language")}
+                label={i18n.t("Language")}
+                data={including(languageOptions, values.language)}
+              />
+            </SimpleGrid>
+            <ErrorAlert error={submit.error} />
+            <Group>
+              <Button type="submit" loading={submit.isPending}>
+                {isSetup ? i18n.t("Finish setup") : i18n.t("Save")}
+              </Button>
+              <Text role="status" size="sm">
+                {submit.isSuccess && !draft && i18n.t("Saved")}
+              </Text>
+            </Group>
+          </Stack>
+        </Fieldset>
+      </form>
+      {confirming && (
+        <ActionDialog
+          title={i18n.t("Change the currency from {from} to {to}?", { from, to })}
+          label={i18n.t("Change currency")}
+          action={save}
+          onClose={() => setConfirming(false)}
+        >
+          <Text size="sm">
+            {i18n.t(
+              "You already have invoices. They keep their amounts and currencies, as do prices and opportunities. Totals will be shown in {to}, which needs exchange rates from {from}, also for past dates.",
+              { from, to },
+            )}
+          </Text>
+        </ActionDialog>
+      )}
+    </>
+  );
+}
+
+function LogoInput({ value, onChange }: { value: string; onChange: (url: string) => void }) {
+  const read = useMutation({ mutationFn: readLogo, onSuccess: (url) => onChange(url) });
+  return (
+    <Input.Wrapper
+      label={i18n.t("Logo")}
+      labelElement="div"
+      description={i18n.t("Shown on the sign-in page and in the customer portal")}
+    >
+      <Group gap="xs" my={6}>
+        {value && <Logo src={value} alt={i18n.t("Logo")} />}
+        {/* The key resets the input, so that a removed file can be chosen again. */}
+        <FileButton key={value.length} accept={logoTypes.join()} onChange={(file) => file && read.mutate(file)}>
+          {(props) => (
+            <Button {...props} variant="default" loading={read.isPending}>
+              {i18n.t("Upload logo")}
+            </Button>
+          )}
+        </FileButton>
+        {value && (
+          <Button variant="default" onClick={() => onChange("")}>
+            {i18n.t("Remove")}
+          </Button>
+        )}
+      </Group>
+      <ErrorAlert error={read.error} />
+    </Input.Wrapper>
+  );
+}
