@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/bits"
 	"unicode/utf8"
@@ -38,6 +39,34 @@ func AppendKey(dst []byte, v Value) []byte {
 		return appendTextKey(dst, phoneKey(v.str))
 	}
 	return appendTextKey(dst, v.str)
+}
+
+// KeyLen returns the length of the key from [AppendKey] at the start of b, which must not be empty. The result is
+// from 1 to len(b), even if the key is malformed.
+func KeyLen(b []byte) int {
+	if b[0] == 0 {
+		return 1
+	}
+	n := len(b)
+	switch Kind(b[0]) {
+	case Integer, Instant, Date:
+		n = 8
+	case Bool:
+		n = 1
+	case Decimal:
+		if n = 1 + 16; len(b) > 1 && b[1] != 0 {
+			n += 3 // the currency code
+		}
+	case Link:
+		n = len(RecordID{})
+	case Encrypted, File:
+		n = 0
+	default:
+		if end := bytes.IndexByte(b, 0); end >= 0 {
+			n = end
+		}
+	}
+	return min(1+n, len(b))
 }
 
 func appendOrderedInt(dst []byte, n int64) []byte {

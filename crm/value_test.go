@@ -55,6 +55,9 @@ func TestKey_OrdersLikeCompare(t *testing.T) {
 		t.Run(k.String(), func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				v, w := genValue(k).Draw(t, "v"), genValue(k).Draw(t, "w")
+				if got, want := KeyLen(AppendKey(AppendKey(nil, v), w)), len(AppendKey(nil, v)); got != want {
+					t.Errorf("KeyLen of %v followed by %v = %d, want %d", v, w, got, want)
+				}
 				got, want := bytes.Compare(AppendKey(nil, v), AppendKey(nil, w)), Compare(v, w)
 				if got == 0 && FoldText(v.str) == FoldText(w.str) {
 					return

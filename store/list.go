@@ -19,8 +19,8 @@ type Page struct {
 	Scanned int           // number of records examined
 }
 
-// List returns one page of the records that match q. Records are ordered by the sort fields, nulls
-// first and text by the site's language, and then by ID in the direction of the last. The order is total, so
+// List returns one page of the records that match q. Records are ordered by the sort fields, with nulls last in both
+// directions and text by the site's language, and then by ID in the direction of the last. The order is total, so
 // cursors are exact: a record whose sort position does not change appears exactly once. Sort keys after
 // the id field are ignored.
 //
@@ -96,6 +96,8 @@ func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) []byt
 		b = appendSortKey(b, o.entity, k.Field, value(k.Field.ID))
 		if k.Desc {
 			invert(b[at:])
+		} else if b[at] == nullIndexKey {
+			b[at] = nullSortKey
 		}
 	}
 	at := len(b)

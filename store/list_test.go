@@ -123,8 +123,9 @@ func (fx *listFixture) want(q query.List) []*crm.Record {
 		desc := false
 		for _, k := range q.Sort {
 			desc = k.Desc
-			if c := compareForSort(a.Value(k.Field.ID), b.Value(k.Field.ID)); c != 0 {
-				return applyDirection(c, desc)
+			x, y := a.Value(k.Field.ID), b.Value(k.Field.ID)
+			if c := compareForSort(x, y); c != 0 {
+				return applyDirection(c, desc || x.IsNull() || y.IsNull()) // a null compares lowest, and sorts last
 			}
 		}
 		return applyDirection(bytes.Compare(a.ID[:], b.ID[:]), desc)

@@ -250,11 +250,9 @@ func (p plan) newMerge(l *lister) *merge {
 		return l.r.mergeRecords(l.q.Entity.ID, desc, from)
 	}
 	m := newMerge(l.r, l.q.Entity.ID)
-	m.desc = desc
+	m.desc, m.after = desc, from
+	m.nullsLast = p.ordered && !desc && len(l.order.keys) > 0
 	for i, rng := range p.ranges {
-		if from != nil {
-			rng = rangeAfter(rng, append(slices.Clone(rng.lo[:p.prefixLengths[i]]), from...), desc)
-		}
 		m.add(spaceIndex, l.q.Entity.ID, p.index.ID, rng, p.prefixLengths[i])
 	}
 	return m

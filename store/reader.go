@@ -228,6 +228,8 @@ type merge struct {
 	hasOverlay   bool         // the overlay has records of the entity
 	filter       *idFilter    // if not nil, rows of records that it excludes are skipped
 	desc         bool
+	nullsLast    bool   // the lists are ascending index ranges, each read by a nullsLastScan
+	after        []byte // if not nil, the sortKey after which the merge starts
 	lists        []mergeList
 
 	sortKey     []byte    // key of the current row, without its list's prefix
@@ -244,6 +246,14 @@ type mergeList struct {
 	*rowCursor
 	prefixLen int
 	overlay   bool
+	scan      *nullsLastScan // nil for key order
+}
+
+func (l *mergeList) advance() {
+	l.next()
+	if l.scan != nil {
+		l.rowCursor = l.scan.reposition(l.rowCursor)
+	}
 }
 
 // mergeRows returns a merge of the base and overlay rows in one key range of a space.
@@ -259,11 +269,25 @@ func newMerge(r *Reader, e crm.EntityID) *merge {
 
 func (m *merge) add(s space, e crm.EntityID, index uint16, rng keyRange, prefixLen int) {
 	if b := m.r.base.rows.bucket(s, e, index); b != nil {
-		m.lists = append(m.lists, mergeList{newRowCursor(rowSource{bucket: b}, rng, m.desc), prefixLen, false})
+		m.addList(rowSource{bucket: b}, rng, prefixLen, false)
 	}
 	if m.hasOverlay {
-		m.lists = append(m.lists, mergeList{newRowCursor(m.r.overlaySource(s, e, index), rng, m.desc), prefixLen, true})
+		m.addList(m.r.overlaySource(s, e, index), rng, prefixLen, true)
 	}
+}
+
+func (m *merge) addList(source rowSource, rng keyRange, prefixLen int, overlay bool) {
+	l := mergeList{prefixLen: prefixLen, overlay: overlay}
+	if m.nullsLast {
+		l.scan = &nullsLastScan{source: source}
+		l.rowCursor = l.scan.start(scanPart{rng, prefixLen}, m.after)
+	} else {
+		if m.after != nil {
+			rng = rangeAfter(rng, slices.Concat(rng.lo[:prefixLen], m.after), m.desc)
+		}
+		l.rowCursor = newRowCursor(source, rng, m.desc)
+	}
+	m.lists = append(m.lists, l)
 }
 
 // mergeRecords returns a merge of all records of an entity in ID order. If from is not nil, it starts
@@ -272,7 +296,7 @@ func (r *Reader) mergeRecords(e crm.EntityID, desc bool, from []byte) *merge {
 	m := newMerge(r, e)
 	m.holdsRecords, m.desc = true, desc
 	if b := r.base.liveBucket(e); b != nil {
-		m.lists = append(m.lists, mergeList{newRowCursor(rowSource{bucket: b}, rangeAfter(keyRange{}, from, desc), desc), 0, false})
+		m.addList(rowSource{bucket: b}, rangeAfter(keyRange{}, from, desc), 0, false)
 	}
 	if m.hasOverlay {
 		prefix := entityKey(e)
@@ -280,7 +304,7 @@ func (r *Reader) mergeRecords(e crm.EntityID, desc bool, from []byte) *merge {
 		if from != nil {
 			rng = rangeAfter(rng, append(prefix, from...), desc)
 		}
-		m.lists = append(m.lists, mergeList{newRowCursor(rowSource{bucket: r.overlay.topBucket(bucketOverlay)}, rng, desc), len(prefix), true})
+		m.addList(rowSource{bucket: r.overlay.topBucket(bucketOverlay)}, rng, len(prefix), true)
 	}
 	return m
 }
@@ -345,7 +369,7 @@ func (m *merge) next() bool {
 	m.prevSortKey, m.sortKey = m.sortKey, m.prevSortKey
 	for {
 		if m.currentList >= 0 {
-			m.lists[m.currentList].rowCursor.next()
+			m.lists[m.currentList].advance()
 		}
 		if m.currentList = m.nextList(); m.currentList < 0 {
 			return false

@@ -122,7 +122,7 @@ func TestList_SortsBySparseIndex(t *testing.T) {
 		checkBase(t, db)
 		read(t, db, openJournal(t), func(r *Reader) error {
 			for _, c := range []struct{ filter, sort, want string }{
-				{"", "code", "Plain Coded"},
+				{"", "code", "Coded Plain"},
 				{"", "-code", "Coded Plain"},
 				{"code == null", "code", "Plain"},
 				{`code != "c1"`, "code", "Plain"},

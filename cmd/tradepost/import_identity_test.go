@@ -182,7 +182,7 @@ func TestImport_EditedExport(t *testing.T) {
 	const added = "id,external_id,name\n,B,Bolt Ltd\n,C,Cog\n,,Dyno\n"
 	importCounting(t, d, api.JobCounts{Updated: 1, Created: 2}, "account", added)
 	importCounting(t, d, api.JobCounts{Unchanged: 3}, "account", added)
-	wantExportedRows(t, d, "account", "external_id,name", `name != "Dyno"`, ",Axis\nB,Bolt Ltd\nC,Cog")
+	wantExportedRows(t, d, "account", "external_id,name", `name != "Dyno"`, "B,Bolt Ltd\nC,Cog\n,Axis")
 
 	other := newTestNodeAfter(t, d)
 	importCounting(t, other, api.JobCounts{Created: 1}, "account", "external_id,name\nB,Old name\n")

@@ -200,7 +200,8 @@ func TestExportCardsRoundTrip(t *testing.T) {
 // sortedCards splits a vCard or iCalendar file into its entries and sorts them, so that their order does
 // not depend on record IDs.
 func sortedCards(s string) []string {
-	cards := strings.SplitAfter(s, "\r\nEND:V")
+	boundaries := strings.NewReplacer("\nBEGIN:V", "\n\x00BEGIN:V", "\nEND:VCALENDAR", "\n\x00END:VCALENDAR")
+	cards := strings.Split(boundaries.Replace(s), "\x00")
 	slices.Sort(cards)
 	return cards
 }

@@ -259,8 +259,9 @@ func sortRows(rows []slotRow, values [][]crm.Value, keys []SortKey) {
 	}
 	slices.SortFunc(rows, func(a, b slotRow) int {
 		for _, k := range keys {
-			c := crm.Compare(withoutCurrency(values[a.index][k.Column]), withoutCurrency(values[b.index][k.Column]))
-			if k.Desc {
+			x, y := values[a.index][k.Column], values[b.index][k.Column]
+			c := crm.Compare(withoutCurrency(x), withoutCurrency(y))
+			if k.Desc || x.IsNull() || y.IsNull() { // a null compares lowest, and sorts last
 				c = -c
 			}
 			if c != 0 {

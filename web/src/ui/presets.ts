@@ -58,8 +58,7 @@ function definitions(userID: string | undefined, now: Date): Record<string, () =
       ["overdue", i18n.t("Overdue tasks"), `${openTasks} && due_date < ${today}`, "due_date"],
     ],
     case: () => [
-      // A paused case has no deadline, and would otherwise come before the overdue ones.
-      ["mine", i18n.t("My cases"), `${mine} && ${openCases}`, "paused_at,resolve_by"],
+      ["mine", i18n.t("My cases"), `${mine} && ${openCases}`, "resolve_by"],
       ["unassigned", i18n.t("Unassigned cases"), `${openCases} && owner == null`, "respond_by"],
       [
         "overdue",

@@ -9,7 +9,7 @@ export interface ViewRef {
 // A HomeLayout lists what a role sees on the home page, besides tasks, updates and review items.
 export interface HomeLayout {
   tiles: ViewRef[];
-  lists: ViewRef[]; // the last sort field of each must be a date, in ascending order
+  lists: ViewRef[];
   pipeline?: boolean;
   everyone?: boolean; // shows everyone's work by default
   create: string; // the entity of the main button

@@ -81,23 +81,12 @@ export function Tile(props: Props) {
 
 const listRows = 6;
 
-// fetchFirstRows returns the first records of a view that is sorted by a date. Empty dates sort first, and would hide the
-// records that are due soon, so records without a date only fill the remaining rows.
-async function fetchFirstRows(entity: string, { filter = "", sort = "" }, signal: AbortSignal) {
-  const date = sort.split(",").at(-1);
-  const fetchWhere = async (condition: string, limit: number) =>
-    (await fetchPage(entity, { filter: allOf(filter, condition), sort, limit, expand: "*" }, signal)).items;
-  const dated = await fetchWhere(`${date} != null`, listRows);
-  const undated = dated.length < listRows ? await fetchWhere(`${date} == null`, listRows - dated.length) : [];
-  return { items: [...dated, ...undated] };
-}
-
 export function ViewList(props: Props) {
   const view = useView(props);
   const params = { filter: view?.totalsParams.filter, sort: view?.preset.sort };
   const { data, error } = useQuery({
     queryKey: ["list", props.source.entity, "home", params],
-    queryFn: ({ signal }) => fetchFirstRows(props.source.entity, params, signal),
+    queryFn: ({ signal }) => fetchPage(props.source.entity, { ...params, limit: listRows, expand: "*" }, signal),
     enabled: view !== undefined,
   });
   if (!view) return null;
