@@ -59,6 +59,9 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 			if roles := e.Field("roles"); roles != nil {
 				out.Roles = user.Value(roles.ID).Set()
 			}
+			if locale := e.Field("locale"); locale != nil {
+				out.Locale = user.Value(locale.ID).Str()
+			}
 		}
 		return err
 	})

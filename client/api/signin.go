@@ -16,6 +16,7 @@ type Session struct {
 	Privileges      []string   `json:"privileges,omitempty" enum:"administer,audit,approve,erase"` // the session's admin privileges: administer (all permissions), audit, approve (break-glass access) and erase (personal data)
 	User            *SearchHit `json:"user,omitempty"`                                             // the user's record
 	Roles           []string   `json:"roles,omitempty"`                                            // the user's roles
+	Locale          string     `json:"locale,omitempty"`                                           // from the user's record, such as en-GB
 	CanCreate       []string   `json:"can_create,omitempty"`                                       // the entities of which the user may create records
 	CanImport       bool       `json:"can_import,omitempty"`                                       // the user may import records of some entity
 	Mail            bool       `json:"mail,omitempty"`                                             // this node has a mail server for invitations and password resets

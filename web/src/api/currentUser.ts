@@ -1,4 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
+import { setUserLocale } from "../ui/format";
 import { get } from "./client";
 import { queryClient } from "./hooks";
 import type { Api } from "./types";
@@ -12,7 +13,11 @@ export type Session = Api["Session"];
 
 export const sessionQuery = {
   queryKey: ["session"],
-  queryFn: () => get("session"),
+  queryFn: async () => {
+    const session = await get("session");
+    setUserLocale(session.locale);
+    return session;
+  },
   staleTime: Number.POSITIVE_INFINITY,
 };
 

@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { Api } from "../api/types";
+import * as shared from "../ui/format";
 
 interface Money {
   amount: string;
@@ -22,18 +23,10 @@ export const formatNumber = (value: unknown): string =>
   value === undefined || value === null ? "" : new Intl.NumberFormat(i18n.locale).format(Number(value));
 
 // formatDate formats a date, or the date part of a timestamp.
-export function formatDate(value: unknown): string {
-  if (typeof value !== "string") return "";
-  const dateOnly = value.length === 10;
-  return new Intl.DateTimeFormat(i18n.locale, { dateStyle: "medium", ...(dateOnly ? { timeZone: "UTC" } : {}) }).format(
-    new Date(value),
-  );
-}
+export const formatDate = (value: unknown): string => (typeof value === "string" ? shared.formatDate(value) : "");
 
 export const formatDateTime = (value: unknown): string =>
-  typeof value === "string"
-    ? new Intl.DateTimeFormat(i18n.locale, { dateStyle: "medium", timeStyle: "short" }).format(new Date(value))
-    : "";
+  typeof value === "string" ? shared.formatDateTime(value) : "";
 
 export type Address = Api["CrmPostalAddress"];
 

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Anchor } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import type { Address, Field, Money } from "../api/types";
-import { dateFormat, numberFormat } from "./format";
+import { formatDate, formatDateTime, numberFormat } from "./format";
 import { Logo } from "./Logo";
 import { Phone } from "./Phone";
 import { telURI } from "./telURI";
@@ -63,9 +63,9 @@ export function textOf(field: Field, value: unknown): string {
     case "bool":
       return value ? i18n.t("Yes") : i18n.t("No");
     case "date":
-      return dateFormat({ dateStyle: "medium" }).format(new Date(`${value}T00:00:00`));
+      return formatDate(String(value));
     case "instant":
-      return dateFormat({ dateStyle: "medium", timeStyle: "short" }).format(new Date(String(value)));
+      return formatDateTime(String(value));
     case "choices":
       return (value as string[]).map((v) => optionLabel(field, v)).join(", ");
     case "choice":

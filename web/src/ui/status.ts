@@ -1,5 +1,6 @@
 import type { Item } from "../api/types";
-import { isDateOnly, isoDate } from "./dates";
+import { isoDate } from "./dates";
+import { isDateOnly } from "./format";
 
 // The filters for records that need work. They match the built-in reports in crm/catalog/dashboards.go. The closed
 // stages of a custom pipeline are recognized by the forecast category and probability that they set.

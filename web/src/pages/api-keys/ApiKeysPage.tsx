@@ -13,6 +13,7 @@ import {
   type ServiceAccount,
   useServiceAccounts,
 } from "../../api/serviceAccounts";
+import { formatDate } from "../../ui/format";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
 import { Secret } from "../../ui/Secret";
@@ -64,7 +65,7 @@ function ServiceAccountCard({ account: serviceAccount, disabled }: { account: Se
     onSuccess: () => setActionToConfirm(undefined),
   });
   const expired = Date.parse(serviceAccount.until) < Date.now();
-  const expiryDate = new Date(serviceAccount.until).toLocaleDateString(i18n.locale, { dateStyle: "medium" });
+  const expiryDate = formatDate(serviceAccount.until);
   const usable = serviceAccount.active && !expired;
   const openDialog = (action: Action) => {
     mutation.reset();

@@ -22,6 +22,7 @@ import { useFleet } from "../../api/fleet";
 import { useItem, useSchema } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { useUsers } from "../../api/users";
+import { formatDateTime } from "../../ui/format";
 import { titleOf } from "../../ui/title";
 import { describeEvent } from "./describeEvent";
 
@@ -148,7 +149,6 @@ function EventTable({ list }: { list: AuditEvent[] }) {
   const userNameOf = useUserName();
   const schema = useSchema();
   const entities = schema.data?.entities ?? [];
-  const timeFormat = new Intl.DateTimeFormat(i18n.locale, { dateStyle: "short", timeStyle: "medium" });
   return (
     <Table aria-label={i18n.t("Audit log")} verticalSpacing="xs">
       <Table.Thead>
@@ -162,7 +162,7 @@ function EventTable({ list }: { list: AuditEvent[] }) {
         {list.map((event) => (
           <Table.Tr key={event.number}>
             <Table.Td style={{ whiteSpace: "nowrap", verticalAlign: "top" }}>
-              <time dateTime={event.time}>{timeFormat.format(new Date(event.time))}</time>
+              <time dateTime={event.time}>{formatDateTime(event.time, "medium")}</time>
             </Table.Td>
             <Table.Td style={{ overflowWrap: "anywhere" }}>
               <b>{event.actor ? userNameOf(event.actor) : i18n.t("Unknown user")}</b> {describeEvent(event, entities)}{" "}

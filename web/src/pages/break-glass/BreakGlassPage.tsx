@@ -7,6 +7,7 @@ import { useHasPrivilege, useSession } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
+import { formatDateTime } from "../../ui/format";
 import { RequestForm } from "./RequestForm";
 
 const useBreakGlassRequests = () =>
@@ -60,7 +61,7 @@ function RequestCard({ item }: { item: Item }) {
   const isRequester = session?.actor.toLowerCase() === String(item.user).toLowerCase();
   const user = userNameOf(String(item.user));
   const role = String(item.role);
-  const until = new Date(String(item.until)).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" });
+  const until = formatDateTime(String(item.until));
   const badge = {
     pending: { color: "orange.9", text: i18n.t("Pending approval") },
     active: { color: "green.9", text: i18n.t("Active until {until}", { until }) },

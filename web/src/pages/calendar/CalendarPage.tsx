@@ -17,6 +17,7 @@ import { useEffect, useRef } from "react";
 import { useSchema } from "../../api/hooks";
 import { browserTimeZone } from "../../api/timeZone";
 import type { Schema } from "../../api/types";
+import { dateFormat } from "../../ui/format";
 import classes from "./calendar.module.css";
 import { addPeriods, dayOf, startOfDay, type View, views, visibleDays } from "./days";
 import { EntryList } from "./EntryList";
@@ -198,10 +199,12 @@ function viewLabel(view: View): string {
 
 function periodTitle(view: View, days: string[], date: string): string {
   const [first = date, last = date] = [days[0], days.at(-1)];
-  const formatter = (options: Intl.DateTimeFormatOptions) => new Intl.DateTimeFormat(i18n.locale, options);
-  if (view === "month") return formatter({ month: "long", year: "numeric" }).format(startOfDay(date));
-  if (view === "day") return formatter({ dateStyle: "full" }).format(startOfDay(date));
-  return formatter({ day: "numeric", month: "long", year: "numeric" }).formatRange(startOfDay(first), startOfDay(last));
+  if (view === "month") return dateFormat({ month: "long", year: "numeric" }).format(startOfDay(date));
+  if (view === "day") return dateFormat({ dateStyle: "full" }).format(startOfDay(date));
+  return dateFormat({ day: "numeric", month: "long", year: "numeric" }).formatRange(
+    startOfDay(first),
+    startOfDay(last),
+  );
 }
 
 // useShortcuts handles single-key shortcuts on this page, unless the user is typing or has turned them

@@ -1,7 +1,7 @@
 import { draggable } from "@atlaskit/pragmatic-drag-and-drop/element/adapter";
-import { i18n } from "@lingui/core";
 import { Link } from "@tanstack/react-router";
 import { type KeyboardEvent, useEffect, useRef } from "react";
+import { formatDate } from "../../ui/format";
 import classes from "./calendar.module.css";
 import type { Entry } from "./entries";
 import { isMovable, useMove } from "./reschedule";
@@ -13,7 +13,7 @@ const arrowKeyOffsets: Record<string, [days: number, minutes: number]> = {
   ArrowDown: [0, 15],
 };
 
-const formatTime = (startsAt: Date) => startsAt.toLocaleTimeString(i18n.locale, { hour: "numeric", minute: "2-digit" });
+const formatTime = (startsAt: Date) => formatDate(startsAt, { hour: "numeric", minute: "2-digit" });
 
 // EntryLink links to the entry's record. Dragging it, or pressing Alt and an arrow key, reschedules the
 // entry.

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Text, Title } from "@mantine/core";
+import { formatDate } from "../../ui/format";
 import classes from "./calendar.module.css";
-import { startOfDay } from "./days";
 import { EntryLink } from "./EntryLink";
 import type { Entry } from "./entries";
 
@@ -12,7 +12,7 @@ export function EntryList({ days, entries }: { days: string[]; entries: Entry[] 
   return daysWithEntries.map((day) => (
     <section key={day}>
       <Title order={2} size="sm" mt="xs">
-        {startOfDay(day).toLocaleDateString(i18n.locale, { weekday: "long", day: "numeric", month: "long" })}
+        {formatDate(day, { weekday: "long", day: "numeric", month: "long" })}
       </Title>
       <ul className={classes.list}>
         {entries

@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Link } from "@tanstack/react-router";
+import { formatDate } from "../../ui/format";
 import classes from "./calendar.module.css";
 import { dayOf, startOfDay } from "./days";
 import { EntryLink } from "./EntryLink";
@@ -22,7 +23,7 @@ export function Month({ days, date, entries }: Props) {
         <tr>
           {weeks[0]?.map((day) => (
             <th key={day} scope="col">
-              {startOfDay(day).toLocaleDateString(i18n.locale, { weekday: "short" })}
+              {formatDate(day, { weekday: "short" })}
             </th>
           ))}
         </tr>
@@ -47,7 +48,7 @@ export function Month({ days, date, entries }: Props) {
 
 function DayCell({ day, outsideMonth, entries }: { day: string; outsideMonth: boolean; entries: Entry[] }) {
   const [cell, isDragOver] = useDayDropTarget<HTMLTableCellElement>(day);
-  const name = startOfDay(day).toLocaleDateString(i18n.locale, { day: "numeric", month: "long" });
+  const name = formatDate(day, { day: "numeric", month: "long" });
   const visibleEntries = entries.length > maxEntriesPerDay ? entries.slice(0, maxEntriesPerDay - 1) : entries;
   const search = { view: "day", date: day } as never;
   return (

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { type CSSProperties, type MouseEvent, useEffect, useRef } from "react";
+import { formatDate } from "../../ui/format";
 import classes from "./calendar.module.css";
 import { assignLanes, dayOf, minuteOfDay, type Span, startOfDay } from "./days";
 import { EntryLink } from "./EntryLink";
@@ -31,7 +32,7 @@ export function TimeGrid({ days, entries }: { days: string[]; entries: Entry[] }
         <div className={classes.clock} aria-hidden="true">
           {Array.from({ length: 23 }, (_, i) => new Date(2026, 0, 1, i + 1)).map((time) => (
             <span key={time.getHours()} style={{ top: time.getHours() * hourHeight }}>
-              {time.toLocaleTimeString(i18n.locale, { hour: "numeric" })}
+              {formatDate(time, { hour: "numeric" })}
             </span>
           ))}
         </div>
@@ -58,7 +59,7 @@ function DayHeader({ day, entries }: { day: string; entries: Entry[] }) {
         className={classes.number}
         aria-current={day === dayOf(new Date()) ? "date" : undefined}
       >
-        {startOfDay(day).toLocaleDateString(i18n.locale, { weekday: "short", day: "numeric", month: "numeric" })}
+        {formatDate(day, { weekday: "short", day: "numeric", month: "numeric" })}
       </Link>
       {entries.map((e) => (
         <EntryLink key={e.id} entry={e} />
@@ -93,7 +94,7 @@ function DayColumn({ day, businessHours, entries }: { day: string; businessHours
       ref={column}
       className={classes.column}
       data-over={isDragOver}
-      aria-label={startOfDay(day).toLocaleDateString(i18n.locale, { weekday: "long", day: "numeric", month: "long" })}
+      aria-label={formatDate(day, { weekday: "long", day: "numeric", month: "long" })}
       onClick={createMeeting}
     >
       {businessHours.map((s) => (

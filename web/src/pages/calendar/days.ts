@@ -1,4 +1,4 @@
-import { i18n } from "@lingui/core";
+import { regionalLocale } from "../../ui/format";
 
 // A View determines which days are shown for a date.
 export type View = "day" | "week" | "month" | "agenda";
@@ -32,12 +32,10 @@ export function shiftTime(at: Date, days: number, minutes: number): Date {
   return to;
 }
 
-// firstWeekday returns the first day of the week for a language, with 0 for Sunday. It prefers the
-// browser's locale, because the app's locale has no region.
-function firstWeekday(language = i18n.locale): number {
-  const browserLocale = navigator.languages.find((l) => l.startsWith(language)) ?? language;
-  const locale = new Intl.Locale(browserLocale) as Intl.Locale & { getWeekInfo?(): { firstDay: number } };
-  const first = locale.getWeekInfo?.().firstDay ?? (/^en(-(US|CA|AU))?$/.test(browserLocale) ? 7 : 1);
+// firstWeekday returns the first day of the week in the user's region, with 0 for Sunday.
+function firstWeekday(): number {
+  const locale = regionalLocale() as Intl.Locale & { getWeekInfo?(): { firstDay: number } };
+  const first = locale.getWeekInfo?.().firstDay ?? (/^en(-(US|CA|AU))?$/.test(locale.baseName) ? 7 : 1);
   return first % 7;
 }
 

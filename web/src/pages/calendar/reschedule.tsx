@@ -5,6 +5,7 @@ import { useMutation } from "@tanstack/react-query";
 import { createContext, useContext, useEffect, useRef } from "react";
 import { queryClient } from "../../api/hooks";
 import { etagOf, undoOrThrow, updateRecord, type WriteResult } from "../../api/records";
+import { formatDate } from "../../ui/format";
 import { addDays, dayOf, shiftTime } from "./days";
 import type { Entry } from "./entries";
 
@@ -85,18 +86,14 @@ let lastNotificationID = ""; // hidden when the next move is made, so that only 
 function notifyMoved(request: MoveRequest, written: WriteResult) {
   const movedEntry = applyMove(request);
   const when = movedEntry.startsAt
-    ? movedEntry.startsAt.toLocaleString(i18n.locale, {
+    ? formatDate(movedEntry.startsAt, {
         weekday: "long",
         day: "numeric",
         month: "long",
         hour: "numeric",
         minute: "2-digit",
       })
-    : new Date(`${movedEntry.day}T00:00:00`).toLocaleDateString(i18n.locale, {
-        weekday: "long",
-        day: "numeric",
-        month: "long",
-      });
+    : formatDate(movedEntry.day, { weekday: "long", day: "numeric", month: "long" });
   notifications.hide(lastNotificationID);
   lastNotificationID = notifications.show({
     id: notificationID(written),

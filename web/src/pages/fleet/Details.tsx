@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Table } from "@mantine/core";
 import { Fragment } from "react";
 import type { FleetNode } from "../../api/fleet";
+import { formatDate } from "../../ui/format";
 import { formatSize } from "../../ui/size";
 import css from "./fleet.module.css";
 import { formatAge, upstreamOf } from "./health";
@@ -28,11 +29,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
           })
         : undefined,
     ],
-    [
-      i18n.t("Certificate expires"),
-      health.certificate_expires_at &&
-        new Date(health.certificate_expires_at).toLocaleDateString(i18n.locale, { dateStyle: "medium" }),
-    ],
+    [i18n.t("Certificate expires"), health.certificate_expires_at && formatDate(health.certificate_expires_at)],
     [
       i18n.t("Offline editing time left"),
       health.lease === "open" || health.lease === "expiring"
@@ -74,9 +71,7 @@ export function TrafficByDay({ node }: { node: FleetNode }) {
       <Table.Tbody>
         {[...days].reverse().map((day) => (
           <Table.Tr key={day.date}>
-            <Table.Td>
-              {new Date(day.date).toLocaleDateString(i18n.locale, { dateStyle: "medium", timeZone: "UTC" })}
-            </Table.Td>
+            <Table.Td>{formatDate(day.date.slice(0, 10))}</Table.Td>
             <Table.Td ta="right">{formatSize(day.received)}</Table.Td>
             <Table.Td ta="right">{formatSize(day.sent)}</Table.Td>
             <Table.Td ta="right">{formatSize(day.received + day.sent)}</Table.Td>

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { FleetNode } from "../../api/fleet";
 import { syncLabel } from "../../shell/syncProgress";
+import { formatDate, formatDateTime } from "../../ui/format";
 
 export interface Health {
   text: string;
@@ -25,7 +26,7 @@ export const isOffline = (n?: FleetNode): boolean => n?.sync?.state === "offline
 function formatPastTime(seconds: number, now = Date.now()): string {
   const time = new Date(now - seconds * 1000);
   const today = time.toDateString() === new Date(now).toDateString();
-  return time.toLocaleString(i18n.locale, today ? { timeStyle: "short" } : { dateStyle: "medium", timeStyle: "short" });
+  return today ? formatDate(time, { timeStyle: "short" }) : formatDateTime(time);
 }
 
 // formatAge formats how long ago something happened: in seconds if under two minutes, otherwise as a time.

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import type { ReactNode } from "react";
+import { formatDate } from "../../ui/format";
 import { Panel } from "../../ui/Panel";
 import { Figures } from "./Analysis";
-import { formatDay, formatNumber } from "./format";
+import { formatNumber } from "./format";
 
 interface Props {
   test: { model: number; baseline: number; higher_is_better: boolean; from: string; to: string };
@@ -27,8 +28,8 @@ export function Backtest({ test, metric, baseline, format = (n) => formatNumber(
     >
       <Text size="sm" c="dimmed">
         {i18n.t("Fitted to earlier data, and tested on {from} to {to}.", {
-          from: formatDay(test.from),
-          to: formatDay(test.to),
+          from: formatDate(test.from),
+          to: formatDate(test.to),
         })}{" "}
         {test.higher_is_better
           ? i18n.t("{metric}. Higher is better.", { metric })

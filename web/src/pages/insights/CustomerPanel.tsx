@@ -3,11 +3,12 @@ import { Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
 import { segmentLabel } from "../../ui/filter/segments";
+import { formatDate } from "../../ui/format";
 import { Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
 import { Figures } from "./Analysis";
 import { describeSegment } from "./describeSegment";
-import { formatAmount, formatDay, formatPercent } from "./format";
+import { formatAmount, formatPercent } from "./format";
 import { backtestWarning } from "./models";
 import { usePaths } from "./ScoreReasons";
 
@@ -27,7 +28,7 @@ export default function CustomerPanel({ id }: { id: string }) {
         {data.items.map(({ model, segment, customer, currency, horizon, as_of, backtest, error }) => (
           <div key={model}>
             <Text size="xs" c="dimmed">
-              {[model, as_of && formatDay(as_of), horizon && i18n.t("Next {days} days", { days: horizon })]
+              {[model, as_of && formatDate(as_of), horizon && i18n.t("Next {days} days", { days: horizon })]
                 .filter(Boolean)
                 .join(" · ")}
             </Text>

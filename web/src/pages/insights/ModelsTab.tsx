@@ -7,16 +7,14 @@ import { refreshPolled } from "../../api/queue";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
-import { dateFormat } from "../../ui/format";
+import { formatDate, formatDateTime } from "../../ui/format";
 import { Icon } from "../../ui/Icon";
 import { MoreMenu } from "../../ui/MoreMenu";
 import { EmptyState, Panel, RowsSkeleton } from "../../ui/Panel";
 import { DataTable } from "./DataTable";
-import { formatDay, formatNumber } from "./format";
+import { formatNumber } from "./format";
 import { ModelDialog } from "./ModelDialog";
 import { backtestWarning, modelTerm, scheduleLabels, useModels } from "./models";
-
-const formatTime = (time: string) => dateFormat({ dateStyle: "medium", timeStyle: "short" }).format(new Date(time));
 
 // ModelsTab lists the saved models with the history of their back-tests.
 export default function ModelsTab() {
@@ -93,7 +91,7 @@ function Fits({ model: { name, fit, error, pending, next_fit, history } }: { mod
       {error && (
         <Alert color="yellow" title={i18n.t("Fit failed")}>
           {error}
-          {fit && <div>{i18n.t("The parameters from {time} are kept.", { time: formatTime(fit.at) })}</div>}
+          {fit && <div>{i18n.t("The parameters from {time} are kept.", { time: formatDateTime(fit.at) })}</div>}
         </Alert>
       )}
       {fit?.note && <Text size="sm">{fit.note}</Text>}
@@ -102,12 +100,12 @@ function Fits({ model: { name, fit, error, pending, next_fit, history } }: { mod
           label={name}
           rows={showAll ? history : history.slice(0, recentFits)}
           columns={[
-            { label: i18n.t("Time"), cell: (f) => formatTime(f.at) },
+            { label: i18n.t("Time"), cell: (f) => formatDateTime(f.at) },
             { label: i18n.t("Result"), text: true, cell: (f) => <FitResult fit={f} /> },
             {
               label: i18n.t("Back-test"),
               text: true,
-              cell: ({ backtest: b }) => b && `${formatDay(b.from)} – ${formatDay(b.to)}`,
+              cell: ({ backtest: b }) => b && `${formatDate(b.from)} – ${formatDate(b.to)}`,
             },
             { label: i18n.t("Observations"), cell: (f) => formatNumber(f.records || undefined) },
             {
@@ -123,7 +121,7 @@ function Fits({ model: { name, fit, error, pending, next_fit, history } }: { mod
       )}
       <Group justify="space-between">
         <Text size="xs" c="dimmed" role="status">
-          {pending ? i18n.t("Fitting…") : next_fit && i18n.t("Next fit: {time}", { time: formatTime(next_fit) })}
+          {pending ? i18n.t("Fitting…") : next_fit && i18n.t("Next fit: {time}", { time: formatDateTime(next_fit) })}
         </Text>
         {!showAll && history.length > recentFits && (
           <Button variant="subtle" size="compact-sm" onClick={() => setShowAll(true)}>

@@ -2,13 +2,13 @@ import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import type { Api } from "../../api/types";
 import { builtinSegments } from "../../ui/filter/segments";
-import { numberFormat } from "../../ui/format";
+import { formatDate, numberFormat } from "../../ui/format";
 import { Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
 import { Analysis, Columns, Figures, Settings } from "./Analysis";
 import { DataTable } from "./DataTable";
 import { DrillChart } from "./DrillChart";
-import { formatAmount, formatDay } from "./format";
+import { formatAmount } from "./format";
 import { Choice, FilterSetting, ModelChoice } from "./settings";
 import { useAnalysis, useSetting } from "./useAnalysis";
 
@@ -76,7 +76,7 @@ function changeText({ currency }: Trends, { change, growth }: Trend) {
 
 function Totals({ trends }: { trends: Trends }) {
   const { previous, current } = trends.total;
-  const dates = (p: Api["SalesPeriod"]) => `${formatDay(p.from)} – ${formatDay(p.to)}`;
+  const dates = (p: Api["SalesPeriod"]) => `${formatDate(p.from)} – ${formatDate(p.to)}`;
   return (
     <Panel
       title={i18n.t("Revenue")}
@@ -92,7 +92,7 @@ function Totals({ trends }: { trends: Trends }) {
       {trends.first_order && (
         <Text size="sm" c="var(--app-warning)">
           {i18n.t("The first order is dated {day}, so the earlier period may be incomplete.", {
-            day: formatDay(trends.first_order),
+            day: formatDate(trends.first_order),
           })}
         </Text>
       )}

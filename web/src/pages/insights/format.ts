@@ -1,4 +1,4 @@
-import { dateFormat, numberFormat } from "../../ui/format";
+import { numberFormat } from "../../ui/format";
 
 type Optional = number | null | undefined;
 
@@ -14,6 +14,3 @@ export const formatPercent = (n: Optional, decimals = 0) =>
 // formatAmount rounds to whole units, because cents mean nothing in an estimate.
 export const formatAmount = (n: Optional, currency?: string) =>
   format(n, { maximumFractionDigits: 0, signDisplay: "negative", ...(currency && { style: "currency", currency }) });
-
-// formatDay formats a date such as 2026-12-31.
-export const formatDay = (day: string) => dateFormat({ dateStyle: "medium", timeZone: "UTC" }).format(new Date(day));

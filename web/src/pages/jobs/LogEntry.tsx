@@ -1,11 +1,10 @@
 import { Group, Text } from "@mantine/core";
 import type { ReactNode } from "react";
-import { dateFormat } from "../../ui/format";
+import { formatDateTime } from "../../ui/format";
 import { Icon } from "../../ui/Icon";
 import css from "./log.module.css";
 
-export const formatTime = (time: string) =>
-  dateFormat({ dateStyle: "medium", timeStyle: "medium" }).format(new Date(time));
+export const formatTime = (time: string) => formatDateTime(time, "medium");
 
 interface Props {
   title: string;

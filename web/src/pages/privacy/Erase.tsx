@@ -4,6 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
 import { queryClient } from "../../api/hooks";
 import { type ErasureOutcome, erasePerson, type PersonMatch } from "../../api/privacy";
+import { formatDate } from "../../ui/format";
 
 // ErasureForm previews the outcome for each record, then erases the person's data on all nodes.
 export function ErasureForm({ people, onClose }: { people: PersonMatch[]; onClose: () => void }) {
@@ -117,8 +118,7 @@ function OutcomeList({ title, outcomes }: { title: string; outcomes: ErasureOutc
       <List size="sm">
         {outcomes.slice(0, 10).map((record) => (
           <List.Item key={record.id}>
-            {record.title || record.entity}{" "}
-            {record.until && i18n.t("until {day}", { day: new Date(record.until).toLocaleDateString(i18n.locale) })}
+            {record.title || record.entity} {record.until && i18n.t("until {day}", { day: formatDate(record.until) })}
           </List.Item>
         ))}
         {outcomes.length > 10 && <List.Item>{i18n.t("and {n} more", { n: outcomes.length - 10 })}</List.Item>}

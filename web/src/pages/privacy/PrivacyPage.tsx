@@ -19,6 +19,7 @@ import { useState } from "react";
 import { saveBlob } from "../../api/download";
 import { useSchema } from "../../api/hooks";
 import { exportPerson, findPeople, type PersonMatch, useErasures, useRetention } from "../../api/privacy";
+import { formatDate } from "../../ui/format";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { toCsv } from "./csv";
 import { ErasureForm } from "./Erase";
@@ -160,7 +161,7 @@ function PersonSearch() {
 
 function PersonLabel({ person: p }: { person: PersonMatch }) {
   const schema = useSchema();
-  const createdDate = new Date(p.created_at).toLocaleDateString(i18n.locale, { dateStyle: "medium" });
+  const createdDate = formatDate(p.created_at);
   const kind = schema.data?.entities.find((e) => e.name === p.entity)?.label ?? p.entity;
   return (
     <>

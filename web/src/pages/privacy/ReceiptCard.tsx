@@ -2,12 +2,13 @@ import { i18n } from "@lingui/core";
 import { Badge, Button, Card, Group, Stack, Text } from "@mantine/core";
 import { saveBlob } from "../../api/download";
 import { useReceipt } from "../../api/privacy";
+import { formatDate } from "../../ui/format";
 
 // ReceiptCard shows which nodes have completed an erasure.
 export function ReceiptCard({ id }: { id: string }) {
   const { data: receipt, error } = useReceipt(id);
   if (!receipt) return error ? <Text>{error.message}</Text> : null;
-  const requested = new Date(receipt.requested_at).toLocaleDateString(i18n.locale, { dateStyle: "medium" });
+  const requested = formatDate(receipt.requested_at);
   const labels = { erased: i18n.t("erased"), pending: i18n.t("pending"), removed: i18n.t("node removed") };
   return (
     <Card withBorder component="article" aria-label={`${requested} ${receipt.reason ?? ""}`}>

@@ -4,6 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
 import { useUserName } from "../../api/records";
 import type { Field, Item } from "../../api/types";
+import { formatDate } from "../../ui/format";
 import { type InputValue, toApiValue, validateInput } from "../../ui/inputValue";
 import { textOf } from "../../ui/Value";
 import { combine, diffText } from "./combine";
@@ -29,9 +30,7 @@ export function ConflictAlert({ field, item, before, enteredValue, onAcceptCurre
   });
   const lastChange = history.data?.items.find((s) => s.field === field.name);
   const author = userName(lastChange?.by ?? item.updated_by);
-  const changedAt = new Date(lastChange?.at ?? item.updated_at ?? "").toLocaleTimeString(i18n.locale, {
-    timeStyle: "short",
-  });
+  const changedAt = formatDate(lastChange?.at ?? item.updated_at ?? "", { timeStyle: "short" });
   const combinedValue = combine(field, before, enteredValue, currentValue);
   const enteredText =
     field.kind === "link"

@@ -4,6 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { queryClient } from "../../api/hooks";
 import { type RecordReview, resolveReview, useUserName } from "../../api/records";
 import type { Field } from "../../api/types";
+import { formatDateTime } from "../../ui/format";
 import { useValueText } from "../../ui/useValueText";
 import css from "./record.module.css";
 
@@ -18,10 +19,7 @@ export function FieldReviewAlert({ review, field }: { review: RecordReview; fiel
   const messageValues = {
     value: useValueText(field, review.lost?.value) || i18n.t("empty"),
     who: userName(review.lost?.actor ?? review.actor),
-    when: new Date(review.lost?.at ?? review.created_at).toLocaleString(i18n.locale, {
-      dateStyle: "medium",
-      timeStyle: "short",
-    }),
+    when: formatDateTime(review.lost?.at ?? review.created_at),
   };
   return (
     <Alert

@@ -20,6 +20,7 @@ import { fileContentUrl } from "../../api/files";
 import { queryClient } from "../../api/hooks";
 import { removeRecord, restoreDeletedRecord, useUserName } from "../../api/records";
 import { type Attachment, sidebarKey, useSidebar } from "../../api/sidebar";
+import { formatDateTime } from "../../ui/format";
 import { formatSize } from "../../ui/size";
 import { FileState } from "./FileState";
 import css from "./record.module.css";
@@ -160,10 +161,7 @@ export function Files({ entity, id }: { entity: string; id: string }) {
 function FileRow({ file, onOpen, onRemove }: { file: Attachment; onOpen: () => void; onRemove: () => void }) {
   const userName = useUserName();
   const [requested, setRequested] = useState(false);
-  const attachedAt = new Date(file.attached_at).toLocaleString(i18n.locale, {
-    dateStyle: "medium",
-    timeStyle: "short",
-  });
+  const attachedAt = formatDateTime(file.attached_at);
   return (
     <Group component="li" gap="xs" wrap="nowrap" className={css.file}>
       {isImage(file) && file.local && (

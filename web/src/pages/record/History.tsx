@@ -7,6 +7,7 @@ import { useHasPrivilege } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import { revertEdit, useSiteName, useUserName } from "../../api/records";
 import type { Api, Entity } from "../../api/types";
+import { formatDate, formatDateTime } from "../../ui/format";
 import { textOf } from "../../ui/Value";
 import css from "./record.module.css";
 
@@ -80,7 +81,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
             <Text size="sm">
               <b>{userName(edit.by)}</b>{" "}
               <Text span c="dimmed" size="sm">
-                {new Date(edit.at).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" })}
+                {formatDateTime(edit.at)}
                 {edit.node ? ` · ${siteName(edit.node)}` : ""}
               </Text>
             </Text>
@@ -121,7 +122,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
       {history.data.since && (
         <Text component="li" size="sm" c="dimmed" className={css.event}>
           {i18n.t("History before {date} is available at head office.", {
-            date: new Date(history.data.since).toLocaleDateString(i18n.locale),
+            date: formatDate(history.data.since),
           })}
         </Text>
       )}

@@ -5,6 +5,7 @@ import { callApi, fetchPage } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { mutateOnce, newID } from "../../api/records";
 import { useDraft } from "../../ui/draft";
+import { formatDateTime } from "../../ui/format";
 
 // PortalInvite invites a contact to the portal. It shows the invitation link if the server does not email
 // it.
@@ -58,7 +59,6 @@ export function PortalMessages({ id }: { id: string }) {
       return queryClient.invalidateQueries({ queryKey: ["list", "message", id] });
     },
   });
-  const timeFormat = new Intl.DateTimeFormat(i18n.locale, { dateStyle: "medium", timeStyle: "short" });
   if (!bodyField) return null;
   return (
     <Paper withBorder radius="lg" p="md" onKeyDown={(e) => e.stopPropagation()}>
@@ -70,7 +70,7 @@ export function PortalMessages({ id }: { id: string }) {
           <div key={m.id}>
             <Text size="sm" fw={600}>
               {m.from === "customer" ? i18n.t("Customer") : String(m.created_by ?? "")} ·{" "}
-              {timeFormat.format(new Date(String(m.created_at)))}
+              {formatDateTime(String(m.created_at))}
             </Text>
             <Text style={{ whiteSpace: "pre-wrap", overflowWrap: "anywhere" }}>{String(m.body)}</Text>
           </div>

@@ -6,10 +6,9 @@ import { get } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { restoreDeletedRecord, useUserName } from "../../api/records";
 import type { Api } from "../../api/types";
+import { formatDate } from "../../ui/format";
 
 type DeletedRecord = Api["DeletedRecord"];
-
-const formatDate = (at: string) => new Date(at).toLocaleDateString(i18n.locale, { dateStyle: "medium" });
 
 // RecycleBin lists the deleted records of an entity, most recent first, and lets the user restore them.
 export function RecycleBin({ entity, onClose }: { entity: string; onClose: () => void }) {

@@ -4,6 +4,7 @@ import { useSession } from "../../api/currentUser";
 import { useUserName } from "../../api/records";
 import { useBreakGlassAction } from "../../api/reviews";
 import type { Item } from "../../api/types";
+import { formatDate } from "../../ui/format";
 
 // BreakGlassCard shows a pending request for break-glass access. The requester can withdraw it; other
 // users can approve or reject it.
@@ -11,7 +12,7 @@ export function BreakGlassCard({ request }: { request: Item }) {
   const userName = useUserName();
   const update = useBreakGlassAction();
   const isRequester = useSession().data?.actor === request.user;
-  const until = new Date(String(request.until)).toLocaleTimeString(i18n.locale, { timeStyle: "short" });
+  const until = formatDate(String(request.until), { timeStyle: "short" });
   const requester = userName(String(request.user));
   const text = i18n.t("{who} requested the “{role}” role until {until}: {reason}", {
     who: requester,

@@ -6,6 +6,7 @@ import { useEntity } from "../../api/hooks";
 import { useSiteName, useUserName } from "../../api/records";
 import { type Op, type ReviewAction, type ReviewItem, type Side, useResolveReviews } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
+import { formatDateTime } from "../../ui/format";
 import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
 import { useValueText } from "../../ui/useValueText";
@@ -155,7 +156,7 @@ function SubmittedValues({ op: { entity, fields = {} } }: { op: Op }) {
 }
 
 function Timestamp({ at }: { at: string }) {
-  const text = new Date(at).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" });
+  const text = formatDateTime(at);
   return (
     <Text component="time" dateTime={at} size="sm">
       {text}

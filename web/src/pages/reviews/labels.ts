@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { AgendaItem, ReviewAction, ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
+import { formatDate, formatDateTime } from "../../ui/format";
 
 // describeReview returns a localized description of a review item, or the server's message if no localized
 // text applies. The name function converts an actor to a display name.
@@ -162,12 +163,7 @@ function describeRejection(item: ReviewItem, entity: Entity, actor: string): str
 
 // dueLabel describes what is due and when.
 export function dueLabel(item: AgendaItem): string {
-  const dateOnly = item.kind === "task";
-  const dueAt = new Date(dateOnly ? `${item.due}T00:00:00` : item.due); // a date without a time would be parsed as UTC
-  const formattedDue = dueAt.toLocaleString(i18n.locale, {
-    dateStyle: "medium",
-    timeStyle: dateOnly ? undefined : "short",
-  });
+  const formattedDue = item.kind === "task" ? formatDate(item.due) : formatDateTime(item.due);
   if (item.kind === "respond") return i18n.t("Response due {by}", { by: formattedDue });
   if (item.kind === "resolve") return i18n.t("Resolution due {by}", { by: formattedDue });
   return i18n.t("Due {date}", { date: formattedDue });

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Stack } from "@mantine/core";
 import { type Invitation, invitationUrl } from "../../api/users";
+import { formatDate } from "../../ui/format";
 import { Secret } from "../../ui/Secret";
 
 // InvitationLink shows an invitation link for the administrator to share.
@@ -13,7 +14,7 @@ export function InvitationLink({
   email: string;
   onClose?: () => void;
 }) {
-  const until = new Date(invitation.expires_at).toLocaleString(i18n.locale, { dateStyle: "full", timeStyle: "short" });
+  const until = formatDate(invitation.expires_at, { dateStyle: "full", timeStyle: "short" });
   const message = new URLSearchParams({
     subject: i18n.t("Your invitation"),
     body: `${i18n.t("Use this link to set your password:")}\n\n${invitationUrl(invitation)}`,

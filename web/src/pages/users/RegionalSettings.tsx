@@ -16,7 +16,8 @@ export function RegionalSettings({ user }: { user: User }) {
   const save = useMutation({
     mutationFn: () =>
       updateRecord("user", user.id, user.etag, { time_zone: timeZone || null, locale: locale.trim() || null }),
-    onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "user"] }),
+    onSuccess: () =>
+      Promise.all([["list", "user"], ["session"]].map((queryKey) => queryClient.invalidateQueries({ queryKey }))),
   });
   return (
     <>
@@ -29,7 +30,7 @@ export function RegionalSettings({ user }: { user: User }) {
         />
         <TextInput
           label={i18n.t("Locale")}
-          description={i18n.t("Sets the first day of the week in reports. Example: en-US")}
+          description={i18n.t("Sets the date format and the first day of the week. Example: en-GB")}
           value={locale}
           onChange={(e) => setLocale(e.currentTarget.value)}
           disabled={!isMaster}

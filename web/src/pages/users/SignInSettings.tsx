@@ -6,6 +6,7 @@ import { useState } from "react";
 import { callApi } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { type Invitation, invite, type SignInStatus, type User } from "../../api/users";
+import { formatDate } from "../../ui/format";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { Secret } from "../../ui/Secret";
 import { InvitationLink } from "./InvitationLink";
@@ -58,7 +59,7 @@ export function SignInSettings({ user, signIn }: { user: User; signIn?: SignInSt
               ? i18n.t("Last seen {when}", { when: formatRelativeTime(signIn.last_seen_at) })
               : i18n.t("No activity in the last 28 days")}
           {signIn?.invitation_expires_at &&
-            ` · ${i18n.t("Invitation expires {day}", { day: new Date(signIn.invitation_expires_at).toLocaleDateString(i18n.locale) })}`}
+            ` · ${i18n.t("Invitation expires {day}", { day: formatDate(signIn.invitation_expires_at) })}`}
         </Text>
       </Group>
       <Group gap="xs">

@@ -12,6 +12,7 @@ import {
   useSchedules,
 } from "../../api/reports";
 import { browserTimeZone } from "../../api/timeZone";
+import { formatDate } from "../format";
 import { notifySaveError } from "../notifySaveError";
 
 // Schedules manages daily, weekly and monthly emails of a report or dashboard.
@@ -55,7 +56,7 @@ function ScheduleList({ target }: { target: ScheduleTarget }) {
             {s.last_run && (
               <Text size="xs" c="dimmed">
                 {i18n.t("Last scheduled run: {day}", {
-                  day: new Date(`${s.last_run}T00:00:00`).toLocaleDateString(i18n.locale),
+                  day: formatDate(s.last_run),
                 })}
               </Text>
             )}
@@ -76,8 +77,7 @@ function ScheduleList({ target }: { target: ScheduleTarget }) {
   );
 }
 
-const formatHour = (hour: number) =>
-  new Date(2000, 0, 1, hour).toLocaleTimeString(i18n.locale, { hour: "numeric", minute: "2-digit" });
+const formatHour = (hour: number) => formatDate(new Date(2000, 0, 1, hour), { hour: "numeric", minute: "2-digit" });
 
 const describeSchedule = (s: Schedule) =>
   i18n.t("{every} at {hour}, as {format}, to {to}", {
