@@ -78,7 +78,11 @@ export const Navigation = memo(function Navigation({ onNavigate }: { onNavigate:
         <Icon name={showMore ? "expand" : "collapsed"} />
         <span>{i18n.t("More")}</span>
       </button>
-      <ul className={classes.list}>{items(more.filter(({ to }) => showMore || isAt(to)))}</ul>
+      {more.map((group) => (
+        <Section key={group.title} title={group.title}>
+          {items(group.items.filter(({ to }) => showMore || isAt(to)))}
+        </Section>
+      ))}
       <Section title={i18n.t("Favorites")}>
         {favorites.slice(-maxFavorites).map(({ entity, id, title }) => (
           <li key={id}>

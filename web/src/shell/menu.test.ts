@@ -12,10 +12,12 @@ const entities = [
 ] as Entity[];
 
 test.each([
-  [["billing"], "/invoice /account /machine", "/desk /case /reports /fleet"],
-  [["billing", "service"], "/invoice /account /desk /case /machine", "/reports /fleet"],
-  [["intern"], "/account /invoice /desk /machine", "/case /reports /fleet"],
+  [["billing"], "/invoice /account /machine", "Customer service: /desk /case, Reporting: /reports /fleet"],
+  [["billing", "service"], "/invoice /account /desk /case /machine", "Reporting: /reports /fleet"],
+  [["intern"], "/account /invoice /desk /machine", "Customer service: /case, Reporting: /reports /fleet"],
 ])("the menu of %j has its own pages first, and every other page under More", (roles, wantMain, wantMore) => {
   const { main, more } = menuFor(roles, entities);
-  expect([main, more].map((items) => items.map((item) => item.to).join(" "))).toEqual([wantMain, wantMore]);
+  const paths = (items: typeof main) => items.map((item) => item.to).join(" ");
+  expect(paths(main)).toBe(wantMain);
+  expect(more.map((group) => `${group.title}: ${paths(group.items)}`).join(", ")).toBe(wantMore);
 });

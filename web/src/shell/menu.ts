@@ -9,14 +9,31 @@ export interface MenuItem {
   icon: IconName;
 }
 
+interface MenuGroup {
+  title: string;
+  items: MenuItem[];
+}
+
 // firstCustomId is the lowest ID of a custom entity.
 export const firstCustomId = 1024;
 
-// The built-in entities that have a list in the sidebar. Users open others, such as order lines, from related records.
-const listedEntities =
-  `account contact lead opportunity campaign activity quote order shipment return_order invoice credit_note payment
-  case article saved_reply feedback product pipeline exchange_rate service_level queue calendar letterhead
-  message_template`.split(/\s+/);
+// The pages of the sidebar, by group. Users open other built-in entities, such as order lines, from related records.
+const groups: [title: () => string, pages: string][] = [
+  [() => i18n.t("Sales"), "account contact lead opportunity campaign activity quote"],
+  [() => i18n.t("Orders and products"), "order shipment return_order product"],
+  [() => i18n.t("Billing"), "invoice credit_note payment"],
+  [() => i18n.t("Customer service"), "desk case article saved_reply feedback"],
+  [() => i18n.t("Reporting"), "reports fleet"],
+  [() => i18n.t("Reference data"), "pipeline exchange_rate service_level queue calendar letterhead message_template"],
+];
+
+const listedPages = groups.flatMap(([, pages]) => pages.split(" "));
+
+// groupOf returns the index of a page's group. Reference tables are in the last one.
+function groupOf({ to }: MenuItem): number {
+  const index = groups.findIndex(([, pages]) => pages.split(" ").includes(to.slice(1)));
+  return index < 0 ? groups.length - 1 : index;
+}
 
 // The pages that each built-in role works in. Any other role gets those of a manager.
 const pagesByRole: Record<string, string> = {
@@ -29,12 +46,12 @@ const pagesByRole: Record<string, string> = {
 
 // browsableEntities returns the entities that have a list page of their own, the custom ones last.
 export function browsableEntities(entities: Entity[]): Entity[] {
-  const builtin = listedEntities.flatMap((name) => entities.filter((e) => e.name === name));
+  const builtin = listedPages.flatMap((name) => entities.filter((e) => e.name === name && e.id < firstCustomId));
   return [...builtin, ...entities.filter((e) => e.id >= firstCustomId && !e.owned)];
 }
 
-// menuFor splits the pages into those for the user's roles, which include custom entities, and the others.
-export function menuFor(roles: string[], entities: Entity[]): { main: MenuItem[]; more: MenuItem[] } {
+// menuFor splits the pages into those for the user's roles, which include custom entities, and groups of the others.
+export function menuFor(roles: string[], entities: Entity[]): { main: MenuItem[]; more: MenuGroup[] } {
   const listed = browsableEntities(entities);
   const items: MenuItem[] = [
     ...(listed.some((e) => e.name === "case")
@@ -52,5 +69,7 @@ export function menuFor(roles: string[], entities: Entity[]): { main: MenuItem[]
     ...listed.filter((e) => e.id >= firstCustomId && !e.reference).map((e) => e.name),
   ]);
   const main = [...mainNames].flatMap((name) => items.filter((item) => item.to === `/${name}`));
-  return { main, more: items.filter((item) => !main.includes(item)) };
+  const others = items.filter((item) => !main.includes(item));
+  const more = groups.map(([title], i) => ({ title: title(), items: others.filter((item) => groupOf(item) === i) }));
+  return { main, more: more.filter((group) => group.items.length > 0) };
 }
