@@ -106,6 +106,7 @@ export function RecordBody({
       </div>
       {focus !== "details" && <div className={css.details}>{details}</div>}
       <div className={css.related}>
+        {customer && <CustomerRelations {...customer} />}
         <Suspense>{name === "account" && <CustomerPanel id={item.id} />}</Suspense>
         <Suspense>{(name === "lead" || name === "opportunity") && <ScorePanel entity={name} item={item} />}</Suspense>
         <Suspense>
@@ -115,7 +116,6 @@ export function RecordBody({
         </Suspense>
         {workflows}
         <Suspense>{name === "account" && <AccountSuggestions account={item.id} />}</Suspense>
-        {customer && <CustomerRelations {...customer} />}
         <Related entity={entity} id={item.id} title={title} exclude={shownElsewhere} />
         <Files entity={name} id={item.id} />
       </div>
