@@ -9,7 +9,7 @@ const onDemand = [
   /^src\/shell\/(guides|destinations|Palette|ShortcutsDialog|Help|Demo)/,
   /^src\/pages\/list\/(Mass|map\/)/,
   /^src\/pages\/record\/(\w+Dialog|ConvertLead|History|Portal)/,
-  /^src\/ui\/(RichTextEditor|report\/)/,
+  /^src\/ui\/(RichTextEditor|filter\/segments|report\/)/,
 ];
 
 // bundlesOwnMessages reports whether a file's translations are bundled with its code instead of the main

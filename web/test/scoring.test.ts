@@ -41,7 +41,7 @@ test("an admin creates a model, and a deal's score at a branch follows an edit",
   await dialog.getByLabel("Filter").fill('type == "Trial"');
   await checkPage(admin, "new-model");
   await dialog.getByRole("button", { name: "Save" }).click();
-  await admin.getByRole("region", { name: "a-trial" }).getByText("Better than the baseline", { exact: true }).waitFor();
+  await admin.getByRole("region", { name: "A trial" }).getByText("Better than the baseline", { exact: true }).waitFor();
   await checkPage(admin, "models");
   await cluster.waitForSync();
 
@@ -50,7 +50,7 @@ test("an admin creates a model, and a deal's score at a branch follows an edit",
   await page.getByRole("link", { name: "Harbor valves" }).waitFor();
   await checkPage(page, "ranking");
   await page.getByRole("link", { name: "Harbor valves" }).click();
-  const score = page.getByRole("region", { name: /^(Predictive score|a-trial)$/ });
+  const score = page.getByRole("region", { name: /^(Predictive score|A trial)$/ });
   await score.getByText(/-2\d Lead source Web/).waitFor();
   await cluster.run("sydney", "record", "update", "opportunity", deal, "lead_source=Referral");
   await score.getByText(/\+2\d Lead source Referral/).waitFor();

@@ -50,12 +50,16 @@ test("segments drill down to lists, and an account's risk follows a new order", 
   await page.getByText(new RegExp(`^${count} records`)).waitFor();
   await page.getByRole("button", { name: /^Filter/ }).click();
   await page.getByRole("combobox", { name: "Value for Segment" }).click();
-  await page.getByRole("option", { name: "Cluster 3 (types)" }).click();
+  await page
+    .getByRole("option", { name: /\(Types\)$/ })
+    .last()
+    .click();
   await page.getByRole("link", { name: "Customer 2", exact: true }).waitFor();
 
   await page.goto("/app/insights/segments?method=clusters");
   await page.getByText("Revenue: far below average").first().waitFor();
   await page.locator("canvas").waitFor();
+  expect(await page.getByRole("main").textContent()).not.toMatch(/rfm|cluster \d/i);
   await checkPage(page, "clusters");
 
   await page.getByRole("button", { name: "Customer value" }).click();

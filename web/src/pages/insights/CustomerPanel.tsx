@@ -2,12 +2,11 @@ import { i18n } from "@lingui/core";
 import { Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
-import { segmentLabel } from "../../ui/filter/segments";
+import { describeSegment, modelLabel, segmentLabel } from "../../ui/filter/segments";
 import { formatDate } from "../../ui/format";
 import { Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
 import { Figures } from "./Analysis";
-import { describeSegment } from "./describeSegment";
 import { formatAmount, formatPercent } from "./format";
 import { backtestWarning } from "./models";
 import { usePaths } from "./ScoreReasons";
@@ -28,7 +27,7 @@ export default function CustomerPanel({ id }: { id: string }) {
         {data.items.map(({ model, segment, customer, currency, horizon, as_of, backtest, error }) => (
           <div key={model}>
             <Text size="xs" c="dimmed">
-              {[model, as_of && formatDate(as_of), horizon && i18n.t("Next {days} days", { days: horizon })]
+              {[modelLabel(model), as_of && formatDate(as_of), horizon && i18n.t("Next {days} days", { days: horizon })]
                 .filter(Boolean)
                 .join(" · ")}
             </Text>
@@ -44,7 +43,7 @@ export default function CustomerPanel({ id }: { id: string }) {
               <>
                 <Text size="sm" fw={600}>
                   <DrillDownLink entity="account" filter={segment.filter}>
-                    {segmentLabel(segment.name)}
+                    {segmentLabel(segment.name, [segment], paths)}
                   </DrillDownLink>
                 </Text>
                 <Text size="xs">{describeSegment(segment, paths)}</Text>

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Anchor, Button, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Api } from "../../api/types";
-import { segmentLabel } from "../../ui/filter/segments";
+import { useSegmentLabel } from "../../ui/filter/segments";
 import { Panel } from "../../ui/Panel";
 import { RecordLink } from "../../ui/RecordLink";
 import { DrillDownLink } from "../../ui/report/ReportTable";
@@ -20,12 +20,13 @@ export function useCustomerLimit() {
 }
 
 interface Props {
-  result: Pick<Api["Segmentation"], "items" | "currency" | "customers">;
+  result: Pick<Api["Segmentation"], "items" | "currency" | "customers"> & { segments?: Api["Segment"][] };
   segment?: Api["SegmentSummary"]; // that the items are from
   onMore?: () => void;
 }
 
-export function CustomerList({ result: { items, currency, customers }, segment, onMore }: Props) {
+export function CustomerList({ result: { items, currency, customers, segments }, segment, onMore }: Props) {
+  const segmentLabel = useSegmentLabel(segments);
   const title = segment ? segmentLabel(segment.name) : i18n.t("Top customers");
   const columns: Column<Api["Customer"]>[] = [
     {
@@ -40,7 +41,7 @@ export function CustomerList({ result: { items, currency, customers }, segment, 
     { label: i18n.t("Orders"), cell: (c) => formatNumber(c.orders) },
     { label: i18n.t("Revenue"), cell: (c) => formatAmount(c.revenue, currency) },
   ];
-  if (items[0]?.rfm) columns.push({ label: "RFM", cell: (c) => c.rfm });
+  if (items[0]?.rfm) columns.push({ label: i18n.t("Scores (1–5)"), cell: (c) => c.rfm?.split("").join("/") });
   if (items[0]?.prediction)
     columns.push(
       { label: i18n.t("Predicted value"), cell: (c) => formatAmount(c.prediction?.value, currency) },
@@ -76,25 +77,29 @@ export function CustomerList({ result: { items, currency, customers }, segment, 
 }
 
 // Outcomes compares the predicted and the actual numbers of a back-test.
-export const Outcomes = ({
+export function Outcomes({
   rows,
   labels,
 }: {
   rows?: Api["BacktestGroup"][];
   labels: [group: string, predicted: string, actual: string];
-}) =>
-  rows && (
-    <DataTable
-      label={i18n.t("Back-test")}
-      rows={rows}
-      columns={[
-        { label: labels[0], cell: (o) => segmentLabel(o.name) },
-        { label: i18n.t("Customers"), cell: (o) => formatNumber(o.customers) },
-        { label: labels[1], cell: (o) => formatNumber(o.predicted) },
-        { label: labels[2], cell: (o) => formatNumber(o.actual) },
-      ]}
-    />
+}) {
+  const segmentLabel = useSegmentLabel(); // a back-test finds its own clusters, so the current traits do not apply
+  return (
+    rows && (
+      <DataTable
+        label={i18n.t("Back-test")}
+        rows={rows}
+        columns={[
+          { label: labels[0], cell: (o) => segmentLabel(o.name) },
+          { label: i18n.t("Customers"), cell: (o) => formatNumber(o.customers) },
+          { label: labels[1], cell: (o) => formatNumber(o.predicted) },
+          { label: labels[2], cell: (o) => formatNumber(o.actual) },
+        ]}
+      />
+    )
   );
+}
 
 // SaveAsModel is shown to users who may manage models at this node.
 export function SaveAsModel({ kind, settings }: { kind: string; settings: Record<string, string> }) {

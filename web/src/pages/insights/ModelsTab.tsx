@@ -6,6 +6,7 @@ import { callApi } from "../../api/client";
 import { refreshPolled } from "../../api/queue";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { modelLabel } from "../../ui/filter/segments";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { formatDate, formatDateTime } from "../../ui/format";
 import { Icon } from "../../ui/Icon";
@@ -51,7 +52,7 @@ export default function ModelsTab() {
       {data.items.map((model) => (
         <Panel
           key={model.name}
-          title={model.name}
+          title={modelLabel(model.name)}
           note={`${modelTerm(model.kind)} · ${scheduleLabels()[model.schedule ?? "weekly"]}`}
           actions={
             data.can_manage && (

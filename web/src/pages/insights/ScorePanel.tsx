@@ -3,6 +3,7 @@ import { Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
 import type { Item } from "../../api/types";
+import { modelLabel } from "../../ui/filter/segments";
 import { Panel } from "../../ui/Panel";
 import { Figures } from "./Analysis";
 import { formatPercent } from "./format";
@@ -20,7 +21,7 @@ export default function ScorePanel({ entity, item }: { entity: string; item: Ite
     meta: { dependsOn: ["account", "contact"] },
   });
   return data?.items.map((s) => (
-    <Panel key={s.model} title={data.items.length > 1 ? s.model : i18n.t("Predictive score")}>
+    <Panel key={s.model} title={data.items.length > 1 ? modelLabel(s.model) : i18n.t("Predictive score")}>
       <Figures
         items={[
           [i18n.t("Score"), formatPercent(s.score)],

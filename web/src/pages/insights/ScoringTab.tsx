@@ -3,6 +3,7 @@ import { Alert, Button, Group, NativeSelect, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useSchema } from "../../api/hooks";
 import type { Api } from "../../api/types";
+import { modelLabel } from "../../ui/filter/segments";
 import { Panel, RowsSkeleton } from "../../ui/Panel";
 import { RecordLink } from "../../ui/RecordLink";
 import { Analysis, Columns, Figures, Settings } from "./Analysis";
@@ -20,7 +21,7 @@ export default function ScoringTab() {
   const sources = [
     ...(models.data?.items ?? [])
       .filter((m) => m.kind === "score" && m.fit)
-      .map((m) => ({ value: `model.${m.name}`, label: m.name, params: { model: m.name, as_of: "" } })),
+      .map((m) => ({ value: `model.${m.name}`, label: modelLabel(m.name), params: { model: m.name, as_of: "" } })),
     ...entities.map((e) => ({
       value: e.name,
       label: i18n.t("{entities}: learn from the records that I can see", { entities: e.plural }),

@@ -2,14 +2,13 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, MultiSelect, Skeleton } from "@mantine/core";
 import { Suspense } from "react";
 import type { Api } from "../../api/types";
-import { segmentLabel } from "../../ui/filter/segments";
+import { describeSegment, modelLabel, segmentLabel, useSegmentLabel } from "../../ui/filter/segments";
 import { lazy } from "../../ui/lazy";
 import { Panel } from "../../ui/Panel";
 import { Analysis, Columns, Settings } from "./Analysis";
 import { Backtest } from "./Backtest";
 import { CustomerList, Outcomes, SaveAsModel, useCustomerLimit } from "./Customers";
 import { DataTable } from "./DataTable";
-import { describeSegment } from "./describeSegment";
 import { formatAmount, formatNumber } from "./format";
 import { modelTerm, useModels } from "./models";
 import { usePaths } from "./ScoreReasons";
@@ -50,14 +49,16 @@ export default function SegmentsTab() {
           options={{
             rfm: modelTerm("rfm"),
             clusters: modelTerm("clusters"),
-            ...Object.fromEntries(models.map((m) => [`${m.kind}/${m.name}`, `${i18n.t("Saved model")}: ${m.name}`])),
+            ...Object.fromEntries(
+              models.map((m) => [`${m.kind}/${m.name}`, `${i18n.t("Saved model")}: ${modelLabel(m.name)}`]),
+            ),
           }}
           value={method}
           onChange={setMethod}
         />
         {method === "clusters" && (
           <>
-            <Choice label={i18n.t("Clusters")} options={clusterCounts} value={clusters} onChange={setClusters} />
+            <Choice label={i18n.t("Segments")} options={clusterCounts} value={clusters} onChange={setClusters} />
             <MultiSelect
               size="xs"
               miw={240}
@@ -118,7 +119,7 @@ function SegmentTable({ result, onSelect }: Props) {
             label: i18n.t("Segment"),
             cell: (s) => (
               <Anchor component="button" inherit style={{ whiteSpace: "nowrap" }} onClick={() => onSelect(s)}>
-                {segmentLabel(s.name)}
+                {segmentLabel(s.name, result.segments, paths)}
               </Anchor>
             ),
           },
@@ -134,9 +135,10 @@ function SegmentTable({ result, onSelect }: Props) {
 }
 
 function RevenueChart({ result: { segments, currency }, onSelect }: Props) {
+  const labelOf = useSegmentLabel(segments);
   const rows = segments.map((s) => ({ filter: "", ...s }));
   const chart = {
-    labels: segments.map((s) => segmentLabel(s.name)),
+    labels: segments.map((s) => labelOf(s.name)),
     series: [{ name: i18n.t("Revenue"), values: segments.map((s) => s.revenue), rows }],
     currency: currency || undefined,
     timeSeries: false,

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import type { Api } from "../../api/types";
-import { builtinSegments } from "../../ui/filter/segments";
+import { useSegmentLabel, useSegments } from "../../ui/filter/segments";
 import { formatDate, numberFormat } from "../../ui/format";
 import { Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
@@ -106,9 +106,11 @@ function Totals({ trends }: { trends: Trends }) {
 }
 
 function Changes({ title, trends, rows }: { title: string; trends: Trends; rows: Trend[] }) {
+  const [model] = useSetting("model");
+  const segments = useSegments(trends.by === "segment").data;
+  const segmentLabel = useSegmentLabel(segments?.filter((s) => s.model === model));
   if (rows.length === 0) return <Panel title={title} note={i18n.t("None")} />;
-  const nameOf = (t: Trend) =>
-    (trends.by === "segment" && builtinSegments()[t.name]?.[0]) || t.name || i18n.t("(empty)");
+  const nameOf = (t: Trend) => (trends.by === "segment" ? segmentLabel(t.name) : t.name) || i18n.t("(empty)");
   const periods = [
     { name: i18n.t("Earlier period"), of: (t: Trend) => t.previous },
     { name: i18n.t("Current period"), of: (t: Trend) => t.current },

@@ -3,6 +3,7 @@ import { Button, NativeSelect } from "@mantine/core";
 import { Suspense, useState } from "react";
 import { useEntity, useSchema } from "../../api/hooks";
 import { pathsOf } from "../../ui/filter/paths";
+import { modelLabel } from "../../ui/filter/segments";
 import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
 import { useModels } from "./models";
@@ -27,7 +28,8 @@ export const Choice = ({ options, onChange, ...props }: Props & { label: string;
 // ModelChoice selects a saved model of one of the kinds. It is hidden if there is none.
 export function ModelChoice({ kinds, ...props }: Props & { kinds: string[] }) {
   const { data } = useModels();
-  const names = data?.items.filter((m) => m.fit && kinds.includes(m.kind)).map((m) => [m.name, m.name]) ?? [];
+  const names =
+    data?.items.filter((m) => m.fit && kinds.includes(m.kind)).map((m) => [m.name, modelLabel(m.name)]) ?? [];
   return (
     names.length > 0 && (
       <Choice {...props} label={i18n.t("Saved model")} options={{ "": i18n.t("None"), ...Object.fromEntries(names) }} />

@@ -1,11 +1,14 @@
+import { Suspense } from "react";
 import type { Field } from "../../api/types";
+import { lazy } from "../lazy";
 import { useValueText } from "../useValueText";
 import { textOf } from "../Value";
 import { isPredicate, isSegment, useFilterPaths } from "./allPaths";
 import { type Condition, type Group, needsValue, parseFilter } from "./filter";
 import { operatorLabels } from "./operators";
 import { phraseOf } from "./phrase";
-import { segmentLabel } from "./segments";
+
+const SegmentName = lazy(() => import("./SegmentName").then((m) => ({ default: m.SegmentName })));
 
 // FilterPhrase shows a parsed filter, or a part of one, in words.
 export function FilterPhrase({ fields, part }: { fields: Field[]; part: Condition | Group }) {
@@ -26,7 +29,6 @@ function ConditionText({
   const linkTitle = useValueText(field, isRecord ? value[0] : undefined);
   const textFor = (v: string) => {
     if (toField) return fields.find((f) => f.name === v)?.label;
-    if (isSegment(field)) return segmentLabel(v);
     const isDate = (field.kind === "date" && v.length === 10) || field.kind === "instant";
     if (isDate && !Number.isNaN(Date.parse(v))) return textOf(field, v);
     return field.kind === "choice" || field.kind === "choices" ? textOf({ ...field, kind: "choice" }, v) : v;
@@ -44,11 +46,18 @@ function ConditionText({
         , <b>{operatorLabels()[operator]}</b>
       </>
     );
+  const values = isSegment(field) ? (
+    <Suspense>
+      <SegmentName name={value[0] ?? ""} />
+    </Suspense>
+  ) : (
+    value.map(textFor).join(", ")
+  );
   const more = value.length > 1 ? ` +${value.length - 1}` : "";
   return (
     <>
       {field.label} {operatorLabels(field)[operator]}{" "}
-      {needsValue(operator) && <b>{isRecord ? linkTitle + more : value.map(textFor).join(", ")}</b>}
+      {needsValue(operator) && <b>{isRecord ? linkTitle + more : values}</b>}
     </>
   );
 }

@@ -1,8 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Select } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
-import { segmentLabel } from "./segments";
+import { useSegmentLabel, useSegments } from "./segments";
 
 // SegmentValue selects one of the segments that the user may use.
 export function SegmentValue({
@@ -14,12 +12,9 @@ export function SegmentValue({
   value: string;
   onChange: (value: string[]) => void;
 }) {
-  const { data, error } = useQuery({
-    queryKey: ["analysis", "segments"],
-    queryFn: ({ signal }) => get("analytics/segments", {}, signal),
-    staleTime: 0,
-  });
-  const names = data?.items.map((s) => (s.model ? `${s.model}/${s.name}` : s.name)) ?? [];
+  const { data, error } = useSegments();
+  const segmentLabel = useSegmentLabel(data);
+  const names = data?.map((s) => (s.model ? `${s.model}/${s.name}` : s.name)) ?? [];
   return (
     <Select
       size="xs"
