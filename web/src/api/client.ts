@@ -1,6 +1,5 @@
-import { i18n } from "@lingui/core";
 import { gapDetector } from "./changes";
-import { errorSummary } from "./errorSummary";
+import { errorText } from "./errorText";
 import { startAttempt } from "./idempotency";
 import { isUnattended, markSignedIn, reauthenticate } from "./reauth";
 import { roamingSite } from "./roaming";
@@ -9,7 +8,7 @@ import { dropRefusedTimeZone, timeZoneHeaders } from "./timeZone";
 import type { Api } from "./types";
 
 // A Problem is an API error (RFC 9457). Its message includes the error code, which users can quote to an
-// administrator. Use detail alone for an error shown next to a field.
+// administrator. Use text for an error shown next to a field. Both are in the user's language, and detail is in English.
 export class Problem extends Error {
   constructor(
     readonly status: number,
@@ -18,8 +17,11 @@ export class Problem extends Error {
     readonly item = "",
     readonly retryAfter = 0, // seconds
   ) {
-    const needsLocalizedSummary = i18n.locale && i18n.locale !== "en";
-    super(`${needsLocalizedSummary ? `${errorSummary(code)} ` : ""}${detail} (${code})`);
+    super(`${errorText(code, detail)} (${code})`);
+  }
+
+  get text(): string {
+    return errorText(this.code, this.detail);
   }
 }
 

@@ -25,7 +25,7 @@ export function newID(): string {
 }
 
 const isAlreadyExists = (error: unknown, id: string) =>
-  error instanceof Problem && error.code === "already_exists" && error.message.includes(id);
+  error instanceof Problem && error.code === "already_exists" && error.detail.includes(id);
 
 // createOrUpdate creates a record with a given ID. If the record already exists, as on a retry after a
 // lost connection, it updates the record instead.

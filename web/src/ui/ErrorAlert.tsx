@@ -5,7 +5,7 @@ import { Problem } from "../api/client";
 export const ErrorAlert = ({ error }: { error?: Error | null }) =>
   error && (
     <Alert color="red">
-      {error instanceof Problem && error.code === "invalid" && error.item && `${error.item}: `}
+      {error instanceof Problem && ["invalid", "required"].includes(error.code) && error.item && `${error.item}: `}
       {error.message}
     </Alert>
   );

@@ -42,7 +42,7 @@ export function RuleForm({ rule, onClose }: { rule?: Item; onClose: () => void }
   const currentDraftKey = JSON.stringify(draft);
   const isDraftTested = result?.draftKey === currentDraftKey;
   const errorPosition = problem?.item && /^\d+:\d+$/.test(problem.item) ? problem.item : "";
-  const errorFor = (property: string) => (problem?.item === property ? problem.detail : undefined);
+  const errorFor = (property: string) => (problem?.item === property ? problem.text : undefined);
   const runFormAction = async (action: () => Promise<void>) => {
     setBusy(true);
     setProblem(undefined);
@@ -135,7 +135,7 @@ export function RuleForm({ rule, onClose }: { rule?: Item; onClose: () => void }
             entities={entities}
             text={draft.expression}
             onChange={(expression) => updateDraft({ expression })}
-            error={errorPosition ? problem?.detail : errorFor("expression")}
+            error={errorPosition ? problem?.text : errorFor("expression")}
             errorPosition={errorPosition}
           />
           <TextInput

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Problem } from "../../api/client";
 import type { SchemaChange } from "../../api/design";
+import { errorText } from "../../api/errorText";
 import type { Kind } from "../../api/types";
 
 export function kindLabel(kind: Kind): string {
@@ -105,8 +106,8 @@ export interface FormError {
 // toFormError maps an API error to the form field that it refers to. It rethrows other errors.
 export function toFormError(error: unknown): FormError {
   if (!(error instanceof Problem)) throw error;
-  const [, property = "", text = error.message] = /^([a-z_]+): ([\s\S]*)$/.exec(error.detail) ?? [];
-  return { item: error.item, property, text };
+  const [, property = "", detail] = /^([a-z_]+): ([\s\S]*)$/.exec(error.detail) ?? [];
+  return { item: error.item, property, text: detail ? errorText(error.code, detail) : error.message };
 }
 
 // toApiName derives an API name from a label.

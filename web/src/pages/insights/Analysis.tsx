@@ -29,7 +29,7 @@ export function AnalysisError({ error }: { error: Error }) {
   };
   const title = error instanceof Problem && titles[error.code];
   if (!title) return <ErrorAlert error={error} />;
-  const reason = error.detail.replace("not enough data: ", "");
+  const reason = error.text.replace("not enough data: ", "").replace(/\.$/, "");
   return <EmptyState icon="trend" title={title} hint={`${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`} />;
 }
 

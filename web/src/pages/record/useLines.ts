@@ -82,7 +82,7 @@ export function useLines({
   const showError = (error: unknown) => {
     const [, opIndex, field = "product"] = (error instanceof Problem && /^ops\[(\d+)\] ?(\w+)?/.exec(error.item)) || [];
     const row = opIndex === undefined ? undefined : rowKeys[Number(opIndex) - documentOps.length];
-    if (row) setErrors({ [row]: { [field]: (error as Problem).detail } });
+    if (row) setErrors({ [row]: { [field]: (error as Problem).text } });
     else setErrors({ "": { "": Object.values(serverErrors(document, error)).join(" ") } });
   };
   return {

@@ -1,4 +1,5 @@
 import { i18n } from "@lingui/core";
+import { errorText } from "../../api/errorText";
 import type { AgendaItem, ReviewAction, ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDate, formatDateTime } from "../../ui/format";
@@ -157,7 +158,8 @@ function describeRejection(item: ReviewItem, entity: Entity, actor: string): str
       },
     );
   }
-  const reason = field ? `${field.label}${item.message.slice(field.name.length)}` : item.message;
+  const text = errorText(item.code ?? "", field ? item.message.slice(field.name.length + 2) : item.message);
+  const reason = field ? `${field.label}: ${text}` : text;
   return i18n.t("The edit to {title} by {who} was rejected. {reason}", { who: actor, title, reason });
 }
 

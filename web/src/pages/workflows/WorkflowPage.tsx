@@ -224,7 +224,7 @@ function Names({ definition: { name, label = "", description = "" }, isNew, prob
           flex="1 1 10rem"
           label={i18n.t("API name")}
           value={name}
-          error={problem?.item === "name" && problem.detail}
+          error={problem?.item === "name" && problem.text}
           maxLength={64}
           autoCapitalize="off"
           onChange={(e) => {

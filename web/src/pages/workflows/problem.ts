@@ -5,7 +5,7 @@ import type { Step } from "../../api/workflows";
 
 // describeProblem names the input that a validation error concerns. target is the entity
 // whose fields the step sets.
-export function describeProblem({ item, detail }: Problem, step?: Step, target?: Entity): string {
+export function describeProblem({ item, text }: Problem, step?: Step, target?: Entity): string {
   const property = item.split(".").at(-1) ?? "";
   const recipients: Record<string, string> = { assign: i18n.t("New owner"), approval: i18n.t("Approvers") };
   const labels: Record<string, string> = {
@@ -21,5 +21,5 @@ export function describeProblem({ item, detail }: Problem, step?: Step, target?:
     plugin: i18n.t("Action"),
   };
   const label = item.includes(".set.") ? target?.fields.find((f) => f.name === property)?.label : labels[property];
-  return [label, detail].filter(Boolean).join(": ");
+  return [label, text].filter(Boolean).join(": ");
 }

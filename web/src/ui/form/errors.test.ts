@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import { i18n } from "@lingui/core";
+import { expect, onTestFinished, test } from "vitest";
 import { Problem } from "../../api/client";
 import type { Entity } from "../../api/types";
 import { serverErrors } from "./errors";
@@ -12,4 +13,13 @@ test.each([
   ["order", "a rule forbids it", { "": "a rule forbids it (invalid)" }],
 ])("maps a server error for item '%s' to field errors", (item, detail, want) => {
   expect(serverErrors(entity, new Problem(400, "invalid", detail, item))).toEqual(want);
+});
+
+test("an error next to a field is in the user's language, and keeps a detail that its code lacks", () => {
+  i18n.loadAndActivate({ locale: "fr", messages: { "A required value is missing.": "Il manque une valeur." } });
+  onTestFinished(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
+  const shown = (code: string, detail: string) => serverErrors(entity, new Problem(400, code, detail, "at")).at;
+  expect(shown("required", "the field must not be empty")).toBe("Il manque une valeur.");
+  expect(shown("required", "at: the field must not be empty")).toBe("Il manque une valeur.");
+  expect(shown("invalid", "no such day")).toContain("no such day");
 });

@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Problem } from "../../api/client";
+import { errorText } from "../../api/errorText";
 import type { Entity, Field } from "../../api/types";
 import { type InputValue, validateInput } from "../inputValue";
 
@@ -22,7 +23,7 @@ export function serverErrors(entity: Entity, error: unknown): FieldErrors {
   const [prefix = "", ...rest] = error.detail.split(": ");
   for (const name of [error.item.split(".").at(-1), prefix]) {
     if (entity.fields.some((f) => f.name === name)) {
-      return { [name as string]: name === prefix && rest.length ? rest.join(": ") : error.detail };
+      return { [name as string]: name === prefix && rest.length ? errorText(error.code, rest.join(": ")) : error.text };
     }
   }
   return { "": error.message };
