@@ -16,6 +16,7 @@ import {
 import { formatDate } from "../../ui/format";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
+import { EmptyState } from "../../ui/Panel";
 import { Secret } from "../../ui/Secret";
 import { NewApiKeyDialog } from "./NewApiKeyDialog";
 
@@ -39,7 +40,13 @@ export function ApiKeysPage() {
       </Text>
       <HeadOfficeNotice />
       {accounts.error && <Alert color="red">{accounts.error.message}</Alert>}
-      {accounts.data?.length === 0 && <Text>{i18n.t("No API keys yet")}</Text>}
+      {accounts.data?.length === 0 && (
+        <EmptyState
+          icon="shield"
+          title={i18n.t("No API keys yet")}
+          hint={i18n.t("Create a key to let another system use the API.")}
+        />
+      )}
       {accounts.data?.map((serviceAccount) => (
         <ServiceAccountCard key={serviceAccount.id} account={serviceAccount} disabled={!isMaster} />
       ))}

@@ -85,7 +85,7 @@ export function InboxPage() {
           {emails?.length === 0 && (
             <EmptyState
               icon="mail"
-              title={i18n.t("No results")}
+              title={i18n.t("No emails here")}
               hint={i18n.t("Connect a mailbox to receive email, or open a record to send one.")}
             />
           )}

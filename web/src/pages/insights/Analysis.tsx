@@ -29,8 +29,10 @@ export function AnalysisError({ error }: { error: Error }) {
   };
   const title = error instanceof Problem && titles[error.code];
   if (!title) return <ErrorAlert error={error} />;
-  const reason = error.text.replace("not enough data: ", "").replace(/\.$/, "");
-  return <EmptyState icon="trend" title={title} hint={`${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`} />;
+  const reason = error.detail.replace("not enough data: ", "");
+  const nextStep = i18n.t("Add more records, or widen the filter or the period.");
+  const hint = i18n.locale === "en" ? `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. ${nextStep}` : nextStep;
+  return <EmptyState icon="trend" title={title} hint={hint} />;
 }
 
 // Settings is the row of inputs above a result.

@@ -1,12 +1,21 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Text } from "@mantine/core";
+import { Link } from "@tanstack/react-router";
 import { Problem } from "../../api/client";
-import { useCanCreate } from "../../api/currentUser";
+import { useCanCreate, useCanImport } from "../../api/currentUser";
 import type { Entity } from "../../api/types";
 import { NewButton } from "../../ui/form/NewButton";
 import { iconOf } from "../../ui/Icon";
 import { EmptyState } from "../../ui/Panel";
 import classes from "./list.module.css";
+
+// sourceHint says where a document usually starts, if that is another record.
+function sourceHint(entity: string): string | undefined {
+  if (entity === "quote") return i18n.t("Create one from an opportunity, or start here.");
+  if (entity === "order") return i18n.t("Create one from a quote, or start here.");
+  if (["invoice", "shipment", "return_order"].includes(entity))
+    return i18n.t("Create one from an order, or start here.");
+}
 
 // EmptyList explains why a list is empty and offers a next step.
 export function EmptyList({
@@ -19,9 +28,13 @@ export function EmptyList({
   onShowAll: () => void;
 }) {
   const canCreate = useCanCreate()(entity.name);
-  const hint = canCreate
+  const canImport = useCanImport() && canCreate;
+  const nextStep = canImport
     ? i18n.t("Create the first one, or import them from a file.")
-    : i18n.t("Records appear here when your colleagues add them.");
+    : i18n.t("Create the first one.");
+  const hint = canCreate
+    ? (sourceHint(entity.name) ?? nextStep)
+    : i18n.t("Your role cannot create these records. Ask an administrator to add them or to give you access.");
   return (
     <div className={`${classes.scroll} ${classes.centered}`}>
       {filtered ? (
@@ -37,6 +50,11 @@ export function EmptyList({
       ) : (
         <EmptyState icon={iconOf(entity.name)} title={i18n.t("No records yet.")} hint={hint}>
           <NewButton entity={entity.name}>{i18n.t("Create record")}</NewButton>
+          {canImport && (
+            <Button variant="default" component={Link} to="/import" search={{ entity: entity.name } as never}>
+              {i18n.t("Import")}
+            </Button>
+          )}
         </EmptyState>
       )}
     </div>

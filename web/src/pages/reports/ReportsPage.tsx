@@ -6,6 +6,7 @@ import { useSession } from "../../api/currentUser";
 import { useSchema } from "../../api/hooks";
 import { type SavedReport, useSavedReports } from "../../api/reports";
 import { pluralOf } from "../../ui/labels";
+import { EmptyState } from "../../ui/Panel";
 import { displayName } from "../../ui/report/names";
 
 // ReportsPage lists the saved reports, with the user's own first.
@@ -33,7 +34,13 @@ export function ReportsPage() {
       {reports.error && <Text c="red">{reports.error.message}</Text>}
       <ReportList title={i18n.t("Created by me")} reports={matches.filter((r) => r.owner === me)} />
       <ReportList title={i18n.t("Shared")} reports={matches.filter((r) => r.owner !== me)} />
-      {reports.data && matches.length === 0 && <Text c="dimmed">{i18n.t("No reports found")}</Text>}
+      {reports.data && matches.length === 0 && (
+        <EmptyState
+          icon="chart"
+          title={i18n.t("No reports found")}
+          hint={i18n.t("Search for another name, or create a report.")}
+        />
+      )}
     </Stack>
   );
 }

@@ -38,7 +38,7 @@ export function ReportView({ query, chartType, result, name, height = 260, state
         <EmptyState
           icon="chart"
           title={i18n.t("No data yet.")}
-          hint={i18n.t("No records match the filter and period of this report.")}
+          hint={i18n.t("Add more records, or widen the filter or the period.")}
         />
       ) : (
         <ReportBody
