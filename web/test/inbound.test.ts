@@ -159,7 +159,7 @@ test("a form on another site creates a lead, in a frame and as plain HTML", asyn
   expect(await cluster.list("m2", "lead", `email == "plainfield@example.com" && consents == null`)).toHaveLength(1);
 
   await admin.goto("/app/admin/refusals");
-  await admin.getByText("missing or invalid: last_name").waitFor();
+  await admin.getByText("missing or invalid: email").waitFor();
   await checkState(admin, "refusals");
 });
 
