@@ -88,7 +88,7 @@ func appendField(dst []byte, f *crm.Field, value crm.Value, v *Encoder) []byte {
 // Value appends a value of f. An expanded link becomes an object with its id and title.
 func (v *Encoder) Value(dst []byte, f *crm.Field, value crm.Value) []byte {
 	if f.Kind != crm.Link || value.IsNull() || !v.ExpandAll && !slices.Contains(v.Expand, f) {
-		return AppendValue(dst, value)
+		return AppendValue(dst, f.Display(value))
 	}
 	dst = appendID(append(dst, `{"id":"`...), value.Link())
 	dst = AppendString(append(dst, `","title":`...), v.Title(f, value.Link()))

@@ -61,6 +61,11 @@ func LayoutOf(e *Entity, fallback Layout) Layout {
 	if e.Layout != nil {
 		out = e.Layout.without(isRetired).or(out)
 	}
+	for _, f := range e.Fields {
+		if e.maintainsForSetting(f) && !slices.Contains(out.Hidden, f.Name) {
+			out.Hidden = append(slices.Clip(out.Hidden), f.Name)
+		}
+	}
 	out = out.or(Layout{List: e.defaultColumns()})
 	values := slices.DeleteFunc(slices.Clone(out.List), func(name string) bool { return slices.Contains(e.Title, name) })
 	out = out.or(Layout{Card: values[:min(len(values), maxCardFields)], Create: out.List})
@@ -81,7 +86,7 @@ func (e *Entity) defaultColumns() []string {
 		func(f *Field) bool { return f.Kind != Address && f.Kind != Choices },
 	} {
 		for _, f := range e.ActiveFields() {
-			if len(out) < maxListColumns && matches(f) && !slices.Contains(out, f.Name) && f.Name != "external_id" {
+			if len(out) < maxListColumns && matches(f) && !slices.Contains(out, f.Name) && f.Name != "external_id" && !e.maintainsForSetting(f) {
 				out = append(out, f.Name)
 			}
 		}

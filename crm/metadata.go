@@ -47,10 +47,8 @@ func MetadataOps(e *Entity) []Op {
 	ops := []Op{{Kind: OpCreate, Entity: EntityEntity, Record: MetadataID(e.ID, 0), Cells: []Input{
 		{MetaNumber, IntegerValue(int64(e.ID))}, {MetaName, TextValue(e.Name)}, {MetaDefinition, encodeDefinition(e)}}}}
 	for _, f := range e.Fields {
-		def := *f // copy: e may be live and read concurrently
-		def.KindName = f.Kind.String()
 		ops = append(ops, Op{Kind: OpCreate, Entity: EntityField, Record: MetadataID(e.ID, f.ID), Cells: []Input{
-			{MetaNumber, IntegerValue(int64(f.ID))}, {MetaName, TextValue(f.Name)}, {MetaDefinition, encodeDefinition(&def)},
+			{MetaNumber, IntegerValue(int64(f.ID))}, {MetaName, TextValue(f.Name)}, {MetaDefinition, encodeDefinition(f.Definition())},
 			{MetaEntity, IntegerValue(int64(e.ID))}}})
 	}
 	return ops

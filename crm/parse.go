@@ -106,6 +106,9 @@ func (f *Field) parseText(s string) (Value, error) {
 	case Instant:
 		return f.parseInstant(s)
 	case Choice:
+		if f.Settings != nil {
+			return f.parseSetting(s), nil
+		}
 		return ChoiceValue(f.canonicalOption(s)), nil
 	case Choices:
 		return f.parseSet(strings.FieldsFunc(s, func(r rune) bool { return r == ';' || r == '|' })), nil
@@ -404,14 +407,21 @@ func (f *Field) checkFormat(v Value) error {
 }
 
 func (f *Field) CheckOption(s string) error {
+	if f.Settings != nil {
+		return f.checkSetting(s)
+	}
 	if len(f.Options) == 0 || slices.ContainsFunc(f.Options, func(o Option) bool { return o.Value == s }) {
 		return nil
 	}
-	names := make([]string, len(f.Options))
-	for i, o := range f.Options {
+	return f.invalid("%q is not one of: %s", Clip(s), listOptions(f.Options))
+}
+
+func listOptions(options []Option) string {
+	names := make([]string, len(options))
+	for i, o := range options {
 		names[i] = o.Value
 	}
-	return f.invalid("%q is not one of: %s", Clip(s), strings.Join(names, ", "))
+	return strings.Join(names, ", ")
 }
 
 // checkEmail checks the basic syntax of an email address (RFC 5321 §4.1.2, without quoted local parts):

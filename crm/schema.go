@@ -60,6 +60,9 @@ type Entity struct {
 	Fields       []*Field     `json:"-"`                      // sorted by ID
 	Secret       bool         `json:"-"`                      // its records, and their existence, are hidden from all users
 
+	// OptionSource makes its records the options of the fields that have it as their Source; see [Setting].
+	OptionSource bool `json:"option_source,omitempty"`
+
 	// SortLanguage is the language by which this node sorts the entity's lists, or "". The store sets it. It
 	// differs between nodes, so decisions must not read it.
 	SortLanguage string `json:"-"`
@@ -110,6 +113,12 @@ type Field struct {
 	AllowCycles bool `json:"allow_cycles,omitempty"`
 	IgnoreCase  bool `json:"ignore_case,omitempty"` // an identifier whose values are equal if they differ only in case; implied for an Email
 	Historical  bool `json:"historical,omitempty"`  // a ReadOnly field that an import may set on a new record; an Instant must be in the past
+
+	// Source is for a Choice whose options are the records of that entity; see [Setting]. Options then has their names.
+	Source     string   `json:"source,omitempty"`
+	Within     string   `json:"within,omitempty"`      // the field that holds the group to which the setting must belong
+	AllowOther bool     `json:"allow_other,omitempty"` // also accepts a text that names no setting
+	Settings   Settings `json:"settings,omitempty"`    // set by Schema.WithSettings; while nil, any text is accepted
 }
 
 // An Option is one allowed value of a Choice or Choices field.
@@ -171,8 +180,11 @@ func (f *Field) ConflictPolicy() Policy {
 }
 
 // AllowsTransition reports whether a Transition field may move from one value to another. The empty value
-// may move anywhere.
+// may move anywhere. A win and a loss cannot replace each other.
 func (f *Field) AllowsTransition(from, to string) bool {
+	if a, b := f.Settings.ByKey(from), f.Settings.ByKey(to); a.isClosed() && b.isClosed() {
+		return a.Result == b.Result
+	}
 	return len(f.Moves) == 0 || from == "" || from == to || slices.Contains(f.Moves, [2]string{from, to})
 }
 
@@ -231,7 +243,7 @@ func (e *Entity) finishIndexes() error {
 	}
 	e.Indexes = slices.Clone(declared)
 	for _, f := range e.Fields {
-		if (f.Unique || f.Indexed || f.Kind == Link) && f.Kind != Address && !f.Kind.Opaque() {
+		if (f.Unique || f.Indexed || f.Kind == Link || f.Source != "") && f.Kind != Address && !f.Kind.Opaque() {
 			e.Indexes = append(e.Indexes, Index{ID: firstAutoIndex + uint16(f.ID), Fields: []string{f.Name}})
 		}
 	}
@@ -249,6 +261,8 @@ type Schema struct {
 
 	byName map[string]*Entity
 	byID   map[wideID]*Entity
+
+	settings map[string]Settings // by entity
 
 	compiled sync.Map
 }
@@ -349,7 +363,10 @@ func (s *Schema) OwnedChildren(e *Entity) []Child {
 
 // TitleOf returns the record's display name.
 func (e *Entity) TitleOf(r *Record) string {
-	return e.TitleFrom(func(name string) string { return r.Value(e.Field(name).ID).String() })
+	return e.TitleFrom(func(name string) string {
+		f := e.Field(name)
+		return f.Display(r.Value(f.ID)).String()
+	})
 }
 
 // ActiveFields returns the fields that are not retired, sorted by id.

@@ -57,7 +57,8 @@ type publicSchemaCacheKey struct{}
 // Public returns the schema without its secret entities.
 func (s *Schema) Public() *Schema {
 	return s.Compiled(publicSchemaCacheKey{}, func(s *Schema) any {
-		out := &Schema{Version: s.Version, Rules: s.Rules, Permissions: s.Permissions, byName: maps.Clone(s.byName), byID: maps.Clone(s.byID)}
+		out := &Schema{Version: s.Version, Rules: s.Rules, Permissions: s.Permissions, settings: s.settings,
+			byName: maps.Clone(s.byName), byID: maps.Clone(s.byID)}
 		for _, e := range s.Entities {
 			if e.Secret {
 				delete(out.byName, e.Name)

@@ -43,7 +43,7 @@ func permissionEntity() *Entity {
 // nil Field for the entity itself. The result has no rules, no permissions and no links to dropped
 // entities. It must not be used to decide mutations.
 func (s *Schema) Filter(keep func(*Entity, *Field) bool) *Schema {
-	out := &Schema{Version: s.Version, byName: map[string]*Entity{}, byID: map[wideID]*Entity{}}
+	out := &Schema{Version: s.Version, settings: s.settings, byName: map[string]*Entity{}, byID: map[wideID]*Entity{}}
 	for _, e := range s.Entities {
 		if keep(e, nil) {
 			out.byName[e.Name] = e

@@ -172,6 +172,10 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityReview && it.Entity != crm.EntityPurge && it.Entity != crm.EntityNode {
 		c.reapplyAll = true
 	}
+	if it.Entity >= crm.FirstEntity && !c.fullRebase {
+		e := c.tx.Schema().EntityByID(it.Entity)
+		c.reapplyAll = c.reapplyAll || e != nil && e.OptionSource
+	}
 	if !c.fullRebase && (old != nil || updated != nil) {
 		c.changedKeys = appendChangeKeys(c.changedKeys, c.tx.Schema(), old, updated)
 	}

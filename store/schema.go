@@ -47,7 +47,7 @@ func DefinesSchema(e crm.EntityID) bool {
 func (tx *Tx) noteSchemaChange(e crm.EntityID) {
 	if e == crm.EntitySite {
 		tx.siteStale = true
-	} else if DefinesSchema(e) {
+	} else if def := tx.schema.EntityByID(e); DefinesSchema(e) || def != nil && def.OptionSource {
 		tx.schemaStale = true
 	}
 }
@@ -98,10 +98,17 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
+	var settings []*crm.Record
 	for _, e := range s.Entities {
-		e.SortLanguage = string(language)
+		if e.SortLanguage = string(language); e.OptionSource {
+			records, err := collect(tx.Scan(e.ID))
+			if err != nil {
+				return nil, err
+			}
+			settings = append(settings, records...)
+		}
 	}
-	return s, nil
+	return s.WithSettings(settings), nil
 }
 
 func collect[T any](seq iter.Seq2[T, error]) ([]T, error) {

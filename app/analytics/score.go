@@ -197,7 +197,7 @@ func (s *Service) selectRecord(ctx context.Context, rd *app.Reader, sel Selectio
 		return nil, cmp.Or(err, ev.Err)
 	}
 	for _, p := range def.Selection.Paths {
-		value := ev.Value(p, rec.ID, rec.Value)
+		value := p.Field.Display(ev.Value(p, rec.ID, rec.Value))
 		if p.Field.Money && !value.IsNull() && value.Currency() != sel.Currency {
 			sel.Filter = fmt.Sprintf("id == %q", rec.ID)
 			frame, err := s.Select(ctx, rd, sel)

@@ -69,7 +69,7 @@ func (s Sources) Find(ctx context.Context, c *app.Call, targets ...api.Dependenc
 				}
 			}
 			if record != nil {
-				links, err := s.countLinks(ctx, rd, t, record.ID)
+				links, err := s.countLinks(ctx, rd, t, record)
 				if err != nil {
 					return err
 				}
@@ -120,18 +120,21 @@ func (s Sources) load(rd *store.Reader) (out []stored, err error) {
 	return out, nil
 }
 
-// countLinks counts the records that link to id, except its own parts and the definitions, which are listed by name.
-func (s Sources) countLinks(ctx context.Context, rd *store.Reader, t api.DependencyTarget, id crm.RecordID) (out []api.Dependent, err error) {
+// countLinks counts the records that refer to r, except its own parts and the definitions, which are listed by name.
+func (s Sources) countLinks(ctx context.Context, rd *store.Reader, t api.DependencyTarget, r *crm.Record) (out []api.Dependent, err error) {
 	for _, e := range rd.Schema().Entities {
 		if e.System || s[e.ID] != nil {
 			continue
 		}
 		for _, f := range e.ActiveFields() {
-			if f.Target != t.Entity || e.Owned && f.Name == e.Parent {
+			reference := crm.LinkValue(r.ID)
+			if setting := f.Settings.Named(r.ID.String()); setting != nil && f.Source == t.Entity && !f.ReadOnly {
+				reference = setting.Value()
+			} else if f.Target != t.Entity || e.Owned && f.Name == e.Parent {
 				continue
 			}
 			n := 0
-			for _, err := range rd.Having(e, f, crm.LinkValue(id)) {
+			for _, err := range rd.Having(e, f, reference) {
 				if err = cmp.Or(err, ctx.Err()); err != nil {
 					return nil, err
 				}

@@ -9,7 +9,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -32,6 +31,8 @@ func resolve(rd *store.Reader, t api.DependencyTarget) (matcher, *crm.Record, er
 		return nil, nil, app.Invalid("option", "give a field that has the option %q", app.Truncate(t.Option))
 	case e.ID.IsSystem() || f != nil && f.ID < crm.FirstField:
 		return nil, nil, app.Invalid("entity", "system entities and fields cannot be retired; choose another")
+	case t.Option != "" && f.Source != "":
+		return settingMatcher(schema, schema.Entity(f.Source), f.Settings.Named(t.Option)), nil, nil
 	case t.Record == "":
 		uses, err := schemaMatcher(schema, t)
 		return uses, nil, err
@@ -108,12 +109,8 @@ func recordMatcher(schema *crm.Schema, e *crm.Entity, r *crm.Record) (matcher, e
 			return slices.ContainsFunc(d.Names[e.ID], isKey) || d.quotes(key) && readsKey(d) // as in queue.name == "Support"
 		})
 	}
-	if e.ID == catalog.Stage { // an opportunity holds the name of its stage as an option
-		usesOption, err := schemaMatcher(schema, api.DependencyTarget{Entity: "opportunity", Field: "stage", Option: e.TitleOf(r)})
-		if err != nil {
-			return nil, err
-		}
-		matchers = append(matchers, usesOption)
+	if e.OptionSource {
+		matchers = append(matchers, settingMatcher(schema, e, crm.SettingOf(e, r)))
 	}
 	return func(d stored) bool { return slices.ContainsFunc(matchers, func(m matcher) bool { return m(d) }) }, nil
 }
@@ -149,7 +146,7 @@ func Retired(before, after *crm.Schema) (out []api.DependencyTarget) {
 				out = append(out, api.DependencyTarget{Entity: e.Name, Field: f.Name})
 				continue
 			}
-			for _, o := range was.Options {
+			for _, o := range was.Definition().Options {
 				if f.CheckOption(o.Value) != nil {
 					out = append(out, api.DependencyTarget{Entity: e.Name, Field: f.Name, Option: o.Value})
 				}

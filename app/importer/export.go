@@ -195,7 +195,7 @@ type csvWriter struct {
 func (w *csvWriter) Add(rec *crm.Record) error {
 	w.cells = w.cells[:0]
 	for _, f := range w.fields {
-		v := rec.Value(f.ID)
+		v := f.Display(rec.Value(f.ID))
 		switch {
 		case f.Kind == crm.Address:
 			for _, s := range addressValues(v) {

@@ -46,7 +46,7 @@ func (w *workbookWriter) add(cells []any) error {
 func (w *workbookWriter) Add(rec *crm.Record) error {
 	cells := make([]any, 0, len(w.fields))
 	for _, f := range w.fields {
-		v := rec.Value(f.ID)
+		v := f.Display(rec.Value(f.ID))
 		if f.Kind == crm.Address {
 			for _, s := range addressValues(v) {
 				cells = append(cells, escapeForImport(s))

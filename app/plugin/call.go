@@ -139,7 +139,7 @@ func (c call) visible(r *crm.Record) values {
 	}
 	for _, name := range readable(c.plugin.Permissions[e.Name]) {
 		if f := e.Field(name); f != nil && !f.Retired && !f.Kind.Opaque() && !r.Value(f.ID).IsNull() {
-			out[name] = app.AppendValue(nil, r.Value(f.ID))
+			out[name] = app.AppendValue(nil, f.Display(r.Value(f.ID)))
 		}
 	}
 	return out

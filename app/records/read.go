@@ -186,6 +186,7 @@ func listPerChoice(rd *app.Reader, l query.List, fieldName, filter string, find 
 	for _, o := range f.Options {
 		conditions = append(conditions, fieldName+" == "+strconv.Quote(o.Value))
 	}
+	listed := map[crm.RecordID]bool{}
 	for _, condition := range conditions {
 		if filter != "" {
 			condition = "(" + filter + ") && " + condition
@@ -197,7 +198,12 @@ func listPerChoice(rd *app.Reader, l query.List, fieldName, filter string, find 
 		if err != nil {
 			return all, err
 		}
-		all.Records, all.Scanned = append(all.Records, page.Records...), all.Scanned+page.Scanned
+		all.Scanned += page.Scanned
+		for _, rec := range page.Records {
+			if !listed[rec.ID] { // one stage's name can be the former name of another
+				all.Records, listed[rec.ID] = append(all.Records, rec), true
+			}
+		}
 	}
 	return all, nil
 }

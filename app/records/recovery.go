@@ -66,11 +66,11 @@ func describeChange(rd *app.Reader, c *lostdata.Change) (api.RecoveryChange, err
 		out.At = at
 	}
 	for _, v := range c.Fields {
-		saved, err := v.Saved.MarshalJSON()
+		saved, err := v.Field.Display(v.Saved).MarshalJSON()
 		if err != nil {
 			return out, err
 		}
-		current, err := v.Current.MarshalJSON()
+		current, err := v.Field.Display(v.Current).MarshalJSON()
 		if err != nil {
 			return out, err
 		}

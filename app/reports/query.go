@@ -121,11 +121,10 @@ func appendRow(dst []byte, row []crm.Value, groups []report.Group, enc *app.Enco
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if i < len(groups) && groups[i].Field() != nil {
-			if f := groups[i].Path.Field; f.Kind == crm.Link {
-				enc.Reader.DiscloseIDString(f.Target, value.String())
-			}
-			dst = enc.Value(dst, groups[i].Path.Field, value)
+		if i < len(groups) && groups[i].Field() != nil && groups[i].Path.Field.Kind == crm.Link {
+			f := groups[i].Path.Field
+			enc.Reader.DiscloseIDString(f.Target, value.String())
+			dst = enc.Value(dst, f, value)
 		} else {
 			dst = app.AppendValue(dst, value)
 		}

@@ -36,6 +36,9 @@ func (t Schema) Schema() (*crm.Schema, error) {
 		e.ID, e.Name, e.Fields = entity.ID, entity.Name, nil
 		for _, field := range entity.Fields {
 			f := field.Field
+			if f.Source != "" { // only a node can resolve names
+				f.Options, f.Settings = nil, nil
+			}
 			f.ID, f.Name = field.ID, field.Name
 			var ok bool
 			if f.Kind, ok = crm.ParseKind(f.KindName); !ok {

@@ -171,6 +171,9 @@ func (d *decider) run() error {
 	if err := d.derive(); err != nil {
 		return err
 	}
+	if err := updateSettings(d); err != nil {
+		return err
+	}
 	if err := checkChildIDs(d); err != nil {
 		return err
 	}

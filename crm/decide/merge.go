@@ -49,7 +49,11 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	if f != nil && f.Historical && f.Kind == crm.Instant {
 		return assignHistorical(d, e, r, f, op, in.Value)
 	}
-	if err := d.checkInput(e, f, op, in); err != nil {
+	err := d.checkInput(e, f, op, in)
+	if err == nil && f.Within != "" {
+		in.Value, err = resolveSetting(e, r, f, op, in.Value)
+	}
+	if err != nil {
 		return d.handleInvalidValue(i, r, f, op, in, err)
 	}
 	d.touch(r, f)
@@ -137,7 +141,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	}
 	if f.ConflictPolicy() == crm.Review && !isMonotonic(e, f) {
 		d.completeReview(d.newFieldReview("parked", i, e, r, f, op), crm.CodeConflict, fmt.Sprintf("%s of %s was changed by someone else; your change needs review", f.Label, e.TitleOf(r)),
-			conflictSide(cur.Value, cur.Stamp), conflictSide(v, d.stamp))
+			conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
 		return nil
 	}
 	kept, lost := cur.Stamp, d.stamp
@@ -156,7 +160,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	}
 	n := d.newFieldReview("conflict", i, e, r, f, op)
 	d.completeReview(n, crm.CodeConflict, fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the %s was kept", f.Label, e.TitleOf(r), winner),
-		conflictSide(keptValue, kept), conflictSide(lostValue, lost))
+		conflictSide(f, keptValue, kept), conflictSide(f, lostValue, lost))
 	d.setField(n, crm.ReviewActor, crm.TextValue(lost.Actor))
 	d.setField(n, crm.ReviewNode, crm.IntegerValue(int64(lost.Node)))
 	d.setField(n, crm.ReviewSeq, crm.IntegerValue(int64(lost.Seq)))
@@ -171,17 +175,17 @@ func (d *decider) keepExisting(i int, e *crm.Entity, r *crm.Record, f *crm.Field
 		return
 	}
 	d.completeReview(d.newFieldReview("conflict", i, e, r, f, op), crm.CodeConflict, fmt.Sprintf("%s of %s was already filled in by someone else; the first value was kept", f.Label, e.TitleOf(r)),
-		conflictSide(cur.Value, cur.Stamp), conflictSide(v, d.stamp))
+		conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
 	d.raiseOutcome(crm.Merged, "", "")
 }
 
 func (d *decider) parkTransition(i int, e *crm.Entity, r *crm.Record, f *crm.Field, op *crm.Op, to crm.Value) error {
 	cur := r.Cell(f.ID)
 	n := d.newFieldReview("parked", i, e, r, f, op)
-	msg := fmt.Sprintf("%s of %s is %q now and cannot move to %q", f.Label, e.TitleOf(r), cur.Value.Str(), to.Str())
-	d.completeReview(n, crm.CodeTransition, msg, conflictSide(cur.Value, cur.Stamp), conflictSide(to, d.stamp))
+	msg := fmt.Sprintf("%s of %s is %q now and cannot move to %q", f.Label, e.TitleOf(r), f.Display(cur.Value).Str(), f.Display(to).Str())
+	d.completeReview(n, crm.CodeTransition, msg, conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, to, d.stamp))
 	if op.Kind == crm.OpTransition {
-		d.setField(n, crm.ReviewBase, conflictSide(op.Cells[0].Value, crm.Stamp{}))
+		d.setField(n, crm.ReviewBase, conflictSide(f, op.Cells[0].Value, crm.Stamp{}))
 	}
 	d.raiseOutcome(crm.Parked, crm.CodeTransition, msg)
 	return nil

@@ -34,7 +34,7 @@ func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *c
 		}
 		item := d.newFieldReview("conflict", i, e, survivor, f, &crm.Op{Entity: e.ID, Record: survivor.ID})
 		d.completeReview(item, crm.CodeConflict, fmt.Sprintf("A record was merged into %s by someone who had not seen a change to the %s field; check that the right value was kept", e.TitleOf(survivor), f.Label),
-			conflictSide(kept.Value, kept.Stamp), conflictSide(lost.Value, lost.Stamp))
+			conflictSide(f, kept.Value, kept.Stamp), conflictSide(f, lost.Value, lost.Stamp))
 		d.setField(item, crm.ReviewActor, crm.TextValue(lost.Stamp.Actor))
 		d.setField(item, crm.ReviewNode, crm.IntegerValue(int64(lost.Stamp.Node)))
 		d.setField(item, crm.ReviewSeq, crm.IntegerValue(int64(lost.Stamp.Seq)))

@@ -24,6 +24,9 @@ func (d *decider) checkSchema() error {
 		}
 	}
 	if len(changed) == 0 {
+		if settings, written := nextSettings(d); written {
+			d.nextSchema = d.Schema().WithSettings(settings)
+		}
 		return nil
 	}
 	meta := metadataRecordsOf(d.Schema())

@@ -34,7 +34,7 @@ func (d *decider) allowsTransition(f *crm.Field, from, to string) bool {
 // had an outdated schema, the value is parked in the review queue and the rest of the edit proceeds.
 func (d *decider) handleInvalidValue(i int, r *crm.Record, f *crm.Field, op *crm.Op, in crm.Input, cause error) error {
 	rej, ok := asRejection(cause)
-	if !ok || f == nil || f.ID < crm.FirstField || r.Entity.IsSystem() || !d.hasOutdatedSchema() {
+	if !ok || f == nil || f.ID < crm.FirstField || r.Entity.IsSystem() || !d.hasOutdatedSchema() && !mayHaveOutdatedSetting(d, f, in.Value) {
 		return cause
 	}
 	e := d.Schema().EntityByID(r.Entity)
@@ -83,7 +83,7 @@ func splitByOptions(f *crm.Field, v crm.Value) (valid, invalid crm.Value) {
 // retired.
 func (d *decider) reportRetiredField(i int, e *crm.Entity, r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value) {
 	if f.Retired && d.hasOutdatedSchema() && !v.IsNull() && !r.Value(f.ID).Equal(v) {
-		d.reportRetired(d.newFieldReview("conflict", i, e, r, f, op), f.Label, conflictSide(v, d.stamp))
+		d.reportRetired(d.newFieldReview("conflict", i, e, r, f, op), f.Label, conflictSide(f, v, d.stamp))
 	}
 }
 

@@ -74,8 +74,8 @@ func (d *decider) setField(n *crm.Record, f crm.FieldID, v crm.Value) {
 	}
 }
 
-func conflictSide(v crm.Value, s crm.Stamp) crm.Value {
-	raw, err := v.MarshalJSON()
+func conflictSide(f *crm.Field, v crm.Value, s crm.Stamp) crm.Value {
+	raw, err := f.Display(v).MarshalJSON()
 	if err != nil {
 		panic("crm: cannot encode value: " + err.Error())
 	}

@@ -22,7 +22,7 @@ type Column struct {
 
 // Value returns the column's value in a record. An empty part is null.
 func (c Column) Value(rec *crm.Record) crm.Value {
-	v := rec.Value(c.Field.ID)
+	v := c.Field.Display(rec.Value(c.Field.ID))
 	if c.part == nil || v.IsNull() {
 		return v
 	}

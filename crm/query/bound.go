@@ -87,7 +87,8 @@ func (x *Expr) Residual(fixed []string) *Expr {
 // isExactEquality reports whether n is an equality that index keys alone can decide.
 func (n *Node) isExactEquality() bool {
 	f := n.ownField()
-	return f != nil && (n.Op == Eq || n.Op == In) && !slices.ContainsFunc(n.Values, func(v crm.Value) bool { return !f.HasExactKey(v) })
+	isInexact := func(v crm.Value) bool { return !f.HasExactKey(v) }
+	return f != nil && (n.Op == Eq || n.Op == In) && !slices.ContainsFunc(n.Values, isInexact) && !slices.ContainsFunc(n.keys, isInexact)
 }
 
 // ownField returns the field that n tests, or nil unless that is a whole, unencrypted field of the record
@@ -103,6 +104,9 @@ func (n *Node) appendBound(out []Bound) []Bound {
 	f := n.ownField()
 	if f == nil {
 		return out
+	}
+	if f.Source != "" {
+		return n.appendSettingBound(out)
 	}
 	for _, v := range n.Values {
 		if f.Money && v.Kind() == crm.Decimal && v.Currency() == "" {

@@ -76,6 +76,7 @@ func (p *parser) finishComparison(n *Node) (*Node, error) {
 		}
 	}
 	n.fold()
+	n.resolveSettings()
 	if len(n.Values) == len(written) {
 		return n, nil
 	}
@@ -247,6 +248,9 @@ func (p *parser) checkTime(lit RawLiteral) error {
 func (p *parser) parseText(path *Path, lit RawLiteral) (crm.Value, error) {
 	f := path.literalField()
 	v, err := f.ParseText(lit.Text)
+	if err == nil && f.Source != "" { // a name can stand for several settings; see resolveSettings
+		return crm.ChoiceValue(strings.TrimSpace(lit.Text)), nil
+	}
 	if err == nil {
 		return v, nil
 	}

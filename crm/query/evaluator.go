@@ -65,7 +65,7 @@ func (ev *Evaluator) Follow(l *Link, field func(crm.FieldID) crm.Value) *crm.Rec
 		return nil
 	}
 	if l.Key != nil {
-		id, found, err := ev.View.Lookup(l.To, l.Key, crm.TextValue(v.String()))
+		id, found, err := ev.View.Lookup(l.To, l.Key, crm.TextValue(l.From.Field.Display(v).String()))
 		if ev.Err = err; !found {
 			return nil
 		}

@@ -42,6 +42,7 @@ type Node struct {
 
 	zone           *time.Location       // in which a date begins, if Other is set
 	folded         []string             // case- and accent-folded forms of the text Values
+	keys           []crm.Value          // the stored values for which Values are the names of settings; folded then has their forms
 	matchEncrypted func(crm.Value) bool // equality test that replaces Values if the field is encrypted
 }
 

@@ -15,6 +15,12 @@ func (n *Node) Test(v crm.Value) bool {
 	if v.IsNull() {
 		return n.Op == Null || n.Op == Ne
 	}
+	if n.keys != nil {
+		return n.hasKey(v) != (n.Op == Ne)
+	}
+	if v.Kind() == crm.Choice {
+		v = n.Path.Field.Display(v)
+	}
 	switch n.Op {
 	case Present:
 		return true

@@ -67,6 +67,7 @@ func (n *Node) comparePair(v, w crm.Value) (int, bool) {
 		}
 		return cmp.Compare(v.Int(), w.Int()), true
 	case crm.Text:
+		v, w = n.Path.Field.Display(v), n.Other.Field.Display(w)
 		for _, f := range []*crm.Field{n.Path.Field, n.Other.Field} {
 			if f.IsIdentifier() && (n.Op == Eq || n.Op == Ne) {
 				return cmp.Compare(f.EqualityText(v.Str()), f.EqualityText(w.Str())), true

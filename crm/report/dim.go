@@ -158,7 +158,7 @@ func (d *dim) valueOf(code uint32) crm.Value {
 		if d.spellings != nil {
 			code = d.spellings.shown[code]
 		}
-		return d.col.dict[code]
+		return d.col.path.Field.Display(d.col.dict[code])
 	case links:
 		return crm.LinkValue(d.col.target.ids[code])
 	}

@@ -14,7 +14,7 @@ func groupKey(p *query.Path, v crm.Value) string {
 	case p.Kind() == crm.Phone:
 		return string(crm.AppendKey(nil, v))
 	case query.IsText(p.Kind()):
-		return p.Field.EqualityText(v.Str())
+		return p.Field.EqualityText(p.Field.Display(v).Str())
 	}
 	return string(crm.AppendValue(nil, v))
 }

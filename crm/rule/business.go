@@ -231,7 +231,8 @@ func (c *compiledRule) violationMessage(was, now *crm.Record) string {
 	case c.Kind == crm.RuleRequired:
 		return c.field.Label + " is required"
 	case c.Kind == crm.RuleMove:
-		return fmt.Sprintf("%s cannot be changed from %q to %q", c.field.Label, was.Value(c.field.ID), now.Value(c.field.ID))
+		f := c.field
+		return fmt.Sprintf("%s cannot be changed from %q to %q", f.Label, f.Display(was.Value(f.ID)), f.Display(now.Value(f.ID)))
 	case c.Name == "":
 		return "the condition is not met"
 	}

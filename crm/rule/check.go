@@ -127,6 +127,10 @@ func checkSavedRules(d *decide.Draft) error {
 			if was != nil && redefinedName == "" {
 				redefinedName = now.Value(crm.MetaName).Str()
 			}
+		default:
+			if e := d.Schema().EntityByID(now.Entity); e.OptionSource && now.Deleted && redefinedName == "" {
+				redefinedName = e.TitleOf(now)
+			}
 		}
 	}
 	if len(saved) == 0 && redefinedName == "" {

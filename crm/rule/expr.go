@@ -176,6 +176,7 @@ func (ev *evaluation) ResolveName(name string) (any, bool) {
 	if s.condition != nil {
 		return types.Bool(s.condition.Test(v)), true
 	}
+	v = s.path.Field.Display(v)
 	if query.IsText(v.Kind()) && s.path.Field.IsIdentifier() {
 		return celValue{v: v, identifier: s.path.Field}, true
 	}

@@ -57,5 +57,5 @@ func (p *Preview) evaluateAssignment(records Records) (string, error) {
 	if v = coerce(f, v); v.Equal(current) {
 		return "", nil
 	}
-	return fmt.Sprintf("%s: would be %q, not %q", f.Name, v, current), nil
+	return fmt.Sprintf("%s: would be %q, not %q", f.Name, f.Display(v), f.Display(current)), nil
 }

@@ -241,7 +241,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 
 func checkOptions(_ *crm.Schema, f *crm.Field) error {
 	var values []string
-	for _, o := range f.Options {
+	for _, o := range f.Definition().Options {
 		switch {
 		case strings.TrimSpace(o.Value) != o.Value || o.Value == "" || len(o.Value) > crm.MaxSetElementBytes || strings.ContainsAny(o.Value, ";|"):
 			return invalid("", "options: %.60q is not a valid value; want 1 to %d bytes without ; and |", o.Value, crm.MaxSetElementBytes)

@@ -21,9 +21,7 @@ func membersOf(v any) Members {
 		clone.Indexes = slices.DeleteFunc(slices.Clone(d.Indexes), func(x crm.Index) bool { return x.ID >= declaredIndexLimit })
 		v = clone
 	case *crm.Field:
-		clone := *d
-		clone.KindName = d.Kind.String()
-		v = clone
+		v = d.Definition()
 	}
 	b, err := json.Marshal(v)
 	out := Members{}

@@ -71,7 +71,7 @@ func New(s *crm.Schema, spec Spec) (*Plan, error) {
 	if err != nil {
 		return nil, invalid("", "%v", err)
 	}
-	newSchema = newSchema.Public()
+	newSchema = newSchema.WithSettings(s.SettingRecords()).Public()
 	if err := check(s, newSchema); err != nil {
 		return nil, err
 	}
@@ -121,6 +121,9 @@ func applyMembers(e *crm.Entity, current, want Members) error {
 	merged, err := merge[crm.Entity](current, want)
 	if err != nil {
 		return err
+	}
+	if e.OptionSource && (!slices.Equal(merged.Title, e.Title) || merged.Home != e.Home || merged.Parent != e.Parent) {
+		return invalid("", "title, home and parent cannot be changed, because other fields refer to these records by name")
 	}
 	merged.ID, merged.Name, merged.Fields = e.ID, e.Name, e.Fields
 	*e = *merged
@@ -172,6 +175,9 @@ func (p *planner) applyField(e *crm.Entity, want *Field) error {
 	f, err := merge[crm.Field](current, withImplied(want.Want))
 	if err != nil {
 		return prefixItem(want.Name, err)
+	}
+	if f.Source != "" && len(f.Options)+len(f.Moves) > 0 {
+		return invalid(want.Name, "the options of this field are the %s records; change those instead", f.Source)
 	}
 	f.ID, f.Name = id, want.Name
 	var ok bool

@@ -175,7 +175,7 @@ func fieldValueSchema(f *crm.Field) *huma.Schema {
 
 func optionSchema(f *crm.Field) *huma.Schema {
 	s := &huma.Schema{Type: "string"}
-	for _, o := range f.Options {
+	for _, o := range f.Definition().Options {
 		s.Enum = append(s.Enum, o.Value)
 	}
 	return s

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
+	"hash/fnv"
 	"maps"
 	"net/http"
 	"slices"
@@ -197,6 +198,7 @@ func cachedBySchema[T any](build func(*crm.Schema) any) func(*app.Reader, app.No
 	type document struct {
 		schema *crm.Schema
 		body   []byte
+		etag   string // not the schema version, which ignores the names of settings
 	}
 	var last atomic.Pointer[document]
 	return func(rd *app.Reader, _ app.None) (app.JSON[T], error) {
@@ -206,11 +208,13 @@ func cachedBySchema[T any](build func(*crm.Schema) any) func(*app.Reader, app.No
 			if err != nil {
 				return nil, err
 			}
-			d = &document{rd.Schema(), body}
+			hash := fnv.New64a()
+			hash.Write(body)
+			d = &document{rd.Schema(), body, "s" + strconv.FormatUint(hash.Sum64(), 36)}
 			last.Store(d)
 		}
 		if !rd.Restricted() { // restricted users get no ETag: they see different parts of the same schema version
-			rd.ETag = "s" + strconv.FormatUint(uint64(d.schema.Version), 10)
+			rd.ETag = d.etag
 		}
 		return append(rd.Buffer, d.body...), nil
 	}

@@ -84,6 +84,9 @@ func (view *memView) put(r *crm.Record) {
 	for key := range view.uniqueKeys(r) {
 		view.idsByUniqueKey[key] = r.ID
 	}
+	if e := view.Schema().EntityByID(r.Entity); e != nil && e.OptionSource {
+		view.schema = nil
+	}
 }
 
 // trim drops the tombstones of records deleted at or before rev.
@@ -136,6 +139,13 @@ func (view *memView) Schema() *crm.Schema {
 		if view.schema, err = crm.SchemaOf(view.live(crm.EntityEntity), view.live(crm.EntityField), append(view.live(crm.EntityRule), view.live(crm.EntityPermission)...)...); err != nil {
 			panic(fmt.Sprintf("sim: invalid schema metadata: %v", err))
 		}
+		var settings []*crm.Record
+		for _, e := range view.schema.Entities {
+			if e.OptionSource {
+				settings = append(settings, view.live(e.ID)...)
+			}
+		}
+		view.schema = view.schema.WithSettings(settings)
 	}
 	return view.schema
 }

@@ -27,10 +27,10 @@ func (r Record) field(name string) *crm.Field {
 	return r.Entity.Field(name)
 }
 
-// Value returns the value of a field, or Null if the field is unknown, hidden or encrypted.
+// Value returns the value of a field as users see it, or Null if the field is unknown, hidden or encrypted.
 func (r Record) Value(name string) crm.Value {
 	if f := r.field(name); f != nil && !r.Data.Value(f.ID).Kind().Opaque() {
-		return r.Data.Value(f.ID)
+		return f.Display(r.Data.Value(f.ID))
 	}
 	return crm.Value{}
 }
