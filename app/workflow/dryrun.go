@@ -67,9 +67,10 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 	var req crm.Request
 	err = queue.Read(ctx, sim.call, func(rd *store.Reader) error {
 		x := execution{scope: sim.scope(rd, sim.record, a.Now()), req: &req, name: sim.Name, workflow: sim.workflow, run: sim.run, state: &sim.state, step: s}
-		_, err := x.execute(ctx, sim.plugins)
-		out = previewOf(&x)
-		return err
+		_, stepErr := x.execute(ctx, sim.plugins)
+		preview, err := previewOf(&x)
+		out = preview
+		return cmp.Or(stepErr, err)
 	})
 	if err != nil {
 		return out, err
@@ -94,14 +95,16 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 	return out, err
 }
 
-func previewOf(x *execution) api.WorkflowStepPreview {
+func previewOf(x *execution) (out api.WorkflowStepPreview, err error) {
 	s := x.step.WorkflowStep
 	s.Subject, s.Body, s.Set, s.To, s.Then, s.Else = x.subject, x.body, map[string]string{}, nil, nil, nil
 	for _, a := range x.step.set {
-		s.Set[a.field.Name] = x.display(a.field, x.values[a.field.ID])
+		if s.Set[a.field.Name], err = x.display(a.field, x.values[a.field.ID]); err != nil {
+			return out, err
+		}
 	}
 	for _, r := range x.to {
 		s.To = append(s.To, r.address)
 	}
-	return api.WorkflowStepPreview{Path: x.step.path, Step: s}
+	return api.WorkflowStepPreview{Path: x.step.path, Step: s}, nil
 }

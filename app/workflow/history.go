@@ -3,6 +3,7 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -29,6 +31,11 @@ func readRun(rd *store.Reader, id crm.RecordID) (j queue.Job, err error) {
 		return j, cmp.Or(err, noSuchRun(id))
 	}
 	return j, nil
+}
+
+// isFailure reports whether err means that the node could not answer, rather than that the answer is no.
+func isFailure(err error) bool {
+	return slices.Contains([]crm.Code{crm.CodeInternal, crm.CodeCorrupt, crm.CodeUnavailable, crm.CodeTimeout}, crm.CodeOf(err))
 }
 
 // jobStates maps the states by which runs can be listed to those of their jobs.
@@ -86,6 +93,8 @@ func ForRecord(ctx context.Context, c *app.Call, in RecordInput) (out api.Record
 		if key, ok := strings.CutPrefix(fieldValue(rd, r, "external_id").Str(), taskKeyPrefix); ok && r.Entity == catalog.Activity {
 			if j, err := v.readRun(parseID(strings.Split(key, "/")[0])); err == nil {
 				page.Records = append(page.Records, j.Record)
+			} else if isFailure(err) {
+				return err
 			}
 		}
 		out.Runs, err = describeRuns(c, v, page.Records)
@@ -111,8 +120,10 @@ func addButtons(v viewer, r *crm.Record, out *api.RecordWorkflows) error {
 			at := pending[i].Stamp.HLC.Time()
 			out.Runs = slices.Insert(out.Runs, 0, api.WorkflowRun{ID: pending[i].runID().String(), Workflow: p.Name, Label: label, Version: w.version(),
 				Entity: p.Entity, Record: r.ID.String(), State: "requested", StartedAt: at, Time: at})
-		} else if v.checkButton(w, r.ID) == nil {
+		} else if err := v.checkButton(w, r.ID); err == nil {
 			out.Buttons = append(out.Buttons, api.WorkflowButton{Workflow: p.Name, Label: label})
+		} else if isFailure(err) && !errors.Is(err, rule.ErrCostLimit) { // one bad condition must not hide all buttons
+			return err
 		}
 	}
 	return cmp.Or(err, pendingErr)
@@ -129,6 +140,8 @@ func describeRuns(c *app.Call, v viewer, jobs []*crm.Record) ([]api.WorkflowRun,
 		subject, _ := crm.SubjectOfJob(rec)
 		if e, r, err := app.AnyRecord(v.scoped, run.Entity, subject.ID); err == nil {
 			run.Record, run.Title = c.Disclose(e.Name, r.ID), e.TitleOf(r)
+		} else if isFailure(err) {
+			return nil, err
 		} else if v.scoped.Restricted() {
 			continue
 		}
@@ -172,6 +185,9 @@ func describeApproval(v viewer, j queue.Job, state runState, out *api.WorkflowRu
 		return err
 	}
 	x, err := v.approvalOf(j)
+	if isFailure(err) {
+		return err
+	}
 	if err != nil { // the record is deleted or the version is no longer valid, which the run reports when it continues
 		return nil
 	}

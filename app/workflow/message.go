@@ -35,18 +35,22 @@ func activityValues(rd *store.Reader, named map[string]crm.Value) queue.Values {
 
 // activityDefaults dates an activity and links it to the record. If activities cannot link to that entity, it uses the
 // record's account or lead.
-func activityDefaults(s scope) queue.Values {
+func activityDefaults(s scope) (queue.Values, error) {
 	named := map[string]crm.Value{"at": crm.InstantValue(s.now)}
 	if f := s.rd.Schema().EntityByID(catalog.Activity).Field(s.entity.Name); f != nil && f.Target == s.entity.Name {
 		named[f.Name] = crm.LinkValue(s.record.ID)
-		return activityValues(s.rd, named)
+		return activityValues(s.rd, named), nil
 	}
 	for name, e := range map[string]crm.EntityID{"account": catalog.Account, "lead": catalog.Lead} {
-		if root, _ := s.rd.Record(e, s.record.Root); root != nil && !root.Deleted { // an unreadable root gets no link
+		root, err := s.rd.Record(e, s.record.Root)
+		if err != nil {
+			return nil, err
+		}
+		if root != nil && !root.Deleted {
 			named[name] = crm.LinkValue(root.ID)
 		}
 	}
-	return activityValues(s.rd, named)
+	return activityValues(s.rd, named), nil
 }
 
 // addMessage creates one of up to count activities with the step's subject and body.
@@ -216,7 +220,7 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		if err != nil {
 			return queue.Result{}, err
 		}
-		current.to, current.subject, current.body = x.to, x.subject, x.body
+		current.to, current.subject, current.body, current.activity = x.to, x.subject, x.body, x.activity
 		logEmail(current)
 		return queue.Result{Payload: queue.JSON(current.state), Running: true}, nil
 	}), failure)

@@ -28,6 +28,7 @@ type execution struct {
 	values        queue.Values
 	to            []recipient
 	subject, body string
+	activity      queue.Values // the defaults of a new activity
 }
 
 // maxSubjectBytes is the size of an activity's subject.
@@ -35,6 +36,9 @@ const maxSubjectBytes = 255
 
 // resolve evaluates the step's values, recipients and message.
 func (x *execution) resolve() (err error) {
+	if x.activity, err = activityDefaults(x.scope); err != nil {
+		return err
+	}
 	x.values = queue.Values{}
 	for _, a := range x.step.set {
 		if x.values[a.field.ID], err = x.valueOf(a); err != nil {
@@ -112,7 +116,7 @@ func (x *execution) update(v queue.Values) {
 func (x *execution) create(e *crm.Entity, id crm.RecordID, given queue.Values) crm.Op {
 	v := queue.Values{}
 	if e.ID == catalog.Activity {
-		v = activityDefaults(x.scope)
+		maps.Copy(v, x.activity)
 	}
 	maps.Copy(v, given)
 	maps.DeleteFunc(v, func(_ crm.FieldID, value crm.Value) bool { return value.IsNull() })

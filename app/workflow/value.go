@@ -128,7 +128,7 @@ func (s scope) holds(x *rule.Expr) (bool, error) {
 }
 
 // render fills in a template. format is [scope.display] or [inputText].
-func (s scope) render(t template, format func(*crm.Field, crm.Value) string) (string, error) {
+func (s scope) render(t template, format func(*crm.Field, crm.Value) (string, error)) (string, error) {
 	var b strings.Builder
 	for _, part := range t {
 		if b.WriteString(part.text); part.expr != nil {
@@ -136,29 +136,33 @@ func (s scope) render(t template, format func(*crm.Field, crm.Value) string) (st
 			if err != nil {
 				return "", err
 			}
-			b.WriteString(format(part.field, v))
+			text, err := format(part.field, v)
+			if err != nil {
+				return "", err
+			}
+			b.WriteString(text)
 		}
 	}
 	return b.String(), nil
 }
 
 // inputText formats a value so that crm.Field.ParseText reads it.
-func inputText(_ *crm.Field, v crm.Value) string { return v.String() }
+func inputText(_ *crm.Field, v crm.Value) (string, error) { return v.String(), nil }
 
 // display formats a value for people. f may be nil.
-func (s scope) display(f *crm.Field, v crm.Value) string {
+func (s scope) display(f *crm.Field, v crm.Value) (string, error) {
 	switch {
 	case v.Kind() == crm.Instant:
-		return v.Time().In(s.now.Location()).Format("2006-01-02 15:04 MST")
+		return v.Time().In(s.now.Location()).Format("2006-01-02 15:04 MST"), nil
 	case v.Kind() == crm.Decimal && v.Currency() != "" && f == nil:
-		return v.Rat().FloatString(int(derive.MinorDigits(v.Currency()))) + " " + v.Currency()
+		return v.Rat().FloatString(int(derive.MinorDigits(v.Currency()))) + " " + v.Currency(), nil
 	case v.Kind() == crm.Choices:
-		return strings.Join(v.Set(), ", ")
+		return strings.Join(v.Set(), ", "), nil
 	case v.Kind() == crm.Link && f != nil && s.rd.Schema().Entity(f.Target) != nil:
-		title, _ := s.rd.Title(s.rd.Schema().Entity(f.Target).ID, v.Link()) // the ID stands in for it
-		return cmp.Or(title, v.String())
+		title, err := s.rd.Title(s.rd.Schema().Entity(f.Target).ID, v.Link())
+		return cmp.Or(title, v.String()), err
 	}
-	return v.String()
+	return v.String(), nil
 }
 
 func (s scope) valueOf(a assignment) (crm.Value, error) {
