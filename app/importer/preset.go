@@ -35,7 +35,7 @@ var presets = []preset{
 			{"contact", "Full Name", "first_name+last_name"}, {"lead", "Name", "first_name+last_name"}, {"lead", "Topic", "description"},
 			{"contact", "Company Name", "account.name?"}, {"opportunity", "Potential Customer", "account.name?"}, {"opportunity", "Account", "account.name?"},
 			{"opportunity", "Contact", ""}, {"opportunity", "Topic", "name"}, {"opportunity", "Est. Close Date", "close_date"}, {"opportunity", "Est. Revenue", "amount"},
-			{"opportunity", "Rating", ""}, {"account", "Primary Contact", ""}, {"account", "Parent Account", "parent.name?"}, {"", "Owner", ""}, {"", "Status", ""}, {"", "Status Reason", ""},
+			{"opportunity", "Rating", ""}, {"account", "Primary Contact", ""}, {"account", "Parent Account", "parent.name?"}, {"", "Owner", "owner?"}, {"", "Status", ""}, {"", "Status Reason", ""},
 			{"", "Address 1: Street 1", "ADDRESS.street"}, {"", "Address 1: Street 2", "ADDRESS.street"}, {"", "Address 1: City", "ADDRESS.city"},
 			{"", "Address 1: State/Province", "ADDRESS.state"}, {"", "Address 1: ZIP/Postal Code", "ADDRESS.postal_code"}, {"", "Address 1: Country/Region", "ADDRESS.country"},
 		},
@@ -47,7 +47,7 @@ var presets = []preset{
 			{"", "Account Name.id", "account.external_id?"}, {"", "Parent Account.id", "parent.external_id?"}, {"", "Contact Name.id", "contact.external_id?"},
 			{"contact", "Account Name", "account.name?"}, {"opportunity", "Account Name", "account.name?"}, {"account", "Parent Account", "parent.name?"}, {"opportunity", "Contact Name", ""},
 			{"opportunity", "Closing Date", "close_date"}, {"contact", "Full Name", ""}, {"lead", "Full Name", ""}, {"", "Tag", "tags"}, {"lead", "Lead Status", ""},
-			{"", "Account Owner", ""}, {"", "Contact Owner", ""}, {"", "Lead Owner", ""}, {"", "Deal Owner", ""}, {"", "Owner", ""},
+			{"", "Account Owner", "owner?"}, {"", "Contact Owner", "owner?"}, {"", "Lead Owner", "owner?"}, {"", "Deal Owner", "owner?"}, {"", "Owner", "owner?"},
 			{"", "Billing Code", "billing_address.postal_code"}, {"", "Shipping Code", "shipping_address.postal_code"},
 		},
 		cellReplacements: map[string]string{"Stage:Identify Decision Makers": "Id. Decision Makers", "Stage:Closed Lost to Competition": "Closed Lost", "Stage:Closed-Lost to Competition": "Closed Lost"},
@@ -59,7 +59,7 @@ var presets = []preset{
 			{"", "Associated Company IDs (Primary)", "account.external_id?"}, {"", "Associated Company IDs", "account.external_id?"},
 			{"", "Associated Company (Primary)", "account.name?"}, {"", "Associated Company", "account.name?"}, {"contact", "Company Name", "account.name?"},
 			{"", "Associated Contact IDs", "contact.external_id?"}, {"", "Associated Contact", ""},
-			{"", "Contact owner", ""}, {"", "Company owner", ""}, {"", "Deal owner", ""}, {"", "Lead Status", ""},
+			{"", "Contact owner", "owner?"}, {"", "Company owner", "owner?"}, {"", "Deal owner", "owner?"}, {"", "Lead Status", ""},
 		},
 		cellReplacements: map[string]string{
 			"Deal Stage:Appointment Scheduled": "Qualification", "Deal Stage:Qualified To Buy": "Needs Analysis", "Deal Stage:Presentation Scheduled": "Value Proposition",
@@ -69,7 +69,7 @@ var presets = []preset{
 	{
 		system: "Salesforce", signatureHeaders: []string{"Id", "SystemModstamp"},
 		columns: []presetColumn{
-			{"", "Id", "external_id"}, {"contact", "Name", ""}, {"lead", "Name", ""}, {"", "OwnerId", ""}, {"", "MasterRecordId", ""},
+			{"", "Id", "external_id"}, {"contact", "Name", ""}, {"lead", "Name", ""}, {"", "OwnerId", "owner?"}, {"", "MasterRecordId", ""},
 			{"", "AccountId", "account.external_id?"}, {"", "ParentId", "parent.external_id?"}, {"", "ReportsToId", "reports_to.external_id?"}, {"", "ContactId", "contact.external_id?"},
 			{"lead", "Status", ""}, {"opportunity", "Type", "type"},
 		},
