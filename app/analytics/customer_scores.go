@@ -99,9 +99,7 @@ func (p *customerParams) segments(model, asOf string) (out []api.Segment) {
 	}
 	for _, g := range groups {
 		s := api.Segment{Model: model, Name: g.Name, Description: g.Description, Filter: fmt.Sprintf("segment(%q)", strings.Trim(model+"/"+g.Name+"@"+asOf, "/@"))}
-		for _, t := range g.Traits {
-			s.Traits = append(s.Traits, api.ClusterTrait(t))
-		}
+		s.Traits = apiTraits(g)
 		out = append(out, s)
 	}
 	return out
@@ -195,4 +193,11 @@ func (cs *customerScores) disclose(rd *app.Reader, indexes []int) ([]api.Custome
 		out = append(out, item)
 	}
 	return out, nil
+}
+
+func apiTraits(g segment.Group) (out []api.ClusterTrait) {
+	for _, t := range g.Traits {
+		out = append(out, api.ClusterTrait(t))
+	}
+	return out
 }

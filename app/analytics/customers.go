@@ -132,7 +132,8 @@ func (r *customerResult) backtestSegments(ctx context.Context, out api.Backtest,
 	out.Metric, out.Model, out.Baseline, out.BaselineName, out.Cases = "brier_score", b.Brier, b.Baseline, "average_rate", b.Customers
 	r.Backtest = &out
 	for _, o := range b.Groups {
-		r.Outcomes = append(r.Outcomes, api.BacktestGroup{Name: o.Name, Customers: o.Customers, Predicted: o.Predicted, Actual: o.Buyers})
+		group := api.BacktestGroup{Name: o.Name, Traits: apiTraits(o.Group), Customers: o.Customers, Predicted: o.Predicted, Actual: o.Buyers}
+		r.Outcomes = append(r.Outcomes, group)
 	}
 	return nil
 }

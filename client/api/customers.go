@@ -38,10 +38,11 @@ type CustomerAnalysis struct {
 
 // A BacktestGroup compares the predicted and the actual total of a group of customers.
 type BacktestGroup struct {
-	Name      string  `json:"name"`
-	Customers int     `json:"customers"`
-	Predicted float64 `json:"predicted"`
-	Actual    int     `json:"actual"`
+	Name      string         `json:"name"`
+	Traits    []ClusterTrait `json:"traits,omitempty" doc:"For a cluster. A back-test finds its own clusters."`
+	Customers int            `json:"customers"`
+	Predicted float64        `json:"predicted"`
+	Actual    int            `json:"actual"`
 }
 
 // A Customer is an account with its purchase history and its results.

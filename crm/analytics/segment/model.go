@@ -36,7 +36,7 @@ type Backtest struct {
 
 // An Outcome compares the predicted and the actual number of buyers in a group.
 type Outcome struct {
-	Name              string
+	Group
 	Customers, Buyers int
 	Predicted         float64
 }
@@ -78,7 +78,7 @@ func outcomes(m Model, log purchase.Log, p Population, days int32) (out []Outcom
 		bought[c.Account] = true
 	}
 	for _, g := range m.Groups() {
-		out = append(out, Outcome{Name: g.Name})
+		out = append(out, Outcome{Group: g})
 	}
 	for i, g := range m.Assign(p) {
 		out[g].Customers++

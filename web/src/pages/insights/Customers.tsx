@@ -84,7 +84,7 @@ export function Outcomes({
   rows?: Api["BacktestGroup"][];
   labels: [group: string, predicted: string, actual: string];
 }) {
-  const segmentLabel = useSegmentLabel(); // a back-test finds its own clusters, so the current traits do not apply
+  const segmentLabel = useSegmentLabel(rows); // a back-test finds its own clusters, so the current traits do not apply
   return (
     rows && (
       <DataTable

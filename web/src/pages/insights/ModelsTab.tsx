@@ -56,7 +56,7 @@ export default function ModelsTab() {
           note={`${modelTerm(model.kind)} · ${scheduleLabels()[model.schedule ?? "weekly"]}`}
           actions={
             data.can_manage && (
-              <MoreMenu name={model.name}>
+              <MoreMenu name={modelLabel(model.name)}>
                 <Menu.Item onClick={() => refit.mutate(model.name)}>{i18n.t("Refit now")}</Menu.Item>
                 <Menu.Item onClick={() => setEditing(model)}>{i18n.t("Edit")}</Menu.Item>
                 <Menu.Item onClick={() => setDeleting(model.name)}>{i18n.t("Delete")}</Menu.Item>
@@ -70,7 +70,7 @@ export default function ModelsTab() {
       {editing && <ModelDialog initial={editing} list={data} onClose={() => setEditing(undefined)} />}
       {deleting && (
         <ActionDialog
-          title={i18n.t("Delete {name}", { name: deleting })}
+          title={i18n.t("Delete {name}", { name: modelLabel(deleting) })}
           label={i18n.t("Delete")}
           action={() => callApi("DELETE", `analytics/models/${deleting}`).then(refreshPolled)}
           onClose={() => setDeleting("")}

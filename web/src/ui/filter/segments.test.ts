@@ -19,7 +19,7 @@ test.each([
   ["rfm/Lost", "Lost customers (Buying behavior)"],
   ["customer-types/Cluster 1", "Very high revenue, few orders (Customer types)"],
   ["Cluster 2", "Typical customers (2)"],
-  ["Cluster 3", "Customer group 3"],
+  ["Cluster 3", "Unavailable segment"],
 ])("%s is shown as %s", (name, want) => {
   expect(segmentLabel(name, segments, [])).toBe(want);
 });

@@ -28,6 +28,7 @@ export const modelLabel = (name: string): string =>
   name === "rfm" ? i18n.t("Buying behavior") : capitalize(name.replaceAll("-", " "));
 
 type Trait = Api["ClusterTrait"];
+type Segment = Pick<Api["Segment"], "model" | "name" | "traits">;
 
 function describeTrait({ input, category, level }: Trait, paths: Field[]): string {
   const field = paths.find((f) => f.name === input);
@@ -44,7 +45,7 @@ function describeTrait({ input, category, level }: Trait, paths: Field[]): strin
 }
 
 // describeSegment returns a segment's description in the user's language. paths are those of the account.
-export const describeSegment = (segment: Api["Segment"], paths: Field[]): string =>
+export const describeSegment = (segment: Segment, paths: Field[]): string =>
   builtinSegments()[segment.name]?.[1] ??
   segment.traits?.map((t) => describeTrait(t, paths)).join(" · ") ??
   i18n.t("Close to the average");
@@ -77,8 +78,8 @@ function traitLabel(trait: Trait, paths: Field[]): string {
 }
 
 // clusterLabel names a cluster after its two strongest traits. Clusters that share them are numbered.
-function clusterLabel(cluster: Api["Segment"], segments: Api["Segment"][], paths: Field[]): string {
-  const labelOf = ({ traits = [] }: Api["Segment"]) =>
+function clusterLabel(cluster: Segment, segments: Segment[], paths: Field[]): string {
+  const labelOf = ({ traits = [] }: Segment) =>
     traits
       .slice(0, 2)
       .map((t) => traitLabel(t, paths))
@@ -88,13 +89,13 @@ function clusterLabel(cluster: Api["Segment"], segments: Api["Segment"][], paths
   return capitalize(alike.length > 1 ? `${label} (${alike.indexOf(cluster) + 1})` : label);
 }
 
-// segmentLabel returns the label for a name of the form [MODEL/]SEGMENT[@DATE]. It looks clusters up in segments, and
-// numbers those that it does not find. paths are those of the account.
-export function segmentLabel(text: string, segments: Api["Segment"][], paths: Field[]): string {
+// segmentLabel returns the label for a name of the form [MODEL/]SEGMENT[@DATE]. It looks clusters up in segments.
+// paths are those of the account.
+export function segmentLabel(text: string, segments: Segment[], paths: Field[]): string {
   const [, model, name = text, date] = /^(?:(.*)\/)?(.*?)(?:@(.*))?$/.exec(text) ?? [];
   const segment = segments.find((s) => s.name === name && (!model || s.model === model));
-  const numbered = name.replace(/^Cluster (\d+)$/, (_, number) => i18n.t("Customer group {number}", { number }));
-  const label = builtinSegments()[name]?.[0] ?? (segment ? clusterLabel(segment, segments, paths) : numbered);
+  const cluster = segment ? clusterLabel(segment, segments, paths) : i18n.t("Unavailable segment");
+  const label = /^Cluster \d+$/.test(name) ? cluster : (builtinSegments()[name]?.[0] ?? name);
   const details = [model && modelLabel(model), date && formatDate(date)].filter(Boolean).join(", ");
   return details ? `${label} (${details})` : label;
 }
@@ -110,7 +111,7 @@ export const useSegments = (enabled = true) =>
   });
 
 // useSegmentLabel returns segmentLabel for the given segments.
-export function useSegmentLabel(segments: Api["Segment"][] = []): (name: string) => string {
+export function useSegmentLabel(segments: Segment[] = []): (name: string) => string {
   const schema = useSchema().data;
   const account = useEntity("account");
   const paths = useMemo(() => (schema && account ? pathsOf(schema, account) : []), [schema, account]);
