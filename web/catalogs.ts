@@ -6,10 +6,10 @@ import type { Plugin } from "vite";
 
 // The parts of the shell and of the list and record pages that load only when the user opens them.
 const onDemand = [
-  /^src\/shell\/(guides|destinations|Palette|ShortcutsDialog|Help|Demo)/,
+  /^src\/shell\/(guides|destinations|Palette|ShortcutsDialog|Help|Demo|ReauthDialog|PreferenceInputs|LeaseBanner|Telephony|NotificationList)/,
   /^src\/pages\/list\/(Mass|map\/)/,
-  /^src\/pages\/record\/(\w+Dialog|ConvertLead|History|Portal)/,
-  /^src\/ui\/(RichTextEditor|filter\/segments|report\/)/,
+  /^src\/pages\/record\/(\w+Dialog|ConvertLead|History|Portal|NewDocument)/,
+  /^src\/ui\/(RichTextEditor|Dependents|filter\/segments|report\/)/,
 ];
 
 // bundlesOwnMessages reports whether a file's translations are bundled with its code instead of the main

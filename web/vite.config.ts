@@ -80,7 +80,13 @@ interface PhoneFormat {
 
 // isCommonLibrary leaves out the libraries that many pages share but that the record page does not need to render.
 const isCommonLibrary = (id: string) =>
-  id.includes("node_modules/") && !/@atlaskit|@tanstack|notification|react-transition-group|use-drag/i.test(id);
+  id.includes("node_modules/") &&
+  !/@atlaskit|@tanstack|notification|react-transition-group|use-drag/i.test(id) &&
+  !/pagination|SegmentedControl|floating-?indicator|PasswordInput|\/(List|Card)\//i.test(id);
+
+// commonParts matches the small modules that nearly every page uses to show a value.
+const commonParts =
+  /src\/ui\/(dates|Value|FieldValue|Rows|Panel|Record|Phone|Deferred|Sync|Error|status|issued|title|use)\w*\.tsx?$/;
 
 // A node serves the app under /app/. `npm run dev` serves it with hot reload and proxies API requests to
 // the node at TRADEPOST_ADDR. The "portal" mode builds the customer portal separately, so customers
@@ -106,6 +112,12 @@ export default defineConfig(({ mode }) => ({
             ...(mode === "portal" ? [] : [{ name: "shell", tags: ["$initial" as const] }]), // the portal is already a single file
             { name: "common", test: isCommonLibrary, minShareCount: 8 },
             { name: "staff", test: /node_modules\/@tanstack/, minShareCount: 8 },
+            ...(mode === "portal"
+              ? []
+              : [
+                  { name: "parts", test: commonParts },
+                  { name: "inputs", test: /src\/ui\/(Input|DateInput)/ },
+                ]),
           ],
         },
       },

@@ -16,7 +16,8 @@ const readManifest = (name: string): Manifest => JSON.parse(readFileSync(distUrl
 // collectFiles adds a chunk's file and its transitive imports to seen.
 const collectFiles = (manifest: Manifest, name: string, seen: Set<string>): Set<string> => {
   const chunk = manifest[name];
-  if (!chunk || seen.has(chunk.file)) return seen;
+  if (!chunk) throw new Error(`the manifest has no chunk ${name}`);
+  if (seen.has(chunk.file)) return seen;
   seen.add(chunk.file);
   for (const importedChunk of chunk.imports ?? []) collectFiles(manifest, importedChunk, seen);
   return seen;
@@ -36,7 +37,10 @@ test("the portal loads at most 150 KiB and none of the staff app's code", () => 
 
 test("each page loads at most 250 KiB of compressed JavaScript", () => {
   const manifest = readManifest("manifest");
-  const initialChunks = ["index.html", "src/locales/sk.po"]; // Slovak is the largest message catalog
+  const html = readFileSync(distUrl("index.html"), "utf8");
+  const scripts = Object.entries(manifest).filter(([, { file }]) => file.endsWith(".js") && html.includes(file));
+  expect(scripts).not.toEqual([]);
+  const initialChunks = [...scripts.map(([name]) => name), "src/locales/sk.po"]; // Slovak is the largest message catalog
   const pages = Object.values(manifest).flatMap((chunk) => (chunk.src?.startsWith("src/pages/") ? [chunk.src] : []));
   expect(pages).toContain("src/pages/home/HomePage.tsx");
   const sizes = pages.map((page) => {
@@ -44,7 +48,7 @@ test("each page loads at most 250 KiB of compressed JavaScript", () => {
       (seen, name) => collectFiles(manifest, name, seen),
       new Set<string>(),
     );
-    return { page, KiB: Math.round([...files].reduce((sum, file) => sum + compressedKiB(file), 0)) };
+    return { page, KiB: Math.ceil([...files].reduce((sum, file) => sum + compressedKiB(file), 0)) };
   });
   console.table(sizes);
   expect(sizes.filter((s) => s.KiB > 250)).toEqual([]);

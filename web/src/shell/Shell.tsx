@@ -8,6 +8,7 @@ import { Problem } from "../api/client";
 import { useSession } from "../api/currentUser";
 import { useSchema, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
+import { useReauthPrompt } from "../api/reauth";
 import { useUserName } from "../api/records";
 import { useViews } from "../api/views";
 import { QuickCreate } from "../ui/form/NewButton";
@@ -20,15 +21,15 @@ import { NotificationBell, NotificationList } from "./NotificationBell";
 import { OutageBanner } from "./OutageBanner";
 import { PageTracker } from "./PageTracker";
 import { blockOversizedPastes } from "./paste";
-import { ReauthDialog } from "./ReauthDialog";
 import { SiteBadge } from "./SiteBadge";
 import { type Screen, screenOf } from "./screens";
 import classes from "./shell.module.css";
 import { useShortcuts } from "./shortcuts";
-import { UserMenu } from "./UserMenu";
+import { PreferenceInputs, UserMenu } from "./UserMenu";
 
 const Palette = lazy(() => import("./Palette").then((m) => ({ default: m.Palette })));
 const ShortcutsDialog = lazy(() => import("./ShortcutsDialog").then((m) => ({ default: m.ShortcutsDialog })));
+const ReauthDialog = lazy(() => import("./ReauthDialog").then((m) => ({ default: m.ReauthDialog })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
 const LeaseBanner = lazy(() => import("./LeaseBanner").then((m) => ({ default: m.LeaseBanner })));
 const Telephony = lazy(() => import("./Telephony").then((m) => ({ default: m.Telephony })));
@@ -38,7 +39,16 @@ const DemoControls = lazy(() => import("./DemoControls").then((m) => ({ default:
 // node becomes unreachable. It returns a function that cancels the timer.
 function preloadDialogs() {
   const timer = window.setTimeout(() => {
-    for (const dialog of [Help, Palette, ShortcutsDialog, NotificationList, QuickCreate]) dialog.preload?.();
+    for (const dialog of [
+      Help,
+      Palette,
+      ShortcutsDialog,
+      NotificationList,
+      QuickCreate,
+      PreferenceInputs,
+      ReauthDialog,
+    ])
+      dialog.preload?.();
   }, 2_000);
   return () => window.clearTimeout(timer);
 }
@@ -57,6 +67,7 @@ export function Shell() {
   const [helpScreen, setHelpScreen] = useState<Screen>();
   const { data: session, isFetched: sessionLoaded } = useSession();
   const schema = useSchema();
+  const reauthPrompt = useReauthPrompt();
   const hasNoRole = schema.error instanceof Problem && schema.error.code === "no_role";
   const navigate = useNavigate();
   const router = useRouter();
@@ -144,7 +155,7 @@ export function Shell() {
       </AppShell.Main>
       <Suspense>{schema.data && <Telephony />}</Suspense>
       <PageTracker />
-      <ReauthDialog />
+      <Suspense>{reauthPrompt && <ReauthDialog />}</Suspense>
     </AppShell>
   );
 }

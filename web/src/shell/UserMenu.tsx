@@ -1,27 +1,17 @@
 import { i18n } from "@lingui/core";
-import {
-  Button,
-  Divider,
-  NativeSelect,
-  Popover,
-  SegmentedControl,
-  Stack,
-  Text,
-  UnstyledButton,
-  useMantineColorScheme,
-  VisuallyHidden,
-} from "@mantine/core";
+import { Button, Divider, Popover, Stack, Text, UnstyledButton, VisuallyHidden } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
+import { Suspense } from "react";
 import { callApi, Problem } from "../api/client";
 import { currentActor, useSession } from "../api/currentUser";
 import { clearRoamingSite } from "../api/roaming";
-import { activateLanguage, type Language, languages } from "../locales";
 import { Avatar } from "../ui/Avatar";
 import { clearDrafts } from "../ui/draft";
 import { Icon } from "../ui/Icon";
-import type { Density } from "../ui/theme";
-import { useDensity } from "./preferences";
+import { lazy } from "../ui/lazy";
 import { clearVisits } from "./recent";
+
+export const PreferenceInputs = lazy(() => import("./PreferenceInputs").then((m) => ({ default: m.PreferenceInputs })));
 
 // UserMenu shows the signed-in user and their preferences.
 export function UserMenu({ onShowShortcuts }: { onShowShortcuts: () => void }) {
@@ -41,7 +31,9 @@ export function UserMenu({ onShowShortcuts }: { onShowShortcuts: () => void }) {
           <Text size="sm" fw={600} truncate title={actor}>
             {actor}
           </Text>
-          <Preferences />
+          <Suspense>
+            <PreferenceInputs />
+          </Suspense>
           <Divider />
           <Stack gap={2}>
             <MenuButton icon="key" component="a" href="/signin/account" label={i18n.t("Account security")} />
@@ -58,45 +50,6 @@ export function UserMenu({ onShowShortcuts }: { onShowShortcuts: () => void }) {
         </Stack>
       </Popover.Dropdown>
     </Popover>
-  );
-}
-
-function Preferences() {
-  const { colorScheme, setColorScheme } = useMantineColorScheme();
-  const [density, setDensity] = useDensity();
-  return (
-    <>
-      <NativeSelect
-        label={i18n.t("Language")}
-        size="xs"
-        value={i18n.locale}
-        data={Object.entries(languages).map(([value, label]) => ({ value, label }))}
-        onChange={(event) => activateLanguage(event.currentTarget.value as Language)}
-      />
-      <SegmentedControl
-        aria-label={i18n.t("Theme")}
-        size="xs"
-        fullWidth
-        value={colorScheme}
-        onChange={(value) => setColorScheme(value as "light" | "dark" | "auto")}
-        data={[
-          { value: "light", label: i18n.t("Light") },
-          { value: "dark", label: i18n.t("Dark") },
-          { value: "auto", label: i18n.t("System") },
-        ]}
-      />
-      <SegmentedControl
-        aria-label={i18n.t("Density")}
-        size="xs"
-        fullWidth
-        value={density}
-        onChange={(value) => setDensity(value as Density)}
-        data={[
-          { value: "comfortable", label: i18n.t("Comfortable") },
-          { value: "compact", label: i18n.t("Compact") },
-        ]}
-      />
-    </>
   );
 }
 

@@ -7,11 +7,11 @@ import type { Entity, Field } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { lazy } from "../../ui/lazy";
-import { FieldForm } from "./FieldForm";
 import { kindLabel, propertyLabel } from "./labels";
 import { useSchemaProposal } from "./Review";
 import { TranslationsEditor } from "./Translations";
 
+const FieldForm = lazy(() => import("./FieldForm").then((m) => ({ default: m.FieldForm })));
 const LayoutEditor = lazy(() => import("./Layout").then((m) => ({ default: m.LayoutEditor })));
 
 // EntityPage edits an entity's fields, layout and labels.
@@ -180,11 +180,13 @@ function FieldsTab({ entity, localized, editable }: { entity: Entity; localized:
         </Table>
       </Table.ScrollContainer>
       {editing && (
-        <FieldForm
-          entity={entity}
-          field={editing === "new" ? undefined : editing}
-          onClose={() => setEditing(undefined)}
-        />
+        <Suspense>
+          <FieldForm
+            entity={entity}
+            field={editing === "new" ? undefined : editing}
+            onClose={() => setEditing(undefined)}
+          />
+        </Suspense>
       )}
       {review}
     </Stack>

@@ -1,9 +1,11 @@
 import { i18n } from "@lingui/core";
 import { Anchor, Table } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
-import { type ReactNode, useState } from "react";
-import { RecordsDialog } from "./RecordsDialog";
+import { type ReactNode, Suspense, useState } from "react";
+import { lazy } from "../lazy";
 import { type DrillDown, drillDownOf, formatValue, groupLabel, type Shape } from "./shape";
+
+export const RecordsDialog = lazy(() => import("./RecordsDialog").then((m) => ({ default: m.RecordsDialog })));
 
 interface Props {
   entity: string;
@@ -90,7 +92,7 @@ export function DrillDownLink({
         <Anchor component="button" inherit onClick={() => setOpened(true)}>
           {children}
         </Anchor>
-        {opened && <RecordsDialog lookup={lookup} onClose={() => setOpened(false)} />}
+        <Suspense>{opened && <RecordsDialog lookup={lookup} onClose={() => setOpened(false)} />}</Suspense>
       </>
     );
   return (

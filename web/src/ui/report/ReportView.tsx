@@ -9,8 +9,7 @@ import { EmptyState } from "../Panel";
 import { BigNumber } from "./BigNumber";
 import { chartOf } from "./chart";
 import { Pivot } from "./Pivot";
-import { RecordsDialog } from "./RecordsDialog";
-import { ReportTable } from "./ReportTable";
+import { RecordsDialog, ReportTable } from "./ReportTable";
 import classes from "./report.module.css";
 import { drillDownOf, firstMeasureOf, type Row, type Shape, shapeOf } from "./shape";
 
@@ -92,7 +91,7 @@ function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType;
         <summary aria-label={`${i18n.t("Show data")}: ${name}`}>{i18n.t("Show data")}</summary>
         {table}
       </details>
-      {lookup && <RecordsDialog lookup={lookup} onClose={() => setLookup(undefined)} />}
+      <Suspense>{lookup && <RecordsDialog lookup={lookup} onClose={() => setLookup(undefined)} />}</Suspense>
     </>
   );
 }
