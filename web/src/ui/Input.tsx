@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
 import { Checkbox, MultiSelect, Select, TagsInput, Textarea, TextInput } from "@mantine/core";
 import type { Address, Field, Money } from "../api/types";
+import { DateInput } from "./DateInput";
 import { InputAddress } from "./InputAddress";
 import { InputLink } from "./InputLink";
 import { InputMoney } from "./InputMoney";
-import { type InputValue, isMultiline, maxDates, optionsOf } from "./inputValue";
+import { type InputValue, isMultiline, optionsOf } from "./inputValue";
 
 export interface InputProps {
   field: Field;
@@ -17,8 +18,6 @@ export interface InputProps {
 }
 
 const inputTypes: Partial<Record<Field["kind"], string>> = {
-  date: "date",
-  instant: "datetime-local",
   email: "email",
   url: "url",
   phone: "tel",
@@ -80,6 +79,17 @@ export function Input({ field, value, onChange, error, previousValue, label = fi
           onChange={onChange}
         />
       );
+    case "date":
+    case "instant":
+      return (
+        <DateInput
+          {...common}
+          withTime={field.kind === "instant"}
+          value={String(value ?? "")}
+          onChange={onChange}
+          onInvalidText={onChange}
+        />
+      );
     case "address":
       return (
         <InputAddress legend={field.label} value={value as Address} onChange={onChange} error={error} focus={focus} />
@@ -105,7 +115,6 @@ export function Input({ field, value, onChange, error, previousValue, label = fi
     <TextInput
       {...common}
       type={inputTypes[field.kind] ?? "text"}
-      max={maxDates[field.kind]}
       inputMode={field.kind === "decimal" || field.kind === "integer" ? "decimal" : undefined}
       autoComplete="off"
       placeholder={field.series ? i18n.t("Assigned on save") : undefined}

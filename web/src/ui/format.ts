@@ -55,7 +55,7 @@ export const isDateOnly = (text: string) => text.length === 10;
 // parseDate parses a timestamp, or a date (YYYY-MM-DD) as local midnight.
 export const parseDate = (text: string) => new Date(isDateOnly(text) ? `${text}T00:00:00` : text);
 
-const dateParts = { year: "numeric", month: "2-digit", day: "2-digit" } as const;
+export const dateParts = { year: "numeric", month: "2-digit", day: "2-digit" } as const;
 
 // formatDate formats a date or a timestamp, by default as 31/12/2026 in en-GB. It returns invalid text unchanged.
 export function formatDate(value: string | Date, options: Intl.DateTimeFormatOptions = dateParts): string {

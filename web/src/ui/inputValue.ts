@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { Address, Field, Money } from "../api/types";
+import { invalidDateMessage, isIsoDate } from "./dateText";
 
 // An InputValue is the raw state of a field's input: a string, or a structured value for some field kinds.
 export type InputValue = string | boolean | string[] | Money | Address | { id: string; title: string } | null;
@@ -42,7 +43,7 @@ export function toInputValue(field: Field, value: unknown): InputValue {
 const linkTo = (id: string) => ({ id, title: id });
 const localizeDecimal = (number: string) => number.replace(".", decimalSeparator());
 
-// toDateTimeLocal formats a time for a datetime-local input.
+// toDateTimeLocal formats a time for a DateInput.
 export function toDateTimeLocal(time: Date): string {
   const local = new Date(time.getTime() - time.getTimezoneOffset() * 60_000);
   return local.toISOString().slice(0, 16);
@@ -89,7 +90,7 @@ export function toApiValue(field: Field, input: InputValue): unknown {
       }
       return parseNumber(String(input)) ?? String(input);
     case "instant":
-      return new Date(String(input)).toJSON() ?? input;
+      return isIsoDate(String(input), true) ? new Date(String(input)).toJSON() : input;
     case "link":
       return (input as { id: string }).id;
     default:
@@ -119,7 +120,7 @@ export function validateInput(field: Field, input: InputValue): string {
     }
     case "date":
     case "instant":
-      return /^\d{4}-/.test(text) ? "" : i18n.t("Enter a four-digit year.");
+      return isIsoDate(text, field.kind === "instant") ? "" : invalidDateMessage(field.kind === "instant");
     case "email":
       return /^[^\s<>,;"@]{1,64}@[^\s<>,;"@.][^\s<>,;"@]*$/.test(text) && !text.endsWith(".")
         ? ""
@@ -144,10 +145,6 @@ function isIBAN(text: string): boolean {
   const digits = (compact.slice(4) + compact.slice(0, 4)).replace(/[A-Z]/g, (c) => String(c.charCodeAt(0) - 55));
   return BigInt(digits) % 97n === 1n;
 }
-
-// maxDates are the max attributes of date inputs. Without them, browsers accept years of more than four
-// digits, so digits meant for the hour end up in the year.
-export const maxDates: Partial<Record<Field["kind"], string>> = { date: "9999-12-31", instant: "9999-12-31T23:59" };
 
 // isMultiline reports whether a field needs a multiline input.
 export const isMultiline = (field: Field): boolean =>

@@ -11,7 +11,6 @@ import {
   Stack,
   Table,
   Text,
-  TextInput,
   Title,
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
@@ -22,6 +21,7 @@ import { useFleet } from "../../api/fleet";
 import { useItem, useSchema } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { useUsers } from "../../api/users";
+import { DateInput } from "../../ui/DateInput";
 import { formatDateTime } from "../../ui/format";
 import { titleOf } from "../../ui/title";
 import { describeEvent } from "./describeEvent";
@@ -89,17 +89,15 @@ export function AuditPage() {
             { value: "refused", label: i18n.t("Denied") },
           ]}
         />
-        <TextInput
-          type="date"
+        <DateInput
           label={i18n.t("From")}
           value={search.from ?? ""}
-          onChange={(e) => updateSearch({ from: e.currentTarget.value || undefined })}
+          onChange={(date) => updateSearch({ from: date || undefined })}
         />
-        <TextInput
-          type="date"
+        <DateInput
           label={i18n.t("To")}
           value={search.to ?? ""}
-          onChange={(e) => updateSearch({ to: e.currentTarget.value || undefined })}
+          onChange={(date) => updateSearch({ to: date || undefined })}
         />
       </Group>
       {search.record && (

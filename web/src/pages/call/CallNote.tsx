@@ -6,6 +6,7 @@ import { callEvents } from "../../api/calls";
 import { queryClient, useEntity } from "../../api/hooks";
 import { mutate, newID, type Op } from "../../api/records";
 import type { Api, Item } from "../../api/types";
+import { DateInput } from "../../ui/DateInput";
 import { useDraft } from "../../ui/draft";
 import { Input } from "../../ui/Input";
 import { toDateTimeLocal } from "../../ui/inputValue";
@@ -153,11 +154,11 @@ export function CallNote({ number, caller, reported }: { number: string; caller?
             value={draftValue("next")}
             onChange={(e) => setterFor("next")(e.currentTarget.value)}
           />
-          <TextInput
-            type="date"
+          <DateInput
             label={i18n.t("Due date")}
             value={draftValue("due")}
-            onChange={(e) => setterFor("due")(e.currentTarget.value)}
+            onChange={setterFor("due")}
+            onInvalidText={setterFor("due")}
           />
         </Group>
         <Group gap="sm">

@@ -7,10 +7,11 @@ import { useEntity, useSchema } from "../../api/hooks";
 import { etagOf, updateRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
 import { useViews } from "../../api/views";
+import { DateInput } from "../../ui/DateInput";
 import { FilterPanel } from "../../ui/filter/FilterPanel";
 import { pathsOf } from "../../ui/filter/paths";
 import { ActionDialog } from "../../ui/form/ActionDialog";
-import { maxDates, toDateTimeLocal } from "../../ui/inputValue";
+import { toDateTimeLocal } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
 import { refreshCampaign, useAudience, useTemplateNames } from "./queries";
 
@@ -173,14 +174,12 @@ export function SendDialog({ campaign, onClose }: Props) {
       ) : (
         <>
           <Text fw={600}>{audience && i18n.t("Recipients: {n, number}", { n: audience.recipients })}</Text>
-          <TextInput
+          <DateInput
             label={i18n.t("Send later")}
             description={i18n.t("Leave it empty to send now. The audience is selected when sending starts.")}
-            type="datetime-local"
-            min={toDateTimeLocal(new Date())}
-            max={maxDates.instant}
+            withTime
             value={at}
-            onChange={(e) => setAt(e.currentTarget.value)}
+            onChange={setAt}
           />
         </>
       )}

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Text, TextInput } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import type { Api } from "../../api/types";
+import { DateInput } from "../../ui/DateInput";
 import { choiceLabel } from "../../ui/labels";
 import { Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
@@ -33,14 +34,7 @@ export default function FunnelTab() {
           value={pipeline}
           onChange={setPipeline}
         />
-        <TextInput
-          type="date"
-          size="xs"
-          label={i18n.t("Created since")}
-          min="1900-01-01"
-          defaultValue={from}
-          onChange={({ currentTarget: input }) => input.validity.valid && setFrom(input.value)}
-        />
+        <DateInput size="xs" label={i18n.t("Created since")} value={from} onChange={setFrom} />
         <FilterSetting entity="opportunity" value={filter} onChange={setFilter} />
       </Settings>
       <Analysis query={query}>{(funnel) => <Funnel funnel={funnel} />}</Analysis>

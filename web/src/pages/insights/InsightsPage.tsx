@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Stack, TextInput } from "@mantine/core";
+import { Stack } from "@mantine/core";
 import { useNavigate, useParams } from "@tanstack/react-router";
 import { Suspense } from "react";
 import { useSchema } from "../../api/hooks";
+import { DateInput } from "../../ui/DateInput";
 import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
 import classes from "./insights.module.css";
 import { tabs } from "./tabs";
@@ -24,16 +25,13 @@ export function InsightsPage() {
       <PageHeader
         title={i18n.t("Insights")}
         actions={
-          <TextInput
+          <DateInput
             key={current?.id}
-            type="date"
             size="xs"
             className={classes.inline}
             label={i18n.t("As of")}
-            defaultValue={asOf}
-            min="1900-01-01"
-            max="9999-12-31"
-            onChange={({ currentTarget: input }) => input.validity.valid && setAsOf(input.value)}
+            value={asOf}
+            onChange={setAsOf}
           />
         }
       />

@@ -5,6 +5,8 @@ import { callApi } from "../../api/client";
 import { useEntity, useSchema } from "../../api/hooks";
 import { refreshPolled } from "../../api/queue";
 import type { Api } from "../../api/types";
+import { DateInput } from "../../ui/DateInput";
+import { modelLabel } from "../../ui/filter/segments";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { modelTerm, scheduleLabels } from "./models";
 import { usePaths } from "./ScoreReasons";
@@ -38,7 +40,7 @@ export function ModelDialog({
   };
   return (
     <ActionDialog
-      title={initial.name || i18n.t("New model")}
+      title={modelLabel(initial.name) || i18n.t("New model")}
       label={i18n.t("Save")}
       width={640}
       action={save}
@@ -77,14 +79,18 @@ export function ModelDialog({
       {kind === "score" && <ScoreSettings settings={settings} onChange={setSettings} />}
       {names
         .filter((setting) => kind !== "score" || !scoreSettings.includes(setting))
-        .map((setting) => (
-          <TextInput
-            key={setting}
-            label={modelTerm(setting)}
-            type={setting === "as_of" ? "date" : "text"}
-            {...bind(settings, setSettings, setting)}
-          />
-        ))}
+        .map((setting) =>
+          setting === "as_of" ? (
+            <DateInput
+              key={setting}
+              label={modelTerm(setting)}
+              value={settings.as_of ?? ""}
+              onChange={(as_of) => setSettings({ ...settings, as_of })}
+            />
+          ) : (
+            <TextInput key={setting} label={modelTerm(setting)} {...bind(settings, setSettings, setting)} />
+          ),
+        )}
     </ActionDialog>
   );
 }

@@ -4,6 +4,7 @@ import { useDisclosure } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { type ChangeEvent, useState } from "react";
 import type { Api } from "../../api/types";
+import { DateInput } from "../../ui/DateInput";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Icon } from "../../ui/Icon";
 import { authorize, redirectUrl } from "./oauth";
@@ -105,7 +106,11 @@ export function ConnectionFields({ address, isNew, connection, change }: Props) 
               value={connection.folders ?? []}
               onChange={(folders) => change({ folders })}
             />
-            <TextInput type="date" label={i18n.t("Skip email before")} {...input("since")} />
+            <DateInput
+              label={i18n.t("Skip email before")}
+              value={connection.since ?? ""}
+              onChange={(since) => change({ since })}
+            />
           </SimpleGrid>
           <Checkbox
             label={i18n.t("Do not use TLS (only for a server on the same machine)")}

@@ -5,6 +5,7 @@ import { callApi } from "../../api/client";
 import { useSchema } from "../../api/hooks";
 import { refreshPolled, type Webhook } from "../../api/queue";
 import { browsableEntities } from "../../shell/menu";
+import { DateInput } from "../../ui/DateInput";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 
 const eventTypes = ["*", "created", "updated", "deleted", "restored", "erased"];
@@ -78,13 +79,7 @@ export function ReplayDialog({
   return (
     <ActionDialog title={i18n.t("Replay deliveries")} label={i18n.t("Send again")} action={replay} onClose={onClose}>
       {i18n.t("Failed deliveries are sent again with their original IDs.")}
-      <TextInput
-        type="datetime-local"
-        label={i18n.t("Since (optional)")}
-        value={since}
-        onChange={(e) => setSince(e.currentTarget.value)}
-        data-autofocus
-      />
+      <DateInput withTime label={i18n.t("Since (optional)")} value={since} onChange={setSince} data-autofocus />
       <Checkbox
         label={i18n.t("Include successful deliveries")}
         checked={all}

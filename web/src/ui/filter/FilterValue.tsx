@@ -3,8 +3,9 @@ import { MultiSelect, TagsInput, TextInput } from "@mantine/core";
 import { useEntity, useItem } from "../../api/hooks";
 import { useReport } from "../../api/lists";
 import type { Field } from "../../api/types";
+import { DateInput } from "../DateInput";
 import { InputLink } from "../InputLink";
-import { maxDates, toDateTimeLocal } from "../inputValue";
+import { toDateTimeLocal } from "../inputValue";
 import { choiceLabel } from "../labels";
 import { titleOf } from "../title";
 import { isSegment } from "./allPaths";
@@ -29,15 +30,16 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
       return <ChoiceValue entity={entity} label={label} field={field} condition={condition} onChange={onChange} />;
     case "link":
       return field.target ? <LinkValue label={label} field={field} id={value} onChange={onChange} /> : null;
+    case "date":
+      return <DateInput size="xs" aria-label={label} value={value} onChange={(date) => onChange([date])} />;
     case "instant":
       return (
-        <TextInput
+        <DateInput
           size="xs"
-          type="datetime-local"
-          max={maxDates.instant}
+          withTime
           aria-label={label}
           value={Number.isNaN(Date.parse(value)) ? "" : toDateTimeLocal(new Date(value))}
-          onChange={(e) => onChange([e.currentTarget.value && new Date(e.currentTarget.value).toISOString()])}
+          onChange={(date) => onChange([date && new Date(date).toISOString()])}
         />
       );
     default:
@@ -45,8 +47,6 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
   return (
     <TextInput
       size="xs"
-      type={field.kind === "date" ? "date" : "text"}
-      max={maxDates[field.kind]}
       inputMode={field.kind === "integer" || field.kind === "decimal" ? "decimal" : undefined}
       aria-label={label}
       value={value}
