@@ -1,7 +1,7 @@
 import { defineConfig } from "vitest/config";
 import { gazetteer, phoneFormats } from "./vite.config.ts";
 
-const nonBrowserTests = ["test/size.test.ts", "test/texts.test.ts"];
+const nonBrowserTests = ["test/errors.test.ts", "test/size.test.ts", "test/texts.test.ts"];
 
 export default defineConfig({
   test: {

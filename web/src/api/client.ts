@@ -1,5 +1,5 @@
 import { gapDetector } from "./changes";
-import { errorText } from "./errorText";
+import { errorText, loadErrorTexts } from "./errorText";
 import { startAttempt } from "./idempotency";
 import { isUnattended, markSignedIn, reauthenticate } from "./reauth";
 import { roamingSite } from "./roaming";
@@ -85,6 +85,7 @@ export async function callApi<M extends Method, Path extends string>(
     options.onHeaders?.(response.headers);
     return (text ? JSON.parse(text) : undefined) as Result<M, Path>;
   }
+  await loadErrorTexts();
   const apiError = parseProblem(response, text);
   if (apiError.code === "node_restarting") throw new Problem(0, "unreachable", "The server is not responding.");
   if (dropRefusedTimeZone(apiError)) return callApi(method, path, options);

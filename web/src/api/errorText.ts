@@ -1,14 +1,36 @@
 import { i18n } from "@lingui/core";
+import { labelOfName } from "../ui/labels";
+import type { Catalog, Translator } from "./errors/translate";
 
-// errorText returns the text of an API error in the user's language. detail is the server's English message. It is
-// kept only if the code alone does not tell the user what to do.
+const catalogs = import.meta.glob<Catalog>("./errors/*.json", { import: "default" });
+const translators = new Map<string, Translator>();
+
+// loadErrorTexts loads the translations of server messages. If that fails, errorText falls back on the error's code.
+export async function loadErrorTexts(language = i18n.locale): Promise<void> {
+  const load = catalogs[`./errors/${language}.json`];
+  if (!load || translators.has(language)) return;
+  await Promise.all([load(), import("./errors/translate")]).then(
+    ([catalog, { newTranslator }]) => translators.set(language, newTranslator(catalog, labelOfName)),
+    console.error,
+  );
+}
+
+// serverText returns a server message in the user's language, or unchanged if it has no translation.
+export const serverText = (message: string): string => translators.get(i18n.locale)?.(message) ?? message;
+
+// errorText is like serverText, but introduces a message that has no translation with a summary of its error code.
 export function errorText(code: string, detail: string): string {
   if (!i18n.locale || i18n.locale === "en") return detail;
-  const withDetail = (summary: string) => `${summary} ${i18n.t("Details in English: {detail}", { detail })}`;
+  if (code === "unreachable") return summaryOf("unavailable");
+  const text = serverText(detail);
+  if (text !== detail) return text;
+  if (code === "rule" || code === "plugin_rejected")
+    return `${i18n.t("A business rule does not allow this.")} ${detail}`; // in the company's own words
+  return `${summaryOf(code)} ${i18n.t("Details in English: {detail}", { detail })}`;
+}
+
+function summaryOf(code: string): string {
   switch (code) {
-    case "rule":
-    case "plugin_rejected":
-      return `${i18n.t("A business rule does not allow this.")} ${detail}`; // in the company's own words
     case "forbidden":
     case "no_role":
       return i18n.t("You do not have permission to do this. Ask an administrator.");
@@ -33,10 +55,6 @@ export function errorText(code: string, detail: string): string {
       return i18n.t("This customer may already exist. Check the existing records.");
     case "transition":
       return i18n.t("The current status does not allow this step. Check the status of the record.");
-    case "document_issued":
-      return i18n.t("An issued document cannot be changed. Void or credit it, and issue a new one.");
-    case "approval_pending":
-      return i18n.t("Wait for head office to approve the order, or reduce the order.");
     case "conflict":
     case "guard_failed":
       return i18n.t("The record has changed in the meantime. Reload it and try again.");
@@ -52,8 +70,6 @@ export function errorText(code: string, detail: string): string {
       return i18n.t("This branch has been offline for too long. Contact an administrator.");
     case "extension_code_used":
       return i18n.t("The code was already used or adds no time. Ask head office for a new one.");
-    case "do_not_call":
-      return i18n.t("This person has asked not to be called.");
     case "timeout":
       return i18n.t("The request did not finish. Check what was saved before you repeat it.");
     case "rate_limited":
@@ -61,21 +77,19 @@ export function errorText(code: string, detail: string): string {
     case "no_leader":
     case "stale":
     case "not_serving":
-    case "unreachable":
+    case "unavailable":
       return i18n.t("The service is temporarily unavailable. Try again in a moment.");
     case "invalid":
-      return withDetail(i18n.t("A value is invalid or missing."));
+      return i18n.t("A value is invalid or missing.");
     case "invariant":
-      return withDetail(i18n.t("The amounts or quantities do not agree with related documents."));
+      return i18n.t("The amounts or quantities do not agree with related documents.");
     case "too_large":
     case "job_quota_exceeded":
     case "file_quota_exceeded":
-      return withDetail(i18n.t("The size limit was exceeded."));
+      return i18n.t("The size limit was exceeded.");
     case "extension_code_invalid":
-      return withDetail(i18n.t("The code is mistyped or was not issued for this branch."));
-    case "unavailable":
-      return withDetail(i18n.t("The service is temporarily unavailable. Try again in a moment."));
+      return i18n.t("The code is mistyped or was not issued for this branch.");
     default:
-      return withDetail(i18n.t("Something went wrong."));
+      return i18n.t("Something went wrong.");
   }
 }

@@ -1,4 +1,5 @@
 import { callApi, get, Problem } from "./client";
+import { serverText } from "./errorText";
 import { isActive, type Job } from "./imports";
 import { etagOf, type Fields } from "./records";
 import type { Item } from "./types";
@@ -26,7 +27,7 @@ const toMassResult = (job: Job): MassResult => ({
   changed: job.counts.updated,
   failed: job.counts.failed,
   kept: job.mass?.kept ?? 0,
-  reason: job.skipped?.[0]?.reason ?? "",
+  reason: serverText(job.skipped?.[0]?.reason ?? ""),
 });
 
 // runMassJob starts the job of a mass update and polls it until it ends or has to wait for the masters. If

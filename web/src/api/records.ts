@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
 import { callApi, fetchPage, get, Problem } from "./client";
+import { serverText } from "./errorText";
 import type { Api, Entity, Item } from "./types";
 
 // WriteResult is the response to an edit. Its node and seq identify the edit.
@@ -67,7 +68,7 @@ export const revertEdit = (edit: { node: number; seq: number }) =>
 // undoOrThrow is like revertEdit, but throws an error with the reasons if any value was skipped.
 export async function undoOrThrow(edit: WriteResult): Promise<void> {
   const { skipped } = await revertEdit(edit);
-  if (skipped?.length) throw new Error(skipped.map((s) => s.message).join(" "));
+  if (skipped?.length) throw new Error(skipped.map((s) => serverText(s.message)).join(" "));
 }
 
 export const revealField = (entity: string, id: string, field: string, reason: string) =>

@@ -1,3 +1,4 @@
+import { loadErrorTexts } from "../api/errorText";
 import { i18n, type Messages } from "@lingui/core";
 
 // languages maps each supported language to its native name.
@@ -25,6 +26,7 @@ export async function loadCatalog(language: Language): Promise<Messages> {
 
 // activateLanguage switches the app to a language and saves the choice.
 export async function activateLanguage(language: Language): Promise<void> {
+  void loadErrorTexts(language); // no page waits for these
   i18n.load(language, await loadCatalog(language)); // adds to the messages that page modules have already loaded
   i18n.activate(language);
   localStorage.setItem(storageKey, language);

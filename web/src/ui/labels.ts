@@ -12,6 +12,15 @@ export function localizeSchema(from: Schema): Schema {
   return cache.schema;
 }
 
+// labelOfName returns the label for the name of an entity, field or option in a server message. It uses the schema that
+// was localized last.
+export function labelOfName(name: string): string | undefined {
+  const entities = cache?.schema.entities.filter((e) => !e.system) ?? [];
+  const fields = entities.flatMap((e) => e.fields);
+  const named = [...entities, ...fields].find((item) => item.name === name.replaceAll(" ", "_"));
+  return (named ?? fields.flatMap((f) => f.options ?? []).find((o) => o.value === name))?.label;
+}
+
 function localizeEntity(e: Entity): Entity {
   const translations = e.translations?.[i18n.locale] ?? {};
   const label = (text: string) => translations[text] ?? translateOrKeep("label", text);

@@ -4,6 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { callApi } from "../../api/client";
+import { serverText } from "../../api/errorText";
 import { useEntity } from "../../api/hooks";
 import { pendingFieldIds } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
@@ -53,7 +54,7 @@ export function CampaignPanels({ entity, campaign, canEdit }: Props) {
     <Stack gap="sm">
       {Boolean(campaign.last_error) && (
         <Alert color="orange" title={i18n.t("Could not send")}>
-          {String(campaign.last_error)}
+          {serverText(String(campaign.last_error))}
         </Alert>
       )}
       {pendingFieldIds(campaign) && campaign.status !== "draft" && (

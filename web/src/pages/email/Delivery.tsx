@@ -6,6 +6,7 @@ import { Suspense } from "react";
 import { callApi } from "../../api/client";
 import { useCanCreate } from "../../api/currentUser";
 import { refreshEmails } from "../../api/email";
+import { serverText } from "../../api/errorText";
 import { useEntity, useStatus } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
 import type { Item } from "../../api/types";
@@ -56,7 +57,7 @@ export function Delivery({ item }: { item: Item }) {
     failed: [[i18n.t("Send again"), () => run.mutate(send)], ...edit],
     unknown: [[i18n.t("Send again"), confirmation.open]],
   };
-  const note = String(item.delivery_note ?? ((state === "queued" && offlineNotice) || ""));
+  const note = serverText(String(item.delivery_note ?? ((state === "queued" && offlineNotice) || "")));
   if (!note && !actions[state] && !run.error) return null;
   return (
     <Group gap="4px 0.5rem" my={4}>

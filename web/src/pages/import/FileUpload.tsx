@@ -4,7 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { type DragEvent, useEffect, useRef, useState } from "react";
 import { type Job, uploadImportFile } from "../../api/imports";
 import classes from "./import.module.css";
-import { stripCliHints } from "./settings";
+import { importText } from "./settings";
 
 // FileUpload uploads a dropped or selected file to the server.
 export function FileUpload({ onUploaded }: { onUploaded: (job: Job) => void }) {
@@ -72,7 +72,7 @@ export function FileUpload({ onUploaded }: { onUploaded: (job: Job) => void }) {
       )}
       {failed && (
         <Alert color="red" mt="md" title={i18n.t("Could not upload {name}", { name })}>
-          {stripCliHints(uploadFile.error.message)}
+          {importText(uploadFile.error.message)}
         </Alert>
       )}
     </Paper>

@@ -4,7 +4,7 @@ import type { PreviewRow } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
 import { textOf } from "../../ui/Value";
 import classes from "./import.module.css";
-import { stripCliHints } from "./settings";
+import { importText } from "./settings";
 
 // ImportPreview shows rows of the file as the records they would become, with their owners and new linked records.
 export function ImportPreview({ schema, entity, rows }: { schema: Schema; entity: Entity; rows: PreviewRow[] }) {
@@ -43,8 +43,8 @@ export function ImportPreview({ schema, entity, rows }: { schema: Schema; entity
                 <OutcomeBadge outcome={row.outcome} />
               </Table.Td>
               {row.outcome === "failed" ? (
-                <Table.Td colSpan={fields.length} title={stripCliHints(row.message ?? "")}>
-                  {stripCliHints(row.message ?? "")}
+                <Table.Td colSpan={fields.length} className={classes.message}>
+                  {importText(row.message ?? "")}
                 </Table.Td>
               ) : (
                 fields.map((f) => (

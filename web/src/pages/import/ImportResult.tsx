@@ -7,7 +7,7 @@ import { deleteJob, failedRowsUrl, type Job, runJobAction, startJob, uploadImpor
 import type { Entity } from "../../api/types";
 import { pluralOf } from "../../ui/labels";
 import { RowCounts } from "./RowCounts";
-import { type ImportSettings, saveDraft, stripCliHints } from "./settings";
+import { type ImportSettings, importText, saveDraft } from "./settings";
 
 interface Props {
   job: Job;
@@ -36,7 +36,7 @@ export function ImportResult({ job, entity, setup }: Props) {
     <Stack>
       {job.state === "stopped" && (
         <Alert color="orange" title={i18n.t("Import stopped")}>
-          {stripCliHints(job.error?.message ?? i18n.t("Changes made before it stopped are kept."))}
+          {importText(job.error?.message ?? i18n.t("Changes made before it stopped are kept."))}
         </Alert>
       )}
       {job.counts.pending > 0 && (
@@ -48,7 +48,7 @@ export function ImportResult({ job, entity, setup }: Props) {
         </Alert>
       )}
       {job.state === "undone" ? <UndoSummary job={job} /> : <RowCounts counts={job.counts} />}
-      {error && <Alert color="red">{stripCliHints(error.message)}</Alert>}
+      {error && <Alert color="red">{importText(error.message)}</Alert>}
       <Group>
         {entity && job.state !== "undone" && (
           <Button renderRoot={(props) => <Link to="/$entity" params={{ entity: entity.name }} {...props} />}>
@@ -124,7 +124,7 @@ function UndoSummary({ job }: { job: Job }) {
                 >
                   {skippedRecord.title || i18n.t("Untitled")}
                 </Anchor>
-                <Text span>: {skippedRecord.reason}</Text>
+                <Text span>: {importText(skippedRecord.reason)}</Text>
               </List.Item>
             ))}
           </List>

@@ -4,7 +4,7 @@ import { useState } from "react";
 import type { CellCorrection, ImportColumn, InvalidRow } from "../../api/imports";
 import type { Entity } from "../../api/types";
 import classes from "./import.module.css";
-import { stripCliHints } from "./settings";
+import { importText } from "./settings";
 
 interface Props {
   entity: Entity;
@@ -100,7 +100,7 @@ export function InvalidRows({ entity, columns, header, rows, count, edits, onEdi
             <Text size="sm">
               {row.code === "required" && row.columns.length > 0
                 ? i18n.t("This field is required.")
-                : stripCliHints(row.message)}{" "}
+                : importText(row.message)}{" "}
               {visibleColumns.length < header.length && (
                 <button
                   type="button"

@@ -15,7 +15,7 @@ import {
   emptySettings,
   findPreset,
   type ImportSettings,
-  stripCliHints,
+  importText,
   toImportSpec,
   unmappedRequiredFields,
 } from "./settings";
@@ -55,7 +55,7 @@ export function MappingStep({ job, schema, entity, setup, onChange, onChecked }:
       </Group>
       {analysis.error && (
         <Alert color="red" title={i18n.t("The file cannot be imported into the selected object")}>
-          {stripCliHints(analysis.error.message)}
+          {importText(analysis.error.message)}
         </Alert>
       )}
       {analysis.isFetching && (
@@ -155,13 +155,13 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
       {duplicates.length > 0 ? (
         <Alert color="orange">{i18n.t("Two columns are mapped to the same field. Change or skip one of them.")}</Alert>
       ) : preview.error ? (
-        <Alert color="red">{stripCliHints(preview.error.message)}</Alert>
+        <Alert color="red">{importText(preview.error.message)}</Alert>
       ) : preview.data ? (
         <ImportPreview schema={schema} entity={entity} rows={preview.data.items} />
       ) : (
         <Skeleton height={200} />
       )}
-      {validate.error && <Alert color="red">{stripCliHints(validate.error.message)}</Alert>}
+      {validate.error && <Alert color="red">{importText(validate.error.message)}</Alert>}
       <Group>
         <Button disabled={Boolean(invalid)} loading={validate.isPending} onClick={() => validate.mutate()}>
           {i18n.t("Validate all rows")}

@@ -6,7 +6,7 @@ import type { Entity, Schema } from "../../api/types";
 import { useDraft } from "../../ui/draft";
 import { type CellEdit, InvalidRows } from "./InvalidRows";
 import { RowCounts } from "./RowCounts";
-import { type ImportSettings, savePreset, stripCliHints, toImportSpec } from "./settings";
+import { type ImportSettings, importText, savePreset, toImportSpec } from "./settings";
 
 interface Props {
   job: Job;
@@ -47,7 +47,7 @@ export function ValidationStep({ job, entity, setup, onChange, onBack }: Props) 
     return (
       <Stack align="flex-start">
         <Alert color="orange" title={i18n.t("Validation stopped")}>
-          {stripCliHints(job.error?.message ?? "")}
+          {importText(job.error?.message ?? "")}
         </Alert>
         <Button loading={resume.isPending} onClick={() => resume.mutate()}>
           {i18n.t("Resume")}
@@ -61,7 +61,7 @@ export function ValidationStep({ job, entity, setup, onChange, onBack }: Props) 
       <RowCounts counts={counts} />
       {job.profile?.warnings?.map((warning) => (
         <Alert key={warning} color="orange">
-          {stripCliHints(warning.replace(/ \(map one with .*\)$/, ""))}
+          {importText(warning)}
         </Alert>
       ))}
       {invalidRows.data && invalidRows.data.items.length > 0 && job.failed_rows && (
@@ -75,7 +75,7 @@ export function ValidationStep({ job, entity, setup, onChange, onBack }: Props) 
           onEdits={(to) => draft.put({ etag: "", typed: { cells: JSON.stringify(to) }, before: {} })}
         />
       )}
-      {error && <Alert color="red">{stripCliHints(error.message)}</Alert>}
+      {error && <Alert color="red">{importText(error.message)}</Alert>}
       <Group>
         {edited ? (
           <Button loading={revalidate.isPending} onClick={() => revalidate.mutate()}>

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import type { FileProfile } from "../../api/imports";
 import type { Entity } from "../../api/types";
-import { duplicateColumns, emptySettings, stripCliHints, toImportSpec } from "./settings";
+import { duplicateColumns, emptySettings, importText, toImportSpec } from "./settings";
 
 test("command-line hints are removed from server messages", () => {
   expect(
-    stripCliHints('column 2 (Customer): no account has "X"; import it first, or find it by name, such as --map "A=b"'),
+    importText('column 2 (Customer): no account has "X"; import it first, or find it by name, such as --map "A=b"'),
   ).toBe('Customer: no account has "X"; import it first, or find it by name');
-  expect(stripCliHints("a record with this key exists and differs; --mode upsert would update it")).toBe(
+  expect(importText("a record with this key exists and differs; --mode upsert would update it")).toBe(
     "a record with this key exists and differs",
   );
 });

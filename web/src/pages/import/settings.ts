@@ -1,4 +1,6 @@
 import { i18n } from "@lingui/core";
+import { stripCliHints } from "../../api/errors/translate";
+import { serverText } from "../../api/errorText";
 import type { FileProfile, ImportColumn, ImportSpec } from "../../api/imports";
 import { browserTimeZone } from "../../api/timeZone";
 import type { Entity, Field, Schema } from "../../api/types";
@@ -164,16 +166,8 @@ export const joinedColumns = (entity: Entity, setup: ImportSettings, columns: Im
 export const duplicateColumns = (entity: Entity, setup: ImportSettings, columns: ImportColumn[]): string[] =>
   sharedPaths(setup, columns).flatMap(([path, headers]) => (isJoinable(entity, path) ? [] : headers.slice(1)));
 
-// stripCliHints removes command-line hints and column numbers from a server message.
-export const stripCliHints = (message: string) =>
-  message
-    .replace(/^left out: /, "")
-    .replace(/ \(tradepost [^)]*\)/g, "")
-    .replace(/column \d+ \((.*?)\): /g, "$1: ")
-    .split("; ")
-    .map((part) => part.replace(/(^|[,:] )[^,:]*(--[a-z]|`tradepost).*$/, ""))
-    .filter(Boolean)
-    .join("; ");
+// importText prepares a server message about a file or a row for display.
+export const importText = (message: string) => serverText(stripCliHints(message));
 
 // unmappedRequiredFields returns the required fields that no column or constant fills.
 export function unmappedRequiredFields(entity: Entity, setup: ImportSettings, columns: ImportColumn[]): Field[] {

@@ -3,6 +3,7 @@ import { Stack } from "@mantine/core";
 import type { UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Problem, type WithRevision } from "../../api/client";
+import { serverText } from "../../api/errorText";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { EmptyState, RowsSkeleton } from "../../ui/Panel";
 import { AsOf } from "../../ui/report/AsOf";
@@ -29,9 +30,9 @@ export function AnalysisError({ error }: { error: Error }) {
   };
   const title = error instanceof Problem && titles[error.code];
   if (!title) return <ErrorAlert error={error} />;
-  const reason = error.detail.replace("not enough data: ", "");
+  const reason = serverText(error.detail.replace("not enough data: ", ""));
   const nextStep = i18n.t("Add more records, or widen the filter or the period.");
-  const hint = i18n.locale === "en" ? `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. ${nextStep}` : nextStep;
+  const hint = `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. ${nextStep}`;
   return <EmptyState icon="trend" title={title} hint={hint} />;
 }
 

@@ -3,6 +3,7 @@ import { Alert, Anchor, Button, Group, Modal, NativeSelect, Stack, Text } from "
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { callApi } from "../../api/client";
+import { serverText } from "../../api/errorText";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { missingNote } from "../templates/TextPreview";
@@ -111,7 +112,7 @@ function Outcome({ entity, result, logged }: { entity: string; result?: Api["Mai
       </Text>
       {notice(
         i18n.t("Records without a letter"),
-        result.skipped?.map((s) => ({ ...s, note: reasons[s.reason] ?? s.message })),
+        result.skipped?.map((s) => ({ ...s, note: reasons[s.reason] ?? serverText(s.message) })),
       )}
       {notice(
         i18n.t("Letters with empty fields"),

@@ -4,6 +4,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { get } from "../../api/client";
 import { useHasPrivilege } from "../../api/currentUser";
+import { serverText } from "../../api/errorText";
 import { queryClient } from "../../api/hooks";
 import { revertEdit, useSiteName, useUserName } from "../../api/records";
 import type { Api, Entity } from "../../api/types";
@@ -67,7 +68,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
       {undoEdit.error && <Alert color="red">{undoEdit.error.message}</Alert>}
       {undoEdit.data?.skipped?.map((skippedChange) => (
         <Alert key={skippedChange.message + skippedChange.field} color="yellow">
-          {skippedChange.message}
+          {serverText(skippedChange.message)}
         </Alert>
       ))}
       {editsOf(entries).map((edit) => (

@@ -5,6 +5,7 @@ import { useParams } from "@tanstack/react-router";
 import { type KeyboardEvent, Suspense, useEffect, useState } from "react";
 import { Problem } from "../../api/client";
 import { useSession } from "../../api/currentUser";
+import { serverText } from "../../api/errorText";
 import { queryClient, useEntity, useItem, useSchema } from "../../api/hooks";
 import { restoreDeletedRecord } from "../../api/records";
 import { useRecordWorkflows } from "../../api/recordWorkflows";
@@ -156,11 +157,11 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
         .map((review) => (
           <Alert key={review.id} color="orange" classNames={{ label: css.title }} title={i18n.t("Needs review")}>
             {review.kind === "collision" || review.remedies ? (
-              <Suspense fallback={review.message}>
+              <Suspense fallback={serverText(review.message)}>
                 <ReviewCard item={review} similar={[]} />
               </Suspense>
             ) : (
-              review.message
+              serverText(review.message)
             )}
           </Alert>
         ))}

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { errorText } from "../../api/errorText";
+import { errorText, serverText } from "../../api/errorText";
 import type { AgendaItem, ReviewAction, ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDate, formatDateTime } from "../../ui/format";
@@ -8,14 +8,16 @@ import { formatDate, formatDateTime } from "../../ui/format";
 // text applies. The name function converts an actor to a display name.
 export function describeReview(item: ReviewItem, entity?: Entity, name = (actor: string) => actor): string {
   const field = entity?.fields.find((f) => f.name === item.field)?.label;
-  if (item.kind === "collision") return (item.title && describeCollision(item.invariant, item.title)) || item.message;
+  if (item.kind === "collision")
+    return (item.title && describeCollision(item.invariant, item.title)) || serverText(item.message);
   if (item.kind === "rejected" && entity) return describeRejection(item, entity, name(item.actor ?? ""));
   if (item.kind === "duplicate" && item.ops?.[0]?.op === "restore" && item.title) {
     return i18n.t("{title} was created at two sites before the sites had synced. The records have been merged.", {
       title: item.title,
     });
   }
-  if (item.code !== "conflict" || !field || !item.title || !item.kept?.actor || !item.lost?.actor) return item.message;
+  if (item.code !== "conflict" || !field || !item.title || !item.kept?.actor || !item.lost?.actor)
+    return serverText(item.message);
   const messageValues = { field, title: item.title, first: name(item.lost.actor), second: name(item.kept.actor) };
   if (item.kind === "parked") {
     return i18n.t(

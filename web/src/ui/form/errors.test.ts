@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { expect, onTestFinished, test } from "vitest";
 import { Problem } from "../../api/client";
+import { loadErrorTexts } from "../../api/errorText";
 import type { Entity } from "../../api/types";
 import { serverErrors } from "./errors";
 
@@ -15,11 +16,12 @@ test.each([
   expect(serverErrors(entity, new Problem(400, "invalid", detail, item))).toEqual(want);
 });
 
-test("an error next to a field is in the user's language, and keeps a detail that its code lacks", () => {
-  i18n.loadAndActivate({ locale: "fr", messages: { "A required value is missing.": "Il manque une valeur." } });
+test("an error next to a field is in the user's language, and keeps a detail without a translation", async () => {
+  i18n.loadAndActivate({ locale: "fr", messages: {} });
+  await loadErrorTexts();
   onTestFinished(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
   const shown = (code: string, detail: string) => serverErrors(entity, new Problem(400, code, detail, "at")).at;
-  expect(shown("required", "the field must not be empty")).toBe("Il manque une valeur.");
-  expect(shown("required", "at: the field must not be empty")).toBe("Il manque une valeur.");
+  expect(shown("required", "the field must not be empty")).toBe("ce champ est obligatoire");
+  expect(shown("required", "at: the field must not be empty")).toBe("ce champ est obligatoire");
   expect(shown("invalid", "no such day")).toContain("no such day");
 });

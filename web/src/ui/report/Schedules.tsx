@@ -3,6 +3,7 @@ import { Alert, Button, CloseButton, Group, Modal, Select, Stack, Text, TextInpu
 import { useDisclosure } from "@mantine/hooks";
 import { type FormEvent, useState } from "react";
 import { useSession } from "../../api/currentUser";
+import { serverText } from "../../api/errorText";
 import {
   type Schedule,
   type ScheduleTarget,
@@ -62,7 +63,7 @@ function ScheduleList({ target }: { target: ScheduleTarget }) {
             )}
             {s.last_error && (
               <Text size="xs" c="red">
-                {s.last_error}
+                {serverText(s.last_error)}
               </Text>
             )}
           </div>
