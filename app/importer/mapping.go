@@ -356,6 +356,13 @@ func normalizeName(name string) string {
 }
 
 func (m *mapping) matchAlias(header string) (target, bool) {
+	if t, ok := m.matchSchemaName(header); ok {
+		return t, true
+	}
+	return m.matchTranslation(header)
+}
+
+func (m *mapping) matchSchemaName(header string) (target, bool) {
 	f, ok := catalog.MatchHeader(m.entity, header)
 	if !ok || f.Kind == crm.Address {
 		f, part, ok := catalog.MatchAddressPart(m.entity, header)

@@ -20,10 +20,10 @@ func TestPresets(t *testing.T) {
 	must(t, err)
 	for _, c := range []struct{ system, entity, header, want, ignored string }{
 		{"Salesforce", "contact", "Id,IsDeleted,MasterRecordId,AccountId,LastName,FirstName,Salutation,Name,MailingStreet,MailingCity,MailingState,MailingPostalCode,MailingCountry,MailingLatitude,Phone,MobilePhone,ReportsToId,Email,Title,LeadSource,Birthdate,OwnerId,CreatedDate,SystemModstamp",
-			"external_id account.external_id last_name first_name salutation mailing_address.street mailing_address.city mailing_address.state mailing_address.postal_code mailing_address.country phone mobile_phone reports_to.external_id email title lead_source birthdate owner created_at",
+			"external_id account.external_id last_name first_name salutation mailing_address.street mailing_address.city mailing_address.state mailing_address.postal_code mailing_address.country phone mobile_phone reports_to.external_id email title lead_source birthdate owner.external_id created_at",
 			"IsDeleted, MailingLatitude, SystemModstamp"},
 		{"Salesforce", "opportunity", "Id,AccountId,Name,StageName,Amount,Probability,CloseDate,Type,NextStep,IsClosed,ForecastCategoryName,OwnerId,SystemModstamp",
-			"external_id account.external_id name stage amount probability close_date type next_step forecast_category owner", "IsClosed, SystemModstamp"},
+			"external_id account.external_id name stage amount probability close_date type next_step forecast_category owner.external_id", "IsClosed, SystemModstamp"},
 		{"HubSpot", "contact", "Record ID,First Name,Last Name,Email,Phone Number,Contact owner,Last Activity Date,Lead Status,Create Date,Associated Company,Associated Company IDs",
 			"external_id first_name last_name email phone owner created_at account.external_id", "Last Activity Date"},
 		{"HubSpot", "opportunity", "Record ID,Deal Name,Deal Stage,Close Date,Deal owner,Amount,Pipeline,Associated Company",

@@ -1,0 +1,33 @@
+package importer
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/web"
+)
+
+// matchTranslation maps a header that is the web app's translation of a label, an alias or a part of an address. A
+// header that could mean two fields does not match.
+func (m *mapping) matchTranslation(header string) (found target, ok bool) {
+	names := []string{"Street", "City", "Postal code", "Country"}
+	for _, f := range m.entity.ActiveFields() {
+		names = append(append(names, f.Label), f.Aliases...)
+	}
+	want := normalizeName(header)
+	for _, name := range names {
+		isHeader := func(text string) bool { return text != name && normalizeName(text) == want }
+		translates := func(language string) bool {
+			texts := web.AppTexts(language)
+			return isHeader(texts.Label(name)) || isHeader(texts.Say(name))
+		}
+		if !slices.ContainsFunc(web.Languages, translates) {
+			continue
+		}
+		t, matches := m.matchSchemaName(name)
+		if !matches || ok && (t.field != found.field || t.part != found.part) {
+			return target{}, false
+		}
+		found, ok = t, true
+	}
+	return found, ok
+}
