@@ -29,6 +29,8 @@ interface Props {
   onChecked: () => void;
 }
 
+const commonEntities = ["account", "contact", "lead", "opportunity", "product"];
+
 // MappingStep asks for the target entity and the column mapping, and previews the result.
 export function MappingStep({ job, schema, entity, setup, onChange, onChecked }: Props) {
   const analysis = useFileAnalysis(job.id, entity?.name ?? "", setup.encoding, setup.delimiter, entity !== undefined);
@@ -53,6 +55,17 @@ export function MappingStep({ job, schema, entity, setup, onChange, onChecked }:
           <TextFileOptions setup={setup} onChange={(to) => onChange(entity.name, to)} />
         )}
       </Group>
+      {!entity && (
+        <Group gap="xs">
+          {entityOptions
+            .filter(({ value }) => commonEntities.includes(value))
+            .map(({ value, label }) => (
+              <Button key={value} variant="default" onClick={() => onChange(value, emptySettings)}>
+                {label}
+              </Button>
+            ))}
+        </Group>
+      )}
       {analysis.error && (
         <Alert color="red" title={i18n.t("The file cannot be imported into the selected object")}>
           {importText(analysis.error.message)}

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Badge, Button, Group, Select, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { Link } from "@tanstack/react-router";
+import { Link, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
 import { type SignInStatus, type User, useSignIns, useUsers } from "../../api/users";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
@@ -17,7 +17,7 @@ export function UsersPage() {
   const isMaster = useIsMaster();
   const [query, setQuery] = useState("");
   const [status, setStatus] = useState("active");
-  const [inviteDialogOpen, dialog] = useDisclosure();
+  const [inviteDialogOpen, dialog] = useDisclosure("invite" in useSearch({ strict: false }));
   const filtered = (users.data ?? []).filter(
     (u) => matchesStatus(u, signIns.data?.get(u.id), status) && matchesQuery(u, query),
   );
@@ -75,7 +75,7 @@ export function UsersPage() {
           </Table.Tbody>
         </Table>
       )}
-      {inviteDialogOpen && <InviteDialog onClose={dialog.close} />}
+      {inviteDialogOpen && isMaster && <InviteDialog onClose={dialog.close} />}
     </Stack>
   );
 }
