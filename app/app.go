@@ -158,6 +158,7 @@ func (a *App) read(ctx context.Context, c Caller, consistency crm.Consistency, f
 	}
 	return a.cfg.Node.Read(ctx, consistency, func(unscoped *store.Reader) error {
 		unscoped.UseSegments(ctx, a.segments)
+		unscoped.UseClock(a.cfg.Now)
 		scoped, err := a.scopedReader(unscoped, c)
 		if err != nil {
 			return err
@@ -193,6 +194,7 @@ type trustedNode struct {
 func (t trustedNode) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
 	return t.Node.Read(ctx, consistency, func(rd *store.Reader) error {
 		rd.UseSegments(ctx, t.app.segments)
+		rd.UseClock(t.app.cfg.Now)
 		return fn(rd)
 	})
 }

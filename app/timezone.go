@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -50,6 +51,15 @@ func (rd *Reader) LocalNow() (time.Time, error) {
 	return rd.App.Now().In(zone), err
 }
 
+// TodaysRates returns the exchange rates of the caller's date.
+func (rd *Reader) TodaysRates() (*money.Converter, error) {
+	zone, err := rd.Zone()
+	if err != nil {
+		return nil, err
+	}
+	return rd.Rates(zone)
+}
+
 // ParseFilter parses a filter that the caller wrote, with dates in the caller's zone. find may be nil. The
 // position in an error is prefixed with "filter".
 func (rd *Reader) ParseFilter(e *crm.Entity, text string, find query.Finder) (*query.Expr, error) {
@@ -71,7 +81,7 @@ func (rd *Reader) ParseFilter(e *crm.Entity, text string, find query.Finder) (*q
 
 // FilterOptions returns the options for a filter that a user wrote and that is evaluated with rd. zone may be nil.
 func FilterOptions(rd *store.Reader, zone *time.Location) query.Options {
-	return query.Options{Zone: zone, International: SitePhones(rd), Segments: rd.Segment}
+	return query.Options{Zone: zone, International: SitePhones(rd), Segments: rd.Segment, Rates: rd.Rates}
 }
 
 // CheckFilter validates a filter without computing the segments that it names.

@@ -23,7 +23,7 @@ func Example() {
 	ctx := context.Background()
 	c := &client.Client{BaseURL: masterURL, Token: apiKey}
 
-	created, err := c.Create(ctx, "account", api.Fields{"name": "Quillfeather", "annual_revenue": "950000.25"}, 0)
+	created, err := c.Create(ctx, "account", api.Fields{"name": "Quillfeather", "annual_revenue": "950000.25 EUR"}, 0)
 	check(err)
 	_, err = c.Patch(ctx, "account", created.Item.ID, created.Item.ETag, api.Fields{"number_of_employees": 120}, 0)
 	check(err)

@@ -22,6 +22,9 @@ type View interface {
 	// Having yields the live records whose indexed field has the value, compared by [Field.EqualityKey] if
 	// the field is an identifier, and by index key otherwise.
 	Having(*Entity, *Field, Value) iter.Seq2[*Record, error]
+	// Latest groups the live records by all fields of the index but the last, and yields from each group the record
+	// with the greatest last field that does not exceed limit. It may yield other live records of the entity too.
+	Latest(e *Entity, x Index, limit Value) iter.Seq2[*Record, error]
 	// Under yields every live record whose Root is root, root itself excluded.
 	Under(root RecordID) iter.Seq2[*Record, error]
 	// Refused returns the id of the review item for the rejected mutation that would have created the record,

@@ -70,7 +70,7 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 // fillPrices fills in missing prices on new line items.
 func (c *committer) fillPrices(req crm.Request) (ops []crm.Op, err error) {
 	err = c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
-		ops, err = derive.FillPrices(tx, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.m.nowMillis()).Time()))
+		ops, err = derive.FillPrices(tx, req.Intent, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.m.nowMillis()).Time()))
 		return err
 	})
 	return ops, err

@@ -131,7 +131,7 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 		mut := req.Mutation(m.node, lineage)
 		now := crm.NewHLC(m.nowMillis())
 		mut.Seq, mut.Schema, mut.HLC = crm.Seq(crm.Pending), tx.Schema().Version, now
-		if mut.Ops, err = derive.FillPrices(tx, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
+		if mut.Ops, err = derive.FillPrices(tx, mut.Intent, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
 			return err
 		}
 		dec, err = decide.Decide(tx, mut, decide.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, AtMaster: true, Lineage: lineage, Business: rule.Business{}})

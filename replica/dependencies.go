@@ -66,6 +66,11 @@ func (f *trackingView) Having(e *crm.Entity, fld *crm.Field, v crm.Value) iter.S
 	return f.trackSet(catchAllSubject, f.records, f.Reader.Having(e, fld, v))
 }
 
+// Latest tracks reads as Having does.
+func (f *trackingView) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*crm.Record, error] {
+	return f.trackSet(catchAllSubject, f.records, f.Reader.Latest(e, x, limit))
+}
+
 // Deleted is like Children for deleted children.
 func (f *trackingView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return f.trackChildren(c, parent, f.Reader.Deleted(c, parent))

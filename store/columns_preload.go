@@ -26,7 +26,7 @@ func (k ColumnKey) need(s *crm.Schema) (report.Need, bool) {
 		return report.Need{Entity: e}, e != nil
 	}
 	f := e.FieldByID(k.Field)
-	return report.Need{Entity: e, Field: f, Part: k.Part}, f != nil && (k.Part == "" || f.Kind == crm.Address)
+	return report.Need{Entity: e, Field: f, Part: k.Part}, f != nil && (k.Part == "" || f.Kind == crm.Address || f.Money)
 }
 
 // Keys returns the cached columns, sorted. It waits for loads that are in progress.

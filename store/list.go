@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -62,13 +63,14 @@ const MaxOffset = 100_000
 type order struct {
 	entity   *crm.Entity // the unrestricted definition, which determines the collated fields
 	keys     []query.Key
+	rates    *money.Converter // see ratesForSort
 	idDesc   bool
 	checksum uint32 // checksum of the entity, sort keys and collation, stored in each cursor to detect a cursor from another list
 }
 
 func orderOf(q query.List, e *crm.Entity) order {
-	o := order{entity: e}
-	spec := fmt.Appendf(nil, "%d", q.Entity.ID)
+	o := order{entity: e, rates: ratesForSort(q)}
+	spec := fmt.Appendf(nil, "%d%s", q.Entity.ID, o.rates.Currency())
 	for _, k := range q.Sort {
 		spec = fmt.Appendf(spec, " %d %v%s", k.Field.ID, k.Desc, collationOf(e, k.Field))
 		o.idDesc = k.Desc
@@ -92,8 +94,15 @@ func (o order) hasSingleDirection() bool {
 func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) []byte {
 	b := make([]byte, 0, 64)
 	for _, k := range o.keys {
+		v := value(k.Field.ID)
+		if o.rates != nil && k.Field.Money {
+			var hasRate bool
+			if v, hasRate = o.rates.Value(v); !hasRate {
+				b = append(b, noRateSortKey)
+			}
+		}
 		at := len(b)
-		b = appendSortKey(b, o.entity, k.Field, value(k.Field.ID))
+		b = appendSortKey(b, o.entity, k.Field, v)
 		if k.Desc {
 			invert(b[at:])
 		} else if b[at] == nullIndexKey {

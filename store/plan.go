@@ -175,7 +175,8 @@ func (l *lister) startsWithSet(fields []string) bool {
 
 // sortedBy reports whether rows ordered by the remaining index fields are in the requested order.
 func (l *lister) sortedBy(fields []string) bool {
-	return l.order.hasSingleDirection() && slices.EqualFunc(fields, l.order.keys, func(name string, k query.Key) bool { return name == k.Field.Name })
+	return l.order.rates == nil && l.order.hasSingleDirection() &&
+		slices.EqualFunc(fields, l.order.keys, func(name string, k query.Key) bool { return name == k.Field.Name })
 }
 
 // extendPrefixes appends each value of the field's equality bound to each prefix. It returns nil if the

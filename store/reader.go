@@ -34,6 +34,7 @@ type Reader struct {
 
 	beforeAction *Reader // the Reader on which ForAction was called, or nil
 	segments     segmentCache
+	rates        rateCache
 
 	rebuiltOverlayRows map[crm.EntityID][]row // built by rebuildOverlayRows if the journal's rows do not match the base's schema
 }
@@ -179,6 +180,36 @@ func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm
 		key := f.EqualityKey(v)
 		for rec, err := range candidates {
 			if (err != nil || f.EqualityKey(rec.Value(f.ID)) == key) && !yield(rec, err) {
+				return
+			}
+		}
+	}
+}
+
+// Latest implements [crm.View] with two seeks for each group.
+func (r *Reader) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*crm.Record, error] {
+	return func(yield func(*crm.Record, error) bool) {
+		for rest := (keyRange{}); ; {
+			first := r.mergeRows(spaceIndex, e.ID, x.ID, rest)
+			if !first.next() {
+				return
+			}
+			n := 0
+			for range x.Fields[1:] {
+				if n < len(first.sortKey) {
+					n += crm.KeyLen(first.sortKey[n:])
+				}
+			}
+			group, last := slices.Clip(first.sortKey[:n]), newMerge(r, e.ID)
+			last.desc = true
+			last.add(spaceIndex, e.ID, x.ID, keyRange{group, prefixEnd(crm.AppendKey(group, limit))}, 0)
+			for rec, err := range r.records(last) {
+				if !yield(rec, err) || err != nil {
+					return
+				}
+				break
+			}
+			if rest.lo = prefixEnd(group); rest.lo == nil {
 				return
 			}
 		}

@@ -113,6 +113,11 @@ func (tx *Tx) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Re
 	return tx.reader.Having(e, f, v)
 }
 
+// Latest implements [crm.View].
+func (tx *Tx) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*crm.Record, error] {
+	return tx.reader.Latest(e, x, limit)
+}
+
 // Deleted yields the tombstones of c.Entity whose link c.Field is parent, in ID order. Do not write to the
 // transaction while iterating.
 func (tx *Tx) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {

@@ -130,7 +130,7 @@ func (t scoreTable) format(enc *app.Encoder, input, row int) string {
 		return c.Labels[c.Codes[row]]
 	case math.IsNaN(c.Numbers[row]):
 		return ""
-	case v.Path.Field.Money:
+	case v.Path.IsAmount():
 		return strings.TrimSpace(fmt.Sprintf("%.2f %s", c.Numbers[row], t.currency))
 	default:
 		return strconv.FormatFloat(c.Numbers[row], 'f', -1, 64)
@@ -198,7 +198,7 @@ func (s *Service) selectRecord(ctx context.Context, rd *app.Reader, sel Selectio
 	}
 	for _, p := range def.Selection.Paths {
 		value := p.Field.Display(ev.Value(p, rec.ID, rec.Value))
-		if p.Field.Money && !value.IsNull() && value.Currency() != sel.Currency {
+		if p.IsAmount() && !value.IsNull() && value.Currency() != sel.Currency {
 			sel.Filter = fmt.Sprintf("id == %q", rec.ID)
 			frame, err := s.Select(ctx, rd, sel)
 			if err != nil || frame.Len == 0 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
@@ -56,7 +56,7 @@ func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Fr
 	case len(currencies) <= 1:
 		return Frame{result.Frame, cmp.Or(currencies...)}, nil
 	}
-	if sel.Currency = derive.CorporateCurrency(rd.Schema()); sel.Currency == "" {
+	if sel.Currency = money.CompanyCurrency(rd.Schema()); sel.Currency == "" {
 		currencies[0] = cmp.Or(currencies[0], "none")
 		return Frame{}, app.Invalid("currency", "the amounts are in several currencies (%s); specify a currency to convert them to, or select one with a filter", strings.Join(currencies, ", "))
 	}

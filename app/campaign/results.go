@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -67,7 +67,7 @@ func addOpportunities(rd *store.Reader, campaign record, out *api.CampaignResult
 	out.Revenue = []api.CurrencyTotal{}
 	for _, currency := range slices.Sorted(maps.Keys(sums)) {
 		digits, _ := sums[currency].FloatPrec()
-		digits = max(digits, int(derive.MinorDigits(currency)))
+		digits = max(digits, int(money.MinorDigits(currency)))
 		out.Revenue = append(out.Revenue, api.CurrencyTotal{Amount: sums[currency].FloatString(digits), Currency: currency})
 	}
 	if out.Won > 0 {

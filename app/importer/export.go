@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/flat"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -161,12 +162,14 @@ func isUnrevealed(f *crm.Field, text string) bool {
 }
 
 // equalInFile reports whether two values of f differ at most in ways that a file does not preserve: line
-// endings, surrounding spaces, and separators inside an element of a set.
+// endings, surrounding spaces, separators inside an element of a set, and an omitted currency.
 func equalInFile(f *crm.Field, a, b crm.Value) bool {
 	if a.Equal(b) {
 		return true
 	}
 	switch f.Kind {
+	case crm.Decimal:
+		return money.OrIn(a, b.Currency()).Equal(money.OrIn(b, a.Currency()))
 	case crm.Text:
 		return equalText(a.Str(), b.Str())
 	case crm.Address:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -182,7 +183,7 @@ func (u Undo) revertOp(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, r
 			continue
 		case changedBy(*cell, u.IsOwn) != "":
 			return nil, "changed since by " + changedBy(*cell, u.IsOwn), nil
-		case cell.Value.Equal(c.New):
+		case cell.Value.Equal(money.OrIn(c.New, cell.Value.Currency())):
 			op.Cells = append(op.Cells, crm.Input{Field: c.Field, Value: c.Old})
 			if f := rd.Schema().EntityByID(e.Entity).FieldByID(c.Field); f != nil && f.ConflictPolicy() == crm.Counter {
 				op.Undoes = cell.Stamp.Edit() // an undo of the same edit at another node would subtract the change again

@@ -14,7 +14,7 @@ func DescribeRule(rd *store.Reader, r *crm.Record) (d dependency.Definition, err
 	author, _ := authorOfRule(e, r)
 	d.Names = dependency.Names{catalog.User: {author.Actor}}
 	d.Compile = func(s *crm.Schema) error {
-		_, err := privacy.RuleOf(s, e, r)
+		_, err := privacy.RuleOf(s, e, r, nil)
 		return err
 	}
 	return d, nil

@@ -31,7 +31,7 @@ func MayErase(rd *app.Reader) (bool, error) {
 }
 
 func recordsOf(rd *app.Reader) privacy.Records {
-	return privacy.Records{View: rd.Reader, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan}
+	return privacy.Records{View: rd.Reader, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan, Rates: rd.Rates}
 }
 
 func personSummary(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Person {

@@ -47,7 +47,7 @@ func applyRetention(ctx context.Context, a *queue.Attempt) error {
 }
 
 func allRecords(rd *store.Reader) privacy.Records {
-	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan}
+	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan, Rates: rd.Rates}
 }
 
 // PlanRetention returns the edits that are due: one batch for each retention rule, and the erasures of each hold that has

@@ -79,7 +79,10 @@ func (s Selection) parse(rd *app.Reader, e *crm.Entity, find query.Finder) (l qu
 	if l.Sort, err = query.ParseSort(e, s.Sort); err != nil {
 		return l, app.WithParam("sort", err)
 	}
-	return l, nil
+	if slices.ContainsFunc(l.Sort, func(k query.Key) bool { return k.Field.Money }) {
+		l.Rates, err = rd.TodaysRates()
+	}
+	return l, err
 }
 
 // Paging selects a page of a list.

@@ -66,6 +66,7 @@ func newPreview(rd *app.Reader, r *crm.Rule) (*rule.Preview, error) {
 	}
 	now, err := rd.LocalNow()
 	preview.UTCOffset = crm.UTCOffsetOf(now)
+	preview.Filter = app.FilterOptions(rd.Reader, now.Location())
 	return preview, err
 }
 

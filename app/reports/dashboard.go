@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 func toDashboardSummary(e *crm.Entity, r *crm.Record) api.DashboardSummary {
@@ -133,7 +133,7 @@ func withCurrency(rd *app.Reader, r api.SavedReport, currency string) api.SavedR
 	if first := def.Measures[0].Aggregate; first != nil && first.Fn.IsCount() {
 		return r
 	}
-	if currency = cmp.Or(currency, derive.CorporateCurrency(rd.Schema())); def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates
+	if currency = cmp.Or(currency, money.CompanyCurrency(rd.Schema())); def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates
 		r.Currency = currency
 	}
 	return r

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -114,7 +115,7 @@ func (o *overviewWriter) writeAccount(f *crm.Field, id crm.RecordID) {
 
 // setCurrency stores the account's currency.
 func (o *overviewWriter) setCurrency(e *crm.Entity, account *crm.Record) {
-	if f := e.Field("currency"); f != nil && derive.IsCurrency(account.Value(f.ID).Str()) {
+	if f := e.Field("currency"); f != nil && money.IsCurrency(account.Value(f.ID).Str()) {
 		o.currency = account.Value(f.ID).Str()
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -123,30 +123,25 @@ func (o *overviewWriter) writeReceivable(sum receivable) {
 
 // writeTotalBalance writes "total_balance", the sum of all balances at the latest exchange rates, and the
 // date of the oldest rate used. The total is in the customer's currency, or the organization's if the
-// customer has none. If some currencies cannot be converted, it writes those as "missing_rates" instead.
+// customer has none. It leaves out the currencies that cannot be converted, and writes them as "missing_rates".
 func (o *overviewWriter) writeTotalBalance(sums map[string]receivable) {
-	to := cmp.Or(o.currency, derive.CorporateCurrency(o.rd.Schema()))
-	if to == "" {
+	rates, err := o.rd.TodaysRates()
+	to := cmp.Or(o.currency, rates.Currency())
+	if o.err = err; err != nil || to == "" {
 		return
 	}
-	currencies := slices.Sorted(maps.Keys(sums))
-	rates, scanned, err := latestRates(o.rd, append(currencies, to), o.today)
-	o.rd.RecordsScanned += scanned
-	if o.err = err; err != nil {
-		return
-	}
-	zero := crm.DecimalValue(0, derive.MinorDigits(to), to)
+	zero := crm.DecimalValue(0, money.MinorDigits(to), to)
 	total, missingRates, oldestRateDay := receivable{zero, zero, zero}, []string{}, o.today
-	for _, currency := range currencies {
-		f, from, ok := rates.Between(currency, to).On(o.today)
-		if !ok || !total.addConverted(f, sums[currency], to) {
+	for _, currency := range slices.Sorted(maps.Keys(sums)) {
+		f, from, ok := rates.Factor(currency, to)
+		if next := total; ok && next.addConverted(f, sums[currency], to) {
+			total, oldestRateDay = next, min(oldestRateDay, from)
+		} else {
 			missingRates = append(missingRates, currency)
 		}
-		oldestRateDay = min(oldestRateDay, from)
 	}
 	if len(missingRates) > 0 {
 		o.out = app.AppendStrings(append(o.out, `,"missing_rates":`...), missingRates)
-		return
 	}
 	o.out = append(o.out, `,"total_balance":`...)
 	o.writeReceivable(total)
@@ -155,7 +150,7 @@ func (o *overviewWriter) writeTotalBalance(sums map[string]receivable) {
 
 // addConverted converts sum to the currency named by to, using the factor f, and adds it to total. It
 // returns false on overflow.
-func (total *receivable) addConverted(f derive.Factor, sum receivable, to string) bool {
+func (total *receivable) addConverted(f money.Factor, sum receivable, to string) bool {
 	for i, part := range total.parts() {
 		v, fits := f.Convert(*sum.parts()[i], to)
 		next, sumFits := crm.Add(*part, v)

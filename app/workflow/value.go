@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
@@ -155,7 +155,7 @@ func (s scope) display(f *crm.Field, v crm.Value) (string, error) {
 	case v.Kind() == crm.Instant:
 		return v.Time().In(s.now.Location()).Format("2006-01-02 15:04 MST"), nil
 	case v.Kind() == crm.Decimal && v.Currency() != "" && f == nil:
-		return v.Rat().FloatString(int(derive.MinorDigits(v.Currency()))) + " " + v.Currency(), nil
+		return v.Rat().FloatString(int(money.MinorDigits(v.Currency()))) + " " + v.Currency(), nil
 	case v.Kind() == crm.Choices:
 		return strings.Join(v.Set(), ", "), nil
 	case v.Kind() == crm.Link && f != nil && s.rd.Schema().Entity(f.Target) != nil:

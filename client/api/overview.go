@@ -17,7 +17,7 @@ type Overview struct {
 	Balance       []Balance             `json:"balance"`                 // one entry per currency
 	TotalBalance  *Balance              `json:"total_balance,omitempty"` // if Balance has several currencies: their sum at the latest rates, in the account's currency or, if it has none, the organization's
 	RatesSince    string                `json:"rates_since,omitempty"`   // date of the oldest exchange rate used for TotalBalance
-	MissingRates  []string              `json:"missing_rates,omitempty"` // currencies without an exchange rate; if there are any, TotalBalance is omitted
+	MissingRates  []string              `json:"missing_rates,omitempty"` // currencies without an exchange rate, which TotalBalance leaves out
 	Cases         Section[Record]       `json:"cases"`
 	Feedback      Section[Record]       `json:"feedback"`
 	Activities    Section[Record]       `json:"activities"` // newest first

@@ -263,6 +263,9 @@ func (b *inputFixture) validValue(e *crm.Entity, f *crm.Field) string {
 	default:
 		text = cmp.Or(map[crm.Kind]string{crm.Integer: "1", crm.Decimal: "1", crm.Bool: "true", crm.Instant: time.Now().Add(30 * time.Minute).Format(time.RFC3339),
 			crm.Email: "user#@example.com", crm.URL: "https://example.com", crm.Phone: "+47 22 00 00 00", crm.File: "Ynl0ZXM="}[f.Kind], "v#")
+		if f.Money {
+			text += " EUR"
+		}
 	}
 	if entity, ok := strings.CutPrefix(text, "@"); ok {
 		return b.recordID(entity)

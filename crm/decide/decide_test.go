@@ -87,6 +87,10 @@ func (view *memView) Deleted(c crm.Child, p crm.RecordID) iter.Seq2[*crm.Record,
 	return view.linked(c, p, true)
 }
 
+func (view *memView) Latest(e *crm.Entity, _ crm.Index, _ crm.Value) iter.Seq2[*crm.Record, error] {
+	return view.sortedRecords(func(r *crm.Record) bool { return r.Entity == e.ID && !r.Deleted })
+}
+
 func (view *memView) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
 	return view.sortedRecords(func(r *crm.Record) bool {
 		if r.Entity != e.ID || r.Deleted {

@@ -4,6 +4,7 @@ import (
 	"math/big"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // A BalanceInput holds the inputs for computing an invoice's balance.
@@ -34,7 +35,7 @@ func (b *BalanceInput) Balance() (result Balance, err error) {
 	if err != nil {
 		return result, err
 	}
-	calc := calculator{currency: currency, digits: int(MinorDigits(currency))}
+	calc := calculator{currency: currency, digits: int(money.MinorDigits(currency))}
 	paid, credited, owed := calc.sum(b.Payments), calc.sum(b.Credits), calc.round(toNumber(b.Total))
 	if b.Void {
 		owed.SetInt64(0)

@@ -45,6 +45,7 @@ func (e entity) totalFields() []string {
 
 // steps lists the derivations. Each one may depend on the results of those before it.
 var steps = []func(*decide.Draft) error{
+	assignCurrencies,
 	invariant.MarkImported,
 	inheritValues,
 	checkPayments,
@@ -55,7 +56,9 @@ var steps = []func(*decide.Draft) error{
 	updateSLAs,
 	moveDeadlines,
 	repeatTasks,
+	convertDocuments,
 	updateTotals,
+	updateDocumentCurrencies,
 	applyStageChanges,
 	classifyFeedback,
 	updateBalances,
@@ -312,7 +315,7 @@ func updateDocument(d *decide.Draft, item *recomputeItem) error {
 
 // totals computes the totals of the document r with the given lines.
 func (e entity) totals(r *crm.Record, line entity, lines []*crm.Record) (Totals, error) {
-	doc := Document{Currency: currencyCode(e.value(r, "currency").Str()), Discount: e.value(r, "discount"), TaxIncluded: e.value(r, "tax_included").Bool(),
+	doc := Document{Currency: e.enteredCurrency(r), Discount: e.value(r, "discount"), TaxIncluded: e.value(r, "tax_included").Bool(),
 		Freight: e.value(r, "freight"), FreightTaxRate: e.value(r, "freight_tax_rate")}
 	for _, l := range lines {
 		doc.Lines = append(doc.Lines, line.readLine(l))

@@ -245,7 +245,7 @@ func TestBusiness_LinesWithoutPricesLeaveTheTotal(t *testing.T) {
 	fx.want("order/o", "total=20.00_EUR", "subtotal=20.00_EUR")
 	fx.mustAccept(fx.do("edit order_line/1 unit_price="))
 	fx.want("order_line/1", "amount=")
-	fx.want("order/o", "total=0.00")
+	fx.want("order/o", "total=0.00_EUR")
 }
 
 func TestBusiness_InvoiceBalance(t *testing.T) {

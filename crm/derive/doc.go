@@ -1,5 +1,5 @@
 // Package derive computes the derived fields of quotes, orders, invoices, credit notes, their lines and
-// payments. [Rates] converts amounts between currencies.
+// payments.
 //
 // [Document.Totals] does the arithmetic on plain values. [Business] applies it to records while a mutation
 // is decided.

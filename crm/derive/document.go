@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // A Document holds the inputs for computing totals. A Null value means not specified.
@@ -57,7 +58,7 @@ func (d *Document) Totals() (t Totals, err error) {
 	if err != nil {
 		return t, err
 	}
-	calc := calculator{currency: currency, digits: int(MinorDigits(currency)), taxBases: map[taxRate]*taxBase{}}
+	calc := calculator{currency: currency, digits: int(money.MinorDigits(currency)), taxBases: map[taxRate]*taxBase{}}
 	t.Amounts = make([]crm.Value, len(d.Lines))
 	var subtotal big.Int
 	for i, l := range d.Lines {

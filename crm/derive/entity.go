@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // An entity wraps a schema entity with helpers for Derive. Entity is nil if the schema lacks it.
@@ -175,13 +176,10 @@ func (e entity) children(d *decide.Draft, parent crm.RecordID, name string) iter
 	return d.Children(crm.Child{Entity: c.Entity, Field: c.Field(c.Parent)}, parent)
 }
 
-// IsCurrency reports whether s has the form of an ISO 4217 code.
-func IsCurrency(s string) bool { return s != "" && currencyCode(s) == s }
-
 // currencyCode returns s as an upper-case currency code, or "" if it is not three letters.
 func currencyCode(s string) string {
 	s = strings.ToUpper(s)
-	if len(s) != 3 || strings.IndexFunc(s, func(r rune) bool { return r < 'A' || r > 'Z' }) >= 0 {
+	if !money.IsCurrency(s) {
 		return ""
 	}
 	return s

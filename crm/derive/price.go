@@ -1,44 +1,76 @@
 package derive
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
-// FillPrices returns ops with unit prices added to new lines that have none. It uses the product's price
-// for the document's price book, currency and date. The node that accepts the edit calls it, so the price
-// quoted to the customer holds even if head office has changed it in the meantime. If there is nothing to
-// add, it returns ops itself. today is the author's date, which applies to a document that has none.
-func FillPrices(v crm.View, ops []crm.Op, today crm.Value) ([]crm.Op, error) {
-	out, p := ops, pricing{view: v, ops: ops, today: today.Int()}
+// FillPrices returns ops with the default currency added to amounts that have none, and unit prices added to new lines
+// that have none. It uses the product's price for the document's price book, currency and date. The node that accepts
+// the edit calls it, so the price quoted to the customer holds even if head office has changed it in the meantime. If
+// there is nothing to add, it returns ops itself. today is the author's date, which applies to a document that has none.
+func FillPrices(v crm.View, intent string, ops []crm.Op, today crm.Value) ([]crm.Op, error) {
+	out, p := ops, pricing{view: v, ops: ops, today: today, isImport: crm.IsImportIntent(intent)}
 	for i := range ops {
-		line := entity{v.Schema().EntityByID(ops[i].Entity)}
-		if ops[i].Kind != crm.OpCreate || !line.isLine() {
-			continue
-		}
-		price, err := p.priceOf(line, &ops[i])
+		amounts, err := p.amountsFor(&ops[i])
 		if err != nil {
 			return nil, err
 		}
-		f := line.compatibleField("unit_price")
-		if price.IsNull() || f == nil || f.Check(price) != nil {
+		if len(amounts) == 0 {
 			continue
 		}
 		if &out[0] == &ops[0] {
 			out = slices.Clone(ops)
 		}
-		cells := slices.DeleteFunc(slices.Clone(ops[i].Cells), func(c crm.Input) bool { return c.Field == f.ID })
-		out[i].Cells = append(cells, crm.Input{Field: f.ID, Value: price})
+		cells := slices.Clone(ops[i].Cells)
+		for _, in := range amounts {
+			if at := slices.IndexFunc(cells, func(c crm.Input) bool { return c.Field == in.Field }); at >= 0 {
+				cells[at] = in
+			} else {
+				cells = append(cells, in)
+			}
+		}
+		out[i].Cells = cells
 	}
 	return out, nil
 }
 
 type pricing struct {
-	view  crm.View
-	ops   []crm.Op
-	today int64 // days since 1970
+	view     crm.View
+	ops      []crm.Op
+	today    crm.Value
+	isImport bool
+}
+
+// amountsFor returns the values that FillPrices sets in op.
+func (p pricing) amountsFor(op *crm.Op) (out []crm.Input, err error) {
+	e := entity{p.view.Schema().EntityByID(op.Entity)}
+	for _, in := range op.Cells {
+		if !lacksCurrency(e.Entity, in.Field, in.Value) {
+			continue
+		}
+		was, err := p.view.Record(op.Entity, op.Record)
+		if err != nil {
+			return nil, err
+		}
+		currency, err := currencyDefaults{p.view.Schema(), p.load}.ofField(was, p.edited(op.Ref(), was), e.FieldByID(in.Field))
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, crm.Input{Field: in.Field, Value: money.OrIn(in.Value, currency)})
+	}
+	if op.Kind != crm.OpCreate || !e.isLine() {
+		return out, nil
+	}
+	price, err := p.priceOf(e, op)
+	if f := e.compatibleField("unit_price"); !price.IsNull() && f != nil && f.Check(price) == nil {
+		out = append(out, crm.Input{Field: f.ID, Value: price})
+	}
+	return out, err
 }
 
 // priceOf returns the price of the line's product, or Null if the line is already priced or no price
@@ -55,8 +87,20 @@ func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
 		return crm.Value{}, err
 	}
 	terms.quantity = get("quantity")
+	best, err := p.bookPrice(price, get("product").Link(), terms)
+	if !best.IsNull() || err != nil {
+		return best, err
+	}
+	if p.isImport || !get("order_line").IsNull() || !get("invoice_line").IsNull() { // the line records an earlier sale
+		return crm.Value{}, nil
+	}
+	return p.fallbackPrice(price, get("product").Link(), terms)
+}
+
+// bookPrice returns the product's price record that fits the terms best, or Null.
+func (p pricing) bookPrice(price entity, product crm.RecordID, terms priceTerms) (crm.Value, error) {
 	var best *crm.Record
-	for r, err := range p.view.Children(crm.Child{Entity: price.Entity, Field: price.Field(price.Parent)}, get("product").Link()) {
+	for r, err := range p.view.Children(crm.Child{Entity: price.Entity, Field: price.Field(price.Parent)}, product) {
 		if err != nil {
 			return crm.Value{}, err
 		}
@@ -70,6 +114,33 @@ func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
 	return price.value(best, "price"), nil
 }
 
+// fallbackPrice returns the product's list price if it is in the currency of the terms. Otherwise it converts the price
+// that would apply in the currency of the list price, or else the company's. It returns Null without a price or a rate.
+func (p pricing) fallbackPrice(price entity, id crm.RecordID, terms priceTerms) (crm.Value, error) {
+	products := entity{p.view.Schema().Entity("product")}
+	product, err := p.load(products.ID, id)
+	list, to := products.value(product, "unit_price"), terms.currency
+	if to == "" || list.Currency() == to || err != nil {
+		return list, err
+	}
+	terms.currency = cmp.Or(list.Currency(), money.CompanyCurrency(p.view.Schema()))
+	v, err := p.bookPrice(price, id, terms)
+	if v.IsNull() {
+		v = money.OrIn(list, terms.currency)
+	}
+	if v.IsNull() || err != nil {
+		return crm.Value{}, err
+	}
+	rates, err := money.Load(p.view, crm.DateDays(terms.date))
+	if err != nil {
+		return crm.Value{}, err
+	}
+	if converted, ok := rates.Price(v, to); ok {
+		return converted, nil
+	}
+	return crm.Value{}, nil
+}
+
 // priceTerms holds the values that determine which price applies to a line.
 type priceTerms struct {
 	book, currency string
@@ -78,46 +149,51 @@ type priceTerms struct {
 }
 
 // termsFor reads the pricing terms from the document, which the same mutation may create. If the document
-// has no price book or currency, it uses its account's.
-func (p pricing) termsFor(doc entity, id crm.RecordID) (priceTerms, error) {
-	t := priceTerms{date: p.today}
-	get, err := p.fieldGetter(doc, id)
+// has no price book, it uses its account's.
+func (p pricing) termsFor(doc entity, id crm.RecordID) (t priceTerms, err error) {
+	bookOf := func(e entity, r *crm.Record) string {
+		if f := e.Field("price_book"); f != nil {
+			return r.Value(f.ID).Str()
+		}
+		return ""
+	}
+	r, err := p.load(doc.ID, id)
 	if err != nil {
 		return t, err
 	}
-	if d := get(strings.TrimSuffix(doc.Name, "_note") + "_date"); d.Kind() == crm.Date {
-		t.date = d.Int()
-	}
-	t.book, t.currency = get("price_book").Str(), currencyCode(get("currency").Str())
-	account := entity{p.view.Schema().Entity("account")}
-	if accountLink := get("account"); account.Entity != nil && accountLink.Kind() == crm.Link && (t.book == "" || t.currency == "") {
-		if get, err = p.fieldGetter(account, accountLink.Link()); err != nil {
+	t.book, t.date = bookOf(doc, r), doc.documentDate(r, p.today).Int()
+	if accounts := (entity{p.view.Schema().Entity("account")}); accounts.Entity != nil && t.book == "" {
+		account, err := p.load(accounts.ID, doc.link(r, "account"))
+		if err != nil {
 			return t, err
 		}
-		if t.book == "" {
-			t.book = get("price_book").Str()
-		}
-		if t.currency == "" {
-			t.currency = currencyCode(get("currency").Str())
-		}
+		t.book = bookOf(accounts, account)
 	}
-	return t, nil
+	t.currency, err = currencyDefaults{p.view.Schema(), p.load}.ofRecord(r)
+	return t, err
 }
 
-// fieldGetter returns a function that reads the fields of a record that the ops create or that already
-// exists.
-func (p pricing) fieldGetter(e entity, id crm.RecordID) (func(name string) crm.Value, error) {
-	i := slices.IndexFunc(p.ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Ref() == e.Ref(id) })
-	if i >= 0 {
-		return func(name string) crm.Value { return inputOf(e, &p.ops[i], name) }, nil
+// load returns a record with the values that the ops give it. An unknown record is empty.
+func (p pricing) load(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	stored, err := p.view.Record(e, id)
+	return p.edited(crm.RecordRef{Entity: e, ID: id}, stored), err
+}
+
+func (p pricing) edited(ref crm.RecordRef, stored *crm.Record) *crm.Record {
+	r := &crm.Record{Entity: ref.Entity, ID: ref.ID}
+	if stored != nil {
+		r = stored.Clone()
 	}
-	r, err := p.view.Record(e.ID, id)
-	return func(name string) crm.Value {
-		if f := e.Field(name); f != nil && r != nil {
-			return r.Value(f.ID)
+	for i := range p.ops {
+		if op := &p.ops[i]; op.Ref() == ref {
+			for _, in := range op.Cells {
+				if op.Kind != crm.OpFill || r.Value(in.Field).IsNull() {
+					r.SetCell(crm.Cell{Field: in.Field, Value: in.Value})
+				}
+			}
 		}
-		return crm.Value{}
-	}, err
+	}
+	return r
 }
 
 func inputOf(e entity, op *crm.Op, name string) crm.Value {

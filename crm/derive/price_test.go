@@ -15,11 +15,16 @@ func TestFillPrices(t *testing.T) {
 	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR", "create price/1 product=net price=10_EUR valid_from=2026-01-01", "create price/2 product=net price=11_EUR valid_from=2026-06-01",
 		"create price/3 product=net price=12_USD", "create price/4 product=net book=Dealers price=8_EUR valid_until=2026-12-31", "create price/5 product=net book=Dealers price=7_EUR min_quantity=100",
 		"create account/dealer name=Dealer price_book=dealers currency=EUR", "create order/there account=dealer order_date=2026-03-01"))
+	fx.mustAccept(fx.do("create exchange_rate/1 base=EUR currency=JPY valid_from=2025-01-01 rate=160.5"))
 	order := func(fields string) string { return "create order/o currency=EUR " + fields }
 	for _, c := range []struct{ doc, line, want string }{
 		{order("account=acme order_date=2026-03-01"), "order=o quantity=1 product=net", "10 EUR"},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1 product=net", "11 EUR"},
-		{order("account=acme order_date=2025-07-01"), "order=o quantity=1 product=net", ""},
+		{order("account=acme order_date=2025-07-01"), "order=o quantity=1 product=net", "9 EUR"},
+		{"create order/o currency=JPY account=acme order_date=2025-07-01", "order=o quantity=1 product=net", "1445 JPY"},
+		{"create order/o currency=JPY account=dealer order_date=2026-07-01", "order=o quantity=1 product=net", "1284 JPY"},
+		{"create order/o currency=JPY account=acme order_date=2024-07-01", "order=o quantity=1 product=net", ""},
+		{"create order/o account=dealer order_date=2026-07-01", "order=o quantity=1 unit_price=3", "3 EUR"},
 		{"create order/o currency=USD account=acme order_date=2025-07-01", "order=o quantity=1 product=net", "12 USD"},
 		{order("account=dealer order_date=2026-07-01"), "order=o quantity=1 product=net", "8 EUR"},
 		{order("account=dealer order_date=2026-07-01"), "order=o quantity=100 product=net", "7 EUR"},
@@ -33,7 +38,7 @@ func TestFillPrices(t *testing.T) {
 	} {
 		ops := []crm.Op{fx.op("create order_line/1 " + c.line), fx.op(c.doc)}
 		fx.view(func(tx *store.Tx) {
-			got, err := derive.FillPrices(tx, ops, crm.DateValue(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)))
+			got, err := derive.FillPrices(tx, "test", ops, crm.DateValue(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)))
 			if err != nil {
 				t.Fatal(err)
 			}

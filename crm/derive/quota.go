@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // A quotaTracker tracks the inventory and credit that head office has allocated to individual sites. It
@@ -49,8 +50,8 @@ func CreditLimitID(site string, account crm.RecordID) crm.RecordID {
 // applies to allocations (one per site and product), credit limits (one per site and account) and exchange
 // rates (one per currency pair and day).
 func FixedID(e *crm.Entity, cells []crm.Input) (crm.RecordID, bool) {
-	if e.Name == rateEntity {
-		return rateFromInputs(e, cells).id(), true
+	if e.Name == money.RateEntity {
+		return rateID(rateFromInputs(e, cells)), true
 	}
 	r := &crm.Record{}
 	for _, c := range cells {

@@ -188,7 +188,7 @@ func TestEscrow_Credit(t *testing.T) {
 	fx.mustAccept(fx.do("edit order/usd approval=approved"))
 	fx.want("credit_limit/acme", "used=81.00_EUR")
 	fx.wantRejected(fx.do("edit credit_limit/acme granted=200_USD"), crm.CodeInvalid, "the currency cannot change")
-	fx.wantRejected(fx.do("create credit_limit/porto site=porto granted=200"), crm.CodeInvalid, "specify a currency")
+	fx.wantRejected(fx.do("create credit_limit/porto site=porto granted=200"), crm.CodeInvalid, "has no currency")
 
 	// An account without its own limit uses the site's shared limit.
 	fx.mustAccept(fx.do("delete credit_limit/acme"))

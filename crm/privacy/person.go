@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 // Records provides access to a node's records. For a store.Reader, All is Recent(false, nil).
@@ -17,6 +18,7 @@ type Records struct {
 	All     iter.Seq2[*crm.Record, error]            // records and tombstones; iterated several times
 	History func(*crm.Record) ([]*crm.Record, error) // returns the earlier values of a record
 	Scan    func(*crm.Entity) iter.Seq2[*crm.Record, error]
+	Rates   query.Rates // for the conditions of retention rules; may be nil
 }
 
 // personEntities are the entities whose records represent people.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -29,6 +30,8 @@ type Rule struct {
 	Action Action
 	Active bool
 	Reason string
+
+	rates *money.Converter
 }
 
 // Rules returns the retention rules, sorted by ID. Invalid rules, such as those that refer to a removed
@@ -38,11 +41,15 @@ func Rules(v Records) (rules []Rule, invalidNames []string, err error) {
 	if e == nil {
 		return nil, nil, nil
 	}
+	rates, err := v.Rates.On(time.UTC)
+	if err != nil {
+		return nil, nil, err
+	}
 	for rec, err := range v.Scan(e) {
 		if err != nil {
 			return nil, nil, err
 		}
-		r, err := RuleOf(v.Schema(), e, rec)
+		r, err := RuleOf(v.Schema(), e, rec, rates)
 		if err != nil {
 			invalidNames = append(invalidNames, r.Name)
 			continue
@@ -52,8 +59,8 @@ func Rules(v Records) (rules []Rule, invalidNames []string, err error) {
 	return rules, invalidNames, nil
 }
 
-// RuleOf decodes one retention rule record. e is the retention_rule entity.
-func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record) (r Rule, err error) {
+// RuleOf decodes one retention rule record. e is the retention_rule entity. rates may be nil.
+func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converter) (r Rule, err error) {
 	value := func(name string) crm.Value {
 		if f := e.Field(name); f != nil {
 			return rec.Value(f.ID)
@@ -72,7 +79,9 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record) (r Rule, err error) {
 	if r.Months < 1 {
 		return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: "months must be at least 1"}
 	}
-	r.Where, err = query.Parse(s, r.Entity, value("condition").Str())
+	r.rates = rates
+	opts := query.Options{Rates: func(*time.Location) (*money.Converter, error) { return rates, nil }}
+	r.Where, err = query.ParseWith(s, r.Entity, value("condition").Str(), opts)
 	for _, p := range r.Where.Paths() {
 		if !p.IsSimple() { // a record that this node lacks must not cause an erasure
 			return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: "a retention rule cannot use " + p.String() + "; use fields of the record or of a directly linked record"}
@@ -109,7 +118,7 @@ func (r Rule) matches(v crm.View, rec *crm.Record) (ok bool, err error) {
 	if rec.Entity != r.Entity.ID || rec.Deleted {
 		return false, nil
 	}
-	ok = r.Where.Match(func(p *query.Path) crm.Value {
+	value := func(p *query.Path) crm.Value {
 		if p.Link == nil {
 			return p.PartOf(rec.Value(p.Field.ID))
 		}
@@ -118,7 +127,17 @@ func (r Rule) matches(v crm.View, rec *crm.Record) (ok bool, err error) {
 			err = readErr
 		}
 		return p.Value(linked)
+	}
+	lacksRate := false
+	ok = r.Where.Match(func(p *query.Path) crm.Value {
+		got := value(p)
+		_, hasRate := r.rates.Value(got)
+		lacksRate = lacksRate || !hasRate && r.rates.Currency() != ""
+		return got
 	})
+	if lacksRate { // a missing rate must not cause an erasure
+		ok = r.Action == Keep
+	}
 	return ok && err == nil, err
 }
 

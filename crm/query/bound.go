@@ -109,7 +109,7 @@ func (n *Node) appendBound(out []Bound) []Bound {
 		return n.appendSettingBound(out)
 	}
 	for _, v := range n.Values {
-		if f.Money && v.Kind() == crm.Decimal && v.Currency() == "" {
+		if f.Money && n.matchesOtherCurrencies(v) {
 			return out
 		}
 	}

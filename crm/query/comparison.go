@@ -63,6 +63,9 @@ func (p *parser) oneOf(path *Path, at int, list []RawLiteral) (*Node, error) {
 // finishComparison prepares the values of a comparison for matching. A national phone number also matches
 // its international form, in which it is usually stored.
 func (p *parser) finishComparison(n *Node) (*Node, error) {
+	if err := p.bindRates(n); err != nil {
+		return nil, err
+	}
 	written := n.Values
 	if n.Path.Kind() == crm.Phone && p.international != nil {
 		for _, v := range written {

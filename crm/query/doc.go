@@ -18,8 +18,9 @@
 //
 // Literals are type-checked against the field at parse time, so [Expr.Match] cannot fail. Text is compared
 // after case and accent folding (crm.FoldText), and phone numbers after normalization. The exception is
-// equality (==, != and in) on an identifier, such as a unique field; see crm.Field.EqualityText. amount >= 1000
-// compares the number in any currency, while amount >= "1000 EUR" matches only euros. A date that is
+// equality (==, != and in) on an identifier, such as a unique field; see crm.Field.EqualityText. Amounts are compared by
+// value (see [Options.Rates]): amount >= "1000 EUR", or amount >= 1000 in the company's currency.
+// amount.currency == "EUR" selects one currency. A date that is
 // compared with an instant stands for the start of that day in [Options.Zone].
 //
 // A field without a value equals only null: != is true for it and every other comparison is false. Empty

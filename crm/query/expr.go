@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // An Op is an operator of a filter.
@@ -41,6 +42,7 @@ type Node struct {
 	Other    *Path       // replaces Values in a comparison of two fields
 
 	zone           *time.Location       // in which a date begins, if Other is set
+	rates          *money.Converter     // compares amounts; may be nil
 	folded         []string             // case- and accent-folded forms of the text Values
 	keys           []crm.Value          // the stored values for which Values are the names of settings; folded then has their forms
 	matchEncrypted func(crm.Value) bool // equality test that replaces Values if the field is encrypted

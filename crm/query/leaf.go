@@ -3,7 +3,6 @@ package query
 import (
 	"bytes"
 	"cmp"
-	"math/bits"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -44,7 +43,7 @@ func (n *Node) Test(v crm.Value) bool {
 		return strings.HasSuffix(crm.FoldText(v.Str()), n.folded[0])
 	case Lt, Le, Gt, Ge:
 		c, ok := n.compare(v, 0)
-		return ok && n.Op.holds(c)
+		return ok && n.Op.Holds(c)
 	}
 	return false
 }
@@ -80,7 +79,7 @@ func (n *Node) equal(v crm.Value, i int) bool {
 }
 
 // compare compares v with the i-th value. It returns false if they are not comparable because their kinds
-// or currencies differ.
+// differ or an exchange rate is missing.
 func (n *Node) compare(v crm.Value, i int) (int, bool) {
 	w := n.Values[i]
 	if v.Kind() != w.Kind() {
@@ -90,31 +89,7 @@ func (n *Node) compare(v crm.Value, i int) (int, bool) {
 	case crm.Integer, crm.Bool, crm.Date, crm.Instant:
 		return cmp.Compare(v.Int(), w.Int()), true
 	case crm.Decimal:
-		ok := w.Currency() == "" || w.Currency() == v.Currency()
-		return compareDecimal(v.Int(), v.Scale(), w.Int(), w.Scale()), ok
+		return n.rates.Compare(v, w)
 	}
 	return cmp.Compare(crm.FoldText(v.Str()), n.folded[i]), true
 }
-
-// compareDecimal compares a·10^-aScale with b·10^-bScale exactly.
-func compareDecimal(a int64, aScale uint8, b int64, bScale uint8) int {
-	if aScale == bScale || a == 0 || b == 0 || (a < 0) != (b < 0) {
-		return cmp.Compare(a, b)
-	}
-	ah, al := bits.Mul64(abs(a), pow10[crm.MaxScale-min(aScale, crm.MaxScale)])
-	bh, bl := bits.Mul64(abs(b), pow10[crm.MaxScale-min(bScale, crm.MaxScale)])
-	c := cmp.Or(cmp.Compare(ah, bh), cmp.Compare(al, bl))
-	if a < 0 {
-		return -c
-	}
-	return c
-}
-
-func abs(n int64) uint64 {
-	if n < 0 {
-		return -uint64(n)
-	}
-	return uint64(n)
-}
-
-var pow10 = [crm.MaxScale + 1]uint64{1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // Page sizes of a list.
@@ -17,9 +18,10 @@ const (
 // A List requests one page of the records of an entity that match Where, ordered by Sort and then by ID.
 type List struct {
 	Entity *crm.Entity
-	Where  *Expr // nil matches every record
-	Sort   []Key // empty: by id
-	Limit  int   // records per page; see PageSize
+	Where  *Expr            // nil matches every record
+	Sort   []Key            // empty: by id
+	Rates  *money.Converter // sorts amounts by value; nil: by currency and number
+	Limit  int              // records per page; see PageSize
 	Cursor string
 	Offset int // number of records to skip before the page
 

@@ -1,5 +1,7 @@
 package query
 
+import "github.com/tradepost-crm/tradepost/crm"
+
 // A RawLiteral is a literal as written, before it is converted to the kind of the field that it is
 // compared with.
 type RawLiteral struct {
@@ -24,8 +26,8 @@ const (
 // NewCondition builds the condition "path op literals" for an expression embedded in text. In takes any
 // number of literals, and every other operator takes one. at is the byte offset of the operator. Errors
 // are the same as for [Parse].
-func NewCondition(text string, path *Path, op Op, at int, literals ...RawLiteral) (*Node, error) {
-	p := parser{src: text}
+func NewCondition(schema *crm.Schema, text string, path *Path, op Op, at int, literals ...RawLiteral) (*Node, error) {
+	p := parser{schema: schema, src: text}
 	switch op {
 	case In:
 		return p.oneOf(path, at, literals)

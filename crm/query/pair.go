@@ -22,7 +22,8 @@ func (p *parser) comparePaths(left *Path, op Op, at int, right *Path) (*Node, er
 	case op != Eq && op != Ne && !isOrdered(left.Kind()):
 		return nil, p.errorf(at, "values of kind %s cannot be ordered; use == or !=", left.Kind())
 	}
-	return &Node{Op: op, Path: left, Other: right, zone: cmp.Or(p.zone, time.UTC)}, nil
+	n := &Node{Op: op, Path: left, Other: right, zone: cmp.Or(p.zone, time.UTC)}
+	return n, p.bindRates(n)
 }
 
 // comparedAs returns the same kind for all kinds that can be compared with each other.
@@ -48,19 +49,19 @@ func (n *Node) TestPair(v, w crm.Value) bool {
 	if !ok {
 		return n.Op == Ne
 	}
-	return n.Op.holds(c)
+	return n.Op.Holds(c)
 }
 
-// holds reports whether the comparison op is true for operands that compare as c.
-func (op Op) holds(c int) bool {
+// Holds reports whether the comparison op is true for operands that compare as c.
+func (op Op) Holds(c int) bool {
 	return c < 0 && (op == Lt || op == Le || op == Ne) || c == 0 && (op == Eq || op == Le || op == Ge) || c > 0 && (op == Gt || op == Ge || op == Ne)
 }
 
-// comparePair returns false if the values are amounts in different currencies.
+// comparePair returns false if an exchange rate is missing.
 func (n *Node) comparePair(v, w crm.Value) (int, bool) {
 	switch comparedAs(v.Kind()) {
 	case crm.Decimal:
-		return compareDecimal(v.Int(), v.Scale(), w.Int(), w.Scale()), v.Currency() == "" || w.Currency() == "" || v.Currency() == w.Currency()
+		return n.rates.Compare(v, w)
 	case crm.Instant:
 		if v.Kind() != w.Kind() {
 			v, w = n.instantOf(v), n.instantOf(w)

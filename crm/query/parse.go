@@ -40,6 +40,9 @@ type Options struct {
 	// Segments resolves segment("name") while the filter is parsed, and its errors are returned unchanged. If it is
 	// nil, such filters are rejected.
 	Segments Segments
+	// Rates is called if the filter compares an amount, and its errors are returned unchanged. If it is nil, amounts
+	// are compared by the nil [money.Converter].
+	Rates Rates
 	// AnyChoice allows comparing a choice with a value that is not one of its options.
 	AnyChoice bool
 }
@@ -57,6 +60,7 @@ func ParseWith(schema *crm.Schema, e *crm.Entity, text string, opts Options) (*E
 		return nil, ErrorAt(parseFilterOp, text, at, message)
 	}
 	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone, international: opts.International, segments: opts.Segments, anyChoice: opts.AnyChoice}
+	p.rates = opts.Rates
 	return p.parse()
 }
 
@@ -76,6 +80,7 @@ type parser struct {
 
 	international func(crm.Value) (crm.Value, error) // may be nil
 	segments      Segments                           // may be nil
+	rates         Rates                              // may be nil
 	predicates    int                                // number parsed so far
 }
 

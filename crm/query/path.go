@@ -16,7 +16,7 @@ type Path struct {
 	Link   *Link       // leads to the record that has Field; nil if that is the record itself
 	Entity *crm.Entity // the entity that Field belongs to
 	Field  *crm.Field
-	Part   string // street, city, state, postal_code or country of an Address; "" for the whole field
+	Part   string // street, city, state, postal_code or country of an Address, or currency of an amount; "" for the whole field
 
 	// Predicate is set only in the paths of a filter. It computes the value, and Field is a Bool field that
 	// Entity does not have.
@@ -187,6 +187,9 @@ func resolvePart(p *Path, names []string, at int) (*Path, *parseError) {
 	switch rest := names[at:]; {
 	case len(rest) == 0:
 		return p, nil
+	case p.Field.Money && slices.Equal(rest, []string{"currency"}):
+		p.Part = rest[0]
+		return p, nil
 	case p.Field.Kind != crm.Address || len(rest) > 1:
 		return nil, &parseError{crm.CodeInvalid, strings.Join(names[:at], ".") + " has no parts", at}
 	case !slices.Contains(AddressParts, rest[0]):
@@ -218,7 +221,7 @@ func (p *Path) String() string {
 	return s
 }
 
-// Kind returns the kind of the values at the path: Text for an address part.
+// Kind returns the kind of the values at the path: Text for a part.
 func (p *Path) Kind() crm.Kind {
 	if p.Part != "" {
 		return crm.Text
@@ -235,11 +238,14 @@ func (p *Path) Value(r *crm.Record) crm.Value {
 	return p.PartOf(r.Value(p.Field.ID))
 }
 
-// PartOf returns the address part of v that the path selects, or v itself if the path selects no part. v
+// PartOf returns the part of v that the path selects, or v itself if the path selects no part. v
 // is a value of the path's field.
 func (p *Path) PartOf(v crm.Value) crm.Value {
 	if p.Part == "" {
 		return v
+	}
+	if p.Field.Money {
+		return crm.TextValue(v.Currency())
 	}
 	a := v.Address()
 	switch p.Part {

@@ -2,6 +2,7 @@ package report
 
 import (
 	"math"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -28,6 +29,8 @@ type column struct {
 	scale     uint8
 	oversized map[uint32]crm.Value // decimals that overflow 64 bits at scale; their entry in ints is 0
 	currency  []uint16             // indexes into Tables.currencies, 0 if null; nil unless it is a money field
+
+	currencies []uint16 // the distinct currencies of all amounts ever stored
 
 	// Used if kind is dictEncoded.
 	codes []uint32 // by row: index into dict; 0 is null
@@ -127,6 +130,9 @@ func (c *column) setDecimal(row uint32, v crm.Value) {
 	delete(c.oversized, row)
 	if c.currency != nil {
 		c.currency[row] = c.owner.currencyCode(v.Currency())
+		if !v.IsNull() && !slices.Contains(c.currencies, c.currency[row]) {
+			c.currencies = append(c.currencies, c.currency[row])
+		}
 	}
 	if v.IsNull() || v.Currency() != "" && c.currency == nil {
 		c.setInt(row, 0, false)

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,6 +75,12 @@ func Compile(schema *crm.Schema, e *crm.Entity, spec Spec, opts Options) (r *Rep
 	}
 	if r.Sort, err = r.parseSort(spec.Sort); len(r.Sort) == 0 && r.Top > 0 {
 		r.Sort = []SortKey{{Column: len(r.columns()) - len(r.Measures), Desc: true}}
+	}
+	if err == nil && slices.ContainsFunc(r.Sort, func(k SortKey) bool { return r.columns()[k.Column].money }) {
+		r.rates, err = opts.Filter.Rates.On(opts.Calendar.Zone)
+	}
+	if !opts.Now.IsZero() {
+		r.today = crm.DateValue(opts.Now.In(cmp.Or(opts.Calendar.Zone, time.UTC)))
 	}
 	return r, err
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -13,6 +13,7 @@ import (
 type Conversion struct {
 	Currency    string      // ISO 4217
 	Date        *query.Path // the date whose exchange rate applies
+	today       crm.Value   // replaces an empty Date; may be Null
 	rateColumns []Need      // the base, currency, valid_from and rate columns of exchange_rate, in that order
 }
 
@@ -22,21 +23,21 @@ const OwnCurrency = "own"
 // Convert makes the report convert all amounts to one currency. date is the path of the date field that
 // selects each record's exchange rate: a field of the record or of a linked one. It defaults to the entity's
 // first date field. If there is none, a line item uses its document's first date field, and any other
-// record uses its creation date.
+// record uses its creation date. If the date is empty, today's rate applies.
 func (r *Report) Convert(schema *crm.Schema, currency, date string) error {
 	const op = "convert amounts"
 	fail := func(item, message string) error {
 		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: message}
 	}
 	if currency == OwnCurrency {
-		if currency = derive.CorporateCurrency(schema); currency == "" {
+		if currency = money.CompanyCurrency(schema); currency == "" {
 			return fail("currency", `the organization has no base currency; specify a currency, or set one with: tradepost schema field edit exchange_rate base --default EUR`)
 		}
 	}
-	if !derive.IsCurrency(currency) {
+	if !money.IsCurrency(currency) {
 		return fail("currency", "the currency must be three capital letters, such as EUR")
 	}
-	c := &Conversion{Currency: currency}
+	c := &Conversion{Currency: currency, today: r.today}
 	var err error
 	if c.Date, err = query.ParsePath(schema, r.Entity, cmp.Or(date, defaultDatePath(schema, r.Entity))); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // An Unrated describes the records that a report excluded because their currency has no exchange rate.
@@ -27,9 +27,9 @@ type conversion struct {
 	days              *dim
 	link              *column  // link to the record that has the date; nil if the date is in the primary table
 	linkedDayCodes    []uint32 // day codes by row of the link's target
-	exchanges         []derive.Exchange
+	exchanges         []money.Exchange
 	rateCache         []int32 // rate cache, indexed by day code × number of currencies + currency code; each entry is an index into factors or a constant below
-	factors           []derive.Factor
+	factors           []money.Factor
 	unratedByCurrency map[uint16]*Unrated
 
 	rows        []uint32 // the current block
@@ -47,7 +47,7 @@ const (
 )
 
 func (r *run) newConversion(def *Conversion) *conversion {
-	c := &conversion{Conversion: def, targetCode: noCode, unratedByCurrency: map[uint16]*Unrated{}, factors: make([]derive.Factor, noConversion+1), codes: make([]uint32, blockSize), factorIndex: make([]int32, blockSize)}
+	c := &conversion{Conversion: def, targetCode: noCode, unratedByCurrency: map[uint16]*Unrated{}, factors: make([]money.Factor, noConversion+1), codes: make([]uint32, blockSize), factorIndex: make([]int32, blockSize)}
 	if code, ok := r.ts.currencyCodes[def.Currency]; ok {
 		c.targetCode = code
 	}
@@ -72,16 +72,16 @@ func (r *run) newConversion(def *Conversion) *conversion {
 }
 
 // exchangeRates returns the rates in the exchange rate table. They are cached until the table changes.
-func (ts *Tables) exchangeRates(def *Conversion) *derive.Rates {
+func (ts *Tables) exchangeRates(def *Conversion) *money.Rates {
 	t := ts.tables[def.rateColumns[0].Entity.ID]
 	if cached := t.rates.Load(); cached != nil {
 		return cached
 	}
 	rateColumn := func(i int) *column { return t.column(def.rateColumns[i].Field, "") }
 	base, currency, from, rate := rateColumn(0), rateColumn(1), rateColumn(2), rateColumn(3)
-	rates := derive.NewRates(func(yield func(derive.ExchangeRate) bool) {
+	rates := money.NewRates(func(yield func(money.Rate) bool) {
 		for row, live := range t.live {
-			if live && !yield(derive.ExchangeRate{Base: base.value(uint32(row)).Str(), Currency: currency.value(uint32(row)).Str(), From: from.ints[row], Rate: rate.value(uint32(row))}) {
+			if live && !yield(money.Rate{Base: base.value(uint32(row)).Str(), Currency: currency.value(uint32(row)).Str(), From: from.ints[row], Rate: rate.value(uint32(row))}) {
 				return
 			}
 		}
@@ -126,7 +126,11 @@ func (c *conversion) lookUpFactor(day uint32, currency uint16) int32 {
 	cached := &c.rateCache[int(day)*len(c.exchanges)+int(currency)]
 	if *cached == notLookedUp {
 		*cached = noRate
-		if f, _, ok := c.exchanges[currency].On(c.days.valueOf(day).Int()); ok && day > 0 {
+		date := c.today
+		if day > 0 {
+			date = c.days.valueOf(day)
+		}
+		if f, _, ok := c.exchanges[currency].On(date.Int()); ok && !date.IsNull() {
 			*cached = int32(len(c.factors))
 			c.factors = append(c.factors, f)
 		}
@@ -171,15 +175,15 @@ func (r *run) unrated() (out []Unrated) {
 type termConverter struct {
 	*conversion
 	term                            *term
-	digits                          int             // decimal places of the minor unit
-	scale                           int             // scale of the result
-	factors                         []derive.Factor // conversion.factors, adjusted from the term's units to minor units; zero until computed
-	termMultiplier, minorMultiplier int64           // multipliers that convert to scale, from the term's scale and from minor units respectively
+	digits                          int            // decimal places of the minor unit
+	scale                           int            // scale of the result
+	factors                         []money.Factor // conversion.factors, adjusted from the term's units to minor units; zero until computed
+	termMultiplier, minorMultiplier int64          // multipliers that convert to scale, from the term's scale and from minor units respectively
 }
 
 // convertTerm returns a term that converts x's amounts to the target currency.
 func (c *conversion) convertTerm(x *term) *term {
-	digits := int(derive.MinorDigits(c.Currency))
+	digits := int(money.MinorDigits(c.Currency))
 	scale := max(x.scale, digits)
 	return &term{scale: scale, v: make([]int64, blockSize), wide: make([]bool, blockSize),
 		converter: &termConverter{conversion: c, term: x, digits: digits, scale: scale, termMultiplier: scaleFactor(scale - x.scale), minorMultiplier: scaleFactor(scale - digits)}}
@@ -227,28 +231,28 @@ func (x *termConverter) convertAmount(n int64, factorIndex int32) (int64, bool) 
 }
 
 // factor returns the conversion factor from the term's units to minor units.
-func (x *termConverter) factor(factorIndex int32) derive.Factor {
+func (x *termConverter) factor(factorIndex int32) money.Factor {
 	x.factors = extend(x.factors, int(factorIndex)+1)
-	if x.factors[factorIndex] == (derive.Factor{}) {
+	if x.factors[factorIndex] == (money.Factor{}) {
 		x.factors[factorIndex] = shiftDecimal(x.conversion.factors[factorIndex], x.digits-x.term.scale)
 	}
 	return x.factors[factorIndex]
 }
 
 // shiftDecimal returns f × 10^digits, with a Den of 0 if that does not fit.
-func shiftDecimal(f derive.Factor, digits int) derive.Factor {
+func shiftDecimal(f money.Factor, digits int) money.Factor {
 	a, b := f.Num, f.Den
 	for b > 0 {
 		a, b = b, a%b
 	}
-	f = derive.Factor{Num: f.Num / a, Den: f.Den / a}
+	f = money.Factor{Num: f.Num / a, Den: f.Den / a}
 	operand := &f.Num
 	if digits < 0 {
 		operand, digits = &f.Den, -digits
 	}
 	hi, lo := bits.Mul64(*operand, uint64(scaleFactor(digits)))
 	if *operand = lo; hi > 0 || lo == 0 {
-		return derive.Factor{Num: 1}
+		return money.Factor{Num: 1}
 	}
 	return f
 }

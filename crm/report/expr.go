@@ -290,7 +290,7 @@ func (a *exprParser) named() (*Expr, error) {
 }
 
 func fieldExpr(p *query.Path) *Expr {
-	return &Expr{Path: p, Kind: p.Kind(), Money: p.Field.Money, Digits: min(p.Field.Scale, crm.MaxScale)}
+	return &Expr{Path: p, Kind: p.Kind(), Money: p.IsAmount(), Digits: min(p.Field.Scale, crm.MaxScale)}
 }
 
 // date parses the argument of date: a quoted date, or an instant.

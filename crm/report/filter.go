@@ -187,6 +187,9 @@ func (c *column) mask(n *query.Node) mask {
 		return c.linksMask(n)
 	}
 	lo, hi, ok := c.interval(n)
+	if !ok && n.Rates().Currency() != "" && n.Op != query.In && len(c.oversized) == 0 {
+		return c.amountMask(n)
+	}
 	if !ok {
 		return c.fallbackMask(n)
 	}
@@ -255,7 +258,7 @@ func (c *column) interval(n *query.Node) (lo, hi int64, ok bool) {
 		return 0, 0, false
 	}
 	v, ok := c.toStored(n.Values[0])
-	if !ok {
+	if !ok || c.needsRates(n) {
 		return 0, 0, false
 	}
 	switch n.Op {
@@ -278,7 +281,7 @@ func (c *column) toStored(v crm.Value) (int64, bool) {
 	switch {
 	case c.kind == integers:
 		return v.Int(), true
-	case v.Currency() != "" || v.Scale() > c.scale:
+	case v.Scale() > c.scale:
 		return 0, false
 	}
 	return mul(v.Int(), pow10[c.scale-v.Scale()])

@@ -17,7 +17,7 @@ func field(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *
 }
 
 func linkTo(target string) func(*crm.Field) { return func(f *crm.Field) { f.Target = target } }
-func money(f *crm.Field)                    { f.Money, f.Scale = true, 2 }
+func asMoney(f *crm.Field)                  { f.Money, f.Scale = true, 2 }
 
 const (
 	accountID crm.EntityID = 100
@@ -35,11 +35,11 @@ func testSchema(tb testing.TB) *crm.Schema {
 		&crm.Entity{ID: orderID, Name: "order", Label: "Order", Home: crm.HomeRoot, Title: []string{"number"}, Fields: []*crm.Field{
 			field(16, "number", crm.Text), field(17, "account", crm.Link, linkTo("account")), field(18, "order_date", crm.Date),
 			field(19, "region", crm.Choice), field(20, "status", crm.Choice), field(21, "placed_at", crm.Instant),
-			field(22, "freight", crm.Decimal, money), field(23, "paid", crm.Bool), field(24, "about", crm.Link)}},
+			field(22, "freight", crm.Decimal, asMoney), field(23, "paid", crm.Bool), field(24, "about", crm.Link)}},
 		&crm.Entity{ID: lineID, Name: "line", Label: "Line", Home: crm.HomeRoot, Title: []string{"note"}, Fields: []*crm.Field{
-			field(16, "order", crm.Link, linkTo("order")), field(17, "quantity", crm.Integer), field(18, "unit_price", crm.Decimal, money),
+			field(16, "order", crm.Link, linkTo("order")), field(17, "quantity", crm.Integer), field(18, "unit_price", crm.Decimal, asMoney),
 			field(19, "discount", crm.Decimal), field(20, "note", crm.Text), field(21, "weight", crm.Decimal),
-			field(22, "tags", crm.Choices), field(23, "cost", crm.Decimal, money), field(24, "price", crm.Decimal)}},
+			field(22, "tags", crm.Choices), field(23, "cost", crm.Decimal, asMoney), field(24, "price", crm.Decimal)}},
 		&crm.Entity{ID: rateID, Name: "exchange_rate", Label: "Rate", Home: crm.HomeShared, Title: []string{"base"}, Fields: []*crm.Field{
 			field(16, "base", crm.Text, func(f *crm.Field) { f.Default = "EUR" }), field(17, "currency", crm.Text), field(18, "valid_from", crm.Date), field(19, "rate", crm.Decimal)}})
 	if err != nil {

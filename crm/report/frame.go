@@ -21,7 +21,7 @@ type Selection struct {
 func Select(e *crm.Entity, where *query.Expr, s Selection) *Report {
 	r := &Report{Entity: e, Where: where, Calendar: DefaultCalendar, Selection: &s}
 	for _, p := range s.Paths {
-		if p.Field.Money { // as measures, amounts follow the currency rules of reports
+		if p.IsAmount() { // as measures, amounts follow the currency rules of reports
 			r.aggregates = append(r.aggregates, &Aggregate{Fn: Sum, Arg: fieldExpr(p)})
 		}
 	}
@@ -72,7 +72,7 @@ func (r *run) frame() *Result {
 	for i, p := range r.def.Selection.Paths {
 		f.Columns[i].Path = p
 		c := copier{Vector: &f.Columns[i], term: r.primary.bind(&Expr{Path: p}, r.def.Calendar), days: localDays{r.def.Calendar, map[int64]dayStarts{}}}
-		if col := c.term.col; p.Field.Money {
+		if col := c.term.col; p.IsAmount() {
 			c.term, amounts = amounts[0].term, amounts[1:]
 		} else if col.kind == dictEncoded || col.kind == links {
 			c.dim = newDim(col, Exact, r.def.Calendar)
@@ -92,7 +92,7 @@ func (r *run) frame() *Result {
 		}
 		for _, c := range copiers {
 			c.append(rows, f.Len, capacity)
-			if c.Path.Field.Money {
+			if c.Path.IsAmount() {
 				for i, amount := range c.Numbers[f.Len:] {
 					if amount != 0 {
 						used[currencies[i]] = true

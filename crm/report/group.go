@@ -99,7 +99,7 @@ func (g Group) column() Column {
 	case g.Bucket != Exact:
 		c.Kind, c.Bucket = crm.Date, g.Bucket
 	default:
-		c.Kind, c.money = g.Path.Kind(), g.Path.Field.Money
+		c.Kind, c.money = g.Path.Kind(), g.Path.IsAmount()
 	}
 	return c
 }

@@ -45,13 +45,13 @@ func (c *compiler) having(text string) (h having, err error) {
 	if err != nil {
 		return h, err
 	}
-	h.filter, err = query.ParseWith(c.schema, e, filter, query.Options{Zone: c.Calendar.Zone})
+	h.filter, err = query.ParseWith(c.schema, e, filter, query.Options{Zone: c.Calendar.Zone, Rates: c.Filter.Rates})
 	if failure, ok := errors.AsType[*crm.Error](err); ok {
 		column, _ := strconv.Atoi(strings.TrimPrefix(failure.Item, "1:"))
 		return h, s.errorf(offsets[min(max(column, 1), len(offsets))-1], "%s", strings.NewReplacer(names...).Replace(failure.Message))
 	}
 	for _, p := range h.filter.Paths() {
-		if p.Link != nil || p.Field.ID < firstColumnID {
+		if p.Link != nil || p.Part != "" || p.Field.ID < firstColumnID {
 			return h, s.unknownColumn(0, p.String(), columns)
 		}
 	}

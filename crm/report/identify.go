@@ -35,7 +35,8 @@ func newSamples(sides []*side) (out []*sample) {
 // It is 0 for categories, periods and regions, and for links, whose value is itself a record.
 func (d *dim) identifiesUpTo() int {
 	switch p := d.col.path; {
-	case d.isPeriod, p.Kind() == crm.Choice, p.Kind() == crm.Bool, p.Kind() == crm.Link, p.Part == "country", p.Part == "state", p.Part == "city":
+	case d.isPeriod, p.Kind() == crm.Choice, p.Kind() == crm.Bool, p.Kind() == crm.Link, p.Part == "currency",
+		p.Part == "country", p.Part == "state", p.Part == "city":
 		return 0
 	case d.col.kind == dictEncoded:
 		return smallGroup

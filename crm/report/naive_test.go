@@ -45,7 +45,11 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 			}
 			if def.Conversion != nil {
 				if len(found) == 1 && currency != def.Conversion.Currency {
-					if convert = ds.naiveRate(currency, def.Conversion.Currency, naiveDate(def.Calendar, get(def.Conversion.Date))); convert == nil {
+					date := naiveDate(def.Calendar, get(def.Conversion.Date))
+					if date.IsNull() {
+						date = def.today
+					}
+					if convert = ds.naiveRate(currency, def.Conversion.Currency, date); convert == nil {
 						unrated++
 						continue
 					}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -38,9 +39,11 @@ type Report struct {
 	aggregates []*Aggregate // what the scan computes for the measures
 	windows    []*Window    // of all measures
 	having     having
-	anyPeriod  *query.Expr // the filter without the period
-	previous   *query.Expr // Where for the preceding period; see Previous
-	inPeriod   *Aggregate  // if not nil, a count that is 0 for the rows that are read only for a window
+	rates      *money.Converter // for sorting amounts; may be nil
+	today      crm.Value        // its rate applies to records without a date; may be Null
+	anyPeriod  *query.Expr      // the filter without the period
+	previous   *query.Expr      // Where for the preceding period; see Previous
+	inPeriod   *Aggregate       // if not nil, a count that is 0 for the rows that are read only for a window
 }
 
 // A SortKey is a column by which a result is sorted.

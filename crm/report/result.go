@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // A Column describes a column of a result: the groups in their order, then the
@@ -110,12 +111,12 @@ func (r *run) passingRows(all []slotRow) (rows []slotRow, values [][]crm.Value, 
 // rank sorts rows and applies Report.Top, in place.
 func (r *run) rank(rows []slotRow, values [][]crm.Value) []slotRow {
 	if r.def.Top == 0 {
-		sortRows(rows, values, r.def.Sort)
+		sortRows(rows, values, r.def.Sort, r.def.rates)
 		return rows
 	}
 	out := rows[:0]
 	for _, part := range r.byOuterGroups(rows) {
-		sortRows(part, values, r.def.Sort)
+		sortRows(part, values, r.def.Sort, r.def.rates)
 		out = append(out, part[:min(len(part), r.def.Top)]...)
 	}
 	return out
@@ -252,14 +253,23 @@ func (r *run) totals(rows, all []slotRow) ([]crm.Value, error) {
 	return out, nil
 }
 
-// sortRows sorts rows, which are in group order, by keys. Ties stay in that order.
-func sortRows(rows []slotRow, values [][]crm.Value, keys []SortKey) {
+// sortRows sorts rows, which are in group order, by keys. Ties stay in that order. Amounts sort by value, followed by
+// those without a rate.
+func sortRows(rows []slotRow, values [][]crm.Value, keys []SortKey, rates *money.Converter) {
 	if len(keys) == 0 {
 		return
 	}
 	slices.SortFunc(rows, func(a, b slotRow) int {
 		for _, k := range keys {
 			x, y := values[a.index][k.Column], values[b.index][k.Column]
+			if rates.Currency() != "" && x.Kind() == crm.Decimal && y.Kind() == crm.Decimal {
+				var okX, okY bool
+				x, okX = rates.Value(x)
+				y, okY = rates.Value(y)
+				if c := cmp.Or(oneIf(okY)-oneIf(okX), cmp.Compare(x.Currency(), y.Currency())); c != 0 {
+					return c
+				}
+			}
 			c := crm.Compare(withoutCurrency(x), withoutCurrency(y))
 			if k.Desc || x.IsNull() || y.IsNull() { // a null compares lowest, and sorts last
 				c = -c

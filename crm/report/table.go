@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // Tables holds the columns of a schema's entities. Create a new one when the schema changes.
@@ -37,7 +37,7 @@ type table struct {
 	liveCount int
 	columns   []*column
 
-	rates *atomic.Pointer[derive.Rates] // cache for the exchange rate table; nil until a report needs it
+	rates *atomic.Pointer[money.Rates] // cache for the exchange rate table; nil until a report needs it
 }
 
 func (ts *Tables) table(e *crm.Entity) *table {
@@ -47,7 +47,7 @@ func (ts *Tables) table(e *crm.Entity) *table {
 	}
 	t := ts.tables[id]
 	if t == nil {
-		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[derive.Rates]), rows: map[crm.RecordID]uint32{}, ids: make([]crm.RecordID, 1), live: make([]bool, 1)}
+		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[money.Rates]), rows: map[crm.RecordID]uint32{}, ids: make([]crm.RecordID, 1), live: make([]bool, 1)}
 		ts.tables[id] = t
 	}
 	return t

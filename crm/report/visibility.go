@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // Visibility records which rows of Tables a user may see, by entity and row. It lists only the entities to
@@ -49,7 +49,7 @@ func (t *table) visibleOnly(visible []bool, limited bool) *table {
 	if !limited {
 		return out
 	}
-	out.rates = new(atomic.Pointer[derive.Rates])
+	out.rates = new(atomic.Pointer[money.Rates])
 	out.live, out.liveCount = make([]bool, len(t.live)), 0
 	for row, live := range t.live[:min(len(t.live), len(visible))] {
 		if live && visible[row] {

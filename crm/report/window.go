@@ -138,7 +138,7 @@ func (r *run) runningOrder(rows []slotRow) ([][]slotRow, error) {
 		return nil, err
 	}
 	rows = slices.Clone(rows)
-	sortRows(rows, values, r.def.Sort)
+	sortRows(rows, values, r.def.Sort, r.def.rates)
 	return r.byOuterGroups(rows), nil
 }
 

@@ -56,12 +56,20 @@ func (b *binder) replaceWithSlot(e ast.Expr, s slot) {
 	b.slots = append(b.slots, s)
 }
 
+// slotOf returns the slot that has replaced e, or nil.
+func (b *binder) slotOf(e ast.Expr) *slot {
+	if n, err := strconv.Atoi(strings.TrimPrefix(e.AsIdent(), slotPrefix)); err == nil {
+		return &b.slots[n]
+	}
+	return nil
+}
+
 // markResults marks the variables that may be the result of the expression.
 func (b *binder) markResults(e ast.Expr) {
 	switch e.Kind() {
 	case ast.IdentKind:
-		if n, err := strconv.Atoi(strings.TrimPrefix(e.AsIdent(), slotPrefix)); err == nil {
-			b.slots[n].mayBeResult = true
+		if s := b.slotOf(e); s != nil {
+			s.mayBeResult = true
 		}
 	case ast.CallKind:
 		if c := e.AsCall(); c.FunctionName() == operators.Conditional {
@@ -99,7 +107,7 @@ func (b *binder) bindCondition(e ast.Expr) error {
 	case path.Kind() != crm.Bool:
 		return b.errorf(e, "%s is not a condition; use a comparison such as %s != null", path, path)
 	}
-	leaf, err := query.NewCondition(b.text, path, query.Eq, b.offsetOf(e), query.RawLiteral{Kind: query.BoolLiteral, Text: "true", At: b.offsetOf(e)})
+	leaf, err := query.NewCondition(b.schema, b.text, path, query.Eq, b.offsetOf(e), query.RawLiteral{Kind: query.BoolLiteral, Text: "true", At: b.offsetOf(e)})
 	b.replaceWithSlot(e, slot{path: path, readsPrevious: readsPrevious, condition: leaf})
 	return err
 }
@@ -188,7 +196,13 @@ func (b *binder) bindCall(e ast.Expr, bindBranch func(ast.Expr) error) error {
 	if done || err != nil {
 		return err
 	}
-	return b.bindAll(b.bindValue, args...)
+	if err := b.bindAll(b.bindValue, args...); err != nil {
+		return err
+	}
+	if _, compares := filterOps[c.FunctionName()]; compares && len(args) == 2 {
+		return b.bindThresholds(args)
+	}
+	return nil
 }
 
 // filterOps maps the operators that filters also support to their query.Op. The first element applies if
@@ -221,7 +235,7 @@ func (b *binder) bindComparison(e ast.Expr, name string, args []ast.Expr) (bool,
 		if (op == query.Contains || op == query.Prefix || op == query.Suffix) && (!query.IsText(path.Kind()) || literals[0].Kind != query.TextLiteral) {
 			return false, b.errorf(e, "%s needs a text field and a text argument; %s is of kind %s", name, path, path.Kind())
 		}
-		leaf, err := query.NewCondition(b.text, path, op, b.offsetOf(e), literals...)
+		leaf, err := query.NewCondition(b.schema, b.text, path, op, b.offsetOf(e), literals...)
 		b.replaceWithSlot(e, slot{path: path, readsPrevious: readsPrevious, condition: leaf})
 		return true, err
 	}

@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
+	"github.com/tradepost-crm/tradepost/crm/money"
+	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 // Business extends [derive.Business] with the rules in the schema.
@@ -91,14 +94,35 @@ func (c *compiledRule) assign(d *decide.Draft, was, now *crm.Record, linked reco
 	if err != nil {
 		return err
 	}
-	v, err := c.expr.Value(Records{Now: now, Was: was, UTCOffset: d.Mutation().UTCOffset, Linked: linked})
+	v, err := c.expr.Value(recordsOf(d, was, now, linked))
 	if errors.Is(err, ErrCostLimit) {
 		return c.costError(d, now)
 	}
+	if errors.Is(err, errNoRate) {
+		return c.rateError(d, now, err)
+	}
 	if err == nil {
-		d.Set(now, c.field.ID, coerce(c.field, v))
+		v, err = derive.WithCurrency(d, was, now, c.field, coerce(c.field, v))
+	}
+	if err == nil {
+		d.Set(now, c.field.ID, v)
 	}
 	return err
+}
+
+// recordsOf returns the input of a rule. Amounts are compared at the rates of the day of the edit.
+func recordsOf(d *decide.Draft, was, now *crm.Record, linked recordLookup) Records {
+	offset := d.Mutation().UTCOffset
+	rates := func(*time.Location) (*money.Converter, error) {
+		return money.Load(d.Before(), offset.Date(d.Now().Time()))
+	}
+	return Records{Now: now, Was: was, UTCOffset: offset, Linked: linked, Filter: query.Options{Rates: rates}}
+}
+
+// rateError returns the error for a record on which the rule needs a missing exchange rate.
+func (c *compiledRule) rateError(d *decide.Draft, r *crm.Record, cause error) error {
+	message := fmt.Sprintf("the rule %q cannot compare the amounts: %s", c.Name, cause)
+	return d.Violation(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: message})
 }
 
 // costError returns the error for a record on which the rule exceeds its cost limit.
@@ -196,12 +220,14 @@ func (c *compiledRule) check(d *decide.Draft, was, now *crm.Record, linked recor
 		return nil
 	}
 	linkMissing := false
-	holds, err := c.expr.Holds(Records{Now: now, Was: was, UTCOffset: d.Mutation().UTCOffset, Linked: func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	holds, err := c.expr.Holds(recordsOf(d, was, now, func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		r, err := linked(e, id)
 		linkMissing = linkMissing || r == nil
 		return r, err
-	}})
+	}))
 	switch {
+	case errors.Is(err, errNoRate):
+		return c.rateError(d, now, err)
 	case errors.Is(err, ErrCostLimit):
 		return c.costError(d, now)
 	case err != nil, holds != (c.Kind == crm.RuleRequired), linkMissing && d.Optimistic():

@@ -9,11 +9,11 @@ import (
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
-	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/interpreter"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -22,7 +22,8 @@ type Expr struct {
 	slots      []slot
 	program    cel.Program
 	resultType *cel.Type
-	unit       unit // of the result
+	unit       unit   // of the result
+	currency   string // the company's, if the schema shows it; amounts in it need no rates
 }
 
 const parseExpressionOp = "parse expression"
@@ -80,6 +81,7 @@ func compile(r *binder, bind func(*binder, ast.Expr) error) (*Expr, error) {
 		options = append(options, cel.CostLimit(MaxCost), cel.CostTracking(lengthCost{}))
 	}
 	x := &Expr{slots: r.slots, resultType: tree.OutputType(), unit: r.unitOf(tree.NativeRep().Expr())}
+	x.currency = money.CompanyCurrency(r.schema)
 	if x.program, err = lang.Program(tree, options...); err != nil {
 		return nil, fmt.Errorf("%s: %w", parseExpressionOp, err)
 	}
@@ -111,7 +113,7 @@ type Records struct {
 	// UTCOffset is that of the edit's author. The function date uses it.
 	UTCOffset crm.UTCOffset
 
-	// View and Filter are needed only by an extended expression; see [CompileExtended].
+	// Filter.Rates compares amounts. View and the rest of Filter are only for [CompileExtended].
 	View   crm.View
 	Filter query.Options
 }
@@ -120,16 +122,18 @@ type Records struct {
 // MaxReadBytes.
 var ErrCostLimit = &crm.Error{Code: crm.CodeTooLarge, Op: "evaluate", Message: "the expression takes too long on this record because it has long text or list values"}
 
-// Value evaluates the expression and returns Null if the result is undefined. The error is ErrCostLimit or
-// an error from Linked.
+// Value evaluates the expression and returns Null if the result is undefined. The error is ErrCostLimit, comes
+// from r, or has crm.CodeRule if the result depends on a missing exchange rate.
 func (x *Expr) Value(r Records) (crm.Value, error) {
-	ev := evaluation{slots: x.slots, Records: r}
+	ev := evaluation{slots: x.slots, currency: x.currency, Records: r}
 	out, _, err := x.program.Eval(&ev)
 	switch {
 	case ev.err != nil:
 		return crm.Value{}, ev.err
 	case errors.As(err, new(interpreter.EvalCancelledError)):
 		return crm.Value{}, ErrCostLimit
+	case err != nil && ev.unrated != "":
+		return crm.Value{}, ev.noRateError()
 	case err != nil:
 		return crm.Value{}, nil
 	}
@@ -152,7 +156,11 @@ type evaluation struct {
 	Records
 	slots     []slot
 	bytesRead int   // total size of the field values read so far
-	err       error // from Linked, or ErrCostLimit
+	err       error // from Records, or ErrCostLimit
+
+	currency string           // see Expr
+	rates    *money.Converter // nil until two currencies are compared
+	unrated  string           // a currency whose rate was missing
 }
 
 var _ interpreter.Activation = (*evaluation)(nil)
@@ -174,7 +182,7 @@ func (ev *evaluation) ResolveName(name string) (any, bool) {
 		return nil, false
 	}
 	if s.condition != nil {
-		return types.Bool(s.condition.Test(v)), true
+		return ev.test(s.condition, v), true
 	}
 	v = s.path.Field.Display(v)
 	if query.IsText(v.Kind()) && s.path.Field.IsIdentifier() {
@@ -184,6 +192,9 @@ func (ev *evaluation) ResolveName(name string) (any, bool) {
 }
 
 func (ev *evaluation) toCEL(v crm.Value) ref.Val {
+	if v.Currency() != "" {
+		return celValue{v: v, ev: ev}
+	}
 	if v.Kind() == crm.Instant {
 		return celValue{v: v, utcOffset: ev.UTCOffset}
 	}

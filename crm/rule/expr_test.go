@@ -16,22 +16,22 @@ func field(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *
 	return f
 }
 
-func money(f *crm.Field) { f.Money = true }
+func asMoney(f *crm.Field) { f.Money = true }
 
 func linkTo(entity string) func(*crm.Field) { return func(f *crm.Field) { f.Target = entity } }
 
 func testEntities() []*crm.Entity {
 	account := &crm.Entity{ID: 100, Name: "account", Label: "Account", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
-		field(16, "name", crm.Text), field(17, "billing_address", crm.Address), field(18, "employees", crm.Integer), field(19, "credit", crm.Decimal, money)}}
+		field(16, "name", crm.Text), field(17, "billing_address", crm.Address), field(18, "employees", crm.Integer), field(19, "credit", crm.Decimal, asMoney)}}
 	deal := &crm.Entity{ID: 101, Name: "deal", Label: "Deal", Home: crm.HomeRoot, Parent: "account", Title: []string{"name"}, Fields: []*crm.Field{
 		field(16, "name", crm.Text), field(17, "account", crm.Link, linkTo("account")),
 		field(18, "stage", crm.Choice, func(f *crm.Field) {
 			f.Options = []crm.Option{{Value: "open"}, {Value: "won", Label: "Closed won"}, {Value: "lost"}}
 		}),
-		field(19, "amount", crm.Decimal, money), field(20, "discount", crm.Decimal), field(21, "close_date", crm.Date),
+		field(19, "amount", crm.Decimal, asMoney), field(20, "discount", crm.Decimal), field(21, "close_date", crm.Date),
 		field(22, "seen_at", crm.Instant), field(23, "done", crm.Bool), field(24, "tags", crm.Choices), field(25, "phone", crm.Phone),
 		field(26, "email", crm.Email), field(27, "site", crm.URL), field(28, "about", crm.Link), field(29, "pieces", crm.Integer),
-		field(30, "address", crm.Address), field(31, "mobile", crm.Phone), field(32, "expected", crm.Decimal, money), field(33, "reason", crm.Text),
+		field(30, "address", crm.Address), field(31, "mobile", crm.Phone), field(32, "expected", crm.Decimal, asMoney), field(33, "reason", crm.Text),
 		field(34, "code", crm.Text, func(f *crm.Field) { f.Unique = true })}}
 	return []*crm.Entity{account, deal}
 }

@@ -46,13 +46,10 @@ var functionNames = []string{"has", "date", "timestamp", "size", "round", "conta
 
 func functions() []cel.EnvOption {
 	var out []cel.EnvOption
-	for name, holds := range map[string]func(int) bool{
-		operators.Less: func(c int) bool { return c < 0 }, operators.LessEquals: func(c int) bool { return c <= 0 },
-		operators.Greater: func(c int) bool { return c > 0 }, operators.GreaterEquals: func(c int) bool { return c >= 0 },
-	} {
-		out = append(out, binary(name, func(v, w crm.Value) ref.Val {
-			c, ok := compareValues(v, w)
-			return types.Bool(ok && holds(c))
+	for _, name := range []string{operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals} {
+		op := filterOps[name][0]
+		out = append(out, declareBinary(name, func(v, w ref.Val) ref.Val {
+			return compare(v, w, op)
 		}, binarySignature(textType, cel.BoolType), binarySignature(numberType, cel.BoolType), binarySignature(dateType, cel.BoolType), binarySignature(timeType, cel.BoolType)))
 	}
 	for name, holds := range map[string]func(s, part string) bool{"contains": strings.Contains, "startsWith": strings.HasPrefix, "endsWith": strings.HasSuffix} {
@@ -93,11 +90,15 @@ type signature [3]*cel.Type
 func binarySignature(t, result *cel.Type) signature { return signature{t, t, result} }
 
 func binary(name string, f func(v, w crm.Value) ref.Val, signatures ...signature) cel.EnvOption {
+	return declareBinary(name, func(v, w ref.Val) ref.Val { return evaluationOf(v, w).attach(f(fromCEL(v), fromCEL(w))) }, signatures...)
+}
+
+func declareBinary(name string, f func(v, w ref.Val) ref.Val, signatures ...signature) cel.EnvOption {
 	var options []cel.FunctionOpt
 	for _, s := range signatures {
 		options = append(options, cel.Overload(name+" "+s[0].String()+" "+s[1].String(), []*cel.Type{s[0], s[1]}, s[2]))
 	}
-	return cel.Function(name, append(options, cel.SingletonBinaryBinding(func(v, w ref.Val) ref.Val { return f(fromCEL(v), fromCEL(w)) }))...)
+	return cel.Function(name, append(options, cel.SingletonBinaryBinding(f))...)
 }
 
 // unary declares a one-argument function that returns null for null.
@@ -106,7 +107,7 @@ func unary(name string, f func(crm.Value) crm.Value, from, to *cel.Type) cel.Env
 		if v == types.NullValue {
 			return v
 		}
-		return toCEL(f(fromCEL(v)))
+		return evaluationOf(v, nil).attach(toCEL(f(fromCEL(v))))
 	}))
 }
 

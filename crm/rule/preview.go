@@ -5,11 +5,14 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
+	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 // A Preview evaluates a rule against existing records without changing them.
 type Preview struct {
 	UTCOffset crm.UTCOffset // see [Records]
+	Filter    query.Options // see [Records]
 
 	rule *compiledRule
 }
@@ -28,7 +31,7 @@ func (p *Preview) Entity() *crm.Entity { return p.rule.entity }
 // instead of the current one. Transition rules never match, because the record is not changing. Errors
 // come from linked.
 func (p *Preview) Evaluate(r *crm.Record, linked func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (string, error) {
-	c, records := p.rule, Records{Now: r, Was: r, UTCOffset: p.UTCOffset, Linked: linked}
+	c, records := p.rule, Records{Now: r, Was: r, UTCOffset: p.UTCOffset, Linked: linked, Filter: p.Filter}
 	if c.assigns() {
 		return p.evaluateAssignment(records)
 	}
@@ -36,6 +39,8 @@ func (p *Preview) Evaluate(r *crm.Record, linked func(crm.EntityID, crm.RecordID
 		return "", nil
 	}
 	switch holds, err := c.expr.Holds(records); {
+	case errors.Is(err, errNoRate):
+		return err.Error(), nil
 	case errors.Is(err, ErrCostLimit):
 		return ErrCostLimit.Message, nil
 	case err != nil, holds != (c.Kind == crm.RuleRequired):
@@ -51,10 +56,13 @@ func (p *Preview) evaluateAssignment(records Records) (string, error) {
 		return "", nil
 	}
 	v, err := p.rule.expr.Value(records)
+	if errors.Is(err, errNoRate) {
+		return err.Error(), nil
+	}
 	if err != nil && !errors.Is(err, ErrCostLimit) {
 		return "", err
 	}
-	if v = coerce(f, v); v.Equal(current) {
+	if v = money.OrIn(coerce(f, v), current.Currency()); v.Equal(current) {
 		return "", nil
 	}
 	return fmt.Sprintf("%s: would be %q, not %q", f.Name, f.Display(v), f.Display(current)), nil

@@ -2,8 +2,6 @@ package rule
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
@@ -20,19 +18,15 @@ const (
 	unitUndefined // the operation has no result; see multiply and divide
 )
 
-// unitOf returns the unit of a bound and type-checked expression.
+// unitOf returns the unit of a bound expression.
 func (b *binder) unitOf(e ast.Expr) unit {
-	if e.Kind() == ast.IdentKind {
-		if n, err := strconv.Atoi(strings.TrimPrefix(e.AsIdent(), slotPrefix)); err == nil {
-			if s := b.slots[n]; s.path != nil && s.condition == nil && s.path.Kind() == crm.Decimal && s.path.Field.Money {
-				return unitMoney
-			}
-		}
+	if s := b.slotOf(e); s != nil && s.path != nil && s.condition == nil && s.path.IsAmount() {
+		return unitMoney
 	}
 	if e.Kind() != ast.CallKind {
 		return unitPlain
 	}
-	args := make([]unit, len(e.AsCall().Args()))
+	args := make([]unit, max(len(e.AsCall().Args()), 1)) // the call may not be type-checked yet
 	for i, arg := range e.AsCall().Args() {
 		args[i] = b.unitOf(arg)
 	}

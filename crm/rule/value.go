@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -51,6 +52,7 @@ type celValue struct {
 	v          crm.Value
 	utcOffset  crm.UTCOffset // for an Instant: determines its date
 	identifier *crm.Field    // for a text: its field, if that is an identifier
+	ev         *evaluation   // for an amount: provides exchange rates
 }
 
 var _ ref.Val = celValue{}
@@ -106,20 +108,29 @@ func (d celValue) Equal(other ref.Val) ref.Val {
 			return types.Bool(f.EqualityText(d.v.Str()) == f.EqualityText(w.Str()))
 		}
 	}
-	c, ok := compareValues(d.v, w)
-	return types.Bool(ok && c == 0)
+	return compare(d, other, query.Eq)
 }
 
-// compareValues compares two values of the same type. It reports false if either is Null or their
-// currencies differ.
-func compareValues(v, w crm.Value) (int, bool) {
+// compare evaluates "a op b" for any op but Ne.
+func compare(a, b ref.Val, op query.Op) ref.Val {
+	v, w := fromCEL(a), fromCEL(b)
+	rates, failure := evaluationOf(a, b).ratesFor(v, w)
+	if failure != nil {
+		return failure
+	}
+	c, ok := compareValues(v, w, rates)
+	return types.Bool(ok && op.Holds(c))
+}
+
+// compareValues compares two values of the same type. It reports false if either is Null or a rate is missing.
+func compareValues(v, w crm.Value, rates *money.Converter) (int, bool) {
 	switch {
 	case v.IsNull() || w.IsNull():
 		return 0, false
 	case query.IsText(v.Kind()) && query.IsText(w.Kind()):
 		return cmp.Compare(crm.FoldText(v.Str()), crm.FoldText(w.Str())), true
 	case isNumber(v) && isNumber(w):
-		return crm.Compare(withoutCurrency(v), withoutCurrency(w)), v.Currency() == "" || w.Currency() == "" || v.Currency() == w.Currency()
+		return rates.Compare(v, w)
 	}
 	return crm.Compare(v, w), v.Kind() == w.Kind()
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // maxRoundingAttempts limits the search for a rounding amount that gives the right total after the
@@ -34,11 +35,11 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 	}
 	cents, maxDiff := int64(0), int64((len(c.earlierDocs)+2)*(c.lineCount+1)) // maxDiff bounds the rounding error: half a cent per line amount, tax and discount
 	for range maxRoundingAttempts {
-		adjusted := c.withRoundingLine(ops, crm.DecimalValue(cents, derive.MinorDigits(total.Currency()), total.Currency()))
+		adjusted := c.withRoundingLine(ops, crm.DecimalValue(cents, money.MinorDigits(total.Currency()), total.Currency()))
 		computed, err := derive.TotalOf(c.view.Schema(), adjusted)
 		diff, ok := crm.Add(want, negative(computed))
 		switch {
-		case err != nil, !ok, diff.Scale() != derive.MinorDigits(total.Currency()), max(diff.Int(), -diff.Int()) > maxDiff:
+		case err != nil, !ok, diff.Scale() != money.MinorDigits(total.Currency()), max(diff.Int(), -diff.Int()) > maxDiff:
 			return ops, nil
 		case diff.Int() == 0:
 			return adjusted, nil

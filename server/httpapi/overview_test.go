@@ -114,8 +114,8 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 		must(t, err)
 		return fmt.Sprintf("%v %q %s", o.TotalBalance, o.MissingRates, o.RatesSince)
 	}
-	if got := totals("account", account); got != `<nil> ["EUR"] ` {
-		t.Errorf("without an exchange rate: got %s, want no total and EUR missing", got)
+	if got := totals("account", account); got != `&{{7.00 USD} {0.00 USD} <nil>} ["EUR"] 2026-11-21` {
+		t.Errorf("without an exchange rate: got %s, want the USD invoice and EUR missing", got)
 	}
 	for day, rate := range map[string]string{"2026-11-01": "2", "2026-11-20": "1.111", "2026-11-22": "3"} {
 		s.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})

@@ -331,7 +331,7 @@ func TestPortal_Drafts(t *testing.T) {
 	eva := s.signedInCustomer(t, s.ids["EvaAcme"])
 	for entity, status := range map[string]string{"order": "open", "invoice": "issued"} {
 		id := s.createNamed(t, "", entity, fmt.Sprintf(`{"account":%q,"contact":%q,"%s_date":"2026-11-20","purchase_order":"haggled %[3]s"}`, s.ids["Acme"], s.ids["EvaAcme"], entity))
-		s.createNamed(t, "", entity+"_line", fmt.Sprintf(`{%q:%q,"quantity":"1","unit_price":"5","description":"haggled"}`, entity, id))
+		s.createNamed(t, "", entity+"_line", fmt.Sprintf(`{%q:%q,"quantity":"1","unit_price":"5 EUR","description":"haggled"}`, entity, id))
 		wantVisible := func(want bool) {
 			t.Helper()
 			for _, path := range []string{entity, entity + "/" + id, entity + "_line"} {

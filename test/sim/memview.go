@@ -189,6 +189,11 @@ func (view *memView) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[
 	})
 }
 
+// Latest yields all live records of e, by id.
+func (view *memView) Latest(e *crm.Entity, _ crm.Index, _ crm.Value) iter.Seq2[*crm.Record, error] {
+	return view.where(e.ID, func(r *crm.Record) bool { return !r.Deleted })
+}
+
 // Deleted yields the tombstones of c.Entity whose c.Field is parent, by id.
 func (view *memView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return view.where(c.Entity.ID, func(r *crm.Record) bool { return r.Deleted && r.Value(c.Field.ID).Link() == parent })

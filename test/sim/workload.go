@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -319,7 +320,11 @@ func valueOf(f *crm.Field, text string) (crm.Value, error) {
 	if f.Kind == crm.Link && text != "" {
 		return crm.LinkValue(idOf(text)), nil
 	}
-	return f.ParseText(text)
+	v, err := f.ParseText(text)
+	if f.Money {
+		v = money.OrIn(v, "EUR")
+	}
+	return v, err
 }
 
 // set writes one field: set account/a3 description [value]. The default value is the edit's canary.

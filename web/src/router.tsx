@@ -26,6 +26,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/rates",
+    component: lazyPage(() => import("./pages/company/RatesPage"), "RatesPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/users",
     component: lazyPage(() => import("./pages/users/UsersPage"), "UsersPage"),
   }),

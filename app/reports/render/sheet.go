@@ -111,12 +111,13 @@ func (s *Sheet) formatGroup(calendar report.Calendar, g report.Group, v crm.Valu
 	return v.String()
 }
 
-var addressPartLabels = map[string]string{"street": "Street", "city": "City", "state": "State", "postal_code": "Postal code", "country": "Country"}
+var partLabels = map[string]string{"currency": "Currency",
+	"street": "Street", "city": "City", "state": "State", "postal_code": "Postal code", "country": "Country"}
 
 func (s *Sheet) pathLabel(p *query.Path) string {
 	label := s.texts.Label(p.Field.Label)
 	if p.Part != "" {
-		label += ": " + s.texts.Say(addressPartLabels[p.Part])
+		label += ": " + s.texts.Say(partLabels[p.Part])
 	}
 	for l := p.Link; l != nil; l = l.From.Link {
 		label = s.texts.Label(l.Label) + ": " + label

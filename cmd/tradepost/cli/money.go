@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // FormatMoney formats a JSON amount for display: rounded half away from zero to the currency's minor unit,
@@ -19,7 +19,7 @@ func FormatMoney(raw json.RawMessage) (text string, ok bool) {
 	if !ok {
 		return "", false
 	}
-	return GroupDigits(amount.FloatString(int(derive.MinorDigits(m.Currency)))) + " " + m.Currency, true
+	return GroupDigits(amount.FloatString(int(money.MinorDigits(m.Currency)))) + " " + m.Currency, true
 }
 
 // GroupDigits inserts commas as thousands separators into a plain decimal number.

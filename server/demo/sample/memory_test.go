@@ -124,6 +124,10 @@ func (m *memoryView) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.R
 	return m.yieldAll(m.children[childKey{c.Entity.ID, c.Field.ID, parent}])
 }
 
+func (m *memoryView) Latest(*crm.Entity, crm.Index, crm.Value) iter.Seq2[*crm.Record, error] {
+	return m.yieldAll(nil)
+}
+
 func (m *memoryView) Having(*crm.Entity, *crm.Field, crm.Value) iter.Seq2[*crm.Record, error] {
 	return m.yieldAll(nil)
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { addDecimals, groupsOf } from "./totals";
+import { addDecimals, groupsOf, withConvertedSums } from "./totals";
 import type { Field } from "./types";
 
 test("decimals are added exactly", () => {
@@ -24,4 +24,18 @@ test("groups and the grand total have one sum per currency", () => {
     ["== null", 1, [[euros("0.50")]]],
   ]);
   expect(grandTotal).toEqual({ count: 4, sums: [[euros("2.00"), pounds]] });
+});
+
+test("records without a rate stay in the counts, and are reported as left out of the sums", () => {
+  const [euros, yen] = [
+    { amount: "5", currency: "EUR" },
+    { amount: "900", currency: "JPY" },
+  ];
+  const rated = { value: "a", condition: "a", count: 1, sums: [[euros]] };
+  const unrated = { value: "b", condition: "b", count: 2, sums: [[yen]] };
+  const exact = { groups: [rated, unrated], grandTotal: { count: 3, sums: [[euros, yen]] } };
+  const totals = withConvertedSums(exact, { groups: [rated], grandTotal: rated }, "EUR", ["JPY"]);
+  const leftOut = { records: 2, currencies: ["JPY"] };
+  expect(totals.grandTotal).toEqual({ count: 3, sums: [[euros]], leftOut });
+  expect(totals.groups).toEqual([rated, { ...unrated, sums: [[]], leftOut }]);
 });

@@ -3,9 +3,10 @@ import { useCompanyCurrency } from "./hooks";
 import { type Report, useReport } from "./lists";
 import type { Entity, Field, Money } from "./types";
 
-interface Sums {
+export interface Sums {
   count: number;
   sums: (Money | string)[][]; // per field; a money field has one sum per currency
+  leftOut?: { records: number; currencies: string[] }; // counted, but not in the sums, for lack of an exchange rate
 }
 
 export interface GroupTotals extends Sums {
@@ -27,7 +28,7 @@ interface TotalsParams {
 }
 
 // useTotals counts and sums the records that match a filter. Amounts in several currencies are converted to the
-// organization's currency. If a rate is missing, each currency keeps its own sum, so that nothing is left out.
+// organization's currency. Records without a rate are counted, but left out of the sums.
 export function useTotals({ entity, filter, fields, group }: TotalsParams, enabled = true) {
   const params = { entity, filter, group, measure: measureOf(fields), expand: "*" } as const;
   const report = useReport(params, enabled);
@@ -37,9 +38,28 @@ export function useTotals({ entity, filter, fields, group }: TotalsParams, enabl
   const { data: converted, isPlaceholderData, isFetching, error } = useReport({ ...params, currency }, convert);
   let totals: Totals | undefined = exact;
   if (convert && (isPlaceholderData || !converted)) totals = isFetching && !error ? undefined : exact;
-  else if (convert && converted && !converted.missing_rates)
-    totals = { ...groupsOf(converted, fields), convertedTo: currency };
+  else if (convert && converted && exact) {
+    const unrated = converted.missing_rates?.map((m) => m.currency) ?? [];
+    totals = withConvertedSums(exact, groupsOf(converted, fields), currency, unrated);
+  }
   return { totals, error: report.error, refetch: report.refetch };
+}
+
+// withConvertedSums returns the groups and counts of exact with the sums of converted, which lacks the records that
+// have no rate. unrated lists the currencies of those.
+export function withConvertedSums(exact: Totals, converted: Totals, currency: string, unrated: string[]): Totals {
+  const merge = <T extends Sums>(all: T, rated?: Sums): T => {
+    const records = all.count - (rated?.count ?? 0);
+    const currencies = unrated.filter((c) => all.sums.flat().some((sum) => currencyOf(sum) === c));
+    const leftOut = records > 0 && currencies.length > 0 ? { records, currencies } : undefined;
+    return { ...all, sums: rated?.sums ?? all.sums.map(() => []), leftOut };
+  };
+  const groups = new Map(converted.groups.map((g) => [g.condition, g]));
+  return {
+    groups: exact.groups.map((g) => merge(g, groups.get(g.condition))),
+    grandTotal: merge(exact.grandTotal, converted.grandTotal),
+    convertedTo: currency,
+  };
 }
 
 // isAdditive reports whether a field holds amounts whose sum means something, unlike prices.

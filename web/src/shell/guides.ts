@@ -161,6 +161,14 @@ export const guides = (): Guide[] => [
     ],
   },
   {
+    screen: "rates",
+    label: i18n.t("Exchange rates"),
+    steps: [
+      i18n.t("A rate applies from its date until the next rate."),
+      i18n.t("Prices and totals use the rate of the record’s date. Filters, sorting, and rules use today’s rate."),
+    ],
+  },
+  {
     screen: "users",
     label: i18n.t("Add and remove users"),
     steps: [

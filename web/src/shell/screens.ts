@@ -18,6 +18,7 @@ export type Screen =
 type SettingsScreen = (typeof settingsScreens)[number];
 const settingsScreens = [
   "company",
+  "rates",
   "users",
   "roles",
   "territories",

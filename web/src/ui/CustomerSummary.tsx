@@ -3,7 +3,7 @@ import { Group, Paper, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { useEntity, useItem } from "../api/hooks";
 import { useOverview } from "../api/overview";
 import type { Item } from "../api/types";
-import { FieldValue, Sum } from "./FieldValue";
+import { FieldValue, LeftOut, Sum } from "./FieldValue";
 import { fieldsNamed } from "./labels";
 import { RecordChip } from "./RecordChip";
 import { RecordRow, Rows } from "./Rows";
@@ -64,6 +64,7 @@ export function CustomerSummary({ entity, id, title, contactID = "", exceptID }:
             {i18n.t("Balance")}{" "}
             <b>
               <Sum amounts={balances.map((b) => b.balance)} exact />
+              <LeftOut currencies={overview.missing_rates} />
             </b>
           </span>
           {overdue.length > 0 && (

@@ -86,3 +86,19 @@ export function Sum({
     </span>
   );
 }
+
+// LeftOut says what a converted total omits for lack of an exchange rate. It renders nothing without currencies.
+export function LeftOut({ records, currencies: codes }: { records?: number; currencies?: string[] }) {
+  if (!codes?.length) return null;
+  const currencies = codes.join(", ");
+  return (
+    <span className={css.leftOut}>
+      {records
+        ? i18n.t("Excludes {records, plural, one {# record} other {# records}} in {currencies}: no exchange rate", {
+            records,
+            currencies,
+          })
+        : i18n.t("Excludes amounts in {currencies}: no exchange rate", { currencies })}
+    </span>
+  );
+}

@@ -37,6 +37,14 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/rates",
+    group: "general",
+    icon: "coin",
+    label: i18n.t("Exchange rates"),
+    description: i18n.t("Convert prices and totals between currencies"),
+    privilege: "administer",
+  },
+  {
     to: "/admin/users",
     group: "people",
     icon: "people",

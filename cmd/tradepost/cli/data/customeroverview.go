@@ -38,11 +38,11 @@ func (overview customerOverview) write(w io.Writer) {
 	for _, o := range overview.Balance {
 		writeRow("balance", formatBalance(o))
 	}
-	switch {
-	case overview.TotalBalance != nil:
+	if overview.TotalBalance != nil {
 		writeRow("total due", formatBalance(*overview.TotalBalance)+", at the exchange rates of "+overview.RatesSince)
-	case len(overview.MissingRates) > 0:
-		writeRow("total due", "unknown: no exchange rate for "+strings.Join(overview.MissingRates, " and "))
+	}
+	if len(overview.MissingRates) > 0 {
+		writeRow("left out", "no exchange rate for "+strings.Join(overview.MissingRates, " and "))
 	}
 	overview.writeOrders(w)
 	writeSection(w, "invoices", overview.Invoices, sectionColumns{{"number", textField("number")}, {"date", textField("invoice_date")}, {"due", textField("due_date")}, {"status", textField("status")}, {"total", cli.MoneyFieldFormatter("total")}, {"balance", cli.MoneyFieldFormatter("balance")}})

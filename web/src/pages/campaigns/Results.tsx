@@ -1,9 +1,11 @@
 import { i18n } from "@lingui/core";
 import { Progress, SimpleGrid, Text } from "@mantine/core";
 import { Fragment } from "react";
+import { useEntity } from "../../api/hooks";
+import { useTotals } from "../../api/totals";
 import type { Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
-import { Sum } from "../../ui/FieldValue";
+import { LeftOut, Sum } from "../../ui/FieldValue";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { Panel } from "../../ui/Panel";
 import { Fact, Facts, SkipReasons, useMemberOptions } from "./Facts";
@@ -62,11 +64,21 @@ export function Results({ campaign }: { campaign: Item }) {
           <Fact label={i18n.t("Won opportunities")} list={{ entity: "opportunity", filter: data.won_filter }}>
             {data.won}
           </Fact>
-          <Fact label={i18n.t("Revenue")}>
-            {data.revenue?.length ? <Sum amounts={data.revenue.map((r) => (r.currency ? r : r.amount))} exact /> : 0}
-          </Fact>
+          <Fact label={i18n.t("Revenue")}>{data.revenue?.length ? <Revenue filter={data.won_filter ?? ""} /> : 0}</Fact>
         </Facts>
       </Panel>
     </SimpleGrid>
+  );
+}
+
+function Revenue({ filter }: { filter: string }) {
+  const fields = useEntity("opportunity")?.fields.filter((f) => f.name === "amount") ?? [];
+  const { totals, error } = useTotals({ entity: "opportunity", filter, fields });
+  return (
+    <>
+      {error?.message}
+      <Sum amounts={totals?.grandTotal.sums[0]} totals={totals} exact />
+      <LeftOut {...totals?.grandTotal.leftOut} />
+    </>
   );
 }

@@ -7,7 +7,7 @@ import { useSession } from "../../api/currentUser";
 import { useEntity } from "../../api/hooks";
 import { amountField, useTotals } from "../../api/totals";
 import type { Money } from "../../api/types";
-import { Sum } from "../../ui/FieldValue";
+import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
 import { iconOf } from "../../ui/Icon";
 import { choiceLabel, fieldsNamed } from "../../ui/labels";
@@ -74,6 +74,7 @@ export function Tile(props: Props) {
           {amounts.length > 0 && i18n.t("{count, plural, one {# record} other {# records}}", { count })}
           {currency && ` · ${i18n.t("Converted to {currency}", { currency })}`}
         </small>
+        <LeftOut {...totals?.grandTotal.leftOut} />
       </Link>
     </li>
   );
@@ -176,6 +177,7 @@ export function Pipeline({ owner }: { owner?: string }) {
           </li>
         ))}
       </Rows>
+      <LeftOut {...totals?.grandTotal.leftOut} />
     </Panel>
   );
 }

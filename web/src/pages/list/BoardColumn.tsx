@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from "react";
 import { useRecords } from "../../api/lists";
 import type { Totals } from "../../api/totals";
 import type { Entity, Field, Item } from "../../api/types";
-import { Sum } from "../../ui/FieldValue";
+import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf, quoted } from "../../ui/filter/text";
 import { choiceLabel } from "../../ui/labels";
 import { ChoiceTag, Tag } from "../../ui/Tag";
@@ -70,6 +70,7 @@ export function BoardColumn({
         </h2>
         <Sum amounts={sum?.sums[0]} totals={totals} />
       </header>
+      <LeftOut {...sum?.leftOut} />
       <ul className={classes.laneCards}>
         {items.slice(0, limit).map((item) => (
           <BoardCard key={item.id} {...{ entity, groupField, item, onMove }} quiet={quiet.includes(item.id)} />

@@ -4,7 +4,7 @@ import { useState } from "react";
 import { type ListParams, useRecords } from "../../api/lists";
 import { type GroupTotals, isAdditive, type Totals, useTotals } from "../../api/totals";
 import type { Entity, Field } from "../../api/types";
-import { Sum } from "../../ui/FieldValue";
+import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
 import { Icon } from "../../ui/Icon";
 import { ChoiceTag } from "../../ui/Tag";
@@ -124,6 +124,7 @@ function GroupRows({
         {fields.slice(1).map((f) => (
           <td key={f.name} className={classes.number}>
             {summed.includes(f) && <Sum amounts={group.sums[summed.indexOf(f)]} totals={totals} exact />}
+            {f === summed[0] && <LeftOut {...group.leftOut} />}
           </td>
         ))}
       </tr>

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useRef } from "react";
 import { amountField, useTotals } from "../../api/totals";
-import { FieldValue, Sum } from "../../ui/FieldValue";
+import { FieldValue, LeftOut, Sum } from "../../ui/FieldValue";
 import { pluralOf } from "../../ui/labels";
 import { statusField } from "../../ui/Rows";
 import { CardBody } from "./CardBody";
@@ -58,6 +58,7 @@ export function RecordCards({ entity, filter, rows: { items, count, show } }: Re
       {amount && (
         <div className={classes.cardsTotal}>
           {i18n.t("Total")} <Sum amounts={totals?.grandTotal.sums[0]} totals={totals} exact />
+          <LeftOut {...totals?.grandTotal.leftOut} />
         </div>
       )}
     </div>

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Text } from "@mantine/core";
 import { useState } from "react";
 import { type OrderSummary, type Section, useOverview } from "../../api/overview";
-import { Sum } from "../../ui/FieldValue";
+import { LeftOut, Sum } from "../../ui/FieldValue";
 import { RowsSkeleton } from "../../ui/Panel";
 import { eventsOf } from "./events";
 import { Figure } from "./RecordHeader";
@@ -29,6 +29,7 @@ export function CustomerFigures({ entity, id }: Props) {
     <>
       <Figure label={i18n.t("Balance")} strong>
         <Sum amounts={balances.map((b) => b.balance)} exact />
+        <LeftOut currencies={overview?.missing_rates} />
       </Figure>
       {nonZero("overdue").length > 0 && (
         <Figure label={i18n.t("Overdue")} strong>

@@ -14,7 +14,7 @@ import {
 } from "@mantine/core";
 import { type KeyboardEvent, useEffect, useRef, useState } from "react";
 import { flushSync } from "react-dom";
-import { queryClient } from "../../api/hooks";
+import { queryClient, useCompanyCurrency, useItem } from "../../api/hooks";
 import { mutate } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { useDraft } from "../../ui/draft";
@@ -52,11 +52,13 @@ function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: 
   const [open, setOpen] = useState(hasDraft);
   useEffect(() => onEditing(open), [open, onEditing]);
   const [saving, setSaving] = useState(false);
+  const account = useItem("account", item.currency ? "" : (linkID(item.account) ?? ""));
+  const companyCurrency = useCompanyCurrency();
   const currency =
     String(item.currency ?? "") ||
     items.map((i) => currencyOf(i.unit_price)).find(Boolean) ||
-    currencyOf(item.total) ||
-    "";
+    currencyOf(item.total ?? item.amount) ||
+    String(account.data?.currency ?? (account.isLoading ? "" : companyCurrency));
   const status = String(item.status ?? "");
   const editor = useLines({ document, id: item.id, line: lineEntity, currency, status, items, draft });
 

@@ -3,7 +3,7 @@ import { Button, Group, Paper, Skeleton, Stack, Text, Title } from "@mantine/cor
 import { useNavigate, useRouterState, useSearch } from "@tanstack/react-router";
 import { type KeyboardEvent, useEffect, useEffectEvent, useState } from "react";
 import { get } from "../../api/client";
-import { fetchItem, queryClient, useEntity, useSchema } from "../../api/hooks";
+import { fetchItem, queryClient, useCompanyCurrency, useEntity, useSchema } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
 import type { Entity, Field, Item, Money, RecordRef } from "../../api/types";
 import { useDraft } from "../../ui/draft";
@@ -63,7 +63,9 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   const hiddenFields = fieldsNamed(entity, ["price_book", "opportunity"]);
   const allFields = [...fields, ...addressFields, ...hiddenFields];
   const today = toDateTimeLocal(new Date()).slice(0, 10);
-  const initialValue = (f: Field) => prefill[f.name] ?? (f.required && f.kind === "date" ? today : undefined);
+  const defaults: Record<string, unknown> = { currency: useCompanyCurrency() };
+  const initialValue = (f: Field) =>
+    prefill[f.name] ?? defaults[f.name] ?? (f.required && f.kind === "date" ? today : undefined);
   const typed = {
     ...Object.fromEntries(allFields.map((f) => [f.name, toInputValue(f, initialValue(f))])),
     ...draft.typed,
@@ -73,11 +75,12 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   );
   const valid = Object.keys(validateFields(allFields, typed)).length === 0;
   const createOp: Op = { op: "create", entity: entity.name, record: id, fields: values };
+  const currency = String(values.currency ?? defaults.currency).toUpperCase();
   const editor = useLines({
     document: entity,
     id,
     line: lineEntity,
-    currency: String(values.currency ?? ""),
+    currency,
     status: "draft",
     items: noItems,
     draft: linesDraft,
@@ -89,7 +92,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   const copyFromAccount = async (accountID: string) => {
     const account = await get(`account/${accountID}`).catch(() => undefined);
     for (const f of allFields.filter((f) => account && accountFieldNames.includes(f.name)))
-      draft.type(f, toInputValue(f, account?.[f.name]), newID());
+      draft.type(f, toInputValue(f, account?.[f.name] ?? defaults[f.name]), newID());
   };
   const onFieldChange = (field: Field, value: InputValue) => {
     draft.type(field, value, newID());
@@ -110,7 +113,9 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     const copied = fieldsNamed(lineEntity, ["product", "description", ...numericFields]);
     const cells = (item: Item) =>
       copied.filter((f) => item[f.name] !== undefined).map((f) => [f.name, cellValue({ key: "", item, typed: {} }, f)]);
-    editor.sheet.add(sources.map((item) => Object.fromEntries(cells(item))));
+    editor.sheet.add(
+      sources.map((item) => ({ ...Object.fromEntries(cells(item)), priced_in: amount?.currency ?? "" })),
+    );
     if (amount?.currency) for (const f of fieldsNamed(entity, ["currency"])) draft.type(f, amount.currency, newID());
   };
   // A form that was opened from an account or an opportunity starts with its values, unless there is a draft.
@@ -179,7 +184,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
           id={id}
           account={typed.account}
           lineEntity={lineEntity}
-          currency={String(values.currency ?? "")}
+          currency={currency}
           editor={editor}
         />
         <Totals document={entity} item={editor.documentPreview} />

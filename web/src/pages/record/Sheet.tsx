@@ -11,7 +11,15 @@ import { type InputValue, isEmpty, toInputValue } from "../../ui/inputValue";
 import { Value } from "../../ui/Value";
 import css from "./lines.module.css";
 import { type Product, ProductCell } from "./ProductCell";
-import { cellValue, isBlank, numericFields, parsePastedRows, type Row, type Sheet as Rows } from "./rows";
+import {
+  cellValue,
+  hasForeignPrice,
+  isBlank,
+  numericFields,
+  parsePastedRows,
+  type Row,
+  type Sheet as Rows,
+} from "./rows";
 
 export interface SheetHandle {
   addProduct: (product: Product) => void; // fills the first blank line, or a new one
@@ -63,8 +71,8 @@ export function Sheet({ ref, lineEntity, document: name, id, currency, documentO
   sheetRef.current = sheet;
   const hasField = (field: string) => lineEntity.fields.some((f) => f.name === field);
 
-  // applyProduct fills in a row from a product. A price from the customer's price book is left for the
-  // server to set, so that it changes with the quantity.
+  // applyProduct fills in a row from a product. A converted price, or one from a price book, is left for the
+  // server to set, so that it changes with the quantity and the currency.
   const applyProduct = async (row: Row, product: { id: string; title: string }) => {
     sheetRef.current.type(row, "product", product);
     sheetRef.current.type(row, "description", product.title);
@@ -75,11 +83,13 @@ export function Sheet({ ref, lineEntity, document: name, id, currency, documentO
       get(`product/${product.id}`, { fields: "unit_price" }).catch(() => undefined),
       previewMutation([...documentOps, { op: "create", entity: lineEntity.name, fields }]).catch(() => []),
     ]);
-    const priceBookPrice = previewResult.find((r) => r.entity === lineEntity.name)?.unit_price as Money | undefined;
-    const price = priceBookPrice ?? (productRecord?.unit_price as Money | undefined);
+    const listPrice = productRecord?.unit_price as Money | undefined;
+    const price =
+      (previewResult.find((r) => r.entity === lineEntity.name)?.unit_price as Money | undefined) ?? listPrice;
+    const isListPrice = price?.amount === listPrice?.amount && price?.currency === listPrice?.currency;
     const currentRow = sheetRef.current.rows.find((r) => r.key === row.key);
     if (currentRow?.typed.product !== product || currentRow.typed.unit_price !== row.typed.unit_price) return; // the user changed the row while the price was loading
-    const shouldFillPrice = price && !(priceBookPrice && !row.item) && (!currency || price.currency === currency);
+    const shouldFillPrice = price?.currency === currency && (isListPrice || row.item);
     const typed = shouldFillPrice ? toInputValue({ ...amountField, money: false }, price.amount) : "";
     flushSync(() => sheetRef.current.type(currentRow, "unit_price", typed));
     const cell = findCellInput(row.key, "unit_price");
@@ -221,6 +231,14 @@ const SheetRow = memo(function SheetRow({
           }}
           onChoose={(product) => handlersRef.current.applyProduct(row, product)}
         />
+        {hasForeignPrice(row, currency) && (
+          <Text size="xs" c="var(--app-warning)" role="status">
+            {i18n.t("This price is in {from}. Enter it in {currency}, or clear it to use the product’s price.", {
+              from: String(row.typed.priced_in),
+              currency,
+            })}
+          </Text>
+        )}
         {Boolean(lacksPrice) && (
           <Text size="xs" c="var(--app-warning)" role="status">
             {currency

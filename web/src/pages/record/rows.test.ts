@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import { isBlank, opsOf, parsePastedRows, rowsOf } from "./rows";
+import { hasForeignPrice, isBlank, opsOf, parsePastedRows, rowsOf, sheetOf } from "./rows";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
 test("parses pasted spreadsheet rows and skips the header", () => {
   expect(parsePastedRows("Item\tQty\tPrice\nTubes\t3\t€ 1,200.50\nOF-105\tStaplers, red\t2\n")).toEqual([
-    { name: "Tubes", quantity: "3", unit_price: "1,200.50" },
+    { name: "Tubes", quantity: "3", unit_price: "1,200.50", priced_in: "EUR" },
     { name: "OF-105", description: "Staplers, red", quantity: "2" },
   ]);
   expect(parsePastedRows("Staplers")).toBeUndefined();
@@ -40,4 +40,17 @@ test("lines keep their order, and only changes are sent", () => {
     { op: "patch", entity: "order_line", record: "a", etag: "t", fields: { discount: "5", line_number: 3 } },
   ]);
   expect(isBlank({ key: "x", typed: { quantity: "1", tax_rate: "20" } })).toBe(true);
+});
+
+test("a typed or pasted price keeps its currency when the document has another", () => {
+  const typed: Record<string, unknown> = {};
+  const draft = {
+    typed,
+    type: (f: { name: string }, value: unknown) => Object.assign(typed, { [f.name]: value }),
+  } as never;
+  sheetOf([], draft, "EUR").add([{ unit_price: "100" }, ...(parsePastedRows("Net\t1\t900 JPY") ?? [])]);
+  const foreignIn = (currency: string) =>
+    sheetOf([], draft, currency).rows.map((row) => hasForeignPrice(row, currency));
+  expect(foreignIn("EUR")).toEqual([false, true]);
+  expect(foreignIn("JPY")).toEqual([true, false]);
 });

@@ -17,7 +17,7 @@ const draftField = (name: string): Field => ({ id: 0, name, label: "", kind: "te
 
 // rowsOf combines a document's saved lines with the draft, in display order. The draft holds the row order
 // under "order" and each cell under "<row key>.<field>". The pseudo-field "gone" marks a removed line, and
-// "seen" holds the line's ETag from when it was first edited.
+// "seen" holds the line's ETag from when it was first edited. "priced_in" is the currency of the typed price.
 export function rowsOf(items: Item[], draft: Pick<DraftState, "typed">): Row[] {
   const itemsByID = new Map(items.map((item) => [item.id, item]));
   const order = (draft.typed.order as string[] | undefined) ?? [];
@@ -41,12 +41,13 @@ export interface Sheet {
   move: (row: Row, offset: number) => void;
 }
 
-export function sheetOf(items: Item[], draft: DraftState): Sheet {
+export function sheetOf(items: Item[], draft: DraftState, currency: string): Sheet {
   const rows = rowsOf(items, draft);
   const setOrder = (keys: string[]) => draft.type(draftField("order"), keys);
   const type: Sheet["type"] = (row, name, typed) => {
     if (row.item && !row.typed.seen) draft.type(draftField(`${row.key}.seen`), etagOf(row.item));
     draft.type(draftField(`${row.key}.${name}`), typed);
+    if (name === "unit_price") draft.type(draftField(`${row.key}.priced_in`), currency);
   };
   return {
     rows,
@@ -59,6 +60,7 @@ export function sheetOf(items: Item[], draft: DraftState): Sheet {
       for (const row of added) {
         type(row, "quantity", row.typed.quantity ?? "1");
         for (const [name, value] of Object.entries(row.typed)) type(row, name, value);
+        if (row.typed.priced_in) type(row, "priced_in", row.typed.priced_in);
       }
       return added.map((row) => row.key);
     },
@@ -100,12 +102,17 @@ function apiValue(field: Field, typed: InputValue, currency: string): unknown {
   return field.money && currency ? { amount: number, currency } : number;
 }
 
+// hasForeignPrice reports whether a row's price was typed in a currency other than the document's.
+export const hasForeignPrice = (row: Row, currency: string): boolean =>
+  Boolean(row.typed.unit_price && row.typed.priced_in) && row.typed.priced_in !== currency;
+
 // invalidFields returns the names of the fields of a row that the server would reject.
-export function invalidFields(row: Row, fields: Field[]): string[] {
+export function invalidFields(row: Row, fields: Field[], currency = ""): string[] {
   return fields
     .filter((f) => {
       const typed = cellValue(row, f);
       if (f.name === "quantity" && isEmpty(typed)) return true;
+      if (f.name === "unit_price" && hasForeignPrice(row, currency)) return true;
       if (f.kind !== "decimal" || isEmpty(typed)) return false;
       const number = parseNumber(String(typed));
       return number === undefined || (f.percent && !(Number(number) >= 0 && Number(number) <= 100));
@@ -163,6 +170,8 @@ export function parsePastedRows(text: string): Record<string, string>[] | undefi
     const out: Record<string, string> = { name };
     let index = 0;
     cells.forEach((cell, i) => {
+      const currency = /\b[A-Z]{3}\b/.exec(cell.replace("€", " EUR ").replace("£", " GBP "))?.[0];
+      if (currency && numericFields[index] === "unit_price") out.priced_in = currency;
       if (parseNumber(amounts[i] ?? "") !== undefined) out[numericFields[index++] ?? "rest"] = amounts[i] ?? "";
       else if (cell && index === 0) out.description = cell;
       else index++;

@@ -6,7 +6,7 @@ import type { Op } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
 import type { DraftState } from "../../ui/draft";
 import { serverErrors } from "../../ui/form/errors";
-import { invalidFields, opsOf, type Row, type Sheet, sheetOf } from "./rows";
+import { hasForeignPrice, invalidFields, opsOf, type Row, type Sheet, sheetOf } from "./rows";
 import { columnsOf } from "./Sheet";
 
 type RowErrors = Record<string, Record<string, string>>; // by row key and field name; [""][""] holds an error that is not about one row
@@ -50,11 +50,11 @@ export function useLines({
   documentOps = noOps,
 }: Options): LinesState {
   const [errors, setErrors] = useState<RowErrors>({});
-  const sheet = sheetOf(items, draft);
+  const sheet = sheetOf(items, draft, currency);
   const fields = columnsOf(line);
   const { ops, rowKeys } = opsOf({ document: document.name, id, line, currency }, items, draft);
   const invalidRowKeys = new Set(
-    sheet.rows.filter((row) => invalidFields(row, fields).length > 0).map((row) => row.key),
+    sheet.rows.filter((row) => invalidFields(row, fields, currency).length > 0).map((row) => row.key),
   );
   const validOps = ops.filter((_, i) => !invalidRowKeys.has(rowKeys[i] ?? ""));
   const hasOps = documentOps.length + validOps.length > 0;
@@ -70,8 +70,22 @@ export function useLines({
 
   const validate = () => {
     const invalid = sheet.rows.flatMap((row): [string, Record<string, string>][] => {
-      const names = ops.some((_, i) => rowKeys[i] === row.key) ? invalidFields(row, fields) : [];
-      return names.length ? [[row.key, Object.fromEntries(names.map((name) => [name, errorMessage(row, name)]))]] : [];
+      const names = ops.some((_, i) => rowKeys[i] === row.key) ? invalidFields(row, fields, currency) : [];
+      return names.length
+        ? [
+            [
+              row.key,
+              Object.fromEntries(
+                names.map((name) => [
+                  name,
+                  name === "unit_price" && hasForeignPrice(row, currency)
+                    ? i18n.t("Enter the price in {currency}.", { currency })
+                    : errorMessage(row, name),
+                ]),
+              ),
+            ],
+          ]
+        : [];
     });
     setErrors(Object.fromEntries(invalid));
     const [first] = invalid;

@@ -17,7 +17,6 @@ import css from "../parts.module.css";
 import { titleOf } from "../title";
 import { FormContext } from "./context";
 import { type FieldErrors, serverErrors, validateFields } from "./errors";
-import { lastCurrency, rememberCurrency } from "./lastCurrency";
 import { PossibleDuplicates } from "./PossibleDuplicates";
 
 export interface NewRecordProps {
@@ -41,8 +40,8 @@ function initialValue(entity: Entity, field: Field, prefill: Fields): InputValue
   return toInputValue(field, undefined);
 }
 
-// useDefaultCurrency returns the currency of a new amount: that of the account, or else of the user's latest account
-// that has one, or else the organization's. A new installation has none of these, and uses the last one entered.
+// useDefaultCurrency returns the currency of a new amount: that of the account, or else the organization's. Until an
+// account is chosen, the user's latest account that has a currency stands in for it.
 function useDefaultCurrency(account?: RecordRef | null): string {
   const company = useCompanyCurrency();
   const chosen = useItem("account", account?.id ?? "");
@@ -55,7 +54,7 @@ function useDefaultCurrency(account?: RecordRef | null): string {
   });
   return chosen.isLoading || usual.isLoading
     ? ""
-    : String(chosen.data?.currency ?? usual.data?.items[0]?.currency ?? (company || lastCurrency()));
+    : String(chosen.data?.currency ?? (account ? undefined : usual.data?.items[0]?.currency) ?? company);
 }
 
 // NewRecordForm enters a new record. It shows the entity's quick-create fields, and the others on request.
@@ -125,7 +124,6 @@ export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDis
       const values = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]));
       const written = await createOrUpdate(entity, id, values);
       draft.drop();
-      rememberCurrency(values);
       const createdID = written.record?.id ?? id; // the server derives some IDs from field values
       queryClient.setQueryData(createdKey(createdID), written);
       onCreated({ id: createdID, title: written.record ? titleOf(entity, written.record) : "" });

@@ -27,7 +27,7 @@ test("a row in one currency drills down to the records in that currency", () => 
     ["won", "USD", 2],
     ["won", null, null],
   ];
-  const [euros, dollars] = ['amount >= "0 EUR" || amount < "0 EUR"', 'amount >= "0 USD" || amount < "0 USD"'];
+  const [euros, dollars] = ['amount.currency == "EUR"', 'amount.currency == "USD"'];
   expect(shape("stage", "sum(amount*2)", rows).rows.map((r) => r.filter)).toEqual([
     `(stage == "won") && (${euros})`,
     `(stage == "won") && (${dollars})`,

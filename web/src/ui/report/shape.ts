@@ -182,10 +182,7 @@ function currencyFilter(
   partial: boolean,
 ): (currency: string) => string {
   const currencies = [...new Set(rowCurrencies)];
-  // A comparison matches only amounts in the same currency, so ">= 0 or < 0" matches every amount in that
-  // currency.
-  const matchCurrency = (currency: string) =>
-    moneyFields.map((a) => `${a} >= "0 ${currency}" || ${a} < "0 ${currency}"`).join(" || ");
+  const matchCurrency = (currency: string) => moneyFields.map((a) => `${a}.currency == "${currency}"`).join(" || ");
   return (currency) => {
     if (moneyFields.length === 0 || (currencies.length < 2 && !partial)) return "";
     if (partial && !currency) return moneyFields.map((a) => `${a} == null`).join(" && ");
@@ -316,7 +313,7 @@ function equalsFilter(kind: string, path: string, value: unknown): string {
       return `${path} == ${value}`;
     case "decimal":
       return typeof value === "object"
-        ? `${path} == "${(value as Money).amount} ${(value as Money).currency}"`
+        ? `${path} == "${(value as Money).amount} ${(value as Money).currency}" && ${path}.currency == "${(value as Money).currency}"`
         : `${path} == ${value}`;
     case "date":
       return `${path} == date("${value}")`;

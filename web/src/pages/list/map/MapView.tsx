@@ -3,6 +3,7 @@ import { Alert, Anchor, Button, Group, Select, Skeleton, Text, Title, UnstyledBu
 import { Suspense, useState } from "react";
 import { useRecords } from "../../../api/lists";
 import type { Entity, Field } from "../../../api/types";
+import { LeftOut } from "../../../ui/FieldValue";
 import { allOf, quoted } from "../../../ui/filter/text";
 import { lazy } from "../../../ui/lazy";
 import { titleFieldNames } from "../../../ui/title";
@@ -27,7 +28,7 @@ export default function MapView({ entity, field, filter }: Props) {
   const [selectedKey, setSelectedKey] = useState<string>();
   const numericFields = entity.fields.filter((f) => !f.retired && (f.kind === "decimal" || f.kind === "integer"));
   const measureField = numericFields.find((f) => f.name === measureName);
-  const { places, error } = usePlaces(entity.name, field, filter, measureField);
+  const { places, unrated, error } = usePlaces(entity.name, field, filter, measureField);
   if (error) return <Alert color="red">{error.message}</Alert>;
   if (!places) return <Skeleton flex={1} />;
   const placeKey = (p: Place) => `${p.city}\n${p.country}`;
@@ -51,6 +52,7 @@ export default function MapView({ entity, field, filter }: Props) {
           allowDeselect={false}
           onChange={(to) => setMeasureName(to ?? "")}
         />
+        <LeftOut currencies={unrated} />
         {(noCity > 0 || unknownCity > 0) && (
           <Text size="sm" title={unrecognized.map((p) => p.city).join(", ")}>
             {i18n.t("Not on the map: {noCity} without a city, {unknownCity} with an unrecognized city.", {

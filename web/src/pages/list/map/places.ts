@@ -1,4 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
+import { useCompanyCurrency } from "../../../api/hooks";
 import { type Report, useReport } from "../../../api/lists";
 import type { Field, Money } from "../../../api/types";
 import { type Gazetteer, type Point, parseGazetteer } from "./cities";
@@ -24,13 +25,16 @@ const useGazetteer = () =>
 // usePlaces groups a list's records by city and returns the places, sorted by descending weight.
 export function usePlaces(entity: string, field: Field, filter: string, measureField?: Field) {
   const locate = useGazetteer();
+  const currency = useCompanyCurrency();
   const report = useReport({
     entity,
     filter,
     group: `${field.name}.city,${field.name}.country`,
     measure: measureField ? `count,sum(${measureField.name}) as total` : "count",
+    ...(measureField?.money && currency && { currency }),
   });
-  return { error: report.error, places: report.data && locate ? placesOf(report.data, locate) : undefined };
+  const unrated = report.data?.missing_rates?.map((m) => m.currency);
+  return { error: report.error, unrated, places: report.data && locate ? placesOf(report.data, locate) : undefined };
 }
 
 const amount = (sum: unknown) => Number(typeof sum === "object" && sum ? (sum as Money).amount : (sum ?? 0));

@@ -1,17 +1,18 @@
-package derive
+package money
 
 import (
 	"cmp"
 	"iter"
 	"math/big"
+	"math/bits"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 )
 
-// An ExchangeRate states that one unit of Base is worth Rate units of Currency, starting on the day From.
-type ExchangeRate struct {
+// A Rate states that one unit of Base is worth Rate units of Currency, starting on the day From.
+type Rate struct {
 	Base, Currency string // ISO 4217
 	From           int64  // first day on which the rate applies, in days since January 1, 1970
 	Rate           crm.Value
@@ -21,8 +22,27 @@ type ExchangeRate struct {
 // product of two rates fits in a Factor.
 const rateDigitsLimit = 1_000_000_000
 
-// isValidRate reports whether v is a valid exchange rate.
-func isValidRate(v crm.Value) bool { return v.Int() > 0 && rateOf(v).n < rateDigitsLimit }
+// Valid reports whether the rate is positive and has at most 9 digits.
+func (x Rate) Valid() bool { return x.Rate.Int() > 0 && trimZeros(x.Rate).Int() < rateDigitsLimit }
+
+// trimZeros returns a Decimal without trailing zeros in its fraction.
+func trimZeros(v crm.Value) crm.Value {
+	for v.Scale() > 0 && v.Int()%10 == 0 {
+		v = crm.DecimalValue(v.Int()/10, v.Scale()-1, v.Currency())
+	}
+	return v
+}
+
+// ReadRate decodes a record of e, the exchange rate entity.
+func ReadRate(e *crm.Entity, r *crm.Record) Rate {
+	value := func(name string) crm.Value {
+		if f := e.Field(name); f != nil {
+			return r.Value(f.ID)
+		}
+		return crm.Value{}
+	}
+	return Rate{Base: value("base").Str(), Currency: value("currency").Str(), From: value("valid_from").Int(), Rate: value("rate")}
+}
 
 // Rates is a table of exchange rates.
 type Rates struct {
@@ -33,16 +53,16 @@ type Rates struct {
 // A datedRate is a rate for one currency pair and the day on which it takes effect.
 type datedRate struct {
 	from int64
-	rate taxRate
+	rate crm.Value
 }
 
 // NewRates builds a table from rates in any order, skipping invalid ones.
-func NewRates(all iter.Seq[ExchangeRate]) *Rates {
+func NewRates(all iter.Seq[Rate]) *Rates {
 	r := &Rates{pairs: map[[2]string][]datedRate{}}
 	for x := range all {
-		if isValidRate(x.Rate) && x.Base != x.Currency {
+		if x.Valid() && x.Base != x.Currency {
 			pair := [2]string{x.Base, x.Currency}
-			r.pairs[pair] = append(r.pairs[pair], datedRate{x.From, rateOf(x.Rate)})
+			r.pairs[pair] = append(r.pairs[pair], datedRate{x.From, trimZeros(x.Rate)})
 		}
 	}
 	for pair, list := range r.pairs {
@@ -72,9 +92,9 @@ func (l leg) hasRates() bool { return l.direct != nil || l.inverse != nil }
 func (l leg) factorOn(day int64) (f Factor, since int64, ok bool) {
 	direct, ok := latestRate(l.direct, day)
 	if inverse, hasInverse := latestRate(l.inverse, day); hasInverse && (!ok || inverse.from > direct.from) {
-		return Factor{Num: pow10(inverse.rate.scale), Den: uint64(inverse.rate.n)}, inverse.from, true
+		return Factor{Num: pow10(inverse.rate.Scale()), Den: uint64(inverse.rate.Int())}, inverse.from, true
 	}
-	return Factor{Num: uint64(direct.rate.n), Den: pow10(direct.rate.scale)}, direct.from, ok
+	return Factor{Num: uint64(direct.rate.Int()), Den: pow10(direct.rate.Scale())}, direct.from, ok
 }
 
 func latestRate(list []datedRate, day int64) (datedRate, bool) {
@@ -153,7 +173,20 @@ func (f Factor) ConvertScaled(n *big.Int, scale, digits int) *big.Int {
 // Convert converts v to currency, the target of f, rounding once to its minor unit. It reports false on
 // overflow.
 func (f Factor) Convert(v crm.Value, currency string) (crm.Value, bool) {
-	digits := MinorDigits(currency)
+	return f.convert(v, currency, MinorDigits(currency))
+}
+
+func (f Factor) convert(v crm.Value, currency string, digits uint8) (crm.Value, bool) {
+	numHigh, num := bits.Mul64(f.Num, pow10(digits))
+	denHigh, den := bits.Mul64(f.Den, pow10(v.Scale()))
+	// Filters and sorts convert every record, so the usual case must not allocate.
+	if hi, lo := bits.Mul64(uint64(v.Int()), num); v.Int() >= 0 && numHigh == 0 && denHigh == 0 && hi < den/4 {
+		q, rest := bits.Div64(hi, lo, den)
+		if rest >= den-rest {
+			q++
+		}
+		return crm.DecimalValue(int64(q), digits, currency), true
+	}
 	n := f.ConvertScaled(big.NewInt(v.Int()), int(v.Scale()), int(digits))
 	return crm.DecimalValue(n.Int64(), digits, currency), n.IsInt64()
 }
