@@ -4,9 +4,6 @@ imagePullSecrets: []
 role: master         # or replica: a single pod for one branch
 masters: 3           # before lowering this, remove the highest-numbered masters from the cluster
 
-# Only for `helm install`: the masters' site. If set, a single master initializes a new cluster.
-initSite: ""
-
 # The Secret with the join tokens for new pods, keyed by pod name. Default: RELEASE-join.
 joinSecret: ""
 

@@ -29,7 +29,7 @@ in_pod() {
   ip netns exec "$pod" env "${vars[@]}" TMPDIR=/tmp chroot --userspec 65532:65532 "$pod" /usr/bin/tradepost "$@"
 }
 
-# start_pod RELEASE ORDINAL ADDRESS
+# start_pod RELEASE ORDINAL ADDRESS [COMMAND...]
 start_pod() {
   local pod=$1-$2 spec args
   spec=$(kubectl get statefulset "$1" -o json | jq '.spec.template.spec.containers[0]')
@@ -49,6 +49,7 @@ start_pod() {
   ip link add "$pod" up master pods type veth peer eth0 netns "$pod"
   printf 'link set lo up\nlink set eth0 up\naddress add %s/24 dev eth0\n' "$3" | ip -n "$pod" -batch -
   in_pod "$pod" "${args[@]}" &>"$pod.log" &
+  if (($# > 3)); then in_pod "$pod" "${@:4}"; fi
   for probe in liveness readiness; do await curl -f --noproxy '*' "http://$3:8400$(jq -r ".${probe}Probe.httpGet.path" <<<"$spec")"; done
 }
 
@@ -72,13 +73,11 @@ helm template all "$chart" --set image="$1",external.domain=example.com,filesSec
   kubectl create --dry-run=server --validate=strict --warnings-as-errors -f -
 
 echo "== three masters"
-helm install crm "$chart" --set image="$1",initSite=hq
-start_pod crm 0 10.9.0.10
+helm install crm "$chart" --set image="$1"
+start_pod crm 0 10.9.0.10 init --site hq
 mkdir join
 for i in 1 2; do in_pod crm-0 token create --site hq --role master >join/crm-$i; done
 kubectl create secret generic crm-join --from-file join
-if helm upgrade crm "$chart" --reuse-values; then exit 1; fi
-helm upgrade crm "$chart" --reuse-values --set initSite=
 for i in 1 2; do start_pod crm $i 10.9.0.1$i; done
 three_vote() { [ "$(in_pod crm-0 operator raft list-peers | grep -cw voter)" = 3 ]; }
 await three_vote

@@ -3,7 +3,7 @@
 {{- end }}
 
 {{- define "tradepost.pods" -}}
-{{ if or .Values.initSite (eq .Values.role "replica") }}1{{ else }}{{ .Values.masters }}{{ end }}
+{{ if eq .Values.role "replica" }}1{{ else }}{{ .Values.masters }}{{ end }}
 {{- end }}
 
 {{- define "tradepost.joinSecret" -}}

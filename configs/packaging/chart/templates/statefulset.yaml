@@ -1,6 +1,3 @@
-{{- if and .Values.initSite (or .Release.IsUpgrade (ne .Values.role "master")) }}
-{{- fail "initSite is only for installing the first master: a pod that loses its volume would start a second cluster. Pass --set initSite=" }}
-{{- end }}
 {{- $inside := printf "%s-nodes.%s.svc" .Release.Name .Release.Namespace }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -45,12 +42,9 @@ spec:
           image: {{ required "image is required: set it to the image built by `make image`, for example registry.example.com/tradepost:TAG" .Values.image | quote }}
           args:
             - serve
-            {{- if .Values.initSite }}
-            - --init-site={{ .Values.initSite }}
-            {{- else }}
+            - --await-node
             - --join-file=/etc/tradepost-join/$(POD)
             - --role={{ .Values.role }}
-            {{- end }}
             - --advertise-sync=$(POD).{{ .Values.external.domain | default $inside }}:7400
             - --advertise-raft=$(POD).{{ $inside }}:7401
             {{- if not (dig "advertise" "http" "" .Values.settings) }}
