@@ -79,10 +79,10 @@ client/ts/node_modules/.package-lock.json: client/ts/package-lock.json | require
 demo: build
 	./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
 
-# Creates an empty install in tradepost-data and runs it. Later starts use `./tradepost serve`, which fails if the data
-# is missing instead of creating a new cluster.
+# Creates an empty install in tradepost-data, unless there is one, and runs it. A service must use `tradepost serve`,
+# which fails if the data is missing instead of creating a new cluster.
 setup: build
-	./tradepost init --site hq
+	@test -n "$$(ls -A "$${TRADEPOST_DIR:-tradepost-data}" 2>/dev/null)" || ./tradepost init --site hq
 	./tradepost serve --log-level warn
 
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.

@@ -40,7 +40,7 @@ type Config struct {
 	Keys         *keyring.Keeper      // encrypts the values of encrypted fields; nil: values pass unchanged
 	Audit        *audit.Log           // nil: nothing is logged
 	Anomalies    *anomaly.Detector    // enforces the hourly read quota of each user; nil: no quota
-	Mail         Mailer
+	Mail         MailConfig
 	EgressAllow  []netip.Prefix   // private networks that the node may call
 	Logger       *slog.Logger     // nil: slog.Default
 	Now          func() time.Time // nil: time.Now
@@ -87,7 +87,7 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 // Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
+	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
 		Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
 
@@ -95,11 +95,12 @@ func (a *App) Env() Env {
 // bypass Read and Write.
 type Env struct {
 	Self      crm.NodeID
+	Site      string
 	Master    bool
 	Keys      *keyring.Keeper   // never nil
 	Audit     *audit.Log        // may be nil
 	Anomalies *anomaly.Detector // may be nil
-	Mail      Mailer
+	Mail      MailConfig
 	Logger    *slog.Logger
 	Rand      io.Reader
 

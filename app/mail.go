@@ -1,16 +1,19 @@
 package app
 
 import (
+	"net/netip"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
-// A Mailer sends the node's email. The zero value sends none.
-type Mailer struct {
-	Sender  *mail.Sender // nil: no server is configured
-	Company string       // stands in for the name on the default letterhead until there is one
-	BaseURL string       // the node's public base URL for links, such as https://lisbon.example.com
+// A MailConfig is what a node adds to the mail settings that package company stores. All fields are optional.
+type MailConfig struct {
+	Provider   *mail.Sender   // a hosting provider's server, for an organization that has none
+	Networks   []netip.Prefix // private networks in which the company's own server may be
+	WebAddress string         // the node's configured public URL, without a final slash
+	DirectURL  func() string  // returns the URL at which the node listens; nil behind a proxy
 }
 
 // A Recipient is the addressee of an email.
@@ -25,14 +28,6 @@ func RecipientOf(e *crm.Entity, r *crm.Record) Recipient {
 		return ""
 	}
 	return Recipient{text("email"), e.TitleOf(r), text("locale")}
-}
-
-// Ready returns a mail.CodeUnavailable error if email is not configured on this node.
-func (m Mailer) Ready() error {
-	if m.Sender == nil {
-		return &crm.Error{Code: mail.CodeUnavailable, Op: "send mail", Message: "email is not configured on this node: share the link yourself, or add an SMTP server to the mail setting"}
-	}
-	return nil
 }
 
 // checkSendsEmail refuses an edit that would queue an email as a side effect, such as an import of exported activities.

@@ -12,7 +12,6 @@ import (
 	"io"
 	"maps"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -25,7 +24,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 )
 
 const (
@@ -104,20 +103,24 @@ func startSendingMaster(ctx context.Context, c *cluster, mailServer string, sign
 	if err != nil {
 		return nil, err
 	}
-	dkim := mail.DKIMSettings{Selector: "news", KeyFile: filepath.Join(c.dir, "dkim.pem")}
-	m.settings.WebAddress = "https://crm.example.com"
-	m.settings.Mail = mail.Settings{Server: mailServer, From: "news@example.com", Plain: true}
-	if signed {
-		m.settings.Mail.DKIM = dkim
-	}
-	encoded := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
-	if err := errors.Join(os.WriteFile(dkim.KeyFile, encoded, 0o600), m.stop(), m.start(c.env(nil))); err != nil {
-		return nil, err
+	in := api.MailServerInput{WebAddress: "https://crm.example.com"}
+	if in.Server, in.From = mailServer, "news@example.com"; signed {
+		in.DKIMSelector = "news"
+		in.DKIMKey = string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}))
 	}
 	if _, err := c.leader(ctx); err != nil {
 		return nil, err
 	}
-	return m.client()
+	cl, err := m.client()
+	if err != nil {
+		return nil, err
+	}
+	for {
+		if _, err := cl.Company().SetMailServer(ctx, in); crm.CodeOf(err) != fieldcrypt.CodeNoKeys {
+			return cl, err
+		}
+		time.Sleep(50 * time.Millisecond) // a new cluster is creating its keys
+	}
 }
 
 // createCampaign creates subscribers, a template of 2 KB and a draft campaign, whose ID it returns.

@@ -42,11 +42,5 @@ sign_in:                # user sign-in; see docs/administration/authentication.m
   max_age: 12h          # maximum session lifetime
   openid: []            # OpenID Connect identity providers
 company:                # branding shown to customers; see docs/user-guide/service.md
-  name: Tradepost       # shown until an admin sets a name under Settings > Company
   color: ""             # portal color, e.g. "#1864ab"
-web_address: ""         # public URL of this node, e.g. https://lisbon.example.com; used for links in emails
-mail:                   # outgoing email; without a server, you must send links to users yourself
-  server: ""            # host:port, e.g. mail.example.com:587; if it is on a private network, add that to egress_allow
-  from: ""              # e.g. Acme <service@example.com>
-  user: ""
-  password_file: ""     # e.g. /etc/tradepost/mail.password
+web_address: ""         # public URL of this node, e.g. https://lisbon.example.com; optional, for links in emails

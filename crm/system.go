@@ -212,7 +212,7 @@ func systemEntities() []*Entity {
 		pluginEntity(), phoneLineEntity(), modelEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), campaignClaimEntity(),
-	}, slices.Concat(workflowEntities(), mailboxEntities())...)
+	}, slices.Concat(workflowEntities(), mailboxEntities(), mailServerEntities())...)
 }
 
 func ruleEntity() *Entity {

@@ -16,7 +16,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
@@ -35,7 +34,7 @@ func runCampaignTest(t *testing.T, test func(*campaignTest)) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := &campaignTest{T: t, sink: sink}
 		c.hq, c.branch = newPair(t)
-		c.restartWith(sink.Addr)
+		c.useMailServer(sink.Addr)
 		c.template = c.create("message_template", api.Fields{"name": "News", "language": "en", "subject": "Hello {{contact.last_name}}", "body": "<p>News</p>"})
 		c.create("message_template", api.Fields{"name": "News", "language": "fr", "subject": "Bonjour {{contact.last_name}}", "body": "<p>Nouvelles</p>"})
 		test(c)
@@ -49,14 +48,7 @@ func runSlowCampaignTest(t *testing.T, test func(*campaignTest)) {
 	runCampaignTest(t, test)
 }
 
-func (c *campaignTest) restartWith(mailServer string) {
-	c.hq.stop()
-	s := c.hq.settings
-	s.EgressAllow, s.WebAddress = []string{"127.0.0.1"}, "https://crm.example.com"
-	s.Mail = mail.Settings{Server: mailServer, From: "news@example.com", Plain: true}
-	c.hq = startNode(c.T, s)
-	eventually(c.T, c.hq.app.Ready)
-}
+func (c *campaignTest) useMailServer(addr string) { c.hq.setMailServer(c.T, addr, "news@example.com") }
 
 func (c *campaignTest) ok(_ any, err error) { c.Helper(); must(c, err) }
 
@@ -226,10 +218,10 @@ func TestCampaign_WaitsForTheServerTheLimitAndPauses(t *testing.T) {
 			c.subscriber("contact", fmt.Sprint("p", i), nil)
 		}
 		id := c.draft(api.Fields{"hourly_limit": 360})
-		c.restartWith("127.0.0.1:1")
+		c.useMailServer("127.0.0.1:1")
 		c.send(id)
 		c.wantState(id, "sending", "not sent", "pending:6")
-		c.restartWith(c.sink.Addr)
+		c.useMailServer(c.sink.Addr)
 		c.hq.awaitJob(c.T, "campaign", api.QueuedWaiting)
 		passTime(18 * time.Second)
 		c.wantState(id, "sending", "", "pending:4 sent:2")
@@ -289,7 +281,8 @@ func TestCampaign_ScheduledAtAnOfflineBranchStaysInItsTerritories(t *testing.T) 
 				c.ok(cl.Campaign(created.Item.ID).Test(ctx, "manager@example.com", 0))
 			}
 		}
-		c.restartWith(c.sink.Addr)
+		c.hq = startNode(c.T, c.hq.settings)
+		eventually(c.T, c.hq.app.Ready)
 		awaitBranch(c.T, c.hq, c.branch)
 		passTime(5 * time.Second)
 		_, subjects := c.received()

@@ -49,7 +49,6 @@ func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
 	t.Cleanup(server.Close)
 	s := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
 	s.EgressAllow, s.WebAddress, s.FileMB = []string{"127.0.0.1"}, "https://crm.example.com", 1
-	s.Mail = mail.Settings{Server: cmp.Or(smtpAddr, server.SMTPAddr), From: "crm@example.com", Plain: true}
 	env, start, elapsed := testEnv, time.Now(), new(atomic.Int64)
 	env.Now = func() time.Time { return start.Add(time.Duration(elapsed.Load())) } // the limits per sender restart on the hour
 	_, err = Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
@@ -57,6 +56,7 @@ func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
 	e := &emailTest{testNode: startNodeWithEnv(t, s, env), t: t, mail: server, elapsed: elapsed}
 	eventually(t, e.app.Ready)
 	eventually(t, e.keys.CheckCanEncrypt)
+	e.setMailServer(t, cmp.Or(smtpAddr, server.SMTPAddr), "crm@example.com")
 	e.salesID, e.sales = e.user("ana@example.com", "sales")
 	e.account = e.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	e.contact = e.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "email": "Rui@acme.test", "account": e.account})

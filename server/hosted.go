@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"slices"
@@ -143,16 +142,8 @@ func firstRecord(rd *store.Reader, entity crm.EntityID, filter string) (*crm.Rec
 	return page.Records[0], err
 }
 
-// AddAdmin adds a user with the admin role at the head office.
-func (h Hosted) AddAdmin(ctx context.Context, email string) error {
-	_, err := h.app.Write(ctx, app.Caller{Actor: "admin", Channel: app.System}, app.Local, func(rd *store.Reader, req *crm.Request) (err error) {
-		fields := map[string]json.RawMessage{"email": queue.JSON(email), "name": queue.JSON(email), "site": queue.JSON(h.id.Site), "roles": queue.JSON([]string{"admin"})}
-		req.Intent = "user.create"
-		req.Ops, err = crm.ParseOps(rd.Schema(), []crm.OpJSON{{Op: "create", Entity: "user", Record: h.app.NewID().String(), Fields: fields}})
-		return err
-	})
-	return err
-}
+// Setup returns what creates the first admin.
+func (h Hosted) Setup() *accounts.Setup { return h.accounts.Setup }
 
 // Invite returns a new invitation for a user. The error has code not_found if no user has the email address.
 func (h Hosted) Invite(ctx context.Context, email string) (api.Invitation, error) {

@@ -9,16 +9,25 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// mailer returns the node's configuration for sending email.
-func (n *Node) mailer() app.Mailer {
-	m := app.Mailer{BaseURL: strings.TrimRight(n.settings.WebAddress, "/"), Company: n.settings.Company.Name}
-	if n.settings.Mail.Server != "" {
-		m.Sender = &mail.Sender{Settings: n.settings.Mail, AllowedNetworks: n.configuredNetworks()}
+// localNetworks are where a company that runs its own nodes may have its mail server. They exclude link-local
+// addresses, and so the metadata services of clouds.
+var localNetworks = []string{"127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"}
+
+func (n *Node) mailConfig() app.MailConfig {
+	s := n.settings
+	c := app.MailConfig{WebAddress: strings.TrimRight(s.WebAddress, "/"), Networks: config.Prefixes(s.EgressAllow)}
+	if !s.BehindProxy && !n.env.NoHTTP {
+		c.DirectURL = func() string { return webURL(n) }
 	}
-	return m
+	if !n.env.Hosted {
+		c.Networks = append(c.Networks, config.Prefixes(localNetworks)...)
+	} else if s.Host.Mail.Server != "" {
+		c.Provider = &mail.Sender{Settings: s.Host.Mail, AllowedNetworks: config.AllNetworks}
+	}
+	return c
 }
 
-// configuredNetworks returns the private networks in which the mail server and the backup target may be. A provider
+// configuredNetworks returns the private networks in which the file bucket and the backup target may be. A provider
 // need not list them in egress_allow, which would open them to every organization.
 func (n *Node) configuredNetworks() []netip.Prefix {
 	if n.env.Hosted {

@@ -11,11 +11,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// AwaitSetupLink waits until a running master knows whether its cluster has users. If it has none, AwaitSetupLink
-// returns the link that creates the first admin. It returns "" otherwise, at a replica, and when ctx ends.
-func AwaitSetupLink(ctx context.Context, n *Node) string {
+// AwaitStartLink waits until a running master knows whether its cluster has users. It returns the link that creates
+// the first admin if there are none, and otherwise the node's URL. The link is "" at a replica, and when ctx ends.
+func AwaitStartLink(ctx context.Context, n *Node) (link string, isSetup bool) {
 	if n.accounts == nil || n.accounts.Setup == nil {
-		return ""
+		return "", false
 	}
 	for {
 		if n.master.Ready() == nil {
@@ -27,14 +27,15 @@ func AwaitSetupLink(ctx context.Context, n *Node) string {
 			case err != nil:
 				n.log().Debug("failed to check for users; will retry", "error", err)
 			case needed:
-				return webURL(n) + n.accounts.Setup.NewLink()
+				path, _ := n.accounts.Setup.NewLink()
+				return webURL(n) + path, true
 			default:
-				return ""
+				return webURL(n), false
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return ""
+			return "", false
 		case <-time.After(250 * time.Millisecond):
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
@@ -39,10 +38,9 @@ func passTime(d time.Duration) { <-time.After(d) }
 // later, when a contact has also expired.
 func newScheduleTest(t *testing.T, sink *smtpsink.Sink, to ...string) (m *testNode, startLater func() *testNode) {
 	s, _ := newStoppedMaster(t)
-	s.EgressAllow, s.WebAddress = []string{"127.0.0.1"}, "https://crm.example.com"
-	s.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
 	m = startNode(t, s)
 	eventually(t, m.app.Ready)
+	m.setMailServer(t, sink.Addr, "crm@example.com")
 	m.mustCreate(t, "contact", api.Fields{"last_name": "Silva"})
 	m.mustCreate(t, "retention_rule", api.Fields{"name": "Old", "entity": "contact", "months": 1, "action": "delete", "active": true})
 	for _, name := range to {
@@ -94,7 +92,11 @@ func TestTasks_ReportWithoutAMailServerShowsWhy(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	inVirtualTime(t, func(t *testing.T) {
 		m, startLater := newScheduleTest(t, sink, "ana")
-		m.settings.Mail = mail.Settings{}
+		m = startNode(t, m.settings)
+		eventually(t, m.app.Ready)
+		_, err := m.api.Company().RemoveMailServer(t.Context())
+		must(t, err)
+		m.stop()
 		m = startLater()
 		passTime(20 * time.Second)
 		if j := m.awaitJob(t, "report", api.QueuedWaiting); !strings.Contains(fmt.Sprint(j.Attempts), "not configured") {
@@ -107,6 +109,7 @@ func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
+		master.setMailServer(t, sink.Addr, "crm@example.com")
 		report := branch.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"})
 		_, err := branch.api.Create(t.Context(), "report_schedule", api.Fields{"report": report, "every": "day", "hour": 1, "to": "ana@example.com", "format": "csv", "node": branch.id.Node}, client.Wait(10*time.Second))
 		must(t, err)
@@ -114,10 +117,7 @@ func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
 		branch.stop()
 		passTime(25 * time.Hour)
 		for wantEmails, n := range []*testNode{master, branch} {
-			s := n.settings
-			s.EgressAllow, s.WebAddress = []string{"127.0.0.1"}, "https://crm.example.com"
-			s.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
-			n = startNode(t, s)
+			n = startNode(t, n.settings)
 			if passTime(2 * time.Minute); sink.UnreadCount() != wantEmails {
 				t.Errorf("the %s alone sent %d emails, want %d", n.id.Role, sink.UnreadCount(), wantEmails)
 			}
@@ -173,7 +173,7 @@ func TestJobQueue_InterruptsAttempts(t *testing.T) {
 		masters := &deposableMaster{Masters: m.master}
 		var running atomic.Int32
 		scan := func(context.Context, *app.Call) ([]queue.Work, error) {
-			return []queue.Work{{Key: "any master"}, {Key: "this master", Node: m.id.Node}, {Key: "another master", Node: 99}}, nil
+			return []queue.Work{{Key: "first"}, {Key: "second"}}, nil
 		}
 		runner := queue.NewRunner(m.app, masters)
 		runner.AddTasks(queue.Task{Kind: "test", NewScanner: func() queue.Scanner { return scan }, Run: func(ctx context.Context, _ *queue.Attempt) error {
@@ -193,10 +193,10 @@ func TestJobQueue_InterruptsAttempts(t *testing.T) {
 		}
 		wantRunning(2)
 		masters.deposed.Store(true)
-		wantRunning(1)
+		wantRunning(0)
 		masters.deposed.Store(false)
 		wantRunning(2)
-		for range 3 {
+		for range 2 {
 			must(t, m.api.JobQueue().Cancel(t.Context(), m.awaitJob(t, "test", api.QueuedWaiting).ID))
 		}
 		wantRunning(0)

@@ -70,13 +70,12 @@ func newWebhookTest(t *testing.T) *webhookTest {
 	s, env := newTestSettings(t, filepath.Join(t.TempDir(), "hq")), testEnv
 	s.EgressAllow, env.Now = []string{"127.0.0.1"}, func() time.Time { return start.Add(time.Duration(w.skew.Load())) }
 	w.mail = smtpsink.New(t, nil, false, nil)
-	s.WebAddress = "https://crm.example.com"
-	s.Mail.Server, s.Mail.From, s.Mail.Plain = w.mail.Addr, "crm@example.com", true
 	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)
 	w.testNode, w.url = startNodeWithEnv(t, s, env), receiver.URL
 	eventually(t, w.app.Ready)
 	eventually(t, w.keys.CheckCanEncrypt)
+	w.setMailServer(t, w.mail.Addr, "crm@example.com")
 	w.secret = w.add("sync", w.url).Secret
 	return w
 }

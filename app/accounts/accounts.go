@@ -74,8 +74,8 @@ const invitationPath = "/signin#invitation="
 
 // RequestPasswordReset queues an email with a link that sets a new password. Run sends it later, so that neither the
 // result nor its timing reveals whether a user has that address.
-func (s *Service) RequestPasswordReset(client identity.Client, in api.SignInLinkRequest) error {
-	if err := cmp.Or(s.App.Env().Mail.Ready(), s.Authenticator.ThrottleResetRequest(client)); err != nil {
+func (s *Service) RequestPasswordReset(ctx context.Context, client identity.Client, in api.SignInLinkRequest) error {
+	if err := cmp.Or(company.CheckMail(ctx, s.App), s.Authenticator.ThrottleResetRequest(client)); err != nil {
 		return err
 	}
 	return s.queueLink(func(ctx context.Context) error {
@@ -92,7 +92,7 @@ func (s *Service) RequestPasswordReset(client identity.Client, in api.SignInLink
 func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRequest]) (out api.Invitation, err error) {
 	id, recipient, err := s.loadUser(ctx, c, in.ID)
 	if err == nil && in.Body.SendEmail {
-		err = c.App.Env().Mail.Ready()
+		err = company.CheckMail(ctx, c.App)
 	}
 	if err != nil {
 		return out, err

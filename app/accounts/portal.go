@@ -22,8 +22,8 @@ const (
 
 // RequestLink queues a sign-in link for a customer. Run sends it later, so that neither the result nor its
 // timing reveals whether a customer has that address.
-func (s *Service) RequestLink(client identity.Client, in api.SignInLinkRequest) error {
-	if err := cmp.Or(s.App.Env().Mail.Ready(), s.Portal.ThrottleLinkRequest(client)); err != nil {
+func (s *Service) RequestLink(ctx context.Context, client identity.Client, in api.SignInLinkRequest) error {
+	if err := cmp.Or(company.CheckMail(ctx, s.App), s.Portal.ThrottleLinkRequest(client)); err != nil {
 		return err
 	}
 	return s.queueLink(func(ctx context.Context) error { return s.sendLink(ctx, in) })
@@ -86,12 +86,16 @@ func (s *Service) InviteCustomer(ctx context.Context, c *app.Call, in app.ByID) 
 	if s.Portal == nil {
 		return out, app.NotSupported("invite a customer", "a node that serves users")
 	}
+	hasMail, err := company.HasMail(ctx, c.App)
+	if err != nil {
+		return out, err
+	}
 	id, err := s.enablePortal(ctx, c, in.ID)
 	if err != nil {
 		return out, err
 	}
 	link, err := s.Portal.Invite(ctx, id)
-	if err != nil || c.App.Env().Mail.Ready() != nil {
+	if err != nil || !hasMail {
 		return api.Invitation{Path: linkPath(link), ExpiresAt: link.ExpiresAt}, err
 	}
 	return api.Invitation{SentTo: link.Email, ExpiresAt: link.ExpiresAt}, s.emailLink(ctx, mail.Welcome, link)

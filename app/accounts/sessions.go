@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -43,7 +44,9 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 		return api.Session{}, err
 	}
 	out := ToAPISession(x, c.Session)
-	out.Mail = c.App.Env().Mail.Ready() == nil
+	if out.Mail, err = company.HasMail(ctx, c.App); err != nil {
+		return out, err
+	}
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
 		out.CanImport = importer.CheckPermission(rd.Reader, "") == nil
 		if out.Privileges, err = privilegesOf(rd); err != nil {

@@ -3,8 +3,9 @@ package accounts
 import (
 	"context"
 	"crypto/rand"
-	"crypto/subtle"
-	"sync"
+	"crypto/sha256"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -28,7 +29,7 @@ var (
 	errSetupDone = &crm.Error{Code: crm.CodeUnauthorized, Item: "setup",
 		Message: "this setup link is no longer valid, because the first user already exists: sign in instead"}
 	errSetupLink = &crm.Error{Code: crm.CodeUnauthorized, Item: "setup",
-		Message: "this setup link is incomplete or has expired: restart the server, and open the link that it prints"}
+		Message: "this setup link is incomplete or has expired: for a new link, restart the server or ask your hosting provider"}
 )
 
 // A Setup creates the first admin of a cluster that has no users. Set the exported fields before use. It is safe for
@@ -38,9 +39,7 @@ type Setup struct {
 	Authenticator *identity.Authenticator
 	Site          string // the node's site, which becomes the admin's
 
-	mu        sync.Mutex
-	secret    string // never stored, so a restart revokes it
-	expiresAt time.Time
+	link atomic.Pointer[SetupLink]
 }
 
 // Needed reports whether the cluster is waiting for its first admin. Errors come from the read.
@@ -60,19 +59,29 @@ func needsSetup(rd *store.Reader) (bool, error) {
 	return deleted == nil && err == nil, err
 }
 
-// NewLink returns the path of a setup link, and revokes the previous one. It works at this node for 24 hours, while
-// setup is needed.
-func (s *Setup) NewLink() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.secret, s.expiresAt = rand.Text(), s.App.Now().Add(setupTTL)
-	return "/signin#setup=" + s.secret
+// A SetupLink verifies the secret of a setup link. The zero value accepts none.
+type SetupLink struct {
+	Hash      string    `json:"hash"` // hex SHA-256 of the secret
+	ExpiresAt time.Time `json:"expires_at"`
 }
 
+func hashOf(secret string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(secret))) }
+
+// NewLink returns the path of a setup link, and revokes the previous one. It works at this node for 24 hours, while
+// setup is needed. A restart revokes it too, unless the caller keeps link for [Setup.Restore].
+func (s *Setup) NewLink() (path string, link SetupLink) {
+	secret := rand.Text()
+	link = SetupLink{hashOf(secret), s.App.Now().Add(setupTTL).UTC()}
+	s.Restore(link)
+	return "/signin#setup=" + secret, link
+}
+
+// Restore makes link the only valid one.
+func (s *Setup) Restore(link SetupLink) { s.link.Store(&link) }
+
 func (s *Setup) accepts(secret string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.App.Now().Before(s.expiresAt) && subtle.ConstantTimeCompare([]byte(secret), []byte(s.secret)) == 1
+	link := s.link.Load()
+	return link != nil && s.App.Now().Before(link.ExpiresAt) && hashOf(secret) == link.Hash
 }
 
 // Complete creates the first admin with a password. The error has crm.CodeUnauthorized if the link is not valid.

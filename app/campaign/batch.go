@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -22,6 +23,7 @@ const burstPeriod = 10 * time.Second
 // A batch is the emails that are claimed in one edit, and whose results are saved in another.
 type batch struct {
 	call     *app.Call
+	mail     company.Mail
 	start    time.Time
 	purpose  string
 	interval time.Duration // between emails, on average
@@ -88,7 +90,10 @@ func markInterrupted(req *crm.Request, member record) (bool, error) {
 }
 
 // claim adds ops to req that skip or claim the members that are due, as far as the hourly limit allows.
-func (b *batch) claim(req *crm.Request, a audience, c composer, members []record) error {
+func (b *batch) claim(req *crm.Request, a audience, c composer, members []record) (err error) {
+	if b.mail, err = company.MailOf(a.campaign.rd, b.call.App.Env()); err != nil {
+		return err
+	}
 	b.purpose = a.campaign.text("purpose")
 	if limit := a.campaign.get("hourly_limit").Int(); limit > 0 {
 		b.interval = time.Hour / time.Duration(limit)
@@ -129,8 +134,8 @@ func (b *batch) claimOne(req *crm.Request, a audience, c composer, member record
 	if err := e.claim.take(member.rd, req, member.ID, env.Rand); err != nil {
 		return err
 	}
-	e.Message, err = c.compose(a, person, person.text("locale"), e.claim.token(address))
-	e.ID = e.claim.messageID(mail.Domain(env.Mail.Sender.From))
+	e.Message, err = c.compose(a, person, person.text("locale"), b.mail.BaseURL()+UnsubscribePath+e.claim.token(address))
+	e.ID = e.claim.messageID(mail.Domain(b.mail.From().Address))
 	b.emails = append(b.emails, e)
 	return err
 }

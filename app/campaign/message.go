@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -75,8 +76,8 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 // A composer writes the emails of one campaign. It caches the compiled templates by language.
 type composer map[string]*merge.Compiled
 
-// compose returns the email for a person, with an unsubscribe link for the token.
-func (c composer) compose(a audience, person record, language, token string) (msg mail.Message, err error) {
+// compose returns the email for a person, with an unsubscribe link.
+func (c composer) compose(a audience, person record, language, link string) (msg mail.Message, err error) {
 	if c[language] == nil {
 		t, err := merge.Find(a.rd.Reader, a.campaign.text("template"), language)
 		if err != nil {
@@ -94,7 +95,6 @@ func (c composer) compose(a audience, person record, language, token string) (ms
 	if err != nil {
 		return msg, err
 	}
-	link := a.rd.App.Env().Mail.BaseURL + UnsubscribePath + token
 	body := mailhtml.Sanitize(r.HTML) + fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(web.SignInTexts(r.Locale.Language()).Say("Unsubscribe")))
 	return mail.Message{To: []string{person.text("email")}, ReplyTo: a.campaign.text("reply_to"), Unsubscribe: link, Subject: r.Subject, HTML: body, Text: mailhtml.ToText(body)}, nil
 }
@@ -116,9 +116,13 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 		return nil, app.Invalid("filter", "no record matches the filter, so there are no values for the test; change the filter")
 	}
 	rd.DiscloseRefs(page.Records[0].Ref())
+	settings, err := company.MailOf(campaign.rd, rd.App.Env())
+	if err != nil {
+		return nil, err
+	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		msg, err := composer{}.compose(a, record{page.Records[0], rd.Reader}, t.text("language"), "test")
+		msg, err := composer{}.compose(a, record{page.Records[0], rd.Reader}, t.text("language"), settings.BaseURL()+UnsubscribePath+"test")
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
@@ -29,7 +30,7 @@ type pool struct {
 
 // dial opens connections, which last until ctx ends. One is enough, because a server may limit their number.
 func (p *pool) dial(ctx context.Context, a *app.App) error {
-	smtp, err := mailSender(a)
+	smtp, err := company.MailSender(ctx, a)
 	for p.proven = false; err == nil && len(p.conns) < maxConnections; {
 		var conn *mail.Conn
 		if conn, err = smtp.Dial(ctx); err == nil {

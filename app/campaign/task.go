@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -107,14 +108,6 @@ func asAuthor(a *app.App, campaign record, field string) (*app.Reader, error) {
 	return &app.Reader{Reader: rd, Call: &app.Call{App: a, Caller: app.DeferredCaller(author)}}, err
 }
 
-// mailSender returns the master's SMTP client.
-func mailSender(a *app.App) (*mail.Sender, error) {
-	if s := a.Env().Mail.Sender; s != nil {
-		return s, nil
-	}
-	return nil, &crm.Error{Code: mail.CodeUnavailable, Item: "mail", Message: "email is not configured at head office; ask an administrator to add the mail setting to every master"}
-}
-
 // runTest sends a test. A failure is shown to the user instead of retried.
 func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 	var to string
@@ -130,7 +123,7 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 		}
 		return err
 	})
-	smtp, err := mailSender(job.Call.App)
+	smtp, err := company.MailSender(ctx, job.Call.App)
 	for failure = cmp.Or(failure, err); failure == nil && len(messages) > 0; messages = messages[1:] {
 		failure = smtp.Send(ctx, messages[0])
 	}

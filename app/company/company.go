@@ -1,12 +1,12 @@
-// Package company provides the name and logo under which an organization appears to its users and customers.
+// Package company manages an organization's own settings: its name, logo, region and mail server.
 package company
 
 import (
 	"context"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -16,48 +16,35 @@ type Brand struct {
 	Logo string // a PNG or JPEG image as a data URL; may be ""
 }
 
-// ReadBrand returns the organization's brand, which anyone may see. Until there is a default letterhead, and
-// together with an error of the read, it returns the name in the node's configuration.
-func ReadBrand(ctx context.Context, a *app.App) (Brand, error) {
-	brand := Brand{Name: a.Env().Mail.Company}
-	_, err := a.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
-		e := rd.Schema().EntityByID(catalog.Letterhead)
-		if e == nil {
-			return nil
+// ReadBrand returns the organization's brand, which anyone may see. It is empty until there is a default letterhead.
+func ReadBrand(ctx context.Context, a *app.App) (brand Brand, err error) {
+	_, err = a.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
+		e, rec, err := defaultLetterhead(rd)
+		if rec == nil {
+			return err
 		}
-		for rec, err := range rd.Scan(e) {
-			if err != nil {
-				return err
-			}
-			if site := e.Field("site"); site != nil && rec.Value(site.ID).Str() != "" {
-				continue
-			}
-			brand.Name = e.TitleOf(rec)
-			if logo := rec.Value(catalog.LetterheadLogo).Str(); logoPattern.MatchString(logo) {
-				brand.Logo = logo
-			}
-			break
+		brand.Name = e.TitleOf(rec)
+		if logo := rec.Value(catalog.LetterheadLogo).Str(); logoPattern.MatchString(logo) {
+			brand.Logo = logo
 		}
 		return nil
 	})
 	return brand, err
 }
 
-// SendLink emails a link to a path on this node, in the company's name. The error has mail.CodeUnavailable if the
-// node has no mail server.
-func SendLink(ctx context.Context, a *app.App, kind mail.Kind, to app.Recipient, path string) error {
-	mailer := a.Env().Mail
-	if err := mailer.Ready(); err != nil {
-		return err
+// defaultLetterhead returns a nil record before the company is set up.
+func defaultLetterhead(rd *store.Reader) (*crm.Entity, *crm.Record, error) {
+	e := rd.Schema().EntityByID(catalog.Letterhead)
+	if e == nil {
+		return nil, nil, nil
 	}
-	brand, err := ReadBrand(ctx, a)
-	if err != nil {
-		return err
+	for rec, err := range rd.Scan(e) {
+		if err != nil {
+			return e, nil, err
+		}
+		if site := e.Field("site"); site == nil || rec.Value(site.ID).IsNull() {
+			return e, rec, nil
+		}
 	}
-	data := mail.TemplateData{Company: brand.Name, Name: to.Name, Link: mailer.BaseURL + path}
-	msg, err := mail.Compose(kind, to.Email, data, to.Language)
-	if err != nil {
-		return err
-	}
-	return mailer.Sender.Send(ctx, msg)
+	return e, nil, nil
 }

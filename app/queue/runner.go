@@ -199,7 +199,7 @@ func (r *Runner) step(ctx context.Context, polling bool) error {
 	}
 	due, dueErr := r.mayHaveDueJobs(ctx)
 	if err = errors.Join(err, dueErr); due && polling {
-		err = errors.Join(err, r.startTasks(ctx, s))
+		err = errors.Join(err, r.startTasks(s))
 	}
 	if r.assignment != nil {
 		err = errors.Join(err, r.stepHandlers(r.assignment, due && s.paused == ""))
@@ -238,13 +238,13 @@ func (r *Runner) stopCanceled(rd *store.Reader) error {
 	return nil
 }
 
-func (r *Runner) startTasks(ctx context.Context, s state) (err error) {
+func (r *Runner) startTasks(s state) (err error) {
 	for _, t := range r.tasks {
 		if t.Outbound && s.paused != "" {
 			continue
 		}
-		if err = errors.Join(err, r.startDue(ctx, t.Run, t.group(r.app.Env().Self))); r.assignment != nil {
-			err = errors.Join(err, r.startDue(r.assignment, t.Run, t.group(0)))
+		if r.assignment != nil {
+			err = errors.Join(err, r.startDue(r.assignment, t.Run, t.group()))
 		}
 	}
 	return err

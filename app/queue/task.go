@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -42,20 +41,18 @@ type Scanner func(context.Context, *app.Call) ([]Work, error)
 // Work describes a job of a Task.
 type Work struct {
 	Key    string       // if set, work with this key is queued only once, even if its job fails or is canceled
-	Node   crm.NodeID   // the only master that can run it; 0: the one that has the queue
 	Source crm.RecordID // the record that it is about; the job is named after a report, dashboard, campaign or model; optional
 	Since  crm.Rev      // it concerns the changes after this revision; optional
 }
 
 type workPayload struct {
-	Key    string     `json:"key,omitempty"`
-	Node   crm.NodeID `json:"node,omitempty"`
-	Source string     `json:"source,omitempty"`
-	Since  crm.Rev    `json:"since,omitempty"`
+	Key    string  `json:"key,omitempty"`
+	Source string  `json:"source,omitempty"`
+	Since  crm.Rev `json:"since,omitempty"`
 }
 
 func (w Work) payload() []byte {
-	p := workPayload{Key: w.Key, Node: w.Node, Since: w.Since}
+	p := workPayload{Key: w.Key, Since: w.Since}
 	if !w.Source.IsZero() {
 		p.Source = w.Source.String()
 	}
@@ -67,16 +64,16 @@ func WorkOf(j Job) Work {
 	var p workPayload
 	_ = json.Unmarshal(j.Payload(), &p)      // Work.payload encoded it
 	source, _ := crm.ParseRecordID(p.Source) // zero if there is none
-	return Work{Key: p.Key, Node: p.Node, Source: source, Since: p.Since}
+	return Work{Key: p.Key, Source: source, Since: p.Since}
 }
 
-// group returns the group of the task's jobs that have the given Work.Node.
-func (t Task) group(node crm.NodeID) crm.RecordID {
-	return stateID.Derive(fmt.Sprintf("%s/%d", t.Kind, node))
+// group returns the group of the task's jobs.
+func (t Task) group() crm.RecordID {
+	return stateID.Derive("task " + t.Kind)
 }
 
 // JobID returns the ID of the job for the Work with a key.
-func (t Task) JobID(key string) crm.RecordID { return t.group(0).Derive(key) }
+func (t Task) JobID(key string) crm.RecordID { return t.group().Derive(key) }
 
 // keepScanning queues the task's work until ctx ends.
 func (t Task) keepScanning(ctx context.Context, c *app.Call) {
@@ -106,7 +103,7 @@ func (t Task) enqueue(ctx context.Context, c *app.Call, scan Scanner) error {
 		if n, err := rd.Count(crm.EntityQueuedJob); n == 0 || !t.Serial {
 			return err
 		}
-		page, err := Find(rd, Filter{Group: t.group(0), State: api.QueuedWaiting, Limit: 1})
+		page, err := Find(rd, Filter{Group: t.group(), State: api.QueuedWaiting, Limit: 1})
 		busy = len(page.Records) > 0
 		return err
 	})
@@ -118,7 +115,7 @@ func (t Task) enqueue(ctx context.Context, c *app.Call, scan Scanner) error {
 		return err
 	}
 	for _, w := range work {
-		spec := Spec{ID: t.JobID(w.Key), Group: t.group(w.Node), Kind: t.Kind, Payload: w.payload(), Due: c.App.Now()}
+		spec := Spec{ID: t.JobID(w.Key), Group: t.group(), Kind: t.Kind, Payload: w.payload(), Due: c.App.Now()}
 		if w.Key == "" {
 			spec.ID = c.App.NewID()
 		}

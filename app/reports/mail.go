@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -146,10 +147,6 @@ func (sched schedule) senderNode(rd *app.Reader) (node crm.NodeID, isBranch bool
 // RunAtBranch sends the reports whose sender is this branch, which has no access to the job queue and may be offline. It
 // returns nil when ctx ends.
 func (s *Service) RunAtBranch(ctx context.Context) error {
-	if s.app.Env().Mail.Ready() != nil {
-		<-ctx.Done()
-		return nil
-	}
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	lastFailure := map[crm.RecordID]time.Time{}
@@ -222,7 +219,15 @@ func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, e
 			s.app.Env().Logger.Warn("failed to send scheduled report", "schedule", sched.id, "sent", d.sent, "recipients", len(sched.recipients), "error", err)
 		}
 	}()
-	emails, err := s.composeEmails(ctx, sched)
+	settings, err := company.ReadMail(ctx, s.app)
+	if err != nil {
+		return d, err
+	}
+	var emails []mail.Message
+	sender, err := settings.Sender(ctx)
+	if err == nil {
+		emails, err = s.composeEmails(ctx, sched, settings.BaseURL())
+	}
 	if err != nil {
 		if ctx.Err() == nil {
 			const format = "a report that %s scheduled cannot be sent (%s). Check their access and `tradepost record get report_schedule %s`"
@@ -234,7 +239,7 @@ func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, e
 		return d, err
 	}
 	for _, email := range emails {
-		sendErr := s.app.Env().Mail.Sender.Send(ctx, email)
+		sendErr := sender.Send(ctx, email)
 		if err = cmp.Or(err, sendErr); sendErr == nil {
 			d.sent++
 		} else if mail.MayBeDelivered(sendErr) {
@@ -267,11 +272,8 @@ func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (doc docume
 }
 
 // composeEmails runs the report and returns an email for each recipient.
-func (s *Service) composeEmails(ctx context.Context, sched schedule) (emails []mail.Message, err error) {
-	format, env := cmp.Or(sched.format, formatPDF), s.app.Env()
-	if env.Mail.Ready() != nil {
-		return nil, &crm.Error{Code: mail.CodeUnavailable, Op: "send report", Message: "email is not configured at head office; add an SMTP server to the mail setting of every master"}
-	}
+func (s *Service) composeEmails(ctx context.Context, sched schedule, baseURL string) (emails []mail.Message, err error) {
+	format := cmp.Or(sched.format, formatPDF)
 	call := &app.Call{App: s.app, Caller: app.DeferredCaller(sched.author), Consistency: app.Local}
 	call.RequestZone, call.Languages = sched.zone, sched.language
 	call.Reason = strings.Join(sched.recipients, " ")
@@ -284,7 +286,7 @@ func (s *Service) composeEmails(ctx context.Context, sched schedule) (emails []m
 		return nil, err
 	}
 	for _, to := range sched.recipients {
-		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Name: sched.author.Actor, Report: doc.title, Link: env.Mail.BaseURL + doc.pagePath}, sched.language)
+		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Name: sched.author.Actor, Report: doc.title, Link: baseURL + doc.pagePath}, sched.language)
 		if err != nil {
 			return nil, err
 		}
@@ -326,7 +328,7 @@ func (s *Service) callAs(actor string) *app.Call {
 }
 
 // MailStatus reports whether this node can send scheduled reports.
-func MailStatus(_ context.Context, call *app.Call, _ app.None) (api.MailStatus, error) {
-	env := call.App.Env()
-	return api.MailStatus{Mail: env.Mail.Ready() == nil, Node: env.Self}, nil
+func MailStatus(ctx context.Context, call *app.Call, _ app.None) (api.MailStatus, error) {
+	hasMail, err := company.HasMail(ctx, call.App)
+	return api.MailStatus{Mail: hasMail, Node: call.App.Env().Self}, err
 }

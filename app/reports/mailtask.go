@@ -26,11 +26,7 @@ func (s *Service) scanSchedules(ctx context.Context, _ *app.Call) (work []queue.
 		if sched.atBranch {
 			continue
 		}
-		w := queue.Work{Key: sched.jobKey(), Source: cmp.Or(sched.report, sched.dashboard)}
-		if env := s.app.Env(); env.Mail.Ready() != nil && sched.sender != env.Self { // that master may have a mail server
-			w.Node = sched.sender
-		}
-		work = append(work, w)
+		work = append(work, queue.Work{Key: sched.jobKey(), Source: cmp.Or(sched.report, sched.dashboard)})
 	}
 	return work, err
 }

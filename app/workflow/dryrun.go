@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -79,7 +80,7 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 		sim.state.complete(s, resultApproved, a.Now())
 	}
 	if out.Result = sim.state.Log[len(sim.state.Log)-1].Result; s.Type == "email" {
-		return out, checkMailer(a.Env().Mail)
+		return out, company.CheckMail(ctx, a)
 	}
 	if req.Ops = slices.DeleteFunc(req.Ops, func(op crm.Op) bool { return op.Entity.BelongsToQueue() }); len(req.Ops) == 0 {
 		return out, nil

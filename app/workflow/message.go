@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -184,8 +184,8 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 	if err != nil || len(x.to) == 0 {
 		return err
 	}
-	mailer := a.Call.App.Env().Mail
-	if err := checkMailer(mailer); err != nil {
+	sender, err := company.MailSender(ctx, a.Call.App)
+	if err != nil {
 		return err
 	}
 	if x.state.Mail == nil {
@@ -201,7 +201,7 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		if err := save(); err != nil {
 			return err
 		}
-		err := mailer.Sender.Send(ctx, mail.Message{To: []string{r.address}, Subject: x.subject, Text: x.body})
+		err := sender.Send(ctx, mail.Message{To: []string{r.address}, Subject: x.subject, Text: x.body})
 		if err == nil {
 			x.state.Mail[key] = mailSent
 		} else if !mail.MayBeDelivered(err) {
@@ -224,13 +224,6 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		logEmail(current)
 		return queue.Result{Payload: queue.JSON(current.state), Running: true}, nil
 	}), failure)
-}
-
-func checkMailer(m app.Mailer) error {
-	if m.Ready() != nil {
-		return &crm.Error{Code: mail.CodeUnavailable, Message: "this master has no mail server; add the mail setting to every master"}
-	}
-	return nil
 }
 
 // logEmail puts the email on the timeline. It has no direction, so it does not count as the first response to a case.

@@ -45,7 +45,6 @@ const (
 type Org struct {
 	Name      string    `json:"name"`
 	URL       string    `json:"url"`
-	Company   string    `json:"company"`
 	State     OrgState  `json:"state"`
 	Reason    string    `json:"reason,omitempty"` // why it is suspended or has failed
 	Open      bool      `json:"open"`             // it is in memory
@@ -103,7 +102,6 @@ type OrgMove struct {
 
 // An OrgChange holds new settings of an organization. Nil fields keep their value or default.
 type OrgChange struct {
-	Company           *string `json:"company,omitempty"`
 	Users             *int    `json:"users,omitempty"`
 	StorageMB         *int    `json:"storage_mb,omitempty"`
 	RequestsPerSecond *int    `json:"requests_per_second,omitempty"`

@@ -262,7 +262,7 @@ var Catalog = []Group{
 		{"mail_refused", 502, ExitFailed, "The mail server rejected the email.",
 			"Check the address. The message includes the server's response."},
 		{"mail_unavailable", 503, ExitUnavailable, "No mail server is configured, or it is not accepting email.",
-			"Check the `mail` settings, retry, or send the link yourself."},
+			"Check Settings > Outgoing email, retry, or send the link yourself."},
 		{"network_refused", 502, ExitFailed, "The address is in a private network that the node may not connect to.",
 			"If the address is trusted, add its network to the `egress_allow` setting."},
 	}},

@@ -49,6 +49,8 @@ const implicitTLSPort = 465
 type Sender struct {
 	Settings
 	Login           Login          // applies if Settings has no user; optional
+	DKIMKey         crypto.Signer  // applies if Settings has no key file; optional
+	FixedFrom       bool           // sends all email from the sender address, with any other sender in Reply-To
 	AllowedNetworks []netip.Prefix // private networks that may be contacted, such as the server's
 	RootCAs         *x509.CertPool // trusted CAs for the server; nil means the system roots
 
@@ -168,13 +170,16 @@ func oneLine(err error) string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
+// ParseDKIMKey parses an RSA or Ed25519 private key in PEM format.
+func ParseDKIMKey(pem []byte) (crypto.Signer, error) { return gomail.PrivKeyFromPEM(pem) }
+
 func (s *Sender) dkimKey() (key crypto.Signer, err error) {
 	if s.DKIM.KeyFile == "" {
-		return nil, nil
+		return s.DKIMKey, nil
 	}
 	pem, err := os.ReadFile(s.DKIM.KeyFile)
 	if err == nil {
-		key, err = gomail.PrivKeyFromPEM(pem)
+		key, err = ParseDKIMKey(pem)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the DKIM key: %w", err)

@@ -129,7 +129,7 @@ func TestSettings(t *testing.T) {
 func TestCompose(t *testing.T) {
 	data := TemplateData{Company: "Acme & Søn", Name: "Ana <b>", Link: "https://lisbon.example.com/portal/#link=AB", Report: "Won deals"}
 	seen := map[string]bool{}
-	for _, kind := range []Kind{Invitation, PasswordReset, Welcome, SignIn, Report} {
+	for _, kind := range []Kind{Invitation, PasswordReset, Welcome, SignIn, Report, Test} {
 		for _, language := range []string{"en", "fr-CA", "es_MX", "sk"} {
 			msg, err := Compose(kind, "ana@example.com", data, "", language)
 			if err != nil {

@@ -11,11 +11,10 @@ import (
 	"strings"
 )
 
-// Settings configure a node's SMTP server.
+// Settings configure an SMTP server.
 type Settings struct {
 	Server       string        `yaml:"server"`        // SMTP server, such as mail.example.com:587; empty disables email
 	From         string        `yaml:"from"`          // sender address, such as "Acme <service@example.com>"
-	FixedFrom    bool          `yaml:"fixed_from"`    // sends all email from the sender address, with any other sender in Reply-To; a host sets it for its organizations
 	User         string        `yaml:"user"`          // SMTP user name; empty disables authentication
 	PasswordFile string        `yaml:"password_file"` // file with the SMTP password, or with the OAuth client secret; read for each connection
 	Plain        bool          `yaml:"plain"`         // disables TLS; allowed only for a server on the same machine
@@ -24,7 +23,7 @@ type Settings struct {
 	FaxGateway   string        `yaml:"fax_gateway"`   // address of an email-to-fax gateway, such as {number}@fax.example.com; the number has its country code and no plus sign
 }
 
-// OAuthSettings configure XOAUTH2 for a node's SMTP server.
+// OAuthSettings configure XOAUTH2 for an SMTP server.
 type OAuthSettings struct {
 	TokenURL         string   `yaml:"token_url"`          // the provider's token endpoint; empty disables OAuth
 	ClientID         string   `yaml:"client_id"`          // ID of the application that you registered with the provider
@@ -77,7 +76,7 @@ func CheckServer(server string, plain bool) error {
 	if n, perr := strconv.Atoi(port); err != nil || perr != nil || n < 1 || n > 65535 || host == "" {
 		return fmt.Errorf("%q is not host:port, such as mail.example.com:587", server)
 	}
-	if plain && !isLoopback(host) {
+	if plain && !IsLoopback(host) {
 		return fmt.Errorf("%s is a remote host, so others could read passwords and email: remove plain to use TLS", host)
 	}
 	return nil
@@ -86,10 +85,18 @@ func CheckServer(server string, plain bool) error {
 // IsTokenURL reports whether a URL may receive secrets: it uses TLS or is on this machine.
 func IsTokenURL(text string) bool {
 	u, err := url.Parse(text)
-	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && isLoopback(u.Hostname()))
+	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && IsLoopback(u.Hostname()))
 }
 
-func isLoopback(host string) bool {
+// IsLoopback reports whether a host name or IP address means this machine.
+func IsLoopback(host string) bool {
 	ip, _ := netip.ParseAddr(host)
 	return host == "localhost" || ip.IsLoopback()
+}
+
+// IsBaseURL reports whether text is an HTTP or HTTPS URL without a path, as links in emails need it.
+func IsBaseURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") && u.User == nil &&
+		strings.Trim(u.Path, "/") == "" && !strings.ContainsAny(text, "?#")
 }

@@ -19,6 +19,7 @@ const (
 	Welcome       Kind = "welcome"        // a customer is given portal access
 	SignIn        Kind = "sign-in"        // a customer requested a sign-in link
 	Report        Kind = "report"         // a scheduled report is attached
+	Test          Kind = "test"           // an admin checks the mail server
 )
 
 // TemplateData holds the values that are substituted into a template.

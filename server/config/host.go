@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
 // Host configures a process that serves many organizations.
@@ -14,6 +15,7 @@ type Host struct {
 	Quota       api.OrgQuota  `yaml:"quota"`        // quota of new organizations
 	Peers       []string      `yaml:"peers"`        // private addresses or networks of the other hosts, which hosted masters may connect to
 	SignUp      bool          `yaml:"sign_up"`      // lets anyone with a verified email address create an organization at a host
+	Mail        mail.Settings `yaml:"mail"`         // the provider's mail server, for sign-up and for organizations that have none
 }
 
 // MinIdleTimeout gives every background task of a node time to find the work that the last request caused.
@@ -28,8 +30,13 @@ func (s *Settings) validateHost() error {
 		return Invalid("host.idle_timeout", "got %v; must be at least %v", h.IdleTimeout, MinIdleTimeout)
 	case h.MaxOpen < 1:
 		return Invalid("host.max_open", "got %d; must be at least 1", h.MaxOpen)
-	case h.SignUp && s.Mail.Server == "":
-		return Invalid("host.sign_up", "sign-up verifies email addresses, so it needs mail.server")
+	case h.SignUp && h.Mail.Server == "":
+		return Invalid("host.sign_up", "sign-up verifies email addresses, so it needs host.mail.server")
+	case h.Mail.Server != "" && s.WebAddress == "":
+		return Invalid("web_address", "required for links in emails: set the URL of the host, such as https://crm.example.com")
+	}
+	if err := s.Host.Mail.Validate(); err != nil {
+		return Invalid("host.mail", "%v", err)
 	}
 	if err := s.Host.Quota.Validate(); err != nil {
 		return Invalid("host.quota", "%v", err)

@@ -23,7 +23,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/s3"
 )
@@ -62,8 +61,7 @@ type Settings struct {
 	WAN            probe.Settings `yaml:"wan"`             // WAN probes to other nodes, and client locations
 	SignIn         SignIn         `yaml:"sign_in"`         // user authentication and sessions
 	Company        Company        `yaml:"company"`         // the company that owns the cluster
-	WebAddress     string         `yaml:"web_address"`     // public URL of this node, such as https://lisbon.example.com; used for links in emails
-	Mail           mail.Settings  `yaml:"mail"`            // outgoing mail server
+	WebAddress     string         `yaml:"web_address"`     // public URL of this node, such as https://lisbon.example.com; optional, for links in the emails that it sends
 
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // masters only: backup destination, encryption recipients and schedule
@@ -91,7 +89,7 @@ func Default() Settings {
 		Dir: "tradepost-data", RaftTiming: "single-region", RaftLog: "wal", LogLevel: "info", LogFormat: "text", Backup: backup.DefaultSettings(), Traces: Traces{Sample: 0.01},
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
 		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 100, ReadQuota: anomaly.DefaultPolicy(),
-		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, Company: Company{Name: "Tradepost"}, WAN: probe.Settings{Every: probe.DefaultEvery},
+		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, WAN: probe.Settings{Every: probe.DefaultEvery},
 		SQL:  SQL{Timeout: 30 * time.Second, MaxConnections: 20, MemoryMB: 1024},
 		Host: Host{IdleTimeout: 5 * time.Minute, MaxOpen: 100, Quota: api.OrgQuota{Users: 100, StorageMB: 10240, RequestsPerSecond: 100, Jobs: 32}},
 	}
@@ -220,7 +218,7 @@ func (s *Settings) Validate() error {
 		}
 	}
 	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb,
-		s.validateSQL, s.validateMail, s.validateFiles, s.validateBackup, s.validateHost} {
+		s.validateSQL, s.validateAppearance, s.validateFiles, s.validateBackup, s.validateHost} {
 		if err := check(); err != nil {
 			return err
 		}

@@ -51,6 +51,11 @@ func (c *Cluster) bootstrap(ctx context.Context, nodeLayout layout) error {
 
 // finishSetup connects the mailboxes, waits for the voters and starts the branches.
 func (c *Cluster) finishSetup(ctx context.Context, masters int, branches []wan.Site) error {
+	if c.mail != nil {
+		if err := c.withLeaderClient(ctx, c.setMailServer); err != nil {
+			return fmt.Errorf("set the mail server: %w", err)
+		}
+	}
 	if err := c.withMailboxes(ctx, c.connectMailboxes); err != nil {
 		return fmt.Errorf("load sample email: %w", err)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
@@ -19,9 +18,11 @@ const (
 	supportAddress = "support@tradepost.example"
 )
 
-// mailSettings sends from the sales mailbox, so that replies and bounces return to a timeline.
-func (c *Cluster) mailSettings() mail.Settings {
-	return mail.Settings{Server: c.mail.SMTPAddr, Plain: true, From: "Tradepost Supplies <" + salesAddress + ">", FaxGateway: "{number}@fax.example"}
+// setMailServer sends from the sales mailbox, so that replies and bounces return to a timeline.
+func (c *Cluster) setMailServer(ctx context.Context, cl *client.Client) error {
+	server := api.MailServer{Server: c.mail.SMTPAddr, From: salesAddress, FaxGateway: "{number}@fax.example", Branches: true}
+	_, err := cl.Company().SetMailServer(ctx, api.MailServerInput{MailServer: server})
+	return err
 }
 
 // withMailboxes calls fn with a client of the leader, if the cluster is to have the sample mailboxes.

@@ -290,6 +290,6 @@ func joinToken(o *org, r *http.Request) (any, error) {
 	}
 	s := o.status()
 	token, err := s.running.node.MasterJoinToken(r.Context())
-	return api.NewOrg{Name: o.name, JoinToken: token, OrgChange: api.OrgChange{Company: &s.Company,
+	return api.NewOrg{Name: o.name, JoinToken: token, OrgChange: api.OrgChange{
 		Users: &s.Quota.Users, StorageMB: &s.Quota.StorageMB, RequestsPerSecond: &s.Quota.RequestsPerSecond, Jobs: &s.Quota.Jobs}}, err
 }

@@ -7,12 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -35,7 +34,7 @@ func nameTaken(name string) error {
 }
 
 func defaultRecord(h *Host, name string) record {
-	return record{State: api.OrgActive, Company: name, CreatedAt: h.env.Now().UTC().Truncate(time.Second), Quota: h.settings.Host.Quota}
+	return record{State: api.OrgActive, CreatedAt: h.env.Now().UTC().Truncate(time.Second), Quota: h.settings.Host.Quota}
 }
 
 // newRecord validates a request to create an organization.
@@ -56,14 +55,10 @@ func newRecord(h *Host, in api.NewOrg) (record, error) {
 
 // with returns r after a change. The error has code invalid.
 func (r record) with(c api.OrgChange) (record, error) {
-	setIfGiven(&r.Company, c.Company)
 	setIfGiven(&r.Quota.Users, c.Users)
 	setIfGiven(&r.Quota.StorageMB, c.StorageMB)
 	setIfGiven(&r.Quota.RequestsPerSecond, c.RequestsPerSecond)
 	setIfGiven(&r.Quota.Jobs, c.Jobs)
-	if c.Company != nil && (strings.TrimSpace(r.Company) == "" || utf8.RuneCountInString(r.Company) > 100 || strings.ContainsFunc(r.Company, unicode.IsControl)) {
-		return r, app.Invalid("company", "the company name must be one line of 1 to 100 characters")
-	}
 	if c.MovedSync == nil && c.MovedURL == nil {
 		return r, r.Quota.Validate()
 	}
@@ -99,9 +94,6 @@ func create(ctx context.Context, h *Host, in api.NewOrg) (out api.OrgInvitation,
 			return err
 		}
 		return withNode(o, runAll, func(n server.Hosted) error {
-			if err := n.AddAdmin(ctx, in.Admin); err != nil {
-				return err
-			}
 			if out, err = invitation(ctx, o, n, in.Admin); err != nil {
 				return err
 			}
@@ -129,8 +121,16 @@ func join(ctx context.Context, o *org, s config.Settings, token string) error {
 	return err
 }
 
+// invitation returns a setup link, or an invitation for an existing user once the organization has one.
 func invitation(ctx context.Context, o *org, n server.Hosted, email string) (api.OrgInvitation, error) {
 	s := o.status()
+	if needed, err := n.Setup().Needed(ctx, crm.Consistency{Level: crm.Leader}); err != nil {
+		return api.OrgInvitation{}, err
+	} else if needed {
+		path, link := n.Setup().NewLink()
+		out := api.OrgInvitation{Org: s.toAPI(), Link: o.url() + path + "&email=" + url.QueryEscape(email), ExpiresAt: link.ExpiresAt}
+		return out, o.save(func(r *record) { r.Setup = link }) // the node closes when it is idle
+	}
 	in, err := n.Invite(ctx, email)
 	return api.OrgInvitation{Org: s.toAPI(), Link: o.url() + in.Path, ExpiresAt: in.ExpiresAt}, err
 }

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -207,8 +208,16 @@ func send(method, target, body string, headers ...string) (*http.Response, strin
 
 const password = "seven crates of ripe quinces"
 
-// accept uses an invitation link at an address.
+// accept uses a setup or invitation link at an address, and signs in.
 func accept(address, link string) *http.Response {
+	if setup := must(url.ParseQuery(must(url.Parse(link)).EscapedFragment())); setup.Has("setup") {
+		login := fmt.Sprintf(`"email": %q, "password": %q`, setup.Get("email"), password)
+		resp, _ := send("POST", address+"/api/v1/session/setup", fmt.Sprintf(`{"secret": %q, "name": "Ana", %s}`, setup.Get("setup"), login))
+		if resp.StatusCode == http.StatusNoContent {
+			resp, _ = send("POST", address+"/api/v1/session", "{"+login+"}")
+		}
+		return resp
+	}
 	_, secret, _ := strings.Cut(link, "#invitation=")
 	resp, _ := send("POST", address+"/api/v1/session", fmt.Sprintf(`{"invitation": %q, "password": %q}`, secret, password))
 	return resp

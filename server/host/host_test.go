@@ -199,7 +199,7 @@ func TestSignUp(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	h := newHost(t, func(s *config.Settings) {
 		s.Host.SignUp, s.WebAddress = true, "http://"+strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1)
-		s.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
+		s.Host.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
 	})
 	request := func(method, target, form string, want int) string {
 		t.Helper()
@@ -211,7 +211,7 @@ func TestSignUp(t *testing.T) {
 	}
 	submit := func(name string, want int) {
 		t.Helper()
-		request("POST", h.Client.BaseURL+"/signup", "company=Acme&email=ana@example.com&name="+name, want)
+		request("POST", h.Client.BaseURL+"/signup", "email=ana@example.com&name="+name, want)
 	}
 	nextLink := func() string { return regexp.MustCompile(`http://\S+`).FindString(sink.Next(t).Text) }
 	submit("www", 409)
@@ -221,12 +221,13 @@ func TestSignUp(t *testing.T) {
 	request("GET", link, "", 200)
 	request("POST", link+"A", "", 404)
 	wantCode(t, errOf(h.Get(t.Context(), "acme")), api.CodeOrgNotFound)
-	invitation := regexp.MustCompile(`#invitation=\w+`).FindString(request("POST", link, "", 200))
-	if emailed := nextLink(); !strings.HasSuffix(emailed, invitation) {
+	shown := regexp.MustCompile(`#setup=\w+`).FindString(request("POST", link, "", 200))
+	emailed := nextLink()
+	if shown == "" || !strings.Contains(emailed, shown) {
 		t.Errorf("the second email has the link %s", emailed)
 	}
-	if resp := accept(h.org("acme").URL, invitation); resp.StatusCode != http.StatusCreated {
-		t.Errorf("the invitation: %s", resp.Status)
+	if resp := accept(h.org("acme").URL, emailed); resp.StatusCode != http.StatusCreated {
+		t.Errorf("the setup link: %s", resp.Status)
 	}
 	request("POST", link, "", 404)
 	submit("acme", 409)
@@ -235,4 +236,29 @@ func TestSignUp(t *testing.T) {
 	submit("fourth", 429)
 	h.skew.Add(int64(signUpTTL))
 	request("POST", nextLink(), "", 404)
+}
+
+func TestSetupLink_SurvivesARestartAndWorksOnce(t *testing.T) {
+	t.Parallel()
+	h, ctx := newHost(t), t.Context()
+	lost := must(h.Create(ctx, api.NewOrg{Name: "acme", Admin: "ana+crm@example.com"}))
+	link := must(h.Invite(ctx, "acme", "")).Link
+	h.stop()
+	h.start()
+	use := func(link, kind string, want int) {
+		t.Helper()
+		if resp := accept(lost.URL, link); resp.StatusCode != want || !strings.Contains(link, kind) {
+			t.Fatalf("%s: %s, want %s and %d", link, resp.Status, kind, want)
+		}
+	}
+	use(lost.Link, "#setup=", 401)
+	use(link, "#setup=", 201)
+	use(link, "#setup=", 401)
+	use(must(h.Invite(ctx, "acme", "")).Link, "#invitation=", 201)
+	must(h.client("acme").Company().Change(ctx, api.CompanyChange{Letterhead: api.Fields{"name": "Acme Ltd"}, Currency: "GBP", Country: "GB"}))
+	for _, path := range []string{"/signin", "/portal/api/v1/about", "/forms/contact", "/unsubscribe/test"} {
+		if _, body := send("GET", lost.URL+path, ""); !strings.Contains(body, "Acme Ltd") {
+			t.Errorf("%s lacks the company's name: %.300s", path, body)
+		}
+	}
 }

@@ -109,7 +109,9 @@ func (in *instance) open(o *org) (err error) {
 		}
 		return in.ports[master.ListenSync], nil
 	}
-	in.node.Node, err = server.Open(s, env)
+	if in.node.Node, err = server.Open(s, env); err == nil {
+		in.node.Setup().Restore(o.status().Setup)
+	}
 	return err
 }
 
@@ -145,8 +147,7 @@ func (in *instance) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func nodeSettings(o *org) (config.Settings, error) {
 	shared := o.host.settings
 	s := shared
-	s.Company.Name, s.PublicMetrics, s.Traces, s.WAN = cmp.Or(o.status().Company, o.name), false, config.Default().Traces, config.Default().WAN
-	s.Mail.FixedFrom = s.Mail.Server != ""
+	s.PublicMetrics, s.Traces, s.WAN = false, config.Default().Traces, config.Default().WAN
 	if s.Backup.Target != "" {
 		id, _ := datadir.ReadIdentity(o.nodeDir()) // keeps apart two organizations that have had the same name; opening reports an error
 		s.Backup.Target = s3.Join(s.Backup.Target, o.name+"."+id.Cluster)
@@ -163,6 +164,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 		s.Files.Bucket = s3.Join(s.Files.Bucket, o.name)
 	}
 	s.Dir, s.WebAddress, s.Host = o.nodeDir(), o.url(), config.Default().Host
+	s.Host.Mail = shared.Host.Mail
 	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]))
 	s.WebCert, s.WebKey, s.BehindProxy = "", "", true
 	if s.RaftLog = "wal"; s.CheckRaftLog() != nil { // a node that has moved in keeps its type of log

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -117,16 +119,47 @@ func TestIsolation_Nodes(t *testing.T) {
 	}
 }
 
-func TestIsolation_SharedMailServerHasOneSender(t *testing.T) {
+func TestIsolation_ProvidersMailServer(t *testing.T) {
 	t.Parallel()
 	sink := smtpsink.New(t, nil, false, nil)
 	h := newHost(t, func(s *config.Settings) {
-		s.WebAddress, s.Mail = "http://localhost", mail.Settings{Server: sink.Addr, From: "crm@provider.example", Plain: true}
+		s.WebAddress = "http://" + strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1)
+		s.Host.Mail = mail.Settings{Server: sink.Addr, From: "Provider <crm@provider.example>", Plain: true}
 	})
-	sender := mail.Sender{Settings: must(nodeSettings(newOrg(h.host, "acme", t.TempDir()))).Mail, AllowedNetworks: config.AllNetworks}
-	check(t, sender.Send(t.Context(), mail.Message{From: "Eva <eva@globex.example>", To: []string{"rui@example.com"}, Subject: "Hello", Text: "Hello"}))
-	if m := sink.Next(t); m.From != "crm@provider.example" || m.Header.Get("From") != `"Eva" <crm@provider.example>` || !strings.Contains(m.Header.Get("Reply-To"), "eva@globex.example") {
+	c, ctx := h.add("acme"), t.Context()
+	must(c.Company().Change(ctx, api.CompanyChange{Letterhead: api.Fields{"name": "Acme Ltd"}}))
+	_, port, _ := net.SplitHostPort(sink.Addr)
+	own := api.MailServerInput{MailServer: api.MailServer{From: "eva@globex.example"}, TestTo: "rui@example.com"}
+	for _, own.Server = range []string{"10.0.0.1:25", "169.254.169.254:80", "localhost:" + port, sink.Addr} {
+		if err := errOf(c.Company().SetMailServer(ctx, own)); !strings.Contains(fmt.Sprint(err), "public address") {
+			t.Errorf("%s: got %v, want a refusal", own.Server, err)
+		}
+	}
+	if got := must(c.Company().MailServer(ctx)); !got.Provider || got.MailServer != (api.MailServer{}) {
+		t.Errorf("got %+v, want no details of the provider's server", got)
+	}
+	user := must(c.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com"}, 0)).Item.ID
+	invite := func() string {
+		_, body := send("POST", c.BaseURL+"/api/v1/user/"+user+"/invitation", `{"send_email": true}`, "Authorization", "Bearer "+c.Token)
+		return body
+	}
+	invite()
+	if m := sink.Next(t); m.Header.Get("From") != `"Acme Ltd" <crm@provider.example>` || !strings.Contains(m.Text, c.BaseURL+"/signin#") {
+		t.Errorf("got %+v, want the company's name and link", m)
+	}
+
+	provider := &mail.Sender{Settings: h.settings.Host.Mail, AllowedNetworks: config.AllNetworks}
+	node := must(h.host.find("acme")).status().running.node
+	sender := must(company.MailSender(ctx, app.New(app.Config{Node: node.API(), Mail: app.MailConfig{Provider: provider}})))
+	check(t, sender.Send(ctx, mail.Message{From: "Eva <eva@globex.example>", To: []string{"rui@example.com"}, Subject: "Hello", Text: "Hello"}))
+	if m := sink.Next(t); m.From != "crm@provider.example" || !strings.Contains(m.Header.Get("Reply-To"), "eva@globex.example") {
 		t.Errorf("sent from %s with %v", m.From, m.Header)
+	}
+
+	own.TestTo = "" // skipping the test must not skip the check
+	must(c.Company().SetMailServer(ctx, own))
+	if body := invite(); !strings.Contains(body, "network_refused") || sink.UnreadCount() > 0 {
+		t.Errorf("got %s, want a refusal", body)
 	}
 }
 
@@ -231,6 +264,7 @@ func TestQuotas(t *testing.T) {
 	t.Parallel()
 	h, ctx := newHost(t), t.Context()
 	c := h.add("acme")
+	accept(c.BaseURL, must(h.Invite(ctx, "acme", "")).Link)
 	must(h.Edit(ctx, "acme", api.OrgChange{Users: new(3), Jobs: new(1), StorageMB: new(4)}))
 	var wg sync.WaitGroup
 	for i := range 8 {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -33,17 +34,17 @@ const (
 
 // A record is the content of org.json.
 type record struct {
-	Format     int          `json:"format"`
-	State      api.OrgState `json:"state"`
-	Reason     string       `json:"reason,omitempty"`
-	Company    string       `json:"company"`
-	Admin      string       `json:"admin,omitempty"`
-	CreatedAt  time.Time    `json:"created_at"`
-	Quota      api.OrgQuota `json:"quota"`
-	Usage      api.OrgUsage `json:"usage"`
-	Move       api.OrgMove  `json:"move,omitzero"`
-	OtherHosts bool         `json:"other_hosts,omitempty"` // another host may run it, with the same objects in the bucket
-	WakeAt     time.Time    `json:"wake_at"`               // in the past while it is open, so that it is reopened after a crash
+	Format     int                `json:"format"`
+	State      api.OrgState       `json:"state"`
+	Reason     string             `json:"reason,omitempty"`
+	Setup      accounts.SetupLink `json:"setup,omitzero"`
+	Admin      string             `json:"admin,omitempty"`
+	CreatedAt  time.Time          `json:"created_at"`
+	Quota      api.OrgQuota       `json:"quota"`
+	Usage      api.OrgUsage       `json:"usage"`
+	Move       api.OrgMove        `json:"move,omitzero"`
+	OtherHosts bool               `json:"other_hosts,omitempty"` // another host may run it, with the same objects in the bucket
+	WakeAt     time.Time          `json:"wake_at"`               // in the past while it is open, so that it is reopened after a crash
 }
 
 // A status is the state of an organization at one moment.
@@ -112,7 +113,7 @@ func (o *org) update(change func(*status)) {
 }
 
 func (s status) toAPI() api.Org {
-	out := api.Org{Name: s.org.name, URL: s.org.url(), Company: s.Company, State: s.State, Reason: s.Reason, Open: s.running != nil,
+	out := api.Org{Name: s.org.name, URL: s.org.url(), State: s.State, Reason: s.Reason, Open: s.running != nil,
 		CreatedAt: s.CreatedAt, Quota: s.Quota, Usage: s.Usage, Move: s.Move}
 	if s.failure != nil && (s.State == api.OrgActive || s.State == "") {
 		out.State, out.Reason = api.OrgFailed, s.failure.Error()

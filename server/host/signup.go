@@ -28,13 +28,13 @@ var reservedNames = []string{"admin", "api", "app", "autoconfig", "autodiscover"
 	"signin", "signup", "smtp", "status", "support", "wpad", "www"}
 
 type signUpForm struct {
-	Name, Company, Email string
-	Domain               string
-	expiresAt            time.Time
+	Name, Email string
+	Domain      string
+	expiresAt   time.Time
 }
 
 func (f signUpForm) newOrg() api.NewOrg {
-	return api.NewOrg{Name: f.Name, Admin: f.Email, OrgChange: api.OrgChange{Company: &f.Company}}
+	return api.NewOrg{Name: f.Name, Admin: f.Email}
 }
 
 // A signUp lets visitors create an organization. Nothing is written to disk until the email address is verified.
@@ -59,7 +59,7 @@ func addSignUpRoutes(mux *http.ServeMux, h *Host) {
 
 func (s *signUp) form(r *http.Request) page {
 	value := func(name string) string { return strings.TrimSpace(r.PostFormValue(name)) }
-	f := signUpForm{Name: strings.ToLower(value("name")), Company: value("company"), Email: value("email"), Domain: s.host.base.Host}
+	f := signUpForm{Name: strings.ToLower(value("name")), Email: value("email"), Domain: s.host.base.Host}
 	p := page{Title: "Create your organization", Form: &f, Button: "Continue"}
 	if r.Method == http.MethodPost {
 		if p.Err = s.sendLink(r, f); p.Err == nil {
@@ -91,12 +91,12 @@ func (s *signUp) sendLink(r *http.Request, f signUpForm) error {
 	s.pending[token] = f
 	s.mu.Unlock()
 	// The email repeats no free text from the form, so that it cannot carry spam.
-	return s.send(r.Context(), mail.Message{To: []string{f.Email}, Subject: "Verify your email address for " + h.settings.Company.Name,
+	return s.send(r.Context(), mail.Message{To: []string{f.Email}, Subject: "Verify your email address for " + h.base.Hostname(),
 		Text: fmt.Sprintf("Open this link to create the organization %q:\n\n%s/signup/%s\n\nThe link expires in one hour. If you did not sign up, ignore this email.\n", f.Name, h.base, token)})
 }
 
 func (s *signUp) send(ctx context.Context, msg mail.Message) error {
-	sender := mail.Sender{Settings: s.host.settings.Mail, AllowedNetworks: config.AllNetworks}
+	sender := mail.Sender{Settings: s.host.settings.Host.Mail, AllowedNetworks: config.AllNetworks}
 	if err := sender.Send(ctx, msg); err != nil {
 		s.host.env.Logger.Warn("failed to send a sign-up email", "error", err)
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "we could not send the email; check the address, or try again later"}
@@ -115,7 +115,7 @@ func (s *signUp) verify(r *http.Request) page {
 		return p
 	}
 	if r.Method != http.MethodPost {
-		p.Text, p.Button = fmt.Sprintf("%s will be at %s.%s, and you will be its admin.", f.Company, f.Name, f.Domain), "Create organization"
+		p.Text, p.Button = fmt.Sprintf("Your organization will be at %s.%s, and you will be its admin.", f.Name, f.Domain), "Create organization"
 		return p
 	}
 	created, err := create(r.Context(), s.host, f.newOrg())
@@ -130,8 +130,7 @@ func (s *signUp) verify(r *http.Request) page {
 	delete(s.pending, token)
 	s.mu.Unlock()
 	// The visitor may leave before setting a password. If the email fails, the page still has the link.
-	if msg, err := mail.Compose(mail.Invitation, f.Email, mail.TemplateData{Company: f.Company, Name: f.Email, Link: created.Link}, r.Header.Get("Accept-Language")); err == nil {
-		_ = s.send(context.WithoutCancel(r.Context()), msg)
-	}
+	_ = s.send(context.WithoutCancel(r.Context()), mail.Message{To: []string{f.Email}, Subject: "Set up your company",
+		Text: fmt.Sprintf("Open this link to set up your company. It works once, within 24 hours:\n\n%s\n", created.Link)})
 	return page{Title: "Your organization is ready", Text: "Its address is " + created.URL + ".", Link: created.Link}
 }

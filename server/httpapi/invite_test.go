@@ -19,7 +19,7 @@ func (s *signInServer) enableMail(t *testing.T) *smtpsink.Sink {
 	sink := smtpsink.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	s.restart(func(c *setup) {
-		c.Core.Mail = app.Mailer{Sender: sender, BaseURL: "https://lisbon.example.com", Company: "Acme"}
+		c.Core.Mail = app.MailConfig{Provider: sender, WebAddress: "https://lisbon.example.com"}
 	})
 	return sink
 }

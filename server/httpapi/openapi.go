@@ -30,6 +30,7 @@ var fixedTags = []*huma.Tag{
 	{Name: "workflows", Description: "Steps that run when a record changes, a time comes or a user presses a button. Only masters manage them."},
 	{Name: "plugins", Description: "WebAssembly plug-ins, with their record actions and panels. Only masters change them."},
 	{Name: "email", Description: "Sent and received email, and the mailboxes that it comes from."},
+	{Name: "company", Description: "The company's name, regional settings and mail server."},
 	{Name: "inbound", Description: "Phone lines, calls, web forms, and the input that channels have refused."},
 	{Name: "webhooks", Description: "Signed requests to other systems for committed changes. Only masters serve these routes."},
 	{Name: "access", Description: "Sessions, credentials and tokens"},

@@ -73,9 +73,18 @@ func (s *Server) pageRoutes() []route {
 func (s *Server) brand(ctx context.Context) company.Brand {
 	brand, err := company.ReadBrand(ctx, s.cfg.App)
 	if err != nil {
-		s.log.WarnContext(ctx, "failed to read the company's name; showing the configured one", "error", err)
+		s.log.WarnContext(ctx, "failed to read the company's name", "error", err)
 	}
 	return brand
+}
+
+// hasMail reports whether a public page can offer links by email.
+func (s *Server) hasMail(ctx context.Context) bool {
+	ok, err := company.HasMail(ctx, s.cfg.App)
+	if err != nil {
+		s.log.WarnContext(ctx, "failed to read the mail settings", "error", err)
+	}
+	return ok
 }
 
 func (s *Server) templateHandler(name string) pageFunc {
@@ -98,9 +107,9 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Providers: s.cfg.Accounts.Authenticator.Providers(),
 			Next:      safeRedirectPath(r.URL.Query().Get("next")),
 			Failed:    r.URL.Query().Get("failed") != "",
-			Company:   brand.Name,
-			Logo:      template.URL(brand.Logo), // ReadBrand returns only PNG and JPEG data
-			Mail:      s.cfg.App.Env().Mail.Ready() == nil,
+			Company:   cmp.Or(brand.Name, "Tradepost"), // only staff see these pages
+			Logo:      template.URL(brand.Logo),        // ReadBrand returns only PNG and JPEG data
+			Mail:      s.hasMail(x.ctx()),
 		}
 		if setup := s.cfg.Accounts.Setup; setup != nil {
 			var err error

@@ -44,12 +44,12 @@ func hideInternalEntities(serve func(*exchange) error) func(*exchange) error {
 }
 
 func (s *Server) aboutPortal(ctx context.Context) (api.PortalInfo, error) {
-	brand, mailer := s.brand(ctx), s.cfg.App.Env().Mail
-	return api.PortalInfo{Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: mailer.Ready() == nil}, nil
+	brand := s.brand(ctx)
+	return api.PortalInfo{Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: s.hasMail(ctx)}, nil
 }
 
 func (s *Server) requestSignInLink(x *exchange, in api.SignInLinkRequest) error {
-	return s.cfg.Accounts.RequestLink(clientInfo(x.r), in)
+	return s.cfg.Accounts.RequestLink(x.ctx(), clientInfo(x.r), in)
 }
 
 func (s *Server) signInCustomer(x *exchange, in api.PortalSignInRequest) (out api.PortalCustomer, err error) {

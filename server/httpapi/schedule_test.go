@@ -22,7 +22,7 @@ func TestSchedule(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	s := newTestServer(t, func(c *setup) {
-		c.Core.Self, c.Core.Mail = testNodeID, app.Mailer{Sender: sender, BaseURL: "https://lisbon.example.com"}
+		c.Core.Self, c.Core.Mail = testNodeID, app.MailConfig{Provider: sender, WebAddress: "https://lisbon.example.com"}
 	})
 	s.addMasters()
 	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
@@ -75,7 +75,7 @@ func newMailServer(t *testing.T) (m *permissionMatrix, users []string, sendNextD
 	m = newRBACServer(t)
 	m.addMasters()
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
-	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Sender = testNodeID, sender })
+	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Provider = testNodeID, sender })
 	for _, name := range []string{"ana", "rui"} {
 		users = append(users, m.create(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
 	}

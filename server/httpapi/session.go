@@ -62,7 +62,7 @@ func (s *Server) setUp(x *exchange, in api.SetupRequest) error {
 }
 
 func (s *Server) requestPasswordReset(x *exchange, in api.SignInLinkRequest) error {
-	return s.cfg.Accounts.RequestPasswordReset(clientInfo(x.r), in)
+	return s.cfg.Accounts.RequestPasswordReset(x.ctx(), clientInfo(x.r), in)
 }
 
 func (s *Server) beginPasskey(x *exchange, _ app.None) (*protocol.CredentialAssertion, error) {

@@ -23,10 +23,10 @@ func TestSetup_LinkWorksOnce(t *testing.T) {
 		browser.want(t, "POST", "/api/v1/session/setup", body, status, text)
 	}
 	use("", "rui@example.com", testPassword, 401, "incomplete")
-	expired := first.NewLink()
+	expired, _ := first.NewLink()
 	s.advance(24 * time.Hour)
 	use(expired, "rui@example.com", testPassword, 401, "expired")
-	link := first.NewLink()
+	link, _ := first.NewLink()
 	use(expired, "rui@example.com", testPassword, 401, "expired")
 	use(link, "rui@example.com", "short", 400, "password")
 	use(link, "rui", testPassword, 400, "email")

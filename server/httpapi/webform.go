@@ -54,6 +54,7 @@ func (s *Server) acceptInput(x *exchange, channelName string, write func() error
 type formPage struct {
 	*web.Texts
 	Form     *webform.Form // nil: not available
+	Company  string
 	Action   string
 	Hosted   bool // false for the HTML that goes on another site
 	Sent     bool
@@ -72,7 +73,7 @@ func (s *Server) serveForm(x *exchange, r *http.Request) error {
 		channel.RefuseQuietly(&x.call, "form", "", err)
 	}
 	page := formPage{Texts: web.SignInTexts(web.PreferredLanguages(language, r.Header.Get("Accept-Language"))...), Form: form, Hosted: true, Sent: !posted && r.URL.Query().Has("sent"), Status: http.StatusOK}
-	page.Action = "?lang=" + page.Language
+	page.Action, page.Company = "?lang="+page.Language, s.brand(x.ctx()).Name
 	x.Header().Set("Content-Security-Policy", formPolicy)
 	if err == nil && posted {
 		if err = s.submitForm(x, &page); err == nil {
@@ -154,7 +155,7 @@ func (s *Server) embedForm(x *exchange, in embedInput) (out api.FormEmbed, err e
 	if err != nil {
 		return out, err
 	}
-	out.URL = strings.TrimRight(cmp.Or(s.cfg.App.Env().Mail.BaseURL, clientInfo(x.r).Origin), "/") + "/forms/" + form.Name
+	out.URL = strings.TrimRight(cmp.Or(s.cfg.App.Env().Mail.WebAddress, clientInfo(x.r).Origin), "/") + "/forms/" + form.Name
 	out.IFrame = fmt.Sprintf(`<iframe src="%s" title="%s" width="100%%" height="%d" style="border:0"></iframe>`, html.EscapeString(out.URL), html.EscapeString(form.Title), 340+85*len(form.Fields))
 	var b strings.Builder
 	err = pageTemplates.ExecuteTemplate(&b, "form", formPage{Texts: web.SignInTexts(web.PreferredLanguages(form.Language, x.call.Languages)...), Form: form, Action: out.URL})

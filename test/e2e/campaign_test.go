@@ -91,20 +91,19 @@ func startCampaignSink(t *testing.T, holdEvery int) (s *campaignSink, addr strin
 	return s, ln.Addr().String()
 }
 
-// configureSignedMail restarts the masters with a mail server and a DKIM key, and returns the key's DNS record.
+// configureSignedMail sets a mail server and a DKIM key, and returns the key's DNS record.
 func configureSignedMail(ctx context.Context, t *testing.T, c *Cluster, server string) string {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
-	keyFile, settings := filepath.Join(t.TempDir(), "dkim.pem"), filepath.Join(t.TempDir(), "tradepost.yaml")
-	must(t, os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}), 0o600))
-	must(t, os.WriteFile(settings, fmt.Appendf(nil, `{egress_allow: [127.0.0.1], web_address: "https://crm.example.com",
-  mail: {server: %q, from: news@example.com, plain: true, dkim: {selector: news, key_file: %q}}}`, server, keyFile), 0o600))
-	for _, p := range c.Masters {
-		p.args = append(p.args, "--config", settings)
-		must(t, p.Stop())
-		must(t, p.Start())
-		must(t, p.AwaitReady(ctx))
-	}
+	in := api.MailServerInput{WebAddress: "https://crm.example.com"}
+	in.Server, in.From, in.DKIMSelector = server, "news@example.com", "news"
+	in.DKIMKey = string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}))
+	cl, err := c.Masters[0].Client()
+	must(t, err)
+	must(t, Await(ctx, "the encryption keys of a new cluster", func() (bool, error) {
+		_, err := cl.Company().SetMailServer(ctx, in)
+		return err == nil, err
+	}))
 	public, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
 	must(t, err)
 	return "v=DKIM1; k=rsa; p=" + base64.StdEncoding.EncodeToString(public)

@@ -31,7 +31,7 @@ var classes = func() map[string]class {
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule phone_line web_form plugin permission territory site join_token service_account pipeline stage calendar
 			service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook
-			workflow workflow_version workflow_state mailbox mailbox_state campaign_claim suppression analytics_model`,
+			workflow workflow_version workflow_state mailbox mailbox_state mail_server mail_secret campaign_claim suppression analytics_model`,
 		special: `user credential node purge erasure break_glass allocation credit_limit`,
 	} {
 		for _, name := range strings.Fields(names) {

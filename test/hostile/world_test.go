@@ -20,7 +20,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo"
 	"github.com/tradepost-crm/tradepost/store"
@@ -103,7 +102,6 @@ func (w *world) start(seed uint64) {
 	w.cluster, err = demo.New(w.ctx, demo.Options{Masters: 1, Cities: cities[3:], Matrix: matrix, Virtual: true, Dir: w.t.TempDir(), Seed: seed,
 		Configure: func(s *config.Settings) {
 			s.RateLimit, s.ReadQuota = 0, anomaly.Policy{} // a throttled request would test nothing
-			s.Mail = mail.Settings{Server: w.mail.Addr, From: "crm@example.com", Plain: true}
 			s.WebAddress, s.EgressAllow = "https://crm.example.com", []string{"127.0.0.0/8"}
 		}}, config.Env{Logger: slog.New(slog.DiscardHandler), Now: w.now})
 	w.must(err)
@@ -112,6 +110,9 @@ func (w *world) start(seed uint64) {
 	n, err := w.branch.Node()
 	w.must(err)
 	w.node = n.Identity().Node
+	mailServer := api.MailServer{Server: w.mail.Addr, From: "crm@example.com", Branches: true}
+	_, err = w.operator(w.master).Company().SetMailServer(w.ctx, api.MailServerInput{MailServer: mailServer})
+	w.must(err)
 	w.must(w.cluster.Branches()[1].Stop()) // only its node record matters
 	time.Sleep(11 * time.Second)           // virtual time, in which the master creates its keys and makes its first retention pass
 }

@@ -65,6 +65,7 @@ var (
 		"record/entity":        "crm.Entity",
 		"record/erasure":       "crm/privacy.Held",
 		"record/field":         "crm.Field",
+		"record/mail-server":   "client/api.MailServer",
 		"record/mailbox":       "client/api.MailboxSettings",
 		"record/mailbox-login": "client/api.MailConnection",
 		"record/mailbox-state": "app/channel/email.progress",

@@ -52,6 +52,7 @@ func New(tb testing.TB, tlsConfig *tls.Config, implicitTLS bool, checkLogin func
 	s := &Sink{Addr: ln.Addr().String(), checkLogin: checkLogin, received: make(chan Email, 1000)}
 	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) { return &session{sink: s, conn: c}, nil }))
 	server.Domain, server.TLSConfig, server.ErrorLog = "localhost", tlsConfig, log.New(io.Discard, "", 0)
+	server.AllowInsecureAuth = tlsConfig == nil
 	if implicitTLS {
 		ln = tls.NewListener(ln, tlsConfig)
 	}

@@ -96,6 +96,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/email",
+    component: lazyPage(() => import("./pages/company/MailServerPage"), "MailServerPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/mailboxes",
     component: lazyPage(() => import("./pages/mailboxes/MailboxesPage"), "MailboxesPage"),
   }),

@@ -37,6 +37,7 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await page.getByRole("img", { name: "Logo" }).waitFor();
   await choose(page, "Currency", "GBP");
   await choose(page, "Time zone", "Europe/London");
+  await page.getByLabel("Street").fill("1 Quay Street");
   await checkPage(page, "company");
   await click(page, "Finish setup");
   await page.getByText("0 of 5 done").waitFor();
@@ -61,6 +62,12 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await page.getByText("1 of 5 done").waitFor();
   await checkPage(page, "home");
 
+  await page.getByRole("link", { name: "Set up email" }).click();
+  await page.getByLabel("SMTP server").fill("127.0.0.1:1");
+  await click(page, "Save and send test email");
+  await page.getByText("check the server and its port").waitFor();
+  await checkPage(page, "email");
+
   const other = await newPageAt(browser, node);
   await other.goto(link);
   await other.getByText("This setup link is no longer valid").waitFor();
@@ -71,6 +78,7 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await checkPage(other, "signin");
   await other.goto("/portal/");
   await other.getByRole("banner").getByText("Harbour Tools Ltd").waitFor();
+  expect(await other.title()).toBe("Harbour Tools Ltd");
   await other.goto(invitation);
   await other.getByLabel("New password").fill(password);
   await click(other, "Set password");
@@ -78,6 +86,7 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
 
   const api = new Cluster([node]);
   expect(await api.list("hq", "site")).toMatchObject([{ country: "GB", time_zone: "Europe/London", language: "en" }]);
+  expect(await api.list("hq", "letterhead")).toMatchObject([{ address: { street: "1 Quay Street", country: "GB" } }]);
   await expect(api.create("hq", "letterhead", { name: "X", logo: "data:image/png;base64,AAAA" })).rejects.toThrow(
     "PNG",
   );

@@ -55,6 +55,7 @@ const masterPages = {
   forms: "/app/admin/forms",
   refusals: "/app/admin/refusals",
   webhooks: "/app/admin/webhooks",
+  mailServer: "/app/admin/email",
   mailboxes: "/app/admin/mailboxes",
   jobs: "/app/admin/jobs",
 };

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -53,6 +54,10 @@ func isEmail(rd *store.Reader, r *crm.Record) bool {
 
 // Compose proposes the sender, the recipient and the text of an email about a record. It changes nothing.
 func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDraft, err error) {
+	settings, err := company.ReadMail(ctx, c.App)
+	if err != nil {
+		return out, err
+	}
 	boxes, err := ListMailboxes(ctx, c, app.None{})
 	if err != nil {
 		return out, err
@@ -82,7 +87,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			}
 		}
 		out.From = chooseSender(boxes.Items, channel.Get(rd, r, "mailbox").Str(), supportCase != nil)
-		out.NoServer = lacksServer(c.App.Env(), out.From)
+		out.NoServer = lacksServer(c.App.Env(), settings, out.From)
 		if isEmail(rd, r) {
 			addReply(&out, rd, r, in.ReplyAll, c.Actor)
 		} else if e.ID == catalog.Case && len(out.To) == 0 {
@@ -240,19 +245,22 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 	return Send(ctx, c, id)
 }
 
-// lacksServer reports whether an email certainly cannot be sent. A branch does not know whether the masters have a server.
-func lacksServer(env app.Env, from string) bool {
-	return from == "" && env.Master && env.Mail.Sender == nil
+// lacksServer reports whether an email certainly cannot be sent. A branch does not know whether a provider has a server.
+func lacksServer(env app.Env, settings company.Mail, from string) bool {
+	return from == "" && env.Master && settings.Ready() != nil
 }
 
 // checkSender reports early what would make the delivery fail.
 func checkSender(ctx context.Context, c *app.Call, from string) error {
-	env := c.App.Env()
-	if lacksServer(env, from) {
+	settings, err := company.ReadMail(ctx, c.App)
+	if err != nil {
+		return err
+	}
+	if lacksServer(c.App.Env(), settings, from) {
 		return errNoServer
 	}
 	return queue.Read(ctx, c, func(rd *store.Reader) error {
-		address, err := senderAddress(rd, env, from)
+		address, err := senderAddress(rd, settings, from)
 		if address != "" && err == nil {
 			_, err = senderMailbox(rd, address, c.Actor)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -81,11 +82,11 @@ func senderMailbox(rd *store.Reader, address, actor string) (*mailbox, error) {
 
 // senderAddress returns the address of the mailbox that a message is sent from, or "" for none. If roles restrict the
 // mailbox with the company's address, they also apply to a message that names no sender.
-func senderAddress(rd *store.Reader, env app.Env, from string) (string, error) {
-	if from != "" || env.Mail.Sender == nil {
+func senderAddress(rd *store.Reader, settings company.Mail, from string) (string, error) {
+	if from != "" || settings.From().Address == "" {
 		return from, nil
 	}
-	box, err := findMailbox(rd, companyAddress(env).Address)
+	box, err := findMailbox(rd, settings.From().Address)
 	if box == nil || len(box.Roles) == 0 {
 		return "", err
 	}

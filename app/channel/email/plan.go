@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -47,16 +48,21 @@ func (p *plan) size() (n int) {
 // A planner decides where the messages of a mailbox belong. It writes nothing.
 type planner struct {
 	Receiver
-	box *mailbox
-	env app.Env
-	now time.Time
-	all *store.Reader
+	box            *mailbox
+	env            app.Env
+	companyAddress string
+	now            time.Time
+	all            *store.Reader
 	// visible is limited to the owner of a personal mailbox, who controls what its server returns.
 	visible *store.Reader
 }
 
 func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planner, error) {
-	p := &planner{Receiver: r, box: box, env: a.Env(), now: a.Now(), all: rd, visible: rd}
+	settings, err := company.MailOf(rd, a.Env())
+	if err != nil {
+		return nil, err
+	}
+	p := &planner{Receiver: r, companyAddress: settings.From().Address, box: box, env: a.Env(), now: a.Now(), all: rd, visible: rd}
 	if box.Kind != api.MailboxPersonal {
 		return p, nil
 	}
@@ -81,7 +87,7 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 		return nil, err
 	}
 	// The node's own email can hold sign-in links and reports.
-	if existing != nil && existing.Deleted || m.Automated && m.Bounce == nil && strings.EqualFold(m.From.Address, companyAddress(p.env).Address) && m.From.Address != "" {
+	if existing != nil && existing.Deleted || m.Automated && m.Bounce == nil && strings.EqualFold(m.From.Address, p.companyAddress) && m.From.Address != "" {
 		out.outcome = skipped
 		return out, nil
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -34,7 +35,7 @@ const (
 	noteUnknown      = "The mail server's answer was lost. Ask the recipient before you send it again."
 )
 
-var errNoServer = app.Invalid("from", "head office has no mail server; send from a mailbox with its own SMTP server, or ask an administrator to add the mail setting to every master")
+var errNoServer = app.Invalid("from", "head office has no mail server; an administrator can set it up under Settings > Outgoing email")
 
 var errAnswerLost = &crm.Error{Code: mail.CodeUnavailable, Message: noteUnknown}
 
@@ -129,6 +130,7 @@ func isClaimed(rd *store.Reader, r *crm.Record) bool {
 // A delivery is one attempt to send a message.
 type delivery struct {
 	*queue.Attempt
+	settings company.Mail
 	activity *crm.Record
 	box      *mailbox // nil: the company's address is the sender
 	from     netmail.Address
@@ -176,19 +178,12 @@ func send(ctx context.Context, a *queue.Attempt) error {
 	return d.end(ctx, catalog.DeliveryFailed, err)
 }
 
-// companyAddress returns the node's sender address, which is empty if it has no mail server.
-func companyAddress(env app.Env) netmail.Address {
-	if env.Mail.Sender != nil {
-		if a, err := netmail.ParseAddress(env.Mail.Sender.From); err == nil {
-			return *a
-		}
-	}
-	return netmail.Address{}
-}
-
 // prepare builds the message. Anyone who can edit an activity can queue it, so it checks everything again.
 func (d *delivery) prepare(rd *store.Reader) (err error) {
-	r, env := d.activity, d.Call.App.Env()
+	if d.settings, err = company.MailOf(rd, d.Call.App.Env()); err != nil {
+		return err
+	}
+	r := d.activity
 	get := func(field string) crm.Value { return channel.Get(rd, r, field) }
 	author := access.AuthorOf(r.Cell(catalog.ActivityDelivery).Stamp)
 	if d.files, err = checkAuthor(rd, r); err != nil {
@@ -207,7 +202,7 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 	}
 	switch kind := get("kind").Str(); {
 	case kind == "fax":
-		err = d.addressFax(env, get("number").Str())
+		err = d.addressFax(get("number").Str())
 	case kind != "email" || len(m.To) == 0 || len(m.To)+len(m.Cc)+len(m.Bcc) > maxRecipients:
 		err = app.Invalid("to", "only a fax, or an email with 1 to %d recipients, can be sent", maxRecipients)
 	default:
@@ -254,9 +249,9 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 }
 
 // addressFax leaves out the text if there is a file, because a gateway would print it as another page.
-func (d *delivery) addressFax(env app.Env, number string) error {
-	if env.Mail.Sender == nil || env.Mail.Sender.FaxGateway == "" {
-		return app.Invalid("fax", "head office has no fax gateway; ask an administrator to set mail.fax_gateway at every master")
+func (d *delivery) addressFax(number string) error {
+	if d.settings.FaxAddress(number) == "" {
+		return app.Invalid("fax", "head office has no fax gateway; an administrator can add one under Settings > Outgoing email")
 	}
 	digits := strings.Map(func(r rune) rune {
 		if strings.ContainsRune("+-./() ", r) {
@@ -267,7 +262,7 @@ func (d *delivery) addressFax(env app.Env, number string) error {
 	if _, err := strconv.ParseUint(digits, 10, 64); err != nil || !strings.HasPrefix(number, "+") {
 		return app.Invalid("number", "give the fax number with its country code and no extension, such as +351 21 123 4567")
 	}
-	d.from, d.message.To, d.message.Cc, d.message.Bcc = companyAddress(env), []string{env.Mail.Sender.FaxAddress(digits)}, nil, nil
+	d.from, d.message.To, d.message.Cc, d.message.Bcc = d.settings.From(), []string{d.settings.FaxAddress(digits)}, nil, nil
 	if len(d.files) > 0 {
 		d.message.Text, d.message.HTML = "", ""
 	}
@@ -281,14 +276,14 @@ func (d *delivery) chooseSender(rd *store.Reader, author access.Author, address 
 	if err != nil {
 		return err
 	}
-	if address, err = senderAddress(rd, d.Call.App.Env(), address); err != nil {
+	if address, err = senderAddress(rd, d.settings, address); err != nil {
 		return err
 	}
-	company := companyAddress(d.Call.App.Env())
-	name := cmp.Or(channel.Get(rd, user, "name").Str(), company.Name)
+	sender := d.settings.From()
+	name := cmp.Or(channel.Get(rd, user, "name").Str(), sender.Name)
 	if address == "" {
-		d.from = netmail.Address{Name: name, Address: company.Address}
-		box, err := findMailbox(rd, company.Address)
+		d.from = netmail.Address{Name: name, Address: sender.Address}
+		box, err := findMailbox(rd, sender.Address)
 		if box == nil && user != nil {
 			d.message.ReplyTo = author.Actor
 		}
@@ -304,19 +299,23 @@ func (d *delivery) chooseSender(rd *store.Reader, author access.Author, address 
 	return nil
 }
 
-// transmit connects first and claims the message last, so that few failures leave the outcome unknown.
-func (d *delivery) transmit(ctx context.Context) error {
-	env := d.Call.App.Env()
-	server := env.Mail.Sender
+// server returns the mailbox's own SMTP server, or else the company's.
+func (d *delivery) server(ctx context.Context) (*mail.Sender, error) {
 	if d.box != nil && d.box.connection().SMTP != "" {
 		login, err := d.box.login(ctx, d.Call.App)
-		if err != nil {
-			return err
-		}
-		server = smtpSender(env, d.box.connection(), login)
+		return smtpSender(d.Call.App.Env(), d.box.connection(), login), err
 	}
-	if server == nil {
-		return errNoServer
+	if d.settings.Ready() != nil {
+		return nil, errNoServer
+	}
+	return d.settings.Sender(ctx)
+}
+
+// transmit connects first and claims the message last, so that few failures leave the outcome unknown.
+func (d *delivery) transmit(ctx context.Context) error {
+	server, err := d.server(ctx)
+	if err != nil {
+		return err
 	}
 	if err := d.loadFiles(ctx); err != nil {
 		return err

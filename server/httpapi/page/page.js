@@ -54,12 +54,13 @@ async function createSession(credentials, next = document.body.dataset.next) {
 }
 
 // showSetup replaces the sign-in form with the one that creates the first admin.
-function showSetup(secret) {
+function showSetup(secret, suggestedEmail = "") {
   const form = byId("setup");
   if (!form) return showMessage(t("This setup link is no longer valid, because the first user already exists. Sign in instead."));
   document.querySelector("h1").textContent = t("Create your account");
   for (const id of ["setup-hint", "signin", "others", "sites-note"]) byId(id).remove();
   form.hidden = false;
+  form.elements.email.value = suggestedEmail;
   form.elements.name.focus();
   form.addEventListener("submit", handler(async () => {
     const { name, email, password } = Object.fromEntries(new FormData(form));
@@ -78,7 +79,7 @@ async function requestPasswordReset() {
 
 function signin() {
   const form = byId("signin");
-  const { invitation, setup } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  const { invitation, setup, email } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
   addEventListener("hashchange", () => location.reload()); // a link was pasted into this tab
   if (!isSecureContext) showMessage(t("This page requires HTTPS."));
   if (invitation) {
@@ -105,7 +106,7 @@ function signin() {
   }));
   byId("passkey").addEventListener("click", handler(async () => createSession(await getPasskey())));
   byId("forgot").addEventListener("click", handler(requestPasswordReset));
-  if (setup) showSetup(setup);
+  if (setup) showSetup(setup, email);
 }
 
 // withStepUp runs an action, prompting the user to reauthenticate if the last sign-in is too old.

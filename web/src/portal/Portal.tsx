@@ -128,7 +128,11 @@ function Pages({ me }: { me: Customer }) {
   };
   const title = titles[page];
   useEffect(() => {
-    document.title = title ?? "";
+    const company = document.title;
+    if (title) document.title = `${title} – ${company}`;
+    return () => {
+      document.title = company;
+    };
   }, [title]);
   return (
     <>

@@ -11,4 +11,6 @@ const [about] = await Promise.all([
   callApi("GET", "about").catch((): PortalInfo => ({ company: "", mail: false })),
   activateLanguage(preferredLanguage()),
 ]);
+document.title = about.company || document.title;
+if (about.logo) document.querySelector("link[rel=icon]")?.setAttribute("href", about.logo);
 createRoot(document.getElementById("root") as HTMLElement).render(<Portal about={about} />);

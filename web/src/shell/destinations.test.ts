@@ -19,6 +19,8 @@ test.each([
   ["audit log", "/admin/audit"],
   ["api key", "/admin/tokens"],
   ["currency", "/admin/company"],
+  ["smtp", "/admin/email"],
+  ["mail server", "/admin/email"],
   ["logo", "/admin/company"],
   ["time zone", "/admin/company"],
   ["users", "/admin/users"],

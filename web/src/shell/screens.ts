@@ -44,7 +44,7 @@ export function screenOf(path: string): Screen {
     .split("/")
     .filter(Boolean);
   if (!firstSegment) return "home";
-  if (firstSegment === "emails" || secondSegment === "mailboxes") return "emails";
+  if (firstSegment === "emails" || secondSegment === "email" || secondSegment === "mailboxes") return "emails";
   if (
     firstSegment === "reviews" ||
     firstSegment === "agenda" ||

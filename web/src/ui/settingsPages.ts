@@ -158,6 +158,15 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/email",
+    group: "general",
+    icon: "mail",
+    label: i18n.t("Outgoing email"),
+    description: i18n.t("Set the mail server that sends invitations and invoices"),
+    keywords: `SMTP, DKIM, ${i18n.t("mail server, sender address, fax gateway")}`,
+    privilege: "administer",
+  },
+  {
     to: "/admin/mailboxes",
     group: "system",
     icon: "mail",

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,27 +13,39 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// firstStartFlags let "tradepost serve" create a cluster or join one on its first start. Containers need
-// this because they run a single command without a shell.
-type firstStartFlags struct{ site, joinFile, role string }
+// firstStartFlags let "tradepost serve" start without a node, because a container runs a single command. None creates
+// a cluster: a container that lost its volume would then start a second one.
+type firstStartFlags struct {
+	joinFile, role string
+	await          bool
+}
 
 func (ff *firstStartFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&ff.site, "init-site", "", "if --dir has no node, first create a cluster at this site, like init --site; omit once the cluster exists")
+	f.BoolVar(&ff.await, "await-node", false, "if --dir has no node, wait until init creates one or --join-file exists")
 	f.StringVar(&ff.joinFile, "join-file", "", "if --dir has no node, first join with the join token in this file, like join --file")
 	f.StringVar(&ff.role, "role", string(auth.RoleReplica), "node role for --join-file: replica, master, or nonvoter for a non-voting master")
 	cli.CompleteFlagChoices(cmd, "role", string(auth.RoleReplica), string(auth.RoleMaster), string(auth.RoleNonvoter))
-	cmd.MarkFlagsMutuallyExclusive("init-site", "join-file")
 }
 
-// createNodeIfMissing creates the node if the data directory has none and --init-site or --join-file is
-// set.
-func createNodeIfMissing(ctx context.Context, c *cli.Env, ff firstStartFlags, s config.Settings, env config.Env) error {
-	if err := validateJoinRole(ff.role); err != nil || datadir.HasNode(s.Dir) || ff.site+ff.joinFile == "" {
-		return err
+// awaitNode waits until there is a node or a join token. It returns false if ctx ends first.
+func awaitNode(ctx context.Context, c *cli.Env, ff firstStartFlags, s config.Settings) bool {
+	for first := true; !datadir.HasNode(s.Dir) && (ff.joinFile == "" || datadir.Missing(ff.joinFile)); first = false {
+		if first {
+			newLogger(c, s).Warn("the data directory has no node; waiting for a join token, or for `tradepost init` in a new cluster", "dir", s.Dir)
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(250 * time.Millisecond):
+		}
 	}
-	if ff.site != "" {
-		_, err := server.Init(ctx, server.InitOptions{Settings: s, Site: ff.site}, env)
+	return true
+}
+
+// joinIfMissing joins a cluster if the data directory has no node and --join-file is set.
+func joinIfMissing(ctx context.Context, c *cli.Env, ff firstStartFlags, s config.Settings, env config.Env) error {
+	if err := validateJoinRole(ff.role); err != nil || datadir.HasNode(s.Dir) || ff.joinFile == "" {
 		return err
 	}
 	joinToken, err := readJoinToken(c, nil, ff.joinFile)

@@ -41,7 +41,6 @@ func withOrg(c *cli.Env, do func(ctx context.Context, orgs client.Orgs, name str
 
 // orgChangeFlags registers the flags for an organization's settings. A flag that is not given leaves its field nil.
 func orgChangeFlags(f *pflag.FlagSet, change *api.OrgChange) {
-	optionalString(f, &change.Company, "company", "company `name` in emails and the portal, until an admin sets one in the app")
 	for _, quota := range []struct {
 		field      **int
 		name, help string
@@ -68,9 +67,9 @@ func optionalString(f *pflag.FlagSet, field **string, name, help string) {
 
 func orgCreate(c *cli.Env) *cobra.Command {
 	var in api.NewOrg
-	cmd := &cobra.Command{Use: "create NAME --admin EMAIL", Short: "Create an organization and an invitation link for its first admin", Args: cli.WantArgs("NAME"),
+	cmd := &cobra.Command{Use: "create NAME --admin EMAIL", Short: "Create an organization and a setup link for its first admin", Args: cli.WantArgs("NAME"),
 		Long:    `Create an organization. NAME becomes its subdomain. Quotas default to the host's settings.`,
-		Example: `  tradepost org create acme --admin ana@example.com --company "Acme Ltd" --users 25`,
+		Example: `  tradepost org create acme --admin ana@example.com --users 25`,
 		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
 			if in.Name = name; in.Admin == "" {
 				return cli.UsageError("--admin", "give the email address of the first admin")
@@ -96,7 +95,7 @@ func orgInvite(c *cli.Env) *cobra.Command {
 	var email string
 	cmd := &cobra.Command{Use: "invite NAME", Short: "Create a new invitation link for an organization's admin", Args: cli.WantArgs("NAME"),
 		Long: `Create a link that sets an admin's password, even if the admin already has one. The
-organization's audit log records this.`,
+organization's audit log records this. If it has no users yet, this creates a new setup link.`,
 		Example: `  tradepost org invite acme`,
 		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
 			in, err := orgs.Invite(ctx, name, email)
@@ -281,7 +280,7 @@ is kept, but can no longer be started. If the move is interrupted, repeat the co
 		if err != nil {
 			return err
 		}
-		c.Note("The company name is %q. Change it and the quotas with `tradepost org edit`.", org.Company)
+		c.Note("Change the quotas with `tradepost org edit`.")
 		c.Note("At each replica that did not join at this host, add the host's sync address to the masters setting.")
 		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to", org.URL) })
 	})

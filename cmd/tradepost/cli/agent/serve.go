@@ -38,7 +38,8 @@ func serveCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
-		Long: `Run the node in --dir until it receives SIGTERM or SIGINT.
+		Long: `Run the node in --dir until it receives SIGTERM or SIGINT. This command never creates a
+cluster; "tradepost init" does.
 
 While the cluster has no users, a master prints a setup link at each start. Open it in a
 browser to create the first admin. It works once, within 24 hours.
@@ -55,6 +56,12 @@ Addresses default to those passed to init or join.`,
 	dryRun := cmd.Flags().Bool("dry-run", false, "check that the node would start, then exit; nodes run this check before a restart")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := loadSettings(c, &sf, cmd.Flags())
+		if err == nil && ff.await && !*dryRun {
+			if !awaitNode(cmd.Context(), c, ff, s) {
+				return nil
+			}
+			s, err = loadSettings(c, &sf, cmd.Flags()) // init stores addresses
+		}
 		if err != nil {
 			return err
 		}
@@ -63,7 +70,7 @@ Addresses default to those passed to init or join.`,
 			return cmp.Or(s.CheckStart(), err)
 		}
 		env := nodeEnv(c, s)
-		if err := createNodeIfMissing(cmd.Context(), c, ff, s, env); err != nil {
+		if err := joinIfMissing(cmd.Context(), c, ff, s, env); err != nil {
 			return err
 		}
 		env.Restartable = c.CheckRestart
@@ -82,15 +89,17 @@ Addresses default to those passed to init or join.`,
 	return cmd
 }
 
-// runNode runs a node, and prints the setup link if the cluster needs one.
+// runNode runs a node, and at a master prints the link for setup or sign-in.
 func runNode(ctx context.Context, c *cli.Env, n *server.Node) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wg.Go(func() {
-		if link := server.AwaitSetupLink(ctx, n); link != "" {
+		if link, isSetup := server.AwaitStartLink(ctx, n); isSetup {
 			fmt.Fprintf(c.Stdout, "\nOpen this link to set up your company. It works once, within 24 hours:\n\n  %s\n\n", link)
+		} else if link != "" {
+			fmt.Fprintf(c.Stdout, "Sign in at %s\n", link)
 		}
 	})
 	return runSupervised(ctx, c, n.Run, n.Status)

@@ -1,5 +1,17 @@
 import { i18n } from "@lingui/core";
-import { Button, Fieldset, FileButton, Group, Input, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
+import {
+  Button,
+  Fieldset,
+  FileButton,
+  Group,
+  Input,
+  Select,
+  SimpleGrid,
+  Stack,
+  Text,
+  Textarea,
+  TextInput,
+} from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
 import { hasRecords } from "../../api/company";
@@ -39,11 +51,16 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
   });
   const countries = useMemo(countryOptions, []);
   const currencies = useMemo(currencyOptions, []);
+  const text = (name: keyof Settings) => ({
+    value: values[name],
+    onChange: (e: { currentTarget: { value: string } }) => set(name)(e.currentTarget.value),
+  });
   const select = (name: keyof Settings) => ({
     value: values[name],
     onChange: set(name),
     required: isSetup,
     searchable: true,
+    selectFirstOptionOnChange: true,
     clearable: false,
     allowDeselect: false,
     nothingFoundMessage: i18n.t("No results"),
@@ -79,6 +96,16 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
                 data={including(languageOptions, values.language)}
               />
             </SimpleGrid>
+            <Fieldset legend={i18n.t("Printed on quotes and invoices")}>
+              <SimpleGrid cols={{ base: 1, sm: 2 }}>
+                <Textarea {...text("street")} rows={2} label={i18n.t("Street")} />
+                <TextInput {...text("city")} label={i18n.t("City")} />
+                <TextInput {...text("postal_code")} label={i18n.t("Postal code")} />
+                <TextInput {...text("state")} label={i18n.t("State or region")} />
+                <TextInput {...text("tax_number")} label={i18n.t("VAT or tax number")} />
+                <Textarea {...text("bank_details")} rows={2} label={i18n.t("Bank details")} />
+              </SimpleGrid>
+            </Fieldset>
             <ErrorAlert error={submit.error} />
             <Group>
               <Button type="submit" loading={submit.isPending}>

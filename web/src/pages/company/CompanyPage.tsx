@@ -26,7 +26,7 @@ export function CompanyPage() {
           <Rows>
             <Row
               to={`/letterhead/${letterhead.id}`}
-              title={i18n.t("Address, tax ID, and bank details")}
+              title={i18n.t("Contact details, registration, and footer")}
               detail={i18n.t("Printed on quotes and invoices")}
             />
             <Row

@@ -1,14 +1,26 @@
 import { useQuery } from "@tanstack/react-query";
 import { callApi } from "../../api/client";
 import { letterheadQuery } from "../../api/company";
-import { applyDesign } from "../../api/design";
 import { queryClient, useCompanyCurrency, useSchema, useStatus } from "../../api/hooks";
-import { createRecord, etagOf, updateRecord } from "../../api/records";
+import { etagOf } from "../../api/records";
 import { type Site, useSites } from "../../api/sites";
 import type { Item } from "../../api/types";
 import { activateLanguage, type Language, languages } from "../../locales";
 
-export type Settings = Record<"name" | "logo" | "country" | "currency" | "time_zone" | "language", string>;
+const letterheadFields = ["name", "logo", "tax_number", "bank_details"] as const;
+const addressParts = ["street", "city", "state", "postal_code"] as const;
+const regionalSettings = ["country", "currency", "time_zone", "language"] as const;
+
+export type Settings = Record<
+  (typeof letterheadFields | typeof addressParts | typeof regionalSettings)[number],
+  string
+>;
+
+const pickTexts = <Name extends string>(from: unknown, names: readonly Name[]) =>
+  Object.fromEntries(names.map((name) => [name, (from as Record<string, string> | null)?.[name] ?? ""])) as Record<
+    Name,
+    string
+  >;
 
 // A Company has the stored settings and the records that they come from. The currency comes from the schema.
 export interface Company {
@@ -27,8 +39,8 @@ export function useCompany(): { company?: Company; error: Error | null } {
   const site = sites.data?.find((s) => s.name === status.data?.site);
   if (letterhead === undefined || !site || !schema.data) return { error };
   const settings = {
-    name: String(letterhead?.name ?? ""),
-    logo: String(letterhead?.logo ?? ""),
+    ...pickTexts(letterhead, letterheadFields),
+    ...pickTexts(letterhead?.address, addressParts),
     country: site.country,
     currency,
     time_zone: site.timeZone,
@@ -38,20 +50,20 @@ export function useCompany(): { company?: Company; error: Error | null } {
 }
 
 // saveCompany stores the settings that differ from the company's, so that concurrent changes to the others are kept.
-export async function saveCompany({ settings: old, letterhead, site }: Company, next: Settings): Promise<void> {
-  const changed = (...names: (keyof Settings)[]) => {
-    const entries = names.filter((name) => next[name] !== old[name]).map((name) => [name, next[name] || null]);
-    return entries.length > 0 ? Object.fromEntries(entries) : undefined;
-  };
-  if (changed("currency")) {
-    await applyDesign({ name: "exchange_rate", fields: [{ name: "base", default: next.currency }] });
+export async function saveCompany({ settings: old, letterhead }: Company, next: Settings): Promise<void> {
+  const differs = (name: keyof Settings) => next[name] !== old[name];
+  if (![...letterheadFields, ...addressParts, ...regionalSettings].some(differs)) return;
+  const fields: Record<string, unknown> = Object.fromEntries(
+    letterheadFields.filter(differs).map((name) => [name, next[name] || null]),
+  );
+  if (addressParts.some(differs) || differs("country")) {
+    const hasAddress = addressParts.some((name) => next[name]);
+    fields.address = hasAddress ? pickTexts(next, [...addressParts, "country"]) : null;
   }
-  const regional = changed("country", "time_zone", "language");
-  if (regional) await callApi("PATCH", `sites/${encodeURIComponent(site.name)}`, { body: regional });
-  // The letterhead goes last, because creating it ends the setup.
-  const brand = changed("name", "logo");
-  if (brand && letterhead) await updateRecord("letterhead", letterhead.id, etagOf(letterhead), brand);
-  else if (brand) await createRecord("letterhead", brand);
-  for (const entity of ["site", "letterhead"]) await queryClient.invalidateQueries({ queryKey: ["list", entity] });
-  if (changed("language") && next.language in languages) await activateLanguage(next.language as Language);
+  const body = { ...pickTexts(next, regionalSettings.filter(differs)), letterhead: fields };
+  await callApi("PATCH", "company-settings", { body, etag: letterhead ? etagOf(letterhead) : undefined });
+  // The letterhead goes last, because the setup ends when there is one.
+  for (const queryKey of [["schema"], ["list", "site"], ["list", "letterhead"]])
+    await queryClient.invalidateQueries({ queryKey });
+  if (differs("language") && next.language in languages) await activateLanguage(next.language as Language);
 }

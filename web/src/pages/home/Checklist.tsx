@@ -19,6 +19,13 @@ interface Step {
 }
 
 const steps = (): Step[] => [
+  // First, so that invitations go by email.
+  {
+    to: "/admin/email",
+    icon: "mail",
+    title: i18n.t("Set up email"),
+    isDone: async () => !!(await get("session")).mail,
+  },
   {
     to: "/admin/users",
     icon: "people",
@@ -38,12 +45,6 @@ const steps = (): Step[] => [
     icon: "upload",
     title: i18n.t("Import your customers"),
     isDone: async () => (await hasRecords("account")) || hasRecords("contact"),
-  },
-  {
-    to: "/admin/mailboxes",
-    icon: "mail",
-    title: i18n.t("Connect your email"),
-    isDone: async () => (await get("mailboxes")).items.length > 0,
   },
 ];
 

@@ -1,0 +1,225 @@
+package company
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	netmail "net/mail"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// The records of the mail server have fixed IDs, so that there is only one.
+var (
+	mailServerID  = crm.RecordID{}.Derive("mail server")
+	mailSecretsID = crm.RecordID{}.Derive("mail secrets")
+)
+
+var (
+	errNoMailServer = &crm.Error{Code: mail.CodeUnavailable, Op: "send mail",
+		Message: "email is not configured; an administrator can set it up under Settings > Outgoing email"}
+	errMastersOnly = &crm.Error{Code: mail.CodeUnavailable, Op: "send mail",
+		Message: "branches may not use the mail server; an administrator can allow it under Settings > Outgoing email"}
+)
+
+// Mail is a snapshot of how this node sends email. Read it for each use, so that changes apply at once.
+type Mail struct {
+	env        app.Env
+	company    string         // the company's name; "" before setup
+	server     api.MailServer // the company's own; may be empty
+	secrets    *crm.Record    // nil if a server was never saved
+	webAddress string
+	addressAt  crm.NodeID // the master at which webAddress was entered
+}
+
+// ReadMail returns the current mail settings. Errors come from the read.
+func ReadMail(ctx context.Context, a *app.App) (m Mail, err error) {
+	_, err = a.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) (err error) {
+		m, err = MailOf(rd, a.Env())
+		return err
+	})
+	return m, err
+}
+
+// MailOf is like [ReadMail], within a read that shows secret entities.
+func MailOf(rd *store.Reader, env app.Env) (Mail, error) {
+	m := Mail{env: env}
+	if e, letterhead, err := defaultLetterhead(rd); err != nil {
+		return m, err
+	} else if letterhead != nil {
+		m.company = e.TitleOf(letterhead)
+	}
+	rec, err := rd.Record(crm.EntityMailServer, mailServerID)
+	if rec == nil || rec.Value(crm.MailServerSettings).IsNull() {
+		return m, err
+	}
+	if c := rec.Cell(crm.MailServerWebAddress); c != nil {
+		m.webAddress, m.addressAt = c.Value.Str(), c.Stamp.Node
+	}
+	if m.secrets = rec; env.Master {
+		m.secrets, err = rd.Record(crm.EntityMailSecrets, mailSecretsID)
+	}
+	return m, cmp.Or(err, json.Unmarshal([]byte(rec.Value(crm.MailServerSettings).Str()), &m.server))
+}
+
+func (m Mail) usesProvider() bool { return m.server.Server == "" && m.env.Mail.Provider != nil }
+
+// Ready returns an error with mail.CodeUnavailable if this node has no mail server that it may use.
+func (m Mail) Ready() error {
+	switch {
+	case m.usesProvider():
+	case m.server.Server == "":
+		return errNoMailServer
+	case !m.env.Master && !m.server.Branches:
+		return errMastersOnly
+	}
+	return nil
+}
+
+// CheckMail returns the error of [ReadMail] or [Mail.Ready].
+func CheckMail(ctx context.Context, a *app.App) error {
+	m, err := ReadMail(ctx, a)
+	return cmp.Or(err, m.Ready())
+}
+
+// HasMail reports whether this node has a mail server that it may use. Errors come from the read.
+func HasMail(ctx context.Context, a *app.App) (bool, error) {
+	m, err := ReadMail(ctx, a)
+	return err == nil && m.Ready() == nil, err
+}
+
+func (m Mail) settings() mail.Settings {
+	if m.usesProvider() {
+		return m.env.Mail.Provider.Settings
+	}
+	s := m.server
+	host, _, _ := net.SplitHostPort(s.Server) // validated when it was saved
+	return mail.Settings{Server: s.Server, From: s.From, Plain: mail.IsLoopback(host), FaxGateway: s.FaxGateway,
+		DKIM: mail.DKIMSettings{Selector: s.DKIMSelector}}
+}
+
+// From returns the company's sender address, which is empty if there is no mail server.
+func (m Mail) From() netmail.Address {
+	from, err := netmail.ParseAddress(m.settings().From)
+	if err != nil {
+		return netmail.Address{}
+	}
+	if from.Name == "" || m.usesProvider() {
+		from.Name = cmp.Or(m.company, from.Name)
+	}
+	return *from
+}
+
+// FaxAddress returns the gateway's address for the digits of a fax number, or "" if there is no gateway.
+func (m Mail) FaxAddress(digits string) string { return new(m.settings()).FaxAddress(digits) }
+
+// BaseURL returns the start of a link that any master can serve, or at a branch, of a link to that branch.
+func (m Mail) BaseURL() string { return m.baseURL(m.env.Master) }
+
+// nodeURL returns the start of a link that only this node can serve.
+func (m Mail) nodeURL() string { return m.baseURL(m.addressAt == m.env.Self) }
+
+// baseURL never uses the host of a request, which whoever asks for a password reset could choose.
+func (m Mail) baseURL(preferStored bool) string {
+	node := m.env.Mail
+	if node.WebAddress != "" || node.DirectURL == nil || preferStored && m.webAddress != "" {
+		return cmp.Or(node.WebAddress, m.webAddress)
+	}
+	return node.DirectURL()
+}
+
+// secretFields returns the secrets by the field that stores each.
+func secretFields(s *api.MailSecrets) map[crm.FieldID]*string {
+	return map[crm.FieldID]*string{
+		crm.MailServerPassword:     &s.Password,
+		crm.MailServerRefreshToken: &s.RefreshToken,
+		crm.MailServerDKIMKey:      &s.DKIMKey,
+	}
+}
+
+// secret decrypts a stored secret. It returns "" if there is none.
+func (m Mail) secret(f crm.FieldID) (string, error) {
+	if m.secrets == nil || m.secrets.Value(f).IsNull() {
+		return "", nil
+	}
+	return m.env.Keys.Ring().Decrypt(m.secrets.Entity, f, m.secrets.Value(f))
+}
+
+// Sender returns a client for the mail server. The error has mail.CodeUnavailable.
+func (m Mail) Sender(ctx context.Context) (_ *mail.Sender, err error) {
+	if err := m.Ready(); err != nil {
+		return nil, err
+	}
+	var secrets api.MailSecrets
+	for f, secret := range secretFields(&secrets) {
+		if *secret, err = m.secret(f); err != nil {
+			return nil, &crm.Error{Code: mail.CodeUnavailable, Op: "send mail", Err: err,
+				Message: "this node cannot decrypt the mail server's password; connect it to head office, or enter the password again"}
+		}
+	}
+	return m.senderWith(ctx, secrets)
+}
+
+func (m Mail) senderWith(ctx context.Context, secrets api.MailSecrets) (_ *mail.Sender, err error) {
+	s := &mail.Sender{Settings: m.settings(), AllowedNetworks: m.env.Mail.Networks}
+	if s.From = new(m.From()).String(); m.usesProvider() {
+		s.AllowedNetworks, s.FixedFrom = m.env.Mail.Provider.AllowedNetworks, true
+		return s, nil
+	}
+	if s.Login = (mail.Login{User: m.server.User, Password: secrets.Password}); m.server.TokenURL != "" {
+		grant := mail.Grant{TokenURL: m.server.TokenURL, ClientID: m.server.ClientID, Scopes: strings.Fields(m.server.Scope),
+			ClientSecret: secrets.Password, RefreshToken: secrets.RefreshToken}
+		token, err := grant.Token(ctx, m.env.EgressAllow)
+		if err != nil {
+			return nil, &crm.Error{Code: mail.CodeUnavailable, Item: "token_url", Message: fmt.Sprintf("cannot get an access token: %v", err)}
+		}
+		s.Login = mail.Login{User: m.server.User, AccessToken: token.AccessToken}
+	}
+	if secrets.DKIMKey != "" {
+		s.DKIMKey, err = mail.ParseDKIMKey([]byte(secrets.DKIMKey))
+	}
+	return s, err
+}
+
+// MailSender returns the [Mail.Sender] of the current settings.
+func MailSender(ctx context.Context, a *app.App) (*mail.Sender, error) {
+	m, err := ReadMail(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	return m.Sender(ctx)
+}
+
+// SendLink emails a link to a path, in the company's name. The error has mail.CodeUnavailable if the node has no mail
+// server.
+func SendLink(ctx context.Context, a *app.App, kind mail.Kind, to app.Recipient, path string) error {
+	m, err := ReadMail(ctx, a)
+	if err != nil {
+		return err
+	}
+	sender, err := m.Sender(ctx)
+	if err != nil {
+		return err
+	}
+	base := m.BaseURL()
+	if kind == mail.Welcome || kind == mail.SignIn { // the credentials of customers are not replicated
+		base = m.nodeURL()
+	}
+	return m.sendLink(ctx, sender, kind, to, base+path)
+}
+
+func (m Mail) sendLink(ctx context.Context, sender *mail.Sender, kind mail.Kind, to app.Recipient, link string) error {
+	name := cmp.Or(m.company, m.From().Name, mail.Domain(sender.From))
+	msg, err := mail.Compose(kind, to.Email, mail.TemplateData{Company: name, Name: to.Name, Link: link}, to.Language)
+	if err != nil {
+		return err
+	}
+	return sender.Send(ctx, msg)
+}

@@ -1,0 +1,164 @@
+package company
+
+import (
+	"cmp"
+	"context"
+	netmail "net/mail"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const testTimeout = 25 * time.Second
+
+var dkimSelector = regexp.MustCompile(`^[\w.-]*$`)
+
+// GetMailServer returns the settings for outgoing email. It reveals no secret, and nothing about a provider's server.
+func GetMailServer(ctx context.Context, c *app.Call, _ app.None) (api.MailServerStatus, error) {
+	m, err := ReadMail(ctx, c.App)
+	return api.MailServerStatus{MailServer: m.server, WebAddress: m.webAddress, NodeAddress: m.env.Mail.WebAddress, Provider: m.usesProvider()}, err
+}
+
+// SetMailServer replaces the company's SMTP server. If the input is invalid or its test email fails, the error has
+// crm.CodeInvalid and the previous settings stay in effect.
+func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput) (out api.MailServerStatus, err error) {
+	m, err := ReadMail(ctx, c.App)
+	if err != nil {
+		return out, err
+	}
+	if in.Server = strings.TrimSpace(in.Server); in.Server != "" && !strings.Contains(in.Server, ":") {
+		in.Server += ":587"
+	}
+	if err := keepSecrets(m, &in); err != nil {
+		return out, err
+	}
+	m.server, m.webAddress = in.MailServer, strings.TrimRight(strings.TrimSpace(in.WebAddress), "/")
+	if err := cmp.Or(checkAddresses(m), checkSecrets(in)); err != nil {
+		return out, err
+	}
+	if in.TestTo != "" {
+		if err := sendTest(ctx, m, in.MailSecrets, app.Recipient{Email: in.TestTo, Name: in.TestTo, Language: c.Languages}); err != nil {
+			return out, err
+		}
+	}
+	return saveMailServer(ctx, c, m, in.MailSecrets)
+}
+
+// RemoveMailServer removes the company's SMTP server and its secrets.
+func RemoveMailServer(ctx context.Context, c *app.Call, _ app.None) (api.MailServerStatus, error) {
+	return saveMailServer(ctx, c, Mail{}, api.MailSecrets{})
+}
+
+// keepSecrets fills in the secrets that an update omits, unless that would send them to another server.
+func keepSecrets(old Mail, in *api.MailServerInput) (err error) {
+	sameLogin := in.Server == old.server.Server && in.User == old.server.User && in.TokenURL == old.server.TokenURL
+	keep := map[crm.FieldID]bool{
+		crm.MailServerPassword:     sameLogin,
+		crm.MailServerRefreshToken: sameLogin,
+		crm.MailServerDKIMKey:      in.DKIMSelector != "",
+	}
+	for f, secret := range secretFields(&in.MailSecrets) {
+		if *secret == "" && keep[f] {
+			if *secret, err = old.secret(f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func checkAddresses(m Mail) error {
+	s := m.server
+	_, faxErr := netmail.ParseAddress(m.FaxAddress("1"))
+	switch {
+	case mail.CheckServer(s.Server, false) != nil || strings.ContainsAny(s.Server, "/@ "):
+		return app.Invalid("server", "%q is not a server address such as smtp.example.com:587", app.Truncate(s.Server))
+	case m.From().Address == "":
+		return app.Invalid("from", "%q is not an email address", app.Truncate(s.From))
+	case !mail.IsBaseURL(cmp.Or(m.webAddress, m.BaseURL())):
+		return app.Invalid("web_address", "enter the address at which users open this app, such as https://crm.example.com")
+	case s.FaxGateway != "" && (faxErr != nil || !strings.Contains(s.FaxGateway, "{number}")):
+		return app.Invalid("fax_gateway", "enter an address such as %s", "{number}@fax.example.com")
+	}
+	return nil
+}
+
+func checkSecrets(in api.MailServerInput) error {
+	_, keyErr := mail.ParseDKIMKey([]byte(in.DKIMKey))
+	switch {
+	case in.User == "" && in.Password+in.TokenURL != "":
+		return app.Invalid("user", "enter the username for the mail server")
+	case in.User != "" && in.Password == "":
+		return app.Invalid("password", "enter the password; it is needed again after a change of the server or the username")
+	case in.TokenURL+in.ClientID+in.RefreshToken != "" && (!mail.IsTokenURL(in.TokenURL) || in.ClientID == ""):
+		return app.Invalid("token_url", "OAuth needs a client ID and an https token URL")
+	case !dkimSelector.MatchString(in.DKIMSelector) || in.DKIMSelector == "" && in.DKIMKey != "":
+		return app.Invalid("dkim_selector", "enter the selector of the public key in DNS, such as crm")
+	case in.DKIMSelector != "" && keyErr != nil:
+		return app.Invalid("dkim_key", "enter an RSA or Ed25519 private key in PEM format")
+	}
+	return nil
+}
+
+// sendTest returns an error that names the setting to correct.
+func sendTest(ctx context.Context, m Mail, secrets api.MailSecrets, to app.Recipient) error {
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
+	defer cancel()
+	sender, err := m.senderWith(ctx, secrets)
+	if err != nil {
+		return app.Invalid("token_url", "the OAuth provider issued no token, so nothing was saved (%s)", app.ErrorOf(err).Message)
+	}
+	if err = m.sendLink(ctx, sender, mail.Test, to, m.BaseURL()); err == nil {
+		return nil
+	}
+	switch reason := mail.Reason(err); {
+	case crm.CodeOf(err) == crm.CodeInvalid:
+		return app.Invalid("test_to", "%q is not an email address", app.Truncate(to.Email))
+	case crm.CodeOf(err) == egress.CodeRefused:
+		return app.Invalid("server", "this server is in a network that may not be used; enter a mail server with a public address")
+	case mail.IsLoginFailure(err):
+		return app.Invalid("password", "the mail server refused the sign-in, so nothing was saved; check the username and the password (%s)", reason)
+	case crm.CodeOf(err) == mail.CodeRefused:
+		return app.Invalid("from", "the mail server rejected the test email, so nothing was saved; check the sender address and the username (%s)", reason)
+	default:
+		return app.Invalid("server", "the test email could not be sent, so nothing was saved; check the server and its port (%s)", reason)
+	}
+}
+
+func saveMailServer(ctx context.Context, c *app.Call, m Mail, secrets api.MailSecrets) (api.MailServerStatus, error) {
+	private := queue.Values{}
+	shared := queue.Values{crm.MailServerSettings: {}, crm.MailServerWebAddress: crm.TextValue(m.webAddress)}
+	if m.server.Server != "" {
+		shared[crm.MailServerSettings] = crm.TextValue(string(queue.JSON(m.server)))
+	}
+	private[crm.MailSecretsServer] = crm.TextValue(m.server.Server)
+	for f, secret := range secretFields(&secrets) {
+		if private[f], shared[f] = crm.TextValue(*secret), (crm.Value{}); m.server.Branches {
+			shared[f] = private[f]
+		}
+	}
+	err := queue.EditCurrent(ctx, c, "mail_server.update", func(rd *store.Reader, req *crm.Request) error {
+		put := func(e crm.EntityID, id crm.RecordID, v queue.Values) error {
+			rec, err := rd.Record(e, id)
+			if rec == nil {
+				req.Ops = append(req.Ops, v.Op(crm.OpCreate, e, id))
+			} else {
+				queue.Update(rd, req, rec, v)
+			}
+			return err
+		}
+		return cmp.Or(put(crm.EntityMailServer, mailServerID, shared), put(crm.EntityMailSecrets, mailSecretsID, private))
+	})
+	if err != nil {
+		return api.MailServerStatus{}, err
+	}
+	return GetMailServer(ctx, c, app.None{})
+}

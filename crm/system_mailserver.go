@@ -1,0 +1,32 @@
+package crm
+
+// The entities of the company's SMTP server. Each has at most one record.
+const (
+	EntityMailServer  EntityID = 93 // shared; it has a copy of the secrets only if branches may use the server
+	EntityMailSecrets EntityID = 94 // only masters have it
+)
+
+// Fields of the mail server. Both entities have the secrets.
+const (
+	MailServerSettings     FieldID = 16 // JSON; empty after a removal
+	MailServerWebAddress   FieldID = 17
+	MailSecretsServer FieldID = 16 // the title of the secrets
+	MailServerPassword     FieldID = 18 // or the OAuth client secret
+	MailServerRefreshToken FieldID = 19
+	MailServerDKIMKey      FieldID = 20
+)
+
+func mailServerEntities() []*Entity {
+	fields := func(more ...*Field) []*Field {
+		return append(more,
+			field(MailServerPassword, "password", "Password", Encrypted).with(maxBytes(4096)),
+			field(MailServerRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)),
+			field(MailServerDKIMKey, "dkim_key", "DKIM key", Encrypted).with(maxBytes(4096)))
+	}
+	settings := field(MailServerSettings, "settings", "Settings", Text)
+	address := field(MailServerWebAddress, "web_address", "Web address", Text)
+	server := queueEntity(EntityMailServer, "mail_server", "Mail server", nil, fields(settings, address)...)
+	server.Home = HomeShared
+	secrets := fields(field(MailSecretsServer, "server", "Server", Text))
+	return []*Entity{server, queueEntity(EntityMailSecrets, "mail_secret", "Mail secret", nil, secrets...)}
+}

@@ -1,0 +1,142 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+func (n *testNode) setMailServer(t *testing.T, addr, from string) {
+	t.Helper()
+	server := api.MailServer{Server: addr, From: from, Branches: true}
+	_, err := n.api.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: server, WebAddress: "https://crm.example.com"})
+	must(t, err)
+}
+
+func TestCompany_ChangeIsAtomic(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s, _ := newStoppedMaster(t)
+		m, ctx := startNode(t, s), t.Context()
+		eventually(t, m.app.Ready)
+		state := func() string {
+			brand, brandErr := company.ReadBrand(ctx, m.app)
+			sites, _, siteErr := m.api.Page(ctx, "site", client.Query{Filter: `name == "hq"`})
+			schema, err := m.api.Schema(ctx)
+			must(t, errors.Join(brandErr, siteErr, err))
+			return fmt.Sprint(brand.Name, " ", sites.Items[0].Text("time_zone"), " ", schema.Entity("exchange_rate").Field("base").Default)
+		}
+		before := state()
+		valid := api.CompanyChange{Letterhead: api.Fields{"name": "Harbor"}, Currency: "GBP", Country: "GB", TimeZone: "Europe/London", Language: "en"}
+		for name, change := range map[string]func(*api.CompanyChange){
+			"no name":   func(c *api.CompanyChange) { c.Letterhead = nil },
+			"logo":      func(c *api.CompanyChange) { c.Letterhead = api.Fields{"name": "Harbor", "logo": "<svg/>"} },
+			"currency":  func(c *api.CompanyChange) { c.Currency = "pounds" },
+			"country":   func(c *api.CompanyChange) { c.Country = "Atlantis" },
+			"time zone": func(c *api.CompanyChange) { c.TimeZone = "Mars/Olympus" },
+			"language":  func(c *api.CompanyChange) { c.Language = "not a language" },
+		} {
+			in := valid
+			change(&in)
+			if _, err := m.api.Company().Change(ctx, in); err == nil || state() != before {
+				t.Fatalf("%s: got %q and error %v, want an error and no change", name, state(), err)
+			}
+		}
+		for _, valid.Letterhead["name"] = range []string{"Harbor", "Renamed"} {
+			_, err := m.api.Company().Change(ctx, valid)
+			if want := fmt.Sprint(valid.Letterhead["name"], " Europe/London GBP"); err != nil || state() != want {
+				t.Errorf("got %q, %v, want %q", state(), err, want)
+			}
+		}
+	})
+}
+
+func TestMailServer(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, func(user, password string) bool { return user == "crm" && password == "s3cret" })
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		eventually(t, branch.keys.CheckCanEncrypt)
+		ctx := t.Context()
+		hq.mustCreate(t, "letterhead", api.Fields{"name": "Harbor Tools"})
+		in := api.MailServerInput{WebAddress: "https://crm.example.com/", TestTo: "ana@example.com"}
+		in.Server, in.From, in.User, in.Password = sink.Addr, "sales@example.com", "crm", "s3cret"
+		save := func() {
+			t.Helper()
+			_, err := hq.api.Company().SetMailServer(ctx, in)
+			must(t, err)
+			awaitBranch(t, hq, branch)
+		}
+		wantEmail := func(link string) {
+			t.Helper()
+			if m := sink.Next(t); m.Header.Get("From") != `"Harbor Tools" <sales@example.com>` || !strings.Contains(m.Text, link+"\n") {
+				t.Errorf("got %+v, want the company's name and %s", m, link)
+			}
+		}
+		save()
+		wantEmail("https://crm.example.com")
+		for want, change := range map[string]func(*api.MailServerInput){
+			"check the username and the password": func(in *api.MailServerInput) { in.Password = "guess" },
+			"connection refused":                  func(in *api.MailServerInput) { in.Server = "127.0.0.1:1" },
+			"enter the password":                  func(in *api.MailServerInput) { in.Server, in.Password = "127.0.0.1:1", "" },
+			"public address":                      func(in *api.MailServerInput) { in.Server = "169.254.169.254:80" },
+			"not a server address":                func(in *api.MailServerInput) { in.Server = "smtp://example.com" },
+			"no such person":                      func(in *api.MailServerInput) { in.TestTo = "nobody@example.com" },
+			"not an email address":                func(in *api.MailServerInput) { in.From = "sales" },
+			"users open this app":                 func(in *api.MailServerInput) { in.WebAddress = "javascript:alert(1)" },
+			"PEM":                                 func(in *api.MailServerInput) { in.DKIMSelector, in.DKIMKey = "crm", "/etc/passwd" },
+		} {
+			bad := in
+			change(&bad)
+			if _, err := hq.api.Company().SetMailServer(ctx, bad); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
+		send := func(n *testNode) error {
+			return company.SendLink(ctx, n.app, mail.SignIn, app.Recipient{Email: "rui@example.com"}, "/portal")
+		}
+		must(t, send(hq))
+		wantEmail("https://crm.example.com/portal")
+
+		in.Password, in.TestTo = "", ""
+		for _, in.Branches = range []bool{true, false} {
+			save()
+			if err := send(branch); (err == nil) != in.Branches {
+				t.Fatalf("branches=%v: got %v", in.Branches, err)
+			} else if err == nil {
+				wantEmail(branch.api.BaseURL + "/portal")
+			}
+			if got := storedMailPasswords(t, branch); (got != "") != in.Branches || strings.Contains(got+storedMailPasswords(t, hq), "s3cret") {
+				t.Errorf("branches=%v: the branch has %q", in.Branches, got)
+			}
+		}
+		_, err := hq.api.Company().RemoveMailServer(ctx)
+		if must(t, err); crm.CodeOf(send(hq)) != mail.CodeUnavailable || storedMailPasswords(t, hq) != "" {
+			t.Error("the mail server or its password was not removed")
+		}
+	})
+}
+
+func storedMailPasswords(t *testing.T, n *testNode) (raw string) {
+	_, err := n.backend().Read(t.Context(), app.Local, func(rd *store.Reader) error {
+		for _, e := range []crm.EntityID{crm.EntityMailServer, crm.EntityMailSecrets} {
+			for rec, err := range rd.Scan(rd.Schema().EntityByID(e)) {
+				if err != nil {
+					return err
+				}
+				raw += string(rec.Value(crm.MailServerPassword).Encrypted())
+			}
+		}
+		return nil
+	})
+	must(t, err)
+	return raw
+}
