@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -71,6 +72,9 @@ func (l *loader) putMetadata() {
 		for _, op := range crm.MetadataOps(e) {
 			l.put(item{entity: op.Entity, id: op.Record, region: -1, cells: op.Cells})
 		}
+	}
+	for _, op := range catalog.PipelineRequest("bench").Ops {
+		l.put(item{entity: op.Entity, id: op.Record, region: -1, cells: op.Cells})
 	}
 	var codes []string
 	for n := range regions {

@@ -67,7 +67,7 @@ func territoryCode(region int) string { return strings.ToLower(regions[region]) 
 func sku(n int) string { return fmt.Sprintf("SKU-%05d", n) }
 
 func stageOf(n int) string {
-	return []string{"Prospecting", "Qualification", "Proposal/Price Quote", "Negotiation/Review", "Closed Won", "Closed Lost"}[n]
+	return []string{"Prospecting", "Qualification", "Proposal", "Negotiation", "Closed Won", "Closed Lost"}[n]
 }
 
 // An itemWriter converts rows of the data set to items.

@@ -466,7 +466,7 @@ func (x *model) op(t *rapid.T, name string) crm.Op {
 			return op
 		}
 		if e == catalog.Opportunity {
-			op.Cells = []crm.Input{{Field: 24, Value: crm.ChoiceValue(rapid.SampledFrom([]string{"Qualification", "Needs Analysis", "Closed Won"}).Draw(t, "stage"))}}
+			op.Cells = []crm.Input{{Field: 24, Value: crm.ChoiceValue(rapid.SampledFrom([]string{"Qualification", "Proposal", "Closed Won"}).Draw(t, "stage"))}}
 			return op
 		}
 		op.Cells = []crm.Input{value}

@@ -69,7 +69,7 @@ func newScriptedMaster(tb testing.TB) *scriptedMaster {
 	if err := db.Update(func(tx *store.Tx) error { return tx.SetTimeline(m.timeline) }); err != nil {
 		tb.Fatal(err)
 	}
-	for _, req := range catalog.Requests("setup") {
+	for _, req := range append(catalog.Requests("setup"), catalog.PipelineRequest("setup")) {
 		m.edit(req.Ops...)
 	}
 	m.edit(create(crm.EntityTerritory, "territory north", crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue("north")}, crm.Input{Field: crm.TerritoryName, Value: crm.TextValue("North")}))

@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics"
 	"github.com/tradepost-crm/tradepost/crm/analytics/funnel"
-	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
@@ -21,7 +20,6 @@ import (
 // Funnel follows the opportunities that were created in a period through the stages of their pipeline, up to now. The
 // error has crm.CodeNotFound for an unknown pipeline, and analytics.CodeInsufficientData if it has no opportunities.
 func (s *Service) Funnel(ctx context.Context, c *app.Call, q api.FunnelQuery) (api.Funnel, error) {
-	q.Pipeline = cmp.Or(q.Pipeline, derive.SalesPipeline)
 	in, err := app.Query(ctx, c, func(rd *app.Reader) (funnelInput, error) { return s.readFunnel(ctx, rd, q) })
 	if err != nil {
 		return api.Funnel{}, err
@@ -29,17 +27,22 @@ func (s *Service) Funnel(ctx context.Context, c *app.Call, q api.FunnelQuery) (a
 	if in.opportunities.Len == 0 {
 		return api.Funnel{}, analytics.InsufficientData("opportunity in the pipeline and period", 0, 1)
 	}
-	return in.describe(q.Pipeline, funnel.Count(len(in.open), in.deals())), nil
+	return in.describe(funnel.Count(len(in.open), in.deals())), nil
 }
 
 // A funnelInput is what a funnel reads.
 type funnelInput struct {
+	pipeline               string
 	open, won, lost        []string // the stages of the pipeline
 	filter                 string   // selects the opportunities
 	opportunities, changes Frame
 }
 
 func (s *Service) readFunnel(ctx context.Context, rd *app.Reader, q api.FunnelQuery) (in funnelInput, err error) {
+	if err := in.setPipeline(rd.Schema(), q.Pipeline); err != nil {
+		return in, err
+	}
+	q.Pipeline = in.pipeline
 	where, err := funnelCohort(rd, q)
 	if err != nil {
 		return in, err
@@ -51,13 +54,6 @@ func (s *Service) readFunnel(ctx context.Context, rd *app.Reader, q api.FunnelQu
 	if in.changes, err = s.Select(ctx, rd, Selection{Entity: "stage_change", Paths: []string{"opportunity", "from_stage", "created_at", "stayed_seconds"}}); err != nil {
 		return in, err
 	}
-	stages, err := s.Select(ctx, rd, Selection{Entity: "stage", Paths: []string{"name", "position", "result"}, Where: "pipeline.name == " + query.Literal(crm.TextValue(q.Pipeline))})
-	if err != nil {
-		return in, err
-	}
-	if in.setStages(stages); len(in.open) == 0 {
-		return in, &crm.Error{Code: crm.CodeNotFound, Item: "pipeline", Message: fmt.Sprintf("there is no pipeline %q with open stages; check its name and stages", app.Truncate(q.Pipeline))}
-	}
 	return in, nil
 }
 
@@ -68,9 +64,6 @@ func funnelCohort(rd *app.Reader, q api.FunnelQuery) (string, error) {
 		return "", err
 	}
 	where := "pipeline == " + query.Literal(crm.TextValue(q.Pipeline))
-	if crm.FoldText(q.Pipeline) == crm.FoldText(derive.SalesPipeline) {
-		where = "(" + where + " || pipeline == null)"
-	}
 	if q.From != "" {
 		if from, err := time.Parse(time.DateOnly, q.From); err != nil || from.After(asOf) {
 			return "", app.Invalid("from", "%q is not a date on or before %s", app.Truncate(q.From), asOf.Format(time.DateOnly))
@@ -80,22 +73,25 @@ func funnelCohort(rd *app.Reader, q api.FunnelQuery) (string, error) {
 	return where + " && created_at < " + query.Literal(crm.DateValue(asOf.AddDate(0, 0, 1))), nil
 }
 
-func (in *funnelInput) setStages(f Frame) {
-	text := func(column, row int) string { return f.Columns[column].Values[f.Columns[column].Codes[row]].Str() }
-	rows, positions := make([]int, f.Len), f.Columns[1].Numbers
-	for i := range rows {
-		rows[i] = i
+// setPipeline reads the stages of the named pipeline, or of the oldest if name is empty.
+func (in *funnelInput) setPipeline(schema *crm.Schema, name string) error {
+	pipelines := schema.Settings("pipeline")
+	if name != "" {
+		pipelines = pipelines.Matching(name)
 	}
-	slices.SortFunc(rows, func(a, b int) int {
-		return cmp.Or(cmp.Compare(positions[a], positions[b]), cmp.Compare(text(0, a), text(0, b)))
-	})
-	byResult := map[string]*[]string{"won": &in.won, "lost": &in.lost}
-	for _, row := range rows {
-		if name := text(0, row); in.position(name) == funnel.Foreign {
-			list := cmp.Or(byResult[text(2, row)], &in.open)
-			*list = append(*list, name)
+	if len(pipelines) > 0 {
+		in.pipeline = pipelines[0].Name
+		byResult := map[string]*[]string{crm.ResultWon: &in.won, crm.ResultLost: &in.lost}
+		for _, stage := range schema.Settings("stage").In(pipelines[0].Key) {
+			list := cmp.Or(byResult[stage.Result], &in.open)
+			*list = append(*list, stage.Name)
 		}
 	}
+	if len(in.open) == 0 {
+		message := fmt.Sprintf("there is no pipeline %q with open stages; check its name and stages", app.Truncate(cmp.Or(in.pipeline, name)))
+		return &crm.Error{Code: crm.CodeNotFound, Item: "pipeline", Message: message}
+	}
+	return nil
 }
 
 func (in *funnelInput) position(stage string) funnel.Position {
@@ -133,18 +129,8 @@ func (in *funnelInput) deals() []funnel.Deal {
 	return deals
 }
 
-// isIn returns the condition that an opportunity is in one of the stages. It lists only the values in use, because
-// a stage need not be an option of the field.
-func (in *funnelInput) isIn(stages ...string) string {
-	var used []string
-	for _, v := range in.opportunities.Columns[0].Values {
-		if slices.ContainsFunc(stages, func(name string) bool { return crm.FoldText(name) == crm.FoldText(v.Str()) }) {
-			used = append(used, v.Str())
-		}
-	}
-	slices.Sort(used)
-	return stageList("stage", used)
-}
+// isIn returns the condition that an opportunity is in one of the stages.
+func (in *funnelInput) isIn(stages ...string) string { return stageList("stage", stages) }
 
 // wasIn returns the condition that an opportunity is or ever was in one of the stages.
 func (in *funnelInput) wasIn(stages ...string) string {
@@ -160,18 +146,18 @@ func stageList(field string, stages []string) string {
 }
 
 // describe pairs each count of f with the filter that selects the same opportunities.
-func (in *funnelInput) describe(pipeline string, f funnel.Funnel) api.Funnel {
+func (in *funnelInput) describe(f funnel.Funnel) api.Funnel {
 	count := func(n int, conditions ...string) api.DealCount {
 		return api.DealCount{Count: n, Filter: strings.Join(append([]string{in.filter}, conditions...), " && ")}
 	}
-	known, won, lost := in.isIn(slices.Concat(in.open, in.won, in.lost)...), in.isIn(in.won...), in.isIn(in.lost...)
+	won, lost := in.isIn(in.won...), in.isIn(in.lost...)
 	hasHistory := in.wasIn(in.open...)
-	out := api.Funnel{Pipeline: pipeline, Total: count(in.opportunities.Len), Won: count(f.Won, won), Lost: count(f.Lost, lost),
+	out := api.Funnel{Pipeline: in.pipeline, Total: count(in.opportunities.Len), Won: count(f.Won, won), Lost: count(f.Lost, lost),
 		WinRate: optionalRatio(f.Won, f.Won+f.Lost), WonWithHistory: count(f.Stages[len(f.Stages)-1].Advanced, won, hasHistory),
-		NoHistory: count(f.NoHistory, known, "!"+hasHistory), UnknownStage: count(f.Foreign, "!("+known+")")}
+		NoHistory: count(f.NoHistory, "!"+hasHistory)}
 	for i, s := range f.Stages {
 		visited := in.wasIn(in.open[i])
-		reached, furthest := fmt.Sprintf("%s && (%s || %s && %s)", known, in.wasIn(in.open[i:]...), won, hasHistory), visited
+		reached, furthest := fmt.Sprintf("(%s || %s && %s)", in.wasIn(in.open[i:]...), won, hasHistory), visited
 		if later := in.open[i+1:]; len(later) > 0 {
 			furthest += " && !" + in.wasIn(later...)
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/money"
-	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -48,17 +47,12 @@ func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
 }
 
 func addOpportunities(rd *store.Reader, campaign record, out *api.CampaignResults) error {
-	isWon, err := wonStages(campaign.rd)
-	if err != nil {
-		return err
-	}
-	sums, conditions := map[string]*big.Rat{}, map[string]bool{}
-	err = having(rd, catalog.Opportunity, "campaign", crm.LinkValue(campaign.ID), func(deal record) {
-		if out.Opportunities++; !isWon[stageKey(deal.text("pipeline"), deal.text("stage"))] {
+	sums := map[string]*big.Rat{}
+	err := having(rd, catalog.Opportunity, "campaign", crm.LinkValue(campaign.ID), func(deal record) {
+		if out.Opportunities++; deal.text("result") != crm.ResultWon {
 			return
 		}
 		out.Won++
-		conditions[fmt.Sprintf("pipeline == %s && stage == %s", query.Literal(deal.get("pipeline")), query.Literal(deal.get("stage")))] = true
 		number, currency, _ := strings.Cut(deal.get("amount").String(), " ")
 		if amount, ok := new(big.Rat).SetString(number); ok {
 			sums[currency] = amount.Add(amount, cmp.Or(sums[currency], new(big.Rat)))
@@ -71,27 +65,7 @@ func addOpportunities(rd *store.Reader, campaign record, out *api.CampaignResult
 		out.Revenue = append(out.Revenue, api.CurrencyTotal{Amount: sums[currency].FloatString(digits), Currency: currency})
 	}
 	if out.Won > 0 {
-		out.WonFilter = fmt.Sprintf("campaign == %q && (%s)", campaign.ID, strings.Join(slices.Sorted(maps.Keys(conditions)), " || "))
+		out.WonFilter = fmt.Sprintf("campaign == %q && %s", campaign.ID, catalog.WonOpportunities)
 	}
 	return err
-}
-
-func stageKey(pipeline, stage string) [2]string {
-	return [2]string{crm.FoldText(cmp.Or(pipeline, catalog.SalesPipeline)), crm.FoldText(stage)}
-}
-
-// wonStages reports for each stageKey whether the stage counts as won.
-func wonStages(rd *store.Reader) (map[[2]string]bool, error) {
-	out := map[[2]string]bool{}
-	for stage, err := range all(rd, rd.Schema().EntityByID(catalog.Stage), nil) {
-		if err != nil {
-			return nil, err
-		}
-		pipeline, err := load(rd, catalog.Pipeline, stage.get("pipeline").Link())
-		if err != nil {
-			return nil, err
-		}
-		out[stageKey(pipeline.text("name"), stage.text("name"))] = stage.text("result") == "won"
-	}
-	return out, nil
 }

@@ -28,11 +28,11 @@ func keepAutomaticValues(rd *store.Reader, e *crm.Entity, d *draft, rec *crm.Rec
 }
 
 // isAutomatic reports whether rec has the value of f that a new record gets if the field is left empty: a
-// document number, the default, the creator as owner, or an inherited value.
+// document number, a stage or pipeline, the default, the creator as owner, or an inherited value.
 func isAutomatic(rd *store.Reader, e *crm.Entity, rec *crm.Record, f *crm.Field) (bool, error) {
 	v := rec.Value(f.ID)
 	switch {
-	case f.Series != "":
+	case f.Series != "", f.Source == "stage", f.Source == "pipeline":
 		return true, nil
 	case f.Default != "":
 		defaultValue, err := f.ParseText(f.Default)

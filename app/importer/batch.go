@@ -70,6 +70,7 @@ func (r *runner) process(ctx context.Context) error {
 		if err := r.resolveLinks(rd, unmerged); err != nil {
 			return err
 		}
+		resolveStages(r.mapping.entity, unmerged)
 		if err := r.normalizePhones(rd, unmerged); err != nil {
 			return err
 		}

@@ -33,6 +33,7 @@ type mapping struct {
 	unmapped         []string // columns without a field
 	ignored          map[int]bool
 	cellReplacements map[int]map[string]string // column → replacementKey of a cell → replacement
+	stageWarnings    []string                  // see replaceVendorStages
 	identifiers      map[int]*crm.Field        // column → the identifier field that it maps to
 	constants        []constant
 	key              *crm.Field // nil: rows have no key
@@ -90,6 +91,7 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 	if err := m.addCellReplacements(spec); err != nil {
 		return nil, err
 	}
+	m.replaceVendorStages()
 	if err := m.checkDistinctTargets(); err != nil {
 		return nil, err
 	}

@@ -14,7 +14,8 @@ type preset struct {
 	system           string
 	signatureHeaders []string // headers that identify the system; all must be present, case-sensitively
 	columns          []presetColumn
-	cellReplacements map[string]string // "Header:cell" → value
+	stages           []vendorStage
+	pipeline         string // the name of its default pipeline
 }
 
 // A presetColumn maps one column. Order matters: if two columns identify the same link target, the first
@@ -50,7 +51,7 @@ var presets = []preset{
 			{"", "Account Owner", "owner?"}, {"", "Contact Owner", "owner?"}, {"", "Lead Owner", "owner?"}, {"", "Deal Owner", "owner?"}, {"", "Owner", "owner?"},
 			{"", "Billing Code", "billing_address.postal_code"}, {"", "Shipping Code", "shipping_address.postal_code"},
 		},
-		cellReplacements: map[string]string{"Stage:Identify Decision Makers": "Id. Decision Makers", "Stage:Closed Lost to Competition": "Closed Lost", "Stage:Closed-Lost to Competition": "Closed Lost"},
+		stages: zohoStages,
 	},
 	{
 		system: "HubSpot", signatureHeaders: []string{"Record ID"},
@@ -61,10 +62,7 @@ var presets = []preset{
 			{"", "Associated Contact IDs", "contact.external_id?"}, {"", "Associated Contact", ""},
 			{"", "Contact owner", "owner?"}, {"", "Company owner", "owner?"}, {"", "Deal owner", "owner?"}, {"", "Lead Status", ""},
 		},
-		cellReplacements: map[string]string{
-			"Deal Stage:Appointment Scheduled": "Qualification", "Deal Stage:Qualified To Buy": "Needs Analysis", "Deal Stage:Presentation Scheduled": "Value Proposition",
-			"Deal Stage:Decision Maker Bought-In": "Perception Analysis", "Deal Stage:Contract Sent": "Proposal/Price Quote",
-		},
+		stages: hubSpotStages, pipeline: "Sales Pipeline",
 	},
 	{
 		system: "Salesforce", signatureHeaders: []string{"Id", "SystemModstamp"},
@@ -72,7 +70,9 @@ var presets = []preset{
 			{"", "Id", "external_id"}, {"contact", "Name", ""}, {"lead", "Name", ""}, {"", "OwnerId", "owner?"}, {"", "MasterRecordId", ""},
 			{"", "AccountId", "account.external_id?"}, {"", "ParentId", "parent.external_id?"}, {"", "ReportsToId", "reports_to.external_id?"}, {"", "ContactId", "contact.external_id?"},
 			{"lead", "Status", ""}, {"opportunity", "Type", "type"},
+			{"stage_change", "OpportunityId", "opportunity.external_id"}, {"stage_change", "StageName", "to_stage"},
 		},
+		stages: salesforceStages,
 	},
 }
 
@@ -117,19 +117,6 @@ func (m *mapping) addPreset(p *preset) error {
 		}
 		m.matchedBy[i] = "preset"
 	}
-	for key, value := range p.cellReplacements {
-		header, cell, _ := strings.Cut(key, ":")
-		i := slices.Index(m.header, header)
-		if i < 0 {
-			continue
-		}
-		if m.cellReplacements[i] == nil {
-			m.cellReplacements[i] = map[string]string{}
-		}
-		if folded := crm.FoldText(cell); m.cellReplacements[i][folded] == "" {
-			m.cellReplacements[i][folded] = value
-		}
-	}
 	return nil
 }
 
@@ -147,5 +134,5 @@ func (m *mapping) presetWarnings() []string {
 	if len(m.unmapped) > 0 {
 		text += fmt.Sprintf(`; ignored because no field matches: %s (map one with --map "%s=FIELD")`, strings.Join(m.unmapped, ", "), m.unmapped[0])
 	}
-	return []string{text}
+	return append([]string{text}, m.stageWarnings...)
 }

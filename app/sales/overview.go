@@ -2,14 +2,12 @@ package sales
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -34,7 +32,8 @@ const unallocatedPayments = "invoice == null"
 // contacts.
 var customerSections = []section{
 	{name: "contacts", entity: "contact", sort: "last_name,first_name", fields: "first_name last_name title email phone mobile_phone"},
-	{name: "opportunities", entity: "opportunity", sort: "close_date", fields: "name stage forecast_category probability amount close_date next_step owner contact", expand: "owner contact"},
+	{name: "opportunities", entity: "opportunity", where: `result == "open"`, sort: "close_date",
+		fields: "name stage result forecast_category probability amount close_date next_step owner contact", expand: "owner contact"},
 	{name: "orders", entity: "order", sort: "-order_date", fields: "number status order_date required_date shipped_date shipment_status invoice_status total purchase_order created_at"},
 	{name: "invoices", entity: "invoice", sort: "-invoice_date", fields: "number status invoice_date due_date total balance payment_status"},
 	{name: "unallocated_payments", entity: "payment", where: unallocatedPayments, sort: "-payment_date", fields: "number payment_date amount method reference"},
@@ -138,10 +137,6 @@ func (o *overviewWriter) sectionQuery(s section) (l query.List, ok bool) {
 // writeSection writes a section as {"items":[…],"more":n}, where n is the number of records not shown. The
 // activities section also gets "next", the cursor of its next page.
 func (o *overviewWriter) writeSection(s section) {
-	if s.entity == "opportunity" {
-		where, err := openStageFilter(o.rd)
-		s.where, o.err = where, cmp.Or(o.err, err)
-	}
 	o.out = append(append(append(o.out, `,"`...), s.name...), `":{"items":[`...)
 	l, ok := o.sectionQuery(s)
 	if !ok || o.err != nil {
@@ -176,53 +171,6 @@ func (o *overviewWriter) writeSection(s section) {
 		o.out = app.AppendString(append(o.out, `,"next":`...), page.Next)
 	}
 	o.out = append(o.out, '}')
-}
-
-// openStageFilter returns a filter that excludes won and lost opportunities.
-func openStageFilter(rd *app.Reader) (string, error) {
-	e := rd.Schema().Entity("stage")
-	if e == nil || e.Field("result") == nil || e.Field("name") == nil {
-		return "", nil
-	}
-	var closed []*crm.Record
-	name, isOpen := e.Field("name").ID, map[string]bool{}
-	for stage, err := range rd.Scan(e) {
-		switch {
-		case err != nil:
-			return "", err
-		case stage.Value(e.Field("result").ID).Str() == "open":
-			isOpen[crm.FoldText(stage.Value(name).Str())] = true
-		default:
-			closed = append(closed, stage)
-		}
-	}
-	var out []string
-	for _, stage := range closed {
-		condition := "stage != " + query.Literal(stage.Value(name))
-		if isOpen[crm.FoldText(stage.Value(name).Str())] { // in another pipeline
-			pipeline, err := app.LinkedRecord(rd.Reader, e, stage, "pipeline")
-			if err != nil {
-				return "", err
-			}
-			if pipeline == nil {
-				continue
-			}
-			condition = "(" + condition + " || " + outsidePipeline(rd.Schema().EntityByID(pipeline.Entity).TitleOf(pipeline)) + ")"
-		}
-		if !slices.Contains(out, condition) {
-			out = append(out, condition)
-		}
-	}
-	return strings.Join(out, " && "), nil
-}
-
-// outsidePipeline returns a filter for the opportunities that are not in the named pipeline.
-func outsidePipeline(name string) string {
-	filter := "pipeline != " + query.Literal(crm.TextValue(name))
-	if strings.EqualFold(name, derive.SalesPipeline) {
-		filter += " && pipeline != null"
-	}
-	return filter
 }
 
 // fieldsOf returns the fields of e with the given space-separated names, and skips unknown names.

@@ -62,7 +62,7 @@ type ForecastTest struct {
 
 // A FunnelQuery selects the opportunities of a funnel.
 type FunnelQuery struct {
-	Pipeline string `query:"pipeline" doc:"Name of the pipeline; Sales by default"`
+	Pipeline string `query:"pipeline" doc:"Name of the pipeline; the oldest by default"`
 	From     string `query:"from" doc:"First creation date"`
 	AsOf     string `query:"as_of" doc:"Last creation date; today by default. Later stage changes still count."`
 	Filter   string `query:"filter" doc:"Condition on the opportunities"`
@@ -78,7 +78,6 @@ type Funnel struct {
 	Stages         []FunnelStage `json:"stages" doc:"The open stages, in order"`
 	WonWithHistory DealCount     `json:"won_with_history" doc:"The step after the last stage"`
 	NoHistory      DealCount     `json:"no_history" doc:"Closed without stage history, as after an import; counted in won and lost, but in no stage"`
-	UnknownStage   DealCount     `json:"unknown_stage" doc:"In a stage that the pipeline does not have; counted only in total"`
 }
 
 // A FunnelStage is an open stage of a Funnel.

@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 var anyID = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
@@ -17,7 +16,6 @@ var anyID = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 // 2026-11-21.
 func TestCustomerShow(t *testing.T) {
 	d := newTestNode(t)
-	d.mustCommit(catalog.PipelineRequest("system"))
 	acme := createRecord(t, d, "account", "name=Acme", "phone=+351 21 000 0000", "billing_address.city=Lisbon", "shipping_address.city=Porto").ID
 	ana := createRecord(t, d, "contact", "first_name=Ana", "last_name=Silva", "account="+acme, "email=ana@acme.example").ID
 	createRecord(t, d, "account", "name=Acme Norte")

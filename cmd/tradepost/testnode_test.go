@@ -88,7 +88,7 @@ func newTestNodeAt(tb testing.TB, site string) *testNode {
 	tb.Cleanup(func() { must(tb, base.Close()) })
 	d := &testNode{tb: tb, base: base, site: site, now: noon}
 	must(tb, base.Update(func(tx *store.Tx) error { return tx.SetLineage(testLineage) }))
-	for _, req := range catalog.Requests("system") {
+	for _, req := range append(catalog.Requests("system"), catalog.PipelineRequest("system")) {
 		d.mustCommit(req)
 	}
 	d.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{{

@@ -191,7 +191,7 @@ func TestFields_DefaultsOptionsAndTransitionsAreValid(t *testing.T) {
 
 func checkTransitions(t *testing.T, e *crm.Entity, f *crm.Field, options map[string]bool) {
 	t.Helper()
-	if len(f.Moves) > 0 != (f.ConflictPolicy() == crm.Transition) {
+	if f.Source == "" && len(f.Moves) > 0 != (f.ConflictPolicy() == crm.Transition) {
 		t.Errorf("%s.%s: policy %s is inconsistent with %d transitions", e.Name, f.Name, f.ConflictPolicy(), len(f.Moves))
 	}
 	reached := map[string]bool{f.Default: true}
@@ -204,27 +204,6 @@ func checkTransitions(t *testing.T, e *crm.Entity, f *crm.Field, options map[str
 	for o := range options {
 		if f.ConflictPolicy() == crm.Transition && !reached[o] {
 			t.Errorf("%s.%s: no transition leads to %q", e.Name, f.Name, o)
-		}
-	}
-}
-
-func TestOpportunity_StageTransitions(t *testing.T) {
-	stage := mustSchema(t).Entity("opportunity").Field("stage")
-	for _, tc := range []struct {
-		from, to string
-		want     bool
-	}{
-		{"Prospecting", "Negotiation/Review", true},
-		{"Negotiation/Review", "Prospecting", true},
-		{"Needs Analysis", "Closed Won", true},
-		{"Needs Analysis", "Closed Lost", true},
-		{"Closed Lost", "Qualification", true},
-		{"Closed Lost", "Closed Won", false},
-		{"Closed Won", "Closed Lost", false},
-		{"Closed Won", "Prospecting", true},
-	} {
-		if got := stage.AllowsTransition(tc.from, tc.to); got != tc.want {
-			t.Errorf("%s → %s: %v, want %v", tc.from, tc.to, got, tc.want)
 		}
 	}
 }

@@ -12,11 +12,10 @@ type builtinReport struct {
 	width                                                     int64
 }
 
-// The web app's ready-made views use the same filters. The closed stages of a custom pipeline are recognized by the
-// forecast category and probability that they set.
+// The web app's ready-made views use the same filters.
 const (
-	OpenOpportunities = `!(stage in ["Closed Won", "Closed Lost"]) && forecast_category != "Closed" && (forecast_category != "Omitted" || probability != 0)`
-	WonOpportunities  = `stage == "Closed Won" || forecast_category == "Closed"`
+	OpenOpportunities = `result == "open"`
+	WonOpportunities  = `result == "won"`
 	openCases         = `status in ["new", "assigned", "pending"]`
 	unshippedOrders   = `status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])`
 	placedOrders      = `!(status in ["draft", "cancelled"])`

@@ -141,18 +141,15 @@ var optionLabels = map[string]string{
 }
 
 // optionColors holds the colors of the built-in choice values. Green means done, red failed or urgent, orange and yellow
-// waiting, and blue in progress. Open sales stages run from cool to warm.
+// waiting, and blue in progress.
 var optionColors = colorsByValue(map[string]string{
-	"green":  "closed,closed_accepted,completed,converted,delivered,invoiced,settled,received,published,approved,all,won,promoter,satisfied,reached,sent,Closed Won",
-	"red":    "urgent,hot,refused,closed_lost,too_much,lost,detractor,dissatisfied,failed,bounced,Closed Lost",
-	"orange": "high,warm,paused,on_hold,waiting,unknown,Negotiation/Review",
-	"yellow": "pending,queued,partly,partly_paid,negotiation,recycled,announced,passive,neutral,Proposal/Price Quote",
-	"blue":   "new,open,issued,ready,cold,Qualification",
-	"cyan":   "Prospecting",
-	"indigo": "assigned,confirmed,scheduled,Needs Analysis",
-	"violet": "in_process,in_transit,sending,shipped,Value Proposition",
-	"grape":  "Id. Decision Makers",
-	"pink":   "Perception Analysis",
+	"green":  "closed,closed_accepted,completed,converted,delivered,invoiced,settled,received,published,approved,all,won,promoter,satisfied,reached,sent",
+	"red":    "urgent,hot,refused,closed_lost,too_much,lost,detractor,dissatisfied,failed,bounced",
+	"orange": "high,warm,paused,on_hold,waiting,unknown",
+	"yellow": "pending,queued,partly,partly_paid,negotiation,recycled,announced,passive,neutral",
+	"blue":   "new,open,issued,ready,cold",
+	"indigo": "assigned,confirmed,scheduled",
+	"violet": "in_process,in_transit,sending,shipped",
 })
 
 func colorsByValue(valuesByColor map[string]string) map[string]string {

@@ -35,7 +35,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		list: "name account stage amount close_date next_step owner", card: "account amount close_date next_step owner", header: "account amount close_date probability lost_reason owner",
 		create: "name account contact amount close_date stage",
 		page: `Opportunity: name account contact stage amount close_date next_step lost_reason owner description
-			Forecast: pipeline probability forecast_category type lead_source campaign product engage_date`},
+			Forecast: pipeline result probability forecast_category type lead_source campaign product engage_date`},
 	Activity: {
 		list: "subject kind at account contact due_date done owner", card: "kind account due_date at owner", header: "at account contact owner", create: "kind subject account contact due_date body",
 		page: `Activity: subject kind body at direction result duration_minutes location ends_at owner

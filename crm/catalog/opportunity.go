@@ -1,10 +1,6 @@
 package catalog
 
-import (
-	"slices"
-
-	"github.com/tradepost-crm/tradepost/crm"
-)
+import "github.com/tradepost-crm/tradepost/crm"
 
 // opportunity is a potential sale.
 func opportunity() *crm.Entity {
@@ -21,7 +17,8 @@ func opportunity() *crm.Entity {
 			link(21, "product", "Product", "product", alias("ProductId", "Product name")),
 			money(22, "amount", "Amount", alias("Deal amount", "Value", "close_value", "Deal value")),
 			date(23, "close_date", "Close date", indexed, alias("Expected close date")),
-			choice(24, "stage", "Stage", required, defaultValue("Prospecting"), stages, alias("StageName", "Deal stage", "Sales stage", "Pipeline stage")),
+			setting(24, "stage", "Stage", "stage", within("pipeline"), policy(crm.Transition),
+				alias("StageName", "Deal stage", "Sales stage", "Pipeline stage")),
 			percent(25, "probability", "Probability (%)", alias("Deal probability", "Win probability")),
 			choice(26, "forecast_category", "Forecast category", forecastCategories, alias("ForecastCategoryName")),
 			text(27, "next_step", "Next step", maxBytes(255)),
@@ -30,8 +27,10 @@ func opportunity() *crm.Entity {
 			date(30, "engage_date", "First contact date", alias("Engaged on", "Engagement date")),
 			text(31, "description", "Description", searchable, alias("Notes", "Comments", "Deal description")),
 			text(32, "lost_reason", "Loss reason", maxBytes(255), alias("Closed lost reason")),
-			text(33, "pipeline", "Pipeline", indexed, maxBytes(120)),
+			// It has the policy of the stage, so that the same one of two concurrent edits wins both.
+			setting(33, "pipeline", "Pipeline", "pipeline", policy(crm.Transition)),
 			sourceCampaign(),
+			choice(112, "result", "Result", derived, stageResults),
 		}}
 }
 
@@ -39,18 +38,4 @@ func opportunity() *crm.Entity {
 // their sum before tax.
 func opportunityLine() *crm.Entity {
 	return documentLine(OpportunityLine, "opportunity", "Opportunity", alias("OpportunityId", "Opportunity.Name", "Deal", "Deal name"))
-}
-
-// stages defines Salesforce's default stages. An opportunity can move from any open stage to any other
-// stage, and a closed one can be reopened. A win and a loss cannot replace each other.
-func stages(f *crm.Field) {
-	open := []string{"Prospecting", "Qualification", "Needs Analysis", "Value Proposition", "Id. Decision Makers", "Perception Analysis",
-		"Proposal/Price Quote", "Negotiation/Review"}
-	all := append(slices.Clone(open), "Closed Won", "Closed Lost")
-	options(all...)(f)
-	for i, from := range open {
-		transitions(from, slices.Delete(slices.Clone(all), i, i+1)...)(f)
-	}
-	transitions("Closed Won", open...)(f)
-	transitions("Closed Lost", open...)(f)
 }

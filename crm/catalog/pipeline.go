@@ -1,27 +1,24 @@
 package catalog
 
-import (
-	"strconv"
+import "github.com/tradepost-crm/tradepost/crm"
 
-	"github.com/tradepost-crm/tradepost/crm"
-)
-
-// pipeline is a sequence of opportunity stages. An opportunity without a pipeline uses the one named
-// Sales.
+// pipeline is a sequence of opportunity stages. An opportunity without a pipeline gets the oldest.
 func pipeline() *crm.Entity {
-	return &crm.Entity{ID: Pipeline, Name: "pipeline", Label: "Pipeline", Plural: "Pipelines", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
+	return asSetting(&crm.Entity{ID: Pipeline, Name: "pipeline", Label: "Pipeline", Plural: "Pipelines", Home: crm.HomeShared, Scope: crm.ScopeCompany,
+		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("PipelineId", "Legacy ID"),
 			owner("Pipeline owner"),
 			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Pipeline name", "Sales process")),
 			text(19, "description", "Description", alias("Notes")),
-		}}
+		}})
 }
 
 // stage is a step in a pipeline. Its probability and forecast category are the defaults for the
 // opportunities in it.
 func stage() *crm.Entity {
-	return &crm.Entity{ID: Stage, Name: "stage", Label: "Stage", Plural: "Stages", Home: crm.HomeShared, Scope: crm.ScopeCompany, Parent: "pipeline", Owned: true, Title: []string{"name"},
+	return asSetting(&crm.Entity{ID: Stage, Name: "stage", Label: "Stage", Plural: "Stages", Home: crm.HomeShared, Scope: crm.ScopeCompany,
+		Parent: "pipeline", Owned: true, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"pipeline", "position"}}},
 		Fields: []*crm.Field{
 			externalID("StageId", "Legacy ID"),
@@ -31,8 +28,8 @@ func stage() *crm.Entity {
 			integer(20, "position", "Position", alias("SortOrder", "Display order")),
 			percent(21, "probability", "Probability (%)", alias("DefaultProbability", "Win probability")),
 			choice(22, "forecast_category", "Forecast category", forecastCategories, alias("ForecastCategoryName")),
-			choice(23, "result", "Result", required, defaultValue("open"), options("open", "won", "lost")),
-		}}
+			choice(23, "result", "Result", required, defaultValue("open"), stageResults),
+		}})
 }
 
 // stageChange is an entry in an opportunity's stage history. Package derive creates it in the same
@@ -46,8 +43,8 @@ func stageChange() *crm.Entity {
 			externalID(),
 			owner(),
 			link(18, "opportunity", "Opportunity", "opportunity", historical),
-			text(19, "from_stage", "From stage", historical),
-			text(20, "to_stage", "To stage", indexed, historical),
+			setting(19, "from_stage", "From stage", "stage", allowOther, historical),
+			setting(20, "to_stage", "To stage", "stage", allowOther, historical),
 			integer(21, "stayed_seconds", "Time in previous stage (s)", historical),
 			money(22, "amount", "Amount", historical),
 		}}
@@ -60,26 +57,39 @@ func forecastCategories(f *crm.Field) {
 	options("Pipeline", "BestCase", "MostLikely", "Forecast", "Closed", "Omitted")(f)
 }
 
-// SalesPipeline is the name of the default pipeline.
-const SalesPipeline = "Sales"
+func stageResults(f *crm.Field) { options(crm.ResultOpen, crm.ResultWon, crm.ResultLost)(f) }
 
-// salesStages are the stages of the default pipeline, with Salesforce's default probabilities.
+// The IDs of the pipeline and stages of a new cluster. An admin may have deleted any of them.
+var (
+	salesPipeline      = crm.RecordID{}.Derive("pipeline Sales")
+	ProspectingStage   = salesPipeline.Derive("stage 1")
+	QualificationStage = salesPipeline.Derive("stage 2")
+	ProposalStage      = salesPipeline.Derive("stage 3")
+	NegotiationStage   = salesPipeline.Derive("stage 4")
+	WonStage           = salesPipeline.Derive("stage 5")
+	LostStage          = salesPipeline.Derive("stage 6")
+)
+
 var salesStages = []struct {
+	id                     crm.RecordID
 	name, category, result string
 	percent                int64
 }{
-	{"Prospecting", "Pipeline", "open", 10}, {"Qualification", "Pipeline", "open", 10}, {"Needs Analysis", "Pipeline", "open", 20},
-	{"Value Proposition", "Pipeline", "open", 50}, {"Id. Decision Makers", "Pipeline", "open", 60}, {"Perception Analysis", "BestCase", "open", 70},
-	{"Proposal/Price Quote", "BestCase", "open", 75}, {"Negotiation/Review", "Forecast", "open", 90}, {"Closed Won", "Closed", "won", 100}, {"Closed Lost", "Omitted", "lost", 0},
+	{ProspectingStage, "Prospecting", "Pipeline", crm.ResultOpen, 10},
+	{QualificationStage, "Qualification", "Pipeline", crm.ResultOpen, 25},
+	{ProposalStage, "Proposal", "BestCase", crm.ResultOpen, 50},
+	{NegotiationStage, "Negotiation", "Forecast", crm.ResultOpen, 75},
+	{WonStage, "Closed Won", "Closed", crm.ResultWon, 100},
+	{LostStage, "Closed Lost", "Omitted", crm.ResultLost, 0},
 }
 
 // PipelineRequest returns the request that creates the default sales pipeline, with deterministic IDs. The
 // built-in entities must already exist; see [Requests].
 func PipelineRequest(actor string) crm.Request {
-	id := crm.RecordID{}.Derive("pipeline " + SalesPipeline)
-	ops := []crm.Op{{Kind: crm.OpCreate, Entity: Pipeline, Record: id, Cells: []crm.Input{{Field: 18, Value: crm.TextValue(SalesPipeline)}}}}
+	id := salesPipeline
+	ops := []crm.Op{{Kind: crm.OpCreate, Entity: Pipeline, Record: id, Cells: []crm.Input{{Field: 18, Value: crm.TextValue("Sales")}}}}
 	for i, s := range salesStages {
-		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: Stage, Record: id.Derive("stage " + strconv.Itoa(i+1)), Cells: []crm.Input{
+		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: Stage, Record: s.id, Cells: []crm.Input{
 			{Field: 18, Value: crm.LinkValue(id)}, {Field: 19, Value: crm.TextValue(s.name)}, {Field: 20, Value: crm.IntegerValue(int64(i + 1))},
 			{Field: 21, Value: crm.DecimalValue(s.percent, 0, "")}, {Field: 22, Value: crm.ChoiceValue(s.category)}, {Field: 23, Value: crm.ChoiceValue(s.result)}}})
 	}

@@ -142,7 +142,7 @@ func updateBalances(d *decide.Draft) error {
 
 // otherDerivedFields lists the fields other than amounts that Derive may set.
 var otherDerivedFields = map[string][]string{
-	"opportunity": {"probability", "forecast_category"},
+	"opportunity": {"probability", "forecast_category", "result"},
 	"lead":        {"converted_at"},
 	"order":       {"approval", "approval_reason", "shipment_status", "invoice_status"},
 	"order_line":  {"shipped", "invoiced"},

@@ -1,31 +1,130 @@
 package derive
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// SalesPipeline is the pipeline of an opportunity that does not specify one.
-const SalesPipeline = "Sales"
-
-// applyStageChanges records each opportunity's stage changes and applies the stage's probability and
-// forecast category.
-func applyStageChanges(d *decide.Draft) error {
+// applyStageChanges keeps opportunities, their stage history and the stages consistent with each other.
+func applyStageChanges(d *decide.Draft) (err error) {
 	for was, now := range d.Changes() {
-		e := entityOf(d, now)
-		if e.name() != "opportunity" || now.Deleted || e.value(now, "stage").IsNull() {
-			continue
+		switch e := entityOf(d, now); {
+		case now.Deleted:
+		case e.name() == "opportunity":
+			err = e.applyStage(d, was, now)
+		case e.name() == "stage" && e.OptionSource && was != nil:
+			err = e.checkResultChange(d, was, now)
+		case e.name() == "stage_change" && e.isChildOf("opportunity") && was == nil:
+			err = e.resolveImportedStages(d, now)
 		}
-		stageChanged := was == nil || !e.value(was, "stage").Equal(e.value(now, "stage"))
-		if stageChanged && was != nil && !e.value(was, "stage").IsNull() {
-			if err := e.recordStageChange(d, was, now); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
-		if stageChanged || e.fieldsChanged(was, now, []string{"pipeline", "probability", "forecast_category"}) {
-			if err := e.applyStageDefaults(d, now); err != nil {
-				return err
-			}
+	}
+	return nil
+}
+
+func (e entity) applyStage(d *decide.Draft, was, now *crm.Record) error {
+	if !e.fieldsChanged(was, now, []string{"stage", "pipeline", "probability", "forecast_category"}) {
+		return nil
+	}
+	if err := AssignStage(d, was, now); err != nil {
+		return err
+	}
+	stage := e.compatibleField("stage").Setting(e.value(now, "stage"))
+	if stage == nil {
+		return nil
+	}
+	e.applyStageDefaults(d, now, stage)
+	if was == nil || e.value(was, "stage").IsNull() || e.value(was, "stage").Equal(stage.Value()) {
+		return nil
+	}
+	return e.recordStageChange(d, was, now)
+}
+
+// AssignStage gives an opportunity a pipeline and one of its stages. It does nothing to other records, or when called
+// again. was and now come from [decide.Draft.Changes].
+//
+// Without a pipeline, it gets that of its stage, or the oldest. A new one starts in the first open stage. One that
+// changes its pipeline, or is restored after its stage was deleted, keeps its result and, if possible, its stage's name.
+func AssignStage(d *decide.Draft, was, now *crm.Record) error {
+	e, pipelines := entityOf(d, now), d.Schema().Settings("pipeline")
+	f := e.compatibleField("stage")
+	if e.name() != "opportunity" || f == nil || f.Source == "" {
+		return nil
+	}
+	if len(pipelines) == 0 {
+		e.setIfValid(d, now, "result", crm.ChoiceValue(cmp.Or(e.value(now, "result").Str(), crm.ResultOpen)))
+		return nil
+	}
+	value := now.Value(f.ID)
+	if value.IsNull() && was != nil && !was.Value(f.ID).IsNull() {
+		return d.Refuse(e.checkRequired(now, "stage"))
+	}
+	stage, pipeline := f.Setting(value), pipelines.ByKey(e.value(now, "pipeline").Str())
+	if pipeline == nil {
+		if pipeline = pipelines[0]; stage != nil {
+			pipeline = pipelines.ByKey(stage.GroupKey)
+		}
+		e.setIfValid(d, now, "pipeline", pipeline.Value())
+	}
+	if stage != nil && stage.GroupKey == pipeline.Key {
+		return nil
+	}
+	if resolved, err := f.Resolve(value, pipeline.Value()); err == nil && f.Setting(resolved) != nil { // a name from a rule or default
+		d.Set(now, f.ID, resolved)
+		return nil
+	}
+	stages, result := f.Settings.In(pipeline.Key), cmp.Or(e.value(now, "result").Str(), crm.ResultOpen)
+	if stage != nil {
+		result = stage.Result
+	}
+	if stage = stages.Named(f.Display(value).Str()); stage == nil || stage.Result != result {
+		stage = stages.WithResult(result)
+	}
+	if stage == nil {
+		const format = "the pipeline %q has no stage with the result %s; choose a stage, or ask an administrator to add one"
+		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: f.Name, Message: fmt.Sprintf(format, pipeline.Name, result)})
+	}
+	d.Set(now, f.ID, stage.Value())
+	return nil
+}
+
+// checkResultChange refuses to change the result of a stage that has opportunities, because they store a copy of it.
+func (e entity) checkResultChange(d *decide.Draft, was, now *crm.Record) error {
+	if was.Deleted || e.value(was, "result").Equal(e.value(now, "result")) {
+		return nil
+	}
+	stage := crm.SettingOf(e.Entity, was)
+	for _, c := range d.Schema().SettingFields(e.Entity) {
+		used, err := d.Uses(c, stage)
+		if err != nil {
+			return err
+		}
+		if used {
+			const format = "the result of the stage %q cannot change while it has opportunities; move them to another stage first"
+			return d.Refuse(&crm.Error{Code: crm.CodeInvariant, Item: "result", Message: fmt.Sprintf(format, stage.Name)})
+		}
+	}
+	return nil
+}
+
+// resolveImportedStages makes an imported stage change refer to the stages of its opportunity's pipeline, if that has
+// stages with those names.
+func (e entity) resolveImportedStages(d *decide.Draft, r *crm.Record) error {
+	opportunity := e.entityNamed(d, "opportunity")
+	deal, err := d.Record(opportunity.ID, e.parent(r))
+	if deal == nil || err != nil {
+		return err
+	}
+	stages := d.Schema().Settings("stage").In(opportunity.value(deal, "pipeline").Str())
+	for _, name := range []string{"from_stage", "to_stage"} {
+		f, v := e.compatibleField(name), e.value(r, name)
+		if stage := stages.Named(f.Display(v).Str()); stage != nil && stage.Key != v.Str() {
+			d.Set(r, f.ID, stage.Value())
 		}
 	}
 	return nil
@@ -45,57 +144,27 @@ func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
 		}
 	}
 	since := was.Cell(e.Field("stage").ID).Stamp.HLC
-	addCell("from_stage", crm.TextValue(e.value(was, "stage").Str()))
+	addCell("from_stage", e.value(was, "stage"))
 	addCell("stayed_seconds", crm.IntegerValue(max(0, d.Now().Millis()-since.Millis())/1000))
-	addCell("to_stage", crm.TextValue(e.value(now, "stage").Str()))
+	addCell("to_stage", e.value(now, "stage"))
 	addCell("amount", e.value(now, "amount"))
 	return d.Create(change.Entity, d.NewID(now.ID, "stage"), cells...)
 }
 
-// closedCategories holds the forecast category of a closed stage that specifies none, by the stage's result. Reports
-// recognize the closed opportunities of a custom pipeline by it.
-var closedCategories = map[string]string{"won": "Closed", "lost": "Omitted"}
+// closedCategories holds the forecast category of a closed stage that specifies none, by the stage's result.
+var closedCategories = map[string]string{crm.ResultWon: "Closed", crm.ResultLost: "Omitted"}
 
-// applyStageDefaults copies the probability and forecast category from the stage. Entered values are kept
+// applyStageDefaults copies the result, probability and forecast category from the stage. Entered values are kept
 // while the opportunity is open.
-func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record) error {
-	stage := e.entityNamed(d, "stage")
-	stageRecord, err := e.stageOf(d, r)
-	if stageRecord == nil || err != nil {
-		return err
-	}
-	result := stage.value(stageRecord, "result").Str()
-	closed := result != "open"
-	if category := closedCategories[result]; category != "" && stage.value(stageRecord, "forecast_category").IsNull() {
-		e.setIfValid(d, r, "forecast_category", crm.ChoiceValue(category))
-	}
+func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record, stage *crm.Setting) {
+	e.setIfValid(d, r, "result", crm.ChoiceValue(stage.Result))
 	for _, name := range []string{"probability", "forecast_category"} {
-		if v := stage.value(stageRecord, name); !v.IsNull() && (closed || !e.hasEnteredValue(r, name)) {
+		v := entityOf(d, stage.Record).value(stage.Record, name)
+		if v.IsNull() && name == "forecast_category" {
+			v = crm.ChoiceValue(closedCategories[stage.Result])
+		}
+		if !e.hasEnteredValue(r, name) || stage.Result != crm.ResultOpen && !v.IsNull() {
 			e.setIfValid(d, r, name, v)
 		}
 	}
-	return nil
-}
-
-// stageOf returns the opportunity's stage record, or nil if its pipeline has no stage with that name.
-func (e entity) stageOf(d *decide.Draft, r *crm.Record) (*crm.Record, error) {
-	pipeline, stage := e.entityNamed(d, "pipeline"), e.entityNamed(d, "stage")
-	name := pipeline.compatibleField("name")
-	if name == nil || !name.Unique || !stage.isChildOf("pipeline") {
-		return nil, nil
-	}
-	pipelineName := e.value(r, "pipeline")
-	if pipelineName.IsNull() {
-		pipelineName = crm.TextValue(SalesPipeline)
-	}
-	p, err := d.Lookup(pipeline.Entity, name, pipelineName)
-	if p == nil || err != nil {
-		return nil, err
-	}
-	for s, err := range pipeline.children(d, p.ID, "stage") {
-		if err != nil || crm.FoldText(stage.value(s, "name").Str()) == crm.FoldText(e.value(r, "stage").Str()) {
-			return s, err
-		}
-	}
-	return nil, nil
 }

@@ -73,16 +73,14 @@ func TestBusiness_StageSetsProbability(t *testing.T) {
 	fx.mustAccept(fx.do("edit opportunity/o stage=Qualification"))
 	fx.want("opportunity/o", "probability=65", "forecast_category=Pipeline")
 	fx.mustAccept(fx.do("edit opportunity/o probability="))
-	fx.want("opportunity/o", "probability=10")
+	fx.want("opportunity/o", "probability=25")
 	fx.mustAccept(fx.do("edit opportunity/o probability=65", "edit opportunity/o stage=Closed_Lost"))
 	fx.want("opportunity/o", "probability=0", "forecast_category=Omitted")
 
 	fx.mustAccept(fx.do("create pipeline/renewals name=Renewals", "create stage/1 pipeline=renewals name=Prospecting probability=80 forecast_category=Forecast"))
 	fx.mustAccept(fx.do("create opportunity/r name=Renewal account=acme pipeline=renewals"))
 	fx.want("opportunity/r", "probability=80", "forecast_category=Forecast")
-	fx.mustAccept(fx.do("edit opportunity/r stage=Qualification"))
-	fx.want("opportunity/r", "probability=80")
-	fx.mustAccept(fx.do("edit opportunity/r pipeline="))
+	fx.mustAccept(fx.do("edit opportunity/r pipeline=Sales"))
 	fx.want("opportunity/r", "probability=10")
 }
 

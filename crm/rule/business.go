@@ -71,6 +71,9 @@ func (s ruleSet) assign(d *decide.Draft, firstPass bool, firstPassCount int) (n 
 				}
 			}
 		}
+		if err := derive.AssignStage(d, was, now); err != nil { // after the defaults, and before rules read the stage
+			return n, err
+		}
 		createdByDerive := !firstPass && was == nil && n > firstPassCount
 		for _, c := range rules.computed {
 			if c.afterTotals == firstPass && !createdByDerive {

@@ -306,7 +306,7 @@ func TestBusiness_ComputedFieldsReadDerivedFields(t *testing.T) {
 	fx.wantAccepted(fx.create("account", "acme", fields{"name": "Acme"}))
 	fx.wantAccepted(fx.create("opportunity", "o", fields{"name": "O", "account": recordID("acme").String()}))
 	fx.want("opportunity", "o", "next_step", "work")
-	fx.wantAccepted(fx.patch("opportunity", "o", fields{"stage": "Negotiation/Review"}))
+	fx.wantAccepted(fx.patch("opportunity", "o", fields{"stage": "Negotiation"}))
 	fx.want("opportunity", "o", "next_step", "close")
 
 	fx.wantAccepted(fx.create("activity", "t", fields{"kind": "task", "at": "2026-01-01T08:00:00Z", "due_date": "2026-01-05", "repeat": "weekly"}))
@@ -356,11 +356,12 @@ func BenchmarkBusiness_TenRules(b *testing.B) {
 	for _, rules := range []int{0, 10} {
 		b.Run(fmt.Sprint(rules), func(b *testing.B) {
 			fx := newFixture(b, catalog.Entities()...)
+			fx.wantAccepted(fx.decide(catalog.PipelineRequest("ana").Ops...))
 			for i, r := range [][3]string{
 				{"validation", "amount", `amount == null || amount >= 0`}, {"validation", "close_date", `stage != "Closed Won" || close_date != null`},
 				{"required", "lost_reason", `stage == "Closed Lost"`}, {"move", "stage", `was.stage != "Closed Lost" || stage == "Qualification"`},
 				{"validation", "probability", `probability == null || probability >= 0 && probability <= 100`}, {"computed", "next_step", `stage == "Prospecting" ? "call" : "write"`},
-				{"required", "amount", `stage in ["Closed Won", "Negotiation/Review"]`}, {"validation", "close_date", `engage_date == null || close_date == null || close_date >= engage_date`},
+				{"required", "amount", `stage in ["Closed Won", "Negotiation"]`}, {"validation", "close_date", `engage_date == null || close_date == null || close_date >= engage_date`},
 				{"default", "type", `"New"`}, {"validation", "name", `size(name) >= 3`},
 			}[:rules] {
 				fx.wantAccepted(fx.create("rule", fmt.Sprint("r", i), fields{"name": fmt.Sprint(i), "entity": "opportunity", "kind": r[0], "field": r[1], "expression": r[2]}))

@@ -157,7 +157,7 @@ func (s *story) prepare(ctx context.Context) error {
 	create(&s.product, "product", api.Fields{"code": "STORY-1", "name": "Brass sextant", "unit_price": euros(priceCents)})
 	create(&s.sharedAccount, "account", api.Fields{"name": "Meridian Instruments", "territory": KeyAccountsTerritory, "phone": "+44 20 7946 0100"})
 	create(&s.deletedAccount, "account", api.Fields{"name": "Old Quay Traders", "territory": KeyAccountsTerritory})
-	create(&s.opportunity, "opportunity", api.Fields{"name": "Meridian rollout", "account": s.sharedAccount, "stage": "Negotiation/Review"})
+	create(&s.opportunity, "opportunity", api.Fields{"name": "Meridian rollout", "account": s.sharedAccount, "stage": "Negotiation"})
 	if err != nil {
 		return err
 	}

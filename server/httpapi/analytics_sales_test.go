@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // A salesAnalysisTest has a salesperson, ana, who can read the account acme but not the account hidden.
@@ -121,14 +120,13 @@ func TestForecast_UsesCompletePeriodsOfVisibleOrders(t *testing.T) {
 
 func TestFunnel_EveryCountDrillsDownToItsOpportunities(t *testing.T) {
 	s := newSalesAnalysisTest(t)
-	s.mustCommit(catalog.PipelineRequest("system"))
 	short := s.add("pipeline", `{"name":"Short"}`)
-	names := map[rune]string{'p': "Prospecting", 'q': "Qualification", 'n': "Needs Analysis", 'W': "Closed Won", 'L': "Closed Lost", 'x': "Value Proposition"}
+	names := map[rune]string{'p': "Prospecting", 'q': "Qualification", 'n': "Needs Analysis", 'W': "Closed Won", 'L': "Closed Lost"}
 	for i, result := range []string{"open", "open", "open", "won", "lost"} {
 		s.add("stage", `{"pipeline":%q,"name":%q,"position":%d,"result":%q}`, short, names[rune("pqnWL"[i])], i, result)
 	}
 	s.wantErrors(map[string]string{"funnel": "insufficient_data", "funnel?pipeline=x": "no pipeline", "funnel?from=2030-01-01": "on or before"})
-	for _, path := range strings.Fields("p pqnW pW pqpL pqLq pWp n W L px xqL") {
+	for _, path := range strings.Fields("p pqnW pW pqpL pqLq pWp n W L qL") {
 		id := s.add("opportunity", `{"name":%q,"account":%q,"pipeline":"Short","stage":%q}`, path, s.acme, names[rune(path[0])])
 		for _, stage := range path[1:] {
 			s.advance(48 * time.Hour)
@@ -137,14 +135,14 @@ func TestFunnel_EveryCountDrillsDownToItsOpportunities(t *testing.T) {
 	}
 	s.add("opportunity", `{"name":"Hidden","account":%q,"pipeline":"Short"}`, s.hidden)
 	s.add("opportunity", `{"name":"Default pipeline","account":%q}`, s.acme)
-	for query, want := range map[string]string{ // total, won, lost, won with history, no history, unknown; then reached, open, lost and skipped by stage
-		"pipeline=short":                  "11 3 3 2 2 1 8 2 0 2 6 1 2 2 3 1 0 1",
-		"pipeline=Short&as_of=2026-11-21": "2 1 0 1 0 0 2 1 0 0 1 0 0 0 1 0 0 0",
-		"from=2026-12-01":                 "1 0 0 0 0 0 1 1 0 0" + strings.Repeat(" 0 0 0 0", 7),
+	for query, want := range map[string]string{ // total, won, lost, won with history, no history; then reached, open, lost and skipped by stage
+		"pipeline=short":                  "10 3 3 2 2 8 2 0 2 6 1 2 2 3 1 0 1",
+		"pipeline=Short&as_of=2026-11-21": "2 1 0 1 0 2 1 0 0 1 0 0 0 1 0 0 0",
+		"from=2026-12-01":                 "1 0 0 0 0 1 1 0 0" + strings.Repeat(" 0 0 0 0", 3),
 	} {
 		var f api.Funnel
 		s.get("analytics/funnel?"+query, &f)
-		counts := []api.DealCount{f.Total, f.Won, f.Lost, f.WonWithHistory, f.NoHistory, f.UnknownStage}
+		counts := []api.DealCount{f.Total, f.Won, f.Lost, f.WonWithHistory, f.NoHistory}
 		for _, stage := range f.Stages {
 			counts = append(counts, stage.Reached, stage.Open, stage.Lost, stage.Skipped)
 		}

@@ -54,7 +54,6 @@ func (n actorNode) wantUnchanged(t *testing.T, entity, name, content string) int
 // Importing an unedited export changes nothing, for every built-in role and every entity that it may export.
 func TestExport_ImportChangesNothing(t *testing.T) {
 	m := newRBACServer(t)
-	m.mustCommit(catalog.PipelineRequest("system"))
 	company, err := sample.NewCompany(1, 4, []sample.Site{{Name: "lisbon", Country: "PT", Territory: "lis"}}, "lisbon", noon)
 	must(t, err)
 	for _, req := range slices.Concat(company.Shared(), slices.Concat(slices.Collect(company.Accounts())...)) {

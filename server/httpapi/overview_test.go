@@ -9,7 +9,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
@@ -20,7 +19,6 @@ import (
 // 2026-11-21.
 func TestOverview(t *testing.T) {
 	s := newTestServer(t, nil)
-	s.mustCommit(catalog.PipelineRequest("system"))
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "billing_address": map[string]string{"city": "Lisbon"}, "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
 	ana := s.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "first_name": "Ana", "account": account}).Item.ID
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Costa"}).Item.ID
@@ -129,7 +127,7 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 	}
 }
 
-// The won stages of another pipeline need not be options, and may have the names of open stages.
+// The won stages of another pipeline may have the names of open stages.
 func TestOverview_NewWonStageKeepsOpenDeals(t *testing.T) {
 	s := newTestServer(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
@@ -194,7 +192,6 @@ func (d *testNode) fillWith(data *sample.Data, records int) {
 // contacts and 20 invoices, on a node with 500,000 records. The budget is 2 ms.
 func BenchmarkOverview(b *testing.B) {
 	s := newTestServer(b, nil)
-	s.mustCommit(catalog.PipelineRequest("system"))
 	s.fillWith(sample.New(1, 1<<20, []sample.Site{{Name: "Lisbon", Country: "PT", Territory: "lis"}}, noon), 500_000)
 	account := s.mustCreate(b, "account", api.Fields{"name": "Acme"}).Item.ID
 	for i := range 50 {

@@ -78,7 +78,7 @@ func newTestNode(tb testing.TB) *testNode {
 	n := &testNode{tb: tb, base: base, journal: journal, now: noon, asOf: noon, outcomes: map[crm.Seq]crm.Outcome{},
 		decided: make(chan struct{}), watchers: map[chan crm.Change]bool{}}
 	must(tb, base.Update(func(tx *store.Tx) error { return tx.SetLineage(testLineage) }))
-	for _, req := range catalog.Requests("system") {
+	for _, req := range append(catalog.Requests("system"), catalog.PipelineRequest("system")) {
 		n.mustCommit(req)
 	}
 	n.mustCommit(crm.Request{Actor: "system", Intent: "territory.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityTerritory, Record: crm.RecordID{1},

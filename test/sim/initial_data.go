@@ -80,10 +80,11 @@ func (size clusterSize) requests() []crm.Request {
 	return append(out, size.allocations()...)
 }
 
-// allocations returns requests that create one product and give each branch a stock allocation and a
+// allocations returns requests that create one product and a pipeline, and give each branch a stock allocation and a
 // credit limit.
 func (size clusterSize) allocations() []crm.Request {
 	out := []crm.Request{createRequest(catalog.Product, "product/p", crm.Input{Field: 18, Value: crm.TextValue("P")}, crm.Input{Field: 19, Value: crm.TextValue("Product")})}
+	out[0].Ops = append(out[0].Ops, pipelineOps()...)
 	for i := range size.replicas {
 		site := crm.Input{Field: 18, Value: crm.TextValue(replicaName(i))}
 		out = append(out, createRequest(catalog.Allocation, "allocation/"+replicaName(i), site, crm.Input{Field: 19, Value: crm.LinkValue(idOf("product/p"))}, crm.Input{Field: 20, Value: crm.DecimalValue(9, 0, "")}),
@@ -120,4 +121,15 @@ func (size clusterSize) customer(i int) crm.Request {
 
 func createRequest(e crm.EntityID, name string, cells ...crm.Input) crm.Request {
 	return crm.Request{Actor: "founder", Intent: "found", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: e, Record: idOf(name), Cells: cells}}}
+}
+
+// pipelineOps creates the stages that scripts refer to by index: 0 to 7 are open, 8 is won and 9 is lost.
+func pipelineOps() []crm.Op {
+	ops := createRequest(catalog.Pipeline, "pipeline/p", crm.Input{Field: 18, Value: crm.TextValue("Sales")}).Ops
+	for i, result := range strings.Fields(strings.Repeat("open ", 8) + "won lost") {
+		name := fmt.Sprint("stage/", i)
+		ops = append(ops, createRequest(catalog.Stage, name, crm.Input{Field: 18, Value: crm.LinkValue(idOf("pipeline/p"))},
+			crm.Input{Field: 19, Value: crm.TextValue(name)}, crm.Input{Field: 23, Value: crm.ChoiceValue(result)}).Ops...)
+	}
+	return ops
 }

@@ -126,8 +126,8 @@ test("sales: the stage bar moves a deal, and losing it needs a reason", async ({
   await expect.poll(() => cluster.list("m2", "opportunity", `id == "${id}"`)).toHaveLength(1);
   const { page } = user;
   await page.goto(`/app/opportunity/${id}`);
-  await user.button("Negotiation/Review");
-  await page.getByRole("region", { name: "Timeline" }).getByText("Prospecting → Negotiation/Review").waitFor();
+  await user.button("Negotiation");
+  await page.getByRole("region", { name: "Timeline" }).getByText("Prospecting → Negotiation").waitFor();
   expect(await axeViolations(page, true)).toEqual([]);
   await user.button("Mark as lost…");
   await user.button("Mark as lost");
@@ -141,11 +141,11 @@ test("sales: the stage bar moves a deal, and losing it needs a reason", async ({
   const current = page.getByRole("list", { name: "Stage" }).locator("[aria-current]");
   await page.getByRole("region", { name: "Timeline" }).getByText("→ Closed Lost").waitFor();
   await user.button("Reopen");
-  await current.getByText("Negotiation/Review").waitFor();
+  await current.getByText("Negotiation").waitFor();
   await user.button("Mark as won");
   await page.getByRole("button", { name: "Reopen" }).waitFor();
   await user.button("Undo");
-  await current.getByText("Negotiation/Review").waitFor();
+  await current.getByText("Negotiation").waitFor();
 
   const [colleaguesDeal] = await cluster.list(
     "m2",

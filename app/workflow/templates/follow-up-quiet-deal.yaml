@@ -6,7 +6,7 @@ trigger:
   type: date
   field: updated_at
   offset: 14d
-  condition: forecast_category != "Closed" && forecast_category != "Omitted"
+  condition: result == "open"
 steps:
   - type: create
     entity: activity

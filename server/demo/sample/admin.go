@@ -29,8 +29,8 @@ var adminOpportunities = []struct {
 	euros                 int64
 	days                  int // until the close date
 }{
-	{"Aldmoor Hotels: group supply agreement", "Negotiation/Review", "Agree on rebates", 84_000, 9},
-	{"Tessary Logistics: packaging tender", "Proposal/Price Quote", "Present the bid", 56_500, 24},
+	{"Aldmoor Hotels: group supply agreement", "Negotiation", "Agree on rebates", 84_000, 9},
+	{"Tessary Logistics: packaging tender", "Proposal", "Present the bid", 56_500, 24},
 	{"Ombrey Stores: safety equipment contract", "Qualification", "Ask for volumes by country", 32_000, 75},
 }
 
@@ -59,7 +59,7 @@ func (c *Company) adminOps() []crm.Op {
 		created := schedule(-35, 9)
 		ops = append(ops, create(catalog.Opportunity, sharedID(catalog.Opportunity, o.name), createdAt(created), link("owner", Admin.ID), text("name", o.name),
 			choice("stage", o.stage), text("next_step", o.nextStep), cell{"amount", crm.DecimalValue(o.euros*100, 2, BaseCurrency)}, choice("type", "New Business"),
-			date("engage_date", created), date("close_date", schedule(o.days, 9)), text("pipeline", catalog.SalesPipeline)))
+			date("engage_date", created), date("close_date", schedule(o.days, 9))))
 	}
 	return ops
 }

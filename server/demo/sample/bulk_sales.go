@@ -18,8 +18,7 @@ var bulkStages = []struct {
 	name        string
 	probability int64
 	forecast    string
-}{{"Prospecting", 10, "Pipeline"}, {"Qualification", 20, "Pipeline"}, {"Needs Analysis", 25, "Pipeline"}, {"Value Proposition", 30, "Pipeline"},
-	{"Id. Decision Makers", 40, "BestCase"}, {"Perception Analysis", 50, "BestCase"}, {"Proposal/Price Quote", 65, "MostLikely"}, {"Negotiation/Review", 80, "Forecast"}}
+}{{"Prospecting", 10, "Pipeline"}, {"Qualification", 25, "Pipeline"}, {"Proposal", 50, "BestCase"}, {"Negotiation", 75, "Forecast"}}
 
 // opportunity adds an opportunity, which is open if its close date is in the future.
 func (a *bulkAccount) opportunity() {
@@ -46,7 +45,7 @@ func (a *bulkAccount) opportunity() {
 		cell{"amount", money(a.country.fromEuroCents(p.cents*int64(a.between(8, 120))), a.country)}, cell{"close_date", crm.DateDays(closeDay)}, cell{"stage", crm.ChoiceValue(stage)},
 		cell{"probability", crm.DecimalValue(probability, 0, "")}, cell{"forecast_category", crm.ChoiceValue(forecast)}, cell{"next_step", crm.TextValue(nextStep)},
 		cell{"type", crm.ChoiceValue(pick(a.random, []string{"New Business", "Existing Business"}))}, cell{"lead_source", crm.ChoiceValue(pick(a.random, leadSources))},
-		cell{"engage_date", crm.DateDays(engageDay)}, cell{"lost_reason", crm.TextValue(lostReason)}, cell{"pipeline", crm.TextValue("Sales")})
+		cell{"engage_date", crm.DateDays(engageDay)}, cell{"lost_reason", crm.TextValue(lostReason)}, cell{"pipeline", crm.ChoiceValue("Sales")})
 }
 
 // order adds an order with its lines and, if it has shipped, its shipment.

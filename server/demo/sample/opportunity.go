@@ -18,18 +18,18 @@ type stageScenario struct {
 }
 
 var stageScenarios = []stageScenario{
-	{"Negotiation/Review", "Agree on payment terms", 2, 10, true},
+	{"Negotiation", "Agree on payment terms", 2, 10, true},
 	{"Prospecting", "Book a first meeting", 90, 150, false},
-	{"Proposal/Price Quote", "Follow up on the quote", 10, 25, true},
+	{"Proposal", "Follow up on the quote", 10, 25, true},
 	{"Qualification", "Confirm the budget", 70, 120, false},
-	{"Needs Analysis", "Visit the site", 50, 90, false},
-	{"Value Proposition", "Send samples", 35, 70, false},
-	{"Id. Decision Makers", "Meet the head of purchasing", 30, 55, false},
-	{"Perception Analysis", "Collect feedback on the trial", 20, 40, false},
-	{"Proposal/Price Quote", "Ask for a decision date", -9, -3, true},
+	{"Qualification", "Visit the site", 50, 90, false},
+	{"Proposal", "Send samples", 35, 70, false},
+	{"Prospecting", "Meet the head of purchasing", 30, 55, false},
+	{"Negotiation", "Collect feedback on the trial", 20, 40, false},
+	{"Proposal", "Ask for a decision date", -9, -3, true},
 	{"Prospecting", "Send the catalog", 100, 180, false},
 	{"Qualification", "Ask for annual volumes", 60, 110, false},
-	{"Needs Analysis", "Review current suppliers", 45, 80, false},
+	{"Qualification", "Review current suppliers", 45, 80, false},
 	{"Prospecting", "Call the office manager", 80, 160, false},
 }
 
@@ -76,7 +76,7 @@ func (a *accountGenerator) addOpportunity(lines []line, stage string, created, c
 	}
 	topic := strings.ToLower(lines[0].product.family.name) + " " + pick(a.random, []string{"contract", "renewal", "for the new site", "bulk order", "tender"})
 	a.add(catalog.Opportunity, id, created, append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic), link("account", a.id), link("contact", a.contacts[0].id),
-		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(stage), a.sourceCampaign(created), text("pipeline", catalog.SalesPipeline))...)
+		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(stage), a.sourceCampaign(created))...)
 	for i, l := range lines {
 		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link("opportunity", id))...)
 	}
@@ -88,14 +88,12 @@ func (a *accountGenerator) addOpportunity(lines []line, stage string, created, c
 type stageStep struct {
 	name     string
 	duration int
-	optional bool // most opportunities skip it
+	optional bool // some opportunities skip it
 }
 
 var (
-	stageSteps = []stageStep{{"Prospecting", 2, false}, {"Qualification", 3, false}, {"Needs Analysis", 4, true}, {"Value Proposition", 2, true},
-		{"Id. Decision Makers", 2, true}, {"Perception Analysis", 2, true}, {"Proposal/Price Quote", 8, false}, {"Negotiation/Review", 3, false}}
-	lostStages = []string{"Proposal/Price Quote", "Proposal/Price Quote", "Qualification", "Negotiation/Review", "Proposal/Price Quote", "Prospecting",
-		"Proposal/Price Quote", "Proposal/Price Quote", "Needs Analysis"}
+	stageSteps = []stageStep{{"Prospecting", 2, false}, {"Qualification", 4, true}, {"Proposal", 8, false}, {"Negotiation", 3, false}}
+	lostStages = []string{"Proposal", "Proposal", "Qualification", "Negotiation", "Proposal", "Prospecting", "Proposal", "Proposal", "Qualification"}
 )
 
 // addStageHistory adds the changes that led an opportunity to its stage between created and end.
@@ -107,7 +105,7 @@ func (a *accountGenerator) addStageHistory(id crm.RecordID, stage string, create
 	var path []stageStep
 	total := 0
 	for _, s := range stageSteps {
-		if !s.optional || s.name == lastOpen || a.chance(15) {
+		if !s.optional || s.name == lastOpen || a.chance(85) {
 			s.duration *= a.between(2, 4)
 			path, total = append(path, s), total+s.duration
 		}
@@ -122,7 +120,7 @@ func (a *accountGenerator) addStageHistory(id crm.RecordID, stage string, create
 	for i, to := range path[1:] {
 		stayed := end.Sub(created) / time.Duration(total) * time.Duration(path[i].duration)
 		at = at.Add(stayed)
-		a.add(catalog.StageChange, id.Derive(to.name), at, link("opportunity", id), text("from_stage", path[i].name), text("to_stage", to.name), integer("stayed_seconds", int(stayed.Seconds())))
+		a.add(catalog.StageChange, id.Derive(to.name), at, link("opportunity", id), choice("from_stage", path[i].name), choice("to_stage", to.name), integer("stayed_seconds", int(stayed.Seconds())))
 	}
 }
 

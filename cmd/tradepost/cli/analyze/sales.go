@@ -86,9 +86,6 @@ func writeFunnel(w io.Writer, r api.Funnel) {
 	if n := r.NoHistory.Count; n > 0 {
 		fmt.Fprintf(w, "Closed without stage history, and not in the table: %d\n", n)
 	}
-	if n := r.UnknownStage.Count; n > 0 {
-		fmt.Fprintf(w, "In a stage that this pipeline does not have: %d\n", n)
-	}
 }
 
 func trendsCommand(c *cli.Env) *cobra.Command {

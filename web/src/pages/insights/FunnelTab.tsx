@@ -57,7 +57,6 @@ function Funnel({ funnel }: { funnel: Api["Funnel"] }) {
   const steps = [...funnel.stages.map((s) => s.reached), funnel.won_with_history];
   const excluded = [
     { label: i18n.t("Closed without stage history (not in the chart)"), ...funnel.no_history },
-    { label: i18n.t("In an unknown stage (not in the chart)"), ...funnel.unknown_stage },
   ];
   return (
     <>
