@@ -2,6 +2,7 @@ import type { Query } from "@tanstack/react-query";
 import { callEvents } from "./calls";
 import { gapDetector, listenForChanges, type StreamEvent } from "./changes";
 import { queryClient } from "./hooks";
+import type { Schema } from "./types";
 
 const streamUrl = "/api/v1/changes";
 const channelName = "tradepost.changes"; // name of the broadcast channel, and of the lock that the listening tab holds
@@ -39,13 +40,17 @@ export function startLiveUpdates(): () => void {
 // the changed entity and the query's data.
 type Dependencies = string[] | ((entity: string, data: unknown) => boolean);
 
+const isSetting = (entity: string) =>
+  queryClient.getQueryData<Schema>(["schema"])?.entities.some((e) => e.name === entity && e.option_source) === true;
+
 function dependsOn(
   { queryKey: [kind, queryEntity, id], meta, state }: Query,
   entity: string,
   ids: Set<unknown>,
 ): boolean {
   if (queryEntity === entity && (kind === "list" || (kind === "item" && ids.has(id)))) return true;
-  if (kind === "schema") return entity === "entity" || entity === "field";
+  if (kind === "schema") return entity === "entity" || entity === "field" || isSetting(entity);
+  if ((kind === "list" || kind === "item") && isSetting(entity)) return true; // records show its name
   const dependencies = (meta?.dependsOn ?? []) as Dependencies;
   return Array.isArray(dependencies) ? dependencies.includes(entity) : dependencies(entity, state.data);
 }

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Checkbox, MultiSelect, Select, TagsInput, Textarea, TextInput } from "@mantine/core";
+import { Autocomplete, Checkbox, MultiSelect, Select, TagsInput, Textarea, TextInput } from "@mantine/core";
 import type { Address, Field, Money } from "../api/types";
 import { DateInput } from "./DateInput";
 import { InputAddress } from "./InputAddress";
@@ -46,7 +46,16 @@ export function Input({ field, value, onChange, error, previousValue, label = fi
         />
       );
     case "choice":
-      if (!field.options?.length) break;
+      if (field.allow_other)
+        return (
+          <Autocomplete
+            {...common}
+            data={field.options?.map((o) => o.value)}
+            value={String(value ?? "")}
+            onChange={onChange}
+          />
+        );
+      if (!field.options?.length && !field.source) break;
       return (
         <Select
           {...common}

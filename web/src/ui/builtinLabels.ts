@@ -190,6 +190,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Forecast category", message: "Forecast category" });
   i18n.t({ id: "label/Form", message: "Form" });
   i18n.t({ id: "label/Format", message: "Format" });
+  i18n.t({ id: "label/Former names", message: "Former names" });
   i18n.t({ id: "label/Freight", message: "Freight" });
   i18n.t({ id: "label/Freight tax rate (%)", message: "Freight tax rate (%)" });
   i18n.t({ id: "label/Frequency", message: "Frequency" });
@@ -210,6 +211,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/In stock", message: "In stock" });
   i18n.t({ id: "label/Inactivity limit (days)", message: "Inactivity limit (days)" });
   i18n.t({ id: "label/Industry", message: "Industry" });
+  i18n.t({ id: "label/Internal key", message: "Internal key" });
   i18n.t({ id: "label/Invariant", message: "Invariant" });
   i18n.t({ id: "label/Invoice", message: "Invoice" });
   i18n.t({ id: "label/Invoice date", message: "Invoice date" });
@@ -603,7 +605,6 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Held for review", message: "Held for review" });
   i18n.t({ id: "choice/High", message: "High" });
   i18n.t({ id: "choice/Hot", message: "Hot" });
-  i18n.t({ id: "choice/Id. Decision Makers", message: "Id. Decision Makers" });
   i18n.t({ id: "choice/In process", message: "In process" });
   i18n.t({ id: "choice/In transit", message: "In transit" });
   i18n.t({ id: "choice/Inbound", message: "Inbound" });
@@ -631,9 +632,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Monthly", message: "Monthly" });
   i18n.t({ id: "choice/Most likely", message: "Most likely" });
   i18n.t({ id: "choice/NPS", message: "NPS" });
-  i18n.t({ id: "choice/Needs Analysis", message: "Needs Analysis" });
   i18n.t({ id: "choice/Negotiation", message: "Negotiation" });
-  i18n.t({ id: "choice/Negotiation/Review", message: "Negotiation/Review" });
   i18n.t({ id: "choice/Neutral", message: "Neutral" });
   i18n.t({ id: "choice/New", message: "New" });
   i18n.t({ id: "choice/No answer", message: "No answer" });
@@ -659,13 +658,12 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Paused", message: "Paused" });
   i18n.t({ id: "choice/Pending", message: "Pending" });
   i18n.t({ id: "choice/Pending approval", message: "Pending approval" });
-  i18n.t({ id: "choice/Perception Analysis", message: "Perception Analysis" });
   i18n.t({ id: "choice/Phone", message: "Phone" });
   i18n.t({ id: "choice/Pipeline", message: "Pipeline" });
   i18n.t({ id: "choice/Pivot", message: "Pivot" });
   i18n.t({ id: "choice/Postal mail", message: "Postal mail" });
   i18n.t({ id: "choice/Promoter", message: "Promoter" });
-  i18n.t({ id: "choice/Proposal/Price Quote", message: "Proposal/Price Quote" });
+  i18n.t({ id: "choice/Proposal", message: "Proposal" });
   i18n.t({ id: "choice/Prospecting", message: "Prospecting" });
   i18n.t({ id: "choice/Public task", message: "Public task" });
   i18n.t({ id: "choice/Published", message: "Published" });
@@ -679,6 +677,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Review", message: "Review" });
   i18n.t({ id: "choice/Running", message: "Running" });
   i18n.t({ id: "choice/SMS", message: "SMS" });
+  i18n.t({ id: "choice/Sales", message: "Sales" });
   i18n.t({ id: "choice/Satisfied", message: "Satisfied" });
   i18n.t({ id: "choice/Scheduled", message: "Scheduled" });
   i18n.t({ id: "choice/Sending", message: "Sending" });
@@ -698,7 +697,6 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Unsubscribed", message: "Unsubscribed" });
   i18n.t({ id: "choice/Urgent", message: "Urgent" });
   i18n.t({ id: "choice/User", message: "User" });
-  i18n.t({ id: "choice/Value Proposition", message: "Value Proposition" });
   i18n.t({ id: "choice/Vital interest", message: "Vital interest" });
   i18n.t({ id: "choice/Void", message: "Void" });
   i18n.t({ id: "choice/Warm", message: "Warm" });

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { Address, Field, Money } from "../api/types";
 import { invalidDateMessage, isIsoDate } from "./dateText";
+import { mayFollow } from "./stages";
 
 // An InputValue is the raw state of a field's input: a string, or a structured value for some field kinds.
 export type InputValue = string | boolean | string[] | Money | Address | { id: string; title: string } | null;
@@ -153,6 +154,8 @@ export const isMultiline = (field: Field): boolean =>
 // optionsOf returns the options that can be selected, given the field's current value.
 export function optionsOf(field: Field, current: unknown): { value: string; label: string }[] {
   const all = (field.options ?? []).map((o) => ({ value: o.value, label: o.label ?? o.value }));
+  const resultOf = (name: unknown) => field.settings?.find((s) => s.name === name)?.result;
+  if (field.settings) return all.filter((o) => mayFollow(resultOf(current), resultOf(o.value)));
   if (!field.moves || !current) return all;
   return all.filter(
     (o) => o.value === current || field.moves?.some(([from, to]) => from === current && to === o.value),

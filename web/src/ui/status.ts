@@ -2,11 +2,9 @@ import type { Item } from "../api/types";
 import { isoDate } from "./dates";
 import { isDateOnly } from "./format";
 
-// The filters for records that need work. They match the built-in reports in crm/catalog/dashboards.go. The closed
-// stages of a custom pipeline are recognized by the forecast category and probability that they set.
-export const wonDeals = '(stage == "Closed Won" || forecast_category == "Closed")';
-export const openDeals =
-  '!(stage in ["Closed Won", "Closed Lost"]) && forecast_category != "Closed" && (forecast_category != "Omitted" || probability != 0)';
+// The filters for records that need work. They match the built-in reports in crm/catalog/dashboards.go.
+export const wonDeals = 'result == "won"';
+export const openDeals = 'result == "open"';
 export const openCases = 'status in ["new", "assigned", "pending"]';
 export const openTasks = 'kind == "task" && done != true';
 export const unshippedOrders = 'status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])';
@@ -14,10 +12,7 @@ export const unpaidInvoices = 'status == "issued" && payment_status != "settled"
 
 const isOneOf = (value: unknown, ...options: string[]) => options.includes(String(value));
 
-export const isOpenDeal = (o: Item) =>
-  !isOneOf(o.stage, "Closed Won", "Closed Lost") &&
-  o.forecast_category !== "Closed" &&
-  (o.forecast_category !== "Omitted" || Number(o.probability) !== 0);
+export const isOpenDeal = (o: Item) => o.result === "open";
 
 // The due dates, by entity and field, and whether a record still has to meet them.
 const deadlines: Record<string, (item: Item) => boolean> = {
@@ -31,16 +26,7 @@ const deadlines: Record<string, (item: Item) => boolean> = {
 };
 
 // statusFields are the fields that isOverdue reads besides the due date.
-export const statusFields = [
-  "stage",
-  "forecast_category",
-  "probability",
-  "status",
-  "done",
-  "responded_at",
-  "shipment_status",
-  "payment_status",
-];
+export const statusFields = ["result", "status", "done", "responded_at", "shipment_status", "payment_status"];
 
 // isOverdue reports whether a field holds a due date that the record has missed.
 export function isOverdue(item: Item, field: string, now = new Date()): boolean {

@@ -52,6 +52,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
   );
   const [showAdvanced, setShowAdvanced] = useState(false);
   const kind = draft.kind ?? "text";
+  const hasOwnOptions = (kind === "choice" || kind === "choices") && !field?.source;
   const name = field?.name ?? customApiName ?? toApiName(draft.label ?? "");
   const updateDraft = (patch: Partial<Field>) => setDraft({ ...draft, ...patch });
   const errorFor = (property: string) => (formError?.property === property ? formError.text : undefined);
@@ -67,7 +68,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
     "aliases",
   ];
   const save = () => {
-    const choiceOptions = kind === "choice" || kind === "choices" ? toFieldOptions(choices, transitions) : {};
+    const choiceOptions = hasOwnOptions ? toFieldOptions(choices, transitions) : {};
     const proposed: Record<string, unknown> = { ...draft, ...choiceOptions };
     const properties = [
       ...["label", "kind", "target", "required", "unique", "search", "indexed", "default", "options", "moves"],
@@ -151,7 +152,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
               required
             />
           )}
-          {(kind === "choice" || kind === "choices") && (
+          {hasOwnOptions && (
             <OptionsEditor
               choices={choices}
               onChoices={setChoices}

@@ -1,13 +1,12 @@
 import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
-import { fetchPage } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import type { Api } from "../../api/types";
 import { DateInput } from "../../ui/DateInput";
 import { choiceLabel } from "../../ui/labels";
 import { Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
+import { groupsOf } from "../../ui/stages";
 import { Analysis, Figures, Settings } from "./Analysis";
 import { DataTable } from "./DataTable";
 import { DrillChart } from "./DrillChart";
@@ -16,12 +15,8 @@ import { Choice, FilterSetting } from "./settings";
 import { useAnalysis, useSetting } from "./useAnalysis";
 
 export default function FunnelTab() {
-  const { data: names = [] } = useQuery({
-    queryKey: ["list", "pipeline", "funnel"],
-    queryFn: ({ signal }) => fetchPage("pipeline", { fields: "name", sort: "name", limit: 500 }, signal),
-    select: (page) => page.items.map((p) => String(p.name)),
-  });
-  const [pipeline, setPipeline] = useSetting("pipeline", names.includes("Sales") ? "Sales" : (names[0] ?? "Sales"));
+  const names = groupsOf(useEntity("opportunity")?.fields.find((f) => f.name === "stage"));
+  const [pipeline, setPipeline] = useSetting("pipeline", names[0]);
   const [from, setFrom] = useSetting("from");
   const [filter, setFilter] = useSetting("filter");
   const query = useAnalysis("analytics/funnel", { pipeline, from, filter });
@@ -55,9 +50,7 @@ function Funnel({ funnel }: { funnel: Api["Funnel"] }) {
   const entity = useEntity("opportunity");
   const nameOf = (s: Api["FunnelStage"]) => choiceLabel(entity?.fields.find((f) => f.name === "stage") ?? {}, s.name);
   const steps = [...funnel.stages.map((s) => s.reached), funnel.won_with_history];
-  const excluded = [
-    { label: i18n.t("Closed without stage history (not in the chart)"), ...funnel.no_history },
-  ];
+  const excluded = [{ label: i18n.t("Closed without stage history (not in the chart)"), ...funnel.no_history }];
   return (
     <>
       <Panel title={i18n.t("Funnel")} note={i18n.t("Progress up to today")}>

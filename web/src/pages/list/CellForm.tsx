@@ -9,6 +9,7 @@ import type { Field, Item } from "../../api/types";
 import { useDraft } from "../../ui/draft";
 import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
+import { inGroup } from "../../ui/stages";
 import { ConflictAlert } from "../record/ConflictAlert";
 import { differs, hasConflict } from "../record/editing";
 
@@ -53,7 +54,7 @@ export function CellForm({ entity, field, item, onClose }: Props) {
     <form onSubmit={submit} onKeyDownCapture={(event) => event.key === "Escape" && close()}>
       <Stack gap="xs">
         <Input
-          field={field}
+          field={inGroup(field, item)}
           value={typed}
           previousValue={value}
           onChange={setInput}

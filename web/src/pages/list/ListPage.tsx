@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, Alert, Button, Menu, Skeleton } from "@mantine/core";
+import { ActionIcon, Alert, Button, Menu, NativeSelect, Skeleton } from "@mantine/core";
 import { useDisclosure, useMediaQuery } from "@mantine/hooks";
 import { Link, useParams } from "@tanstack/react-router";
 import { Suspense, useMemo } from "react";
@@ -9,13 +9,14 @@ import { useRows } from "../../api/lists";
 import type { Entity, Schema } from "../../api/types";
 import { Deferred } from "../../ui/Deferred";
 import { fieldsOf, pathsOf } from "../../ui/filter/paths";
-import { allOf, searchFilter } from "../../ui/filter/text";
+import { allOf, quoted, searchFilter } from "../../ui/filter/text";
 import { NewButton } from "../../ui/form/NewButton";
 import { Icon } from "../../ui/Icon";
 import { pluralOf } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { PageHeader, RowsSkeleton } from "../../ui/Panel";
 import { defaultSortOf, presetsOf } from "../../ui/presets";
+import { groupsOf, inGroup } from "../../ui/stages";
 import { statusFields } from "../../ui/status";
 import { titleFieldNames } from "../../ui/title";
 import { ColumnsMenu } from "./ColumnsMenu";
@@ -57,6 +58,8 @@ export function ListPage() {
   );
 }
 
+const inPipeline = (name: string) => `pipeline == ${quoted(name)}`;
+
 function List({ schema, entity }: { schema: Schema; entity: Entity }) {
   const [params, updateParams] = useListParams();
   const [columnPreferences, setColumnPreferences] = useColumnPreferences(entity.name);
@@ -78,12 +81,19 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
   const presets = presetsOf(entity, useSession().data?.user?.id);
   const preset = presets.find((p) => p.id === params.view);
   const viewFilter = allOf(preset?.filter ?? "", params.filter);
-  const filter = allOf(viewFilter, searchFilter(entity, params.q));
+  const pipelines = availableFields.some((f) => f.name === boardField?.within) ? groupsOf(boardField) : [];
+  const pipeline =
+    pipelines.find((name) => name === params.pipeline) ??
+    pipelines.find((name) => viewFilter.includes(inPipeline(name))) ??
+    pipelines[0] ??
+    "";
+  const filter = allOf(viewFilter, pipelines.length > 1 ? inPipeline(pipeline) : "", searchFilter(entity, params.q));
   const sort = params.sort || preset?.sort || defaultSortOf(entity);
   const otherNames = [
     ...titleFieldNames(entity),
     ...(entity.effective_layout.card ?? []),
     ...statusFields,
+    ...fields.flatMap((f) => f.within ?? []),
     params.board,
     "created_at",
   ];
@@ -108,13 +118,20 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
           <RowsSkeleton rows={12} />
         </div>
       );
-    if (rows.items.size === 0) return <EmptyList entity={entity} filtered={filter !== ""} onShowAll={showAll} />;
+    if (rows.items.size === 0 && pipelines.length < 2)
+      return <EmptyList entity={entity} filtered={filter !== ""} onShowAll={showAll} />;
     if (mapField) return <MapView entity={entity} field={mapField} filter={filter} />;
     if (groupField) return <GroupedTable key={groupField.name} {...{ entity, fields, query, groupField }} />;
     if (boardField)
       return (
         <Deferred key="board" fallback={loading}>
-          <Board entity={entity} groupField={boardField} items={[...rows.items.values()]} query={query} />
+          <Board
+            entity={entity}
+            groupField={inGroup(boardField, { pipeline })}
+            key={pipeline}
+            items={records.isPlaceholderData ? [] : [...rows.items.values()]}
+            query={query}
+          />
         </Deferred>
       );
     if (isNarrowScreen) return <RecordCards {...{ entity, fields, rows, filter }} />;
@@ -151,6 +168,15 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
         onChange={updateParams}
       />
       <div className={classes.toolbar}>
+        {pipelines.length > 1 && (
+          <NativeSelect
+            size="xs"
+            aria-label={i18n.t("Pipeline")}
+            data={pipelines}
+            value={pipeline}
+            onChange={(e) => updateParams({ pipeline: e.currentTarget.value })}
+          />
+        )}
         <QuickSearch text={params.q} onChange={(q) => updateParams({ q }, true)} />
         <Button
           size="xs"

@@ -9,10 +9,20 @@ export interface ListParams {
   fields: string; // comma-separated columns; "" uses those stored in this browser
   q: string; // quick search text
   board: string; // choice field for a board, or address field for a map; "" for a table
+  pipeline?: string; // the pipeline that a board of stages shows; the first by default
   group: string; // field to group the rows of a table by
 }
 
-const emptyParams: ListParams = { view: "", filter: "", sort: "", fields: "", q: "", board: "", group: "" };
+const emptyParams: ListParams = {
+  view: "",
+  filter: "",
+  sort: "",
+  fields: "",
+  q: "",
+  board: "",
+  group: "",
+  pipeline: "",
+};
 
 export type UpdateParams = (patch: Partial<ListParams>, replace?: boolean) => void;
 

@@ -9,6 +9,7 @@ import { Icon } from "../../ui/Icon";
 import { Input } from "../../ui/Input";
 import { isMultiline, toInputValue, validateInput } from "../../ui/inputValue";
 import { SyncIndicator } from "../../ui/SyncIndicator";
+import { inGroup } from "../../ui/stages";
 import { textOf, Value } from "../../ui/Value";
 import { ConflictAlert } from "./ConflictAlert";
 import { EncryptedValue } from "./EncryptedValue";
@@ -95,7 +96,7 @@ function FieldInput({ field, item, editing, focus }: Pick<Props, "field" | "item
   return (
     <dd className={css.input} onKeyDown={onKeyDown}>
       <Input
-        field={field}
+        field={inGroup(field, { ...item, ...draft.typed })}
         value={typed}
         onChange={(typed) => draft.type(field, typed, etagOf(item), value)}
         previousValue={originalValue}

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Button, Chip, Group, Skeleton, Stack, TextInput } from "@mantine/core";
+import { Button, Chip, Group, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
@@ -13,8 +13,8 @@ import { optionsOf } from "../../ui/inputValue";
 import { choiceLabel, fieldsNamed } from "../../ui/labels";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { StepBar } from "../../ui/StepBar";
+import { inGroup } from "../../ui/stages";
 import { useChildren } from "./document";
-import { useStages } from "./stages";
 
 interface Props {
   entity: Entity;
@@ -25,11 +25,12 @@ interface Props {
 
 // useStageChange returns the stages of an opportunity, those that it can move to, and the mutation that moves it.
 function useStageChange({ field, deal, onChange }: Props) {
-  const stages = useStages(deal, field);
+  const own = inGroup(field, deal);
+  const stages = (own.settings ?? []).map((s) => ({ value: s.name, result: s.result }));
   return {
     stages,
-    allowed: field.read_only ? [] : optionsOf(field, deal.stage).map((o) => o.value),
-    result: stages?.find((s) => s.value === deal.stage)?.result ?? "open",
+    allowed: field.read_only ? [] : optionsOf(own, deal.stage).map((o) => o.value),
+    result: stages.find((s) => s.value === deal.stage)?.result ?? "open",
     change: useMutation({ mutationFn: onChange, onError: notifySaveError }),
   };
 }
@@ -38,7 +39,6 @@ function useStageChange({ field, deal, onChange }: Props) {
 export function StageBar(props: Props) {
   const { field, deal } = props;
   const { stages, allowed, result, change } = useStageChange(props);
-  if (!stages) return <Skeleton height={32} aria-label={i18n.t("Loading")} />;
   const open = stages.filter((s) => s.result === "open");
   const position = result === "won" ? open.length : open.findIndex((s) => s.value === deal.stage);
   return (
@@ -66,7 +66,6 @@ export function DealActions(props: Props) {
   const lastChange = useChildren("stage_change", "opportunity", deal.id, result !== "open")
     .data?.toSorted((a, b) => String(a.created_at).localeCompare(String(b.created_at)))
     .at(-1);
-  if (!stages) return null;
   const [won, lost, firstOpen] = ["won", "lost", "open"].map(
     (r) => stages.find((s) => s.result === r && allowed.includes(s.value))?.value,
   );

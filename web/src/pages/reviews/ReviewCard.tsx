@@ -19,7 +19,8 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
   const resolve = useResolveReviews();
   const userName = useUserName();
   const [applyToSimilar, setApplyToSimilar] = useState(false);
-  const invalidField = item.kind === "rejected" && entity ? rejectedField(item, entity) : undefined;
+  const invalidField =
+    (item.kind === "rejected" || item.code === "invalid") && entity ? rejectedField(item, entity) : undefined;
   const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
   const [typed, setTyped] = useState<InputValue>();
   const value = typed ?? (invalidField ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);

@@ -136,7 +136,7 @@ export function remedyLabel(action: string, name: string): string {
 // rejectedField returns the field whose value caused the rejection. The server's message starts with the
 // field name.
 export function rejectedField(item: ReviewItem, entity: Entity): Field | undefined {
-  const [name] = item.message.split(":");
+  const name = item.field ?? item.message.split(":")[0];
   return entity.fields.find((f) => f.name === name && !f.read_only);
 }
 

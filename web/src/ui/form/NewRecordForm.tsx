@@ -14,6 +14,7 @@ import { Input } from "../Input";
 import { type InputValue, isEmpty, isMultiline, toApiValue, toDateTimeLocal, toInputValue } from "../inputValue";
 import { fieldsNamed } from "../labels";
 import css from "../parts.module.css";
+import { groupsOf, inGroup, initialStage } from "../stages";
 import { titleOf } from "../title";
 import { FormContext } from "./context";
 import { type FieldErrors, serverErrors, validateFields } from "./errors";
@@ -69,7 +70,15 @@ export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDis
   const writable = (names?: string[] | null) => fieldsNamed(entity, names).filter((f) => !f.read_only);
   const onPage = writable(page.flatMap((s) => s.fields ?? []));
   const isNeeded = (f: Field) => f.name in prefill || (f.required && !f.series && f.default === undefined);
-  const shortFields = [...new Set([...writable(create).filter((f) => !f.series), ...onPage.filter(isNeeded)])];
+  const withGroup = (f: Field) => (groupsOf(f).length > 1 ? [...writable([f.within ?? ""]), f] : f);
+  const shortFields = [
+    ...new Set([
+      ...writable(create)
+        .filter((f) => !f.series)
+        .flatMap(withGroup),
+      ...onPage.filter(isNeeded),
+    ]),
+  ];
   const otherSections = page
     .map((s) => ({ label: s.label, fields: writable(s.fields).filter((f) => !shortFields.includes(f)) }))
     .filter((s) => s.fields.length > 0);
@@ -80,6 +89,7 @@ export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDis
     ...Object.fromEntries(fields.map((f) => [f.name, initialValue(entity, f, prefill)])),
     ...draft.typed,
   };
+  for (const f of fields.filter((f) => f.within)) Object.assign(typed, initialStage(f, typed));
   const account = typed.account as RecordRef | null | undefined;
   const accountRef = useRef(account);
   accountRef.current = account;
@@ -139,7 +149,7 @@ export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDis
       {group.map((field) => (
         <div key={field.name} className={isMultiline(field) ? css.wide : undefined}>
           <Input
-            field={field}
+            field={inGroup(field, typed)}
             value={typed[field.name] ?? null}
             onChange={(value) => onChange(field, value)}
             error={errors[field.name]}

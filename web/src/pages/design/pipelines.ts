@@ -1,0 +1,95 @@
+import { i18n } from "@lingui/core";
+import { fetchPage } from "../../api/client";
+import { massUpdate } from "../../api/mass";
+import { etagOf, mutate, newID, type Op } from "../../api/records";
+import type { Item } from "../../api/types";
+
+// A StageDraft is a row of the pipeline editor.
+export interface StageDraft {
+  id: string;
+  name: string;
+  probability: number | string;
+  forecast_category: string | null;
+  result: string;
+}
+
+export const toDraft = (item: Item): StageDraft => ({
+  id: item.id,
+  name: String(item.name),
+  probability: Number(item.probability ?? 0),
+  forecast_category: (item.forecast_category as string) ?? null,
+  result: String(item.result),
+});
+
+export const newStage = (name = "", result = "open", probability = 0): StageDraft => ({
+  id: newID(),
+  name,
+  probability,
+  forecast_category: null,
+  result,
+});
+
+const opOn = (op: Op["op"], item: Item): Op => ({
+  op,
+  entity: String(item.entity),
+  record: item.id,
+  etag: etagOf(item),
+});
+
+const stageOps = (pipeline: string, drafts: StageDraft[], saved: Item[]) =>
+  drafts.map(({ id, probability, ...values }, i): Op => {
+    const fields = { ...values, probability: String(probability || 0), position: i + 1 };
+    const original = saved.find((s) => s.id === id);
+    return original
+      ? { ...opOn("patch", original), fields }
+      : { op: "create", entity: "stage", record: id, fields: { ...fields, pipeline } };
+  });
+
+// createPipeline creates a pipeline with one stage for each result.
+export function createPipeline(name: string) {
+  const id = newID();
+  const stages = [
+    newStage("Prospecting", "open", 10),
+    newStage("Closed Won", "won", 100),
+    newStage("Closed Lost", "lost"),
+  ];
+  return mutate("pipeline.create", [
+    { op: "create", entity: "pipeline", record: id, fields: { name } },
+    ...stageOps(id, stages, []),
+  ]);
+}
+
+// dealsIn returns the filter for the opportunities in a stage or pipeline.
+const dealsIn = (item: Item) => `${item.entity} == "${item.id}"`;
+
+export const hasDeals = async (item: Item) =>
+  (await fetchPage("opportunity", { filter: dealsIn(item), fields: "id", limit: 1 })).items.length > 0;
+
+// moveAndDelete deletes a stage or pipeline, after moving its opportunities to the one with the ID target.
+export async function moveAndDelete(item: Item, target?: string | null) {
+  if (target) {
+    const name = i18n.t("Delete {name}", { name: String(item.name) });
+    const deals = { entity: "opportunity", filter: dealsIn(item) };
+    const result = await massUpdate(deals, name, { [String(item.entity)]: target }, () => {});
+    if (result.failed > 0) throw new Error(result.reason);
+  }
+  await mutate("pipeline.shape", [opOn("delete", item)]);
+}
+
+// savePipeline replaces the saved stages with the drafts. targets has, by removed stage, the stage that gets its
+// opportunities. Those stages are deleted last, because their target may be new.
+export async function savePipeline(
+  pipeline: Item,
+  name: string,
+  saved: Item[],
+  drafts: StageDraft[],
+  targets: Record<string, string | null>,
+) {
+  const removed = saved.filter((s) => !drafts.some((draft) => draft.id === s.id));
+  await mutate("pipeline.shape", [
+    { ...opOn("patch", pipeline), fields: { name } },
+    ...removed.filter((s) => !targets[s.id]).map((s) => opOn("delete", s)),
+    ...stageOps(pipeline.id, drafts, saved),
+  ]);
+  for (const stage of removed.filter((s) => targets[s.id])) await moveAndDelete(stage, targets[stage.id]);
+}
