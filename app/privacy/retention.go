@@ -63,7 +63,8 @@ func PlanRetention(ctx context.Context, a *app.App, consistency crm.Consistency)
 			return err
 		}
 		for _, name := range invalidRules {
-			a.AlertFailing(fmt.Sprintf("the retention rule %q is not applied because it is invalid. Correct or delete it", name))
+			a.AlertFailing(fmt.Sprintf("the retention rule %q is not applied because it is invalid. Correct or delete it. "+
+				"Until then, nothing that it might keep is erased", name))
 		}
 		for _, r := range rules {
 			if !r.Active || r.Action != privacy.Delete && r.Action != privacy.Anonymize {

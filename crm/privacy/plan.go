@@ -76,12 +76,12 @@ func PlanErasure(p *Person, keepRules []Rule, now time.Time) (*Plan, error) {
 			s = Step{Item: i, Outcome: Erased}
 		}
 		for _, rule := range keepRules {
-			ok, err := rule.matches(p.view, i.Record)
+			ok, err := rule.protects(p.view, i.Record, now)
 			if err != nil {
 				return nil, err
 			}
-			if until := rule.PeriodEnd(i.Record); ok && until.After(now) && until.After(s.Until) {
-				s.Outcome, s.Reason, s.Until = Kept, cmp.Or(rule.Reason, rule.Name), until
+			if until, reason := rule.hold(i.Record, now); ok && until.After(s.Until) {
+				s.Outcome, s.Reason, s.Until = Kept, reason, until
 				retained[i.Record.Ref()] = true
 				if until.After(plan.RetainedUntil) {
 					plan.RetainedUntil = until

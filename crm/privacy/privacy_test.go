@@ -210,3 +210,35 @@ func TestErase_EmailFromBeforeThePersonWasAContact(t *testing.T) {
 		t.Errorf("the person's text remains in %v, and another's in %v", left, kept)
 	}
 }
+
+func TestRetention_InvalidKeepRuleProtectsWhatItMightMatch(t *testing.T) {
+	for keep, wantDue := range map[string]int{
+		"entity=lead condition=removed active=true":    0,
+		"entity=lead counted_from=removed active=true": 0,
+		"entity=leads active=true":                     0,
+		"entity=quote condition=removed active=true":   1,
+		"entity=lead condition=removed active=false":   1,
+	} {
+		tm := newTestMaster(t)
+		tm.create("lead/old last_name=Xylander status=dead", "retention_rule/hold name=Hold action=keep months=1 "+keep)
+		tm.now = tm.now.AddDate(6, 0, 0)
+		tm.view(func(v privacy.Records) {
+			rules, _, err := privacy.Rules(v)
+			tm.must(err)
+			deleteLeads := privacy.Rule{Entity: v.Schema().Entity("lead"), Months: 1, Action: privacy.Delete}
+			due, err := privacy.FindExpired(v, deleteLeads, privacy.KeepRules(rules), tm.now, 10)
+			if due.Count != wantDue || err != nil {
+				t.Errorf("%s: got %d leads to delete, %v, want %d", keep, due.Count, err, wantDue)
+			}
+			found, err := privacy.Find(v, "Xylander")
+			tm.must(err)
+			person, err := privacy.CollectPersonData(v, found...)
+			tm.must(err)
+			plan, err := privacy.PlanErasure(person, privacy.KeepRules(rules), tm.now)
+			tm.must(err)
+			if got := plan.Steps[0].Outcome; (got == privacy.Erased) != (wantDue == 1) {
+				t.Errorf("%s: the erasure has the outcome %v", keep, got)
+			}
+		})
+	}
+}

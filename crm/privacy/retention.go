@@ -1,6 +1,8 @@
 package privacy
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -30,12 +32,15 @@ type Rule struct {
 	Action Action
 	Active bool
 	Reason string
+	// Invalid marks a Keep rule that cannot be evaluated. It protects every record of Entity for an unlimited time,
+	// and all records if Entity is nil.
+	Invalid bool
 
 	rates *money.Converter
 }
 
 // Rules returns the retention rules, sorted by ID. Invalid rules, such as those that refer to a removed
-// entity or field, are skipped and listed in invalidNames.
+// entity or field, are listed in invalidNames. They are skipped, except for Keep rules; see [Rule.Invalid].
 func Rules(v Records) (rules []Rule, invalidNames []string, err error) {
 	e := v.Schema().Entity("retention_rule")
 	if e == nil {
@@ -50,11 +55,12 @@ func Rules(v Records) (rules []Rule, invalidNames []string, err error) {
 			return nil, nil, err
 		}
 		r, err := RuleOf(v.Schema(), e, rec, rates)
-		if err != nil {
+		if r.Invalid = err != nil; r.Invalid {
 			invalidNames = append(invalidNames, r.Name)
-			continue
 		}
-		rules = append(rules, r)
+		if !r.Invalid || r.Action == Keep {
+			rules = append(rules, r)
+		}
 	}
 	return rules, invalidNames, nil
 }
@@ -69,6 +75,7 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converte
 	}
 	r = Rule{Name: value("name").Str(), Record: rec, Months: int(value("months").Int()), Action: Action(value("action").Str()), Active: value("active").Bool(), Reason: value("reason").Str()}
 	if r.Entity = s.Entity(value("entity").Str()); r.Entity == nil || r.Entity.System {
+		r.Entity = nil
 		return r, &crm.Error{Code: crm.CodeUnknownEntity, Op: "read retention rule", Item: r.Name, Message: "the rule refers to an unknown entity"}
 	}
 	if from := value("counted_from").Str(); from != "" && from != "updated_at" {
@@ -111,6 +118,24 @@ func KeepRules(rules []Rule) (out []Rule) {
 		}
 	}
 	return out
+}
+
+// protects reports whether a Keep rule applies to the record at now, or might if it were valid.
+func (r Rule) protects(v crm.View, rec *crm.Record, now time.Time) (bool, error) {
+	if r.Invalid {
+		return r.Entity == nil || r.Entity.ID == rec.Entity && !rec.Deleted, nil
+	}
+	ok, err := r.matches(v, rec)
+	return ok && r.PeriodEnd(rec).After(now), err
+}
+
+// hold returns until when and why an erasure keeps a record that the rule protects. [EraseExpired] renews the hold of
+// an invalid rule until the rule is corrected.
+func (r Rule) hold(rec *crm.Record, now time.Time) (until time.Time, reason string) {
+	if r.Invalid {
+		return now.AddDate(0, 0, 7), fmt.Sprintf("the retention rule %q is invalid and might apply; correct or deactivate it", r.Name)
+	}
+	return r.PeriodEnd(rec), cmp.Or(r.Reason, r.Name)
 }
 
 // matches reports whether the rule applies to the record.
@@ -193,7 +218,7 @@ func isRetained(v crm.View, keepRules []Rule, e *crm.Entity, rec *crm.Record, no
 	}
 	for _, keepRule := range keepRules {
 		for _, r := range whole {
-			if ok, err := keepRule.matches(v, r); err != nil || ok && keepRule.PeriodEnd(r).After(now) {
+			if ok, err := keepRule.protects(v, r, now); err != nil || ok {
 				return err == nil, err
 			}
 		}
@@ -205,7 +230,7 @@ func isRetained(v crm.View, keepRules []Rule, e *crm.Entity, rec *crm.Record, no
 				if err != nil {
 					return false, err
 				}
-				if ok, err := keepRule.matches(v, document); err != nil || ok && keepRule.PeriodEnd(document).After(now) {
+				if ok, err := keepRule.protects(v, document, now); err != nil || ok {
 					return err == nil, err
 				}
 			}
