@@ -151,3 +151,21 @@ type Refusal struct {
 	Record     RecordRef
 	ReviewItem RecordID
 }
+
+// CodeOfTerritory returns the code of a territory, or "" if v does not have it. It reverses [View.TerritoryByCode].
+func CodeOfTerritory(v View, t TerritoryID) (string, error) {
+	switch t {
+	case Shared:
+		return string(HomeShared), nil
+	case HeadOffice:
+		return string(HomeHeadOffice), nil
+	}
+	e := v.Schema().EntityByID(EntityTerritory)
+	for r, err := range v.Having(e, e.FieldByID(TerritoryNumber), IntegerValue(int64(t))) {
+		if err != nil {
+			return "", err
+		}
+		return r.Value(TerritoryCode).Str(), nil
+	}
+	return "", nil
+}

@@ -181,7 +181,9 @@ func conversionOf(rd *app.Reader, id crm.RecordID, req api.ConvertLeadRequest) (
 	if err != nil {
 		return nil, err
 	}
-	c.Territory, err = territoryCode(rd, lead.Territory)
+	if lead.Territory != crm.HeadOffice { // otherwise the default applies, which for a branch user is their own territory
+		c.Territory, err = crm.CodeOfTerritory(rd.Reader, lead.Territory)
+	}
 	return c, err
 }
 
@@ -217,23 +219,4 @@ func selectedRecord(rd *app.Reader, entity, text string) (*crm.Record, error) {
 	}
 	_, rec, err := app.LiveRecord(rd.Reader, entity, id)
 	return rec, err
-}
-
-// territoryCode returns the code of a territory, or "" if this node does not know it.
-func territoryCode(rd *app.Reader, t crm.TerritoryID) (string, error) {
-	switch t {
-	case crm.Shared:
-		return string(crm.HomeShared), nil
-	case crm.HeadOffice:
-		return "", nil
-	}
-	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityTerritory)) {
-		if err != nil {
-			return "", err
-		}
-		if rec.Value(crm.TerritoryNumber).Equal(crm.IntegerValue(int64(t))) {
-			return rec.Value(crm.TerritoryCode).Str(), nil
-		}
-	}
-	return "", nil
 }

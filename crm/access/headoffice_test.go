@@ -35,7 +35,7 @@ func TestPlacement_SharedTerritoryNeedsCompanyWideRole(t *testing.T) {
 	}
 	fx.assertAccepted(fx.editAs("admin", "patch", "account", "acme", fields{"territory": "shared"}))
 	fx.assertRefused(fx.editAs("manager", "patch", "account", "acme", fields{"territory": "lisbon"}), "rejected forbidden", denied)
-	fx.assertRefused(fx.editAs("manager", "patch", "account", "acme", fields{"territory": nil}), "rejected forbidden", denied)
+	fx.assertAccepted(fx.editAs("manager", "patch", "account", "acme", fields{"territory": nil})) // changes nothing
 	fx.create("account", "local", fields{"name": "Local"})
 	account := fx.op("delete", "account", "acme", nil).Entity
 	for merged, survivor := range map[string]string{"acme": "local", "local": "acme"} {
@@ -44,6 +44,14 @@ func TestPlacement_SharedTerritoryNeedsCompanyWideRole(t *testing.T) {
 	}
 	fx.assertAccepted(fx.editAs("manager", "patch", "account", "acme", fields{"name": "Acme Ltd"}))
 	fx.assertAccepted(fx.editAs("sales", "create", "contact", "ana", fields{"last_name": "Lopes", "account": link("acme")}))
+}
+
+func TestPlacement_BranchUserCannotMoveARecordToHeadOffice(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("sales", "create", "account", "acme", fields{"name": "Acme"}))
+	move := fields{"territory": "headoffice"}
+	fx.assertRefused(fx.editAs("sales", "patch", "account", "acme", move), "rejected forbidden", "your site does not hold")
+	fx.assertAccepted(fx.editAs("admin", "patch", "account", "acme", move))
 }
 
 func TestPlacement_CoversARecordThatTheSameEditDeletes(t *testing.T) {

@@ -68,9 +68,15 @@ func changesSharing(e *crm.Entity, before, after *crm.Record) bool {
 	case f == nil || e.Parent != "":
 		return false
 	case before == nil:
-		return after.Territory == crm.Shared && !after.Value(f.ID).IsNull()
+		return after.Territory == crm.Shared && choseTerritory(e, after)
 	}
 	return (before.Territory == crm.Shared || after.Territory == crm.Shared) && !before.Value(f.ID).Equal(after.Value(f.ID))
+}
+
+// choseTerritory reports whether an edit named r's territory, instead of leaving it to the node.
+func choseTerritory(e *crm.Entity, r *crm.Record) bool {
+	f := e.Field("territory")
+	return f != nil && e.Parent == "" && !r.Value(f.ID).IsNull() && !r.Cell(f.ID).Stamp.Derived()
 }
 
 func sharingDenial(e *crm.Entity) *crm.Error {
@@ -83,11 +89,11 @@ func (s *Scope) mayPlace(e *crm.Entity, r *crm.Record) (bool, error) {
 		return held, err
 	}
 	if r.Territory == crm.HeadOffice { // the default territory at a master
-		return true, nil
+		return !choseTerritory(e, r), nil
 	}
 	if f := e.Field("territory"); f != nil && e.Parent == "" {
 		held, err := s.heldTerritories()
-		return r.Value(f.ID).IsNull() && len(held) == 1, err // a site without territories has only the node's default
+		return !choseTerritory(e, r) && len(held) == 1, err // a site without territories has only the node's default
 	}
 	f := e.Field(e.Parent)
 	if f == nil || r.Value(f.ID).IsNull() {

@@ -66,6 +66,8 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	case f.Kind == crm.Choices:
 		noteCombined(d, r, f)
 		return d.assignSet(r, f, op, in.Value)
+	case in.Value.IsNull() && holdsTerritory(e, f):
+		return nil
 	case cur != nil && cur.Value.Equal(in.Value):
 		if f.IsOptOut(in.Value) { // a repeated opt-out is a new request, which a concurrent edit must not clear
 			d.put(r, f.ID, in.Value)

@@ -127,17 +127,36 @@ func (d *decider) assignRootTerritory(e *crm.Entity, r *crm.Record) error {
 	}
 	code := r.Value(e.Field(territoryField).ID).Str()
 	if code == "" {
-		return d.placeWithDefaultTerritory(r, r.ID)
+		if err := d.placeWithDefaultTerritory(r, r.ID); err != nil {
+			return err
+		}
+		return fillTerritoryField(d, e, r)
 	}
 	t, ok, err := d.TerritoryByCode(code)
 	if err != nil {
 		return err
 	}
-	if !ok || t == crm.HeadOffice {
+	if !ok {
 		return reject(crm.CodeNotFound, territoryField, "no territory %q", crm.Clip(code))
 	}
 	d.place(r, r.ID, t)
 	return nil
+}
+
+// holdsTerritory reports whether f has the code of its record's territory. Such a field cannot be cleared, because a
+// record is always in a territory.
+func holdsTerritory(e *crm.Entity, f *crm.Field) bool {
+	return f.Name == territoryField && f.Kind == crm.Text && e.Home == crm.HomeRoot && e.Parent == ""
+}
+
+// fillTerritoryField stores the code of a default territory. The value is derived, so permission checks can tell it
+// from one that the author chose.
+func fillTerritoryField(d *decider, e *crm.Entity, r *crm.Record) error {
+	code, err := crm.CodeOfTerritory(d.View, r.Territory)
+	if f := e.Field(territoryField); holdsTerritory(e, f) {
+		(&Draft{d}).Set(r, f.ID, crm.TextValue(code))
+	}
+	return err
 }
 
 func (d *decider) assignChildTerritory(e *crm.Entity, r *crm.Record) error {

@@ -33,11 +33,11 @@ type Input struct {
 type Branch struct {
 	Node        crm.NodeID
 	Site        string
-	territories map[crm.TerritoryID]string // the code of each granted territory
+	territories map[crm.TerritoryID]bool // the granted territories
 }
 
 // Holds reports whether the branch's site has the territory.
-func (b Branch) Holds(t crm.TerritoryID) bool { return t == crm.Shared || b.territories[t] != "" }
+func (b Branch) Holds(t crm.TerritoryID) bool { return t == crm.Shared || b.territories[t] }
 
 // Plan returns the items that can be recovered from the offers, each after those that it links to, followed by
 // the items that are refused. Erased data is not listed at all. The result is empty if the masters were never
@@ -111,17 +111,17 @@ type planner struct {
 }
 
 func readBranches(v Records) (map[crm.NodeID]Branch, error) {
-	grants := map[string]map[crm.TerritoryID]string{}
+	grants := map[string]map[crm.TerritoryID]bool{}
 	for site, err := range v.Scan(v.Schema().EntityByID(crm.EntitySite)) {
 		if err != nil {
 			return nil, err
 		}
-		territories := map[crm.TerritoryID]string{}
+		territories := map[crm.TerritoryID]bool{}
 		for _, code := range site.Value(crm.SiteTerritories).Set() {
 			if t, ok, err := v.TerritoryByCode(code); err != nil {
 				return nil, err
 			} else if ok && t != crm.HeadOffice {
-				territories[t] = code
+				territories[t] = true
 			}
 		}
 		grants[crm.FoldCase(site.Value(crm.SiteName).Str())] = territories
@@ -270,9 +270,6 @@ func (p *planner) creation(c *Change) (*Change, error) {
 		return nil, err
 	}
 	c.Action, c.Title, c.rejection = Create, s.e.TitleOf(s.Record), item
-	if f, code := s.e.Field("territory"), p.branches[s.node].territories[s.Territory]; f != nil && s.e.Parent == "" && s.Value(f.ID).IsNull() && code != "" {
-		s.SetCell(crm.Cell{Field: f.ID, Value: crm.TextValue(code), Stamp: s.created()}) // the master's default territory may differ
-	}
 	for _, cell := range s.Cells {
 		f := s.e.FieldByID(cell.Field)
 		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical || cell.Stamp.Derived() && derive.IsOutput(s.e, f) && !slices.Contains(eventFields, f.Name) {

@@ -79,7 +79,7 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 		}
 		territory := f.setting("lead_territory")
 		if territory.IsNull() {
-			territory = channel.Get(rd, e.trialLead, "territory")
+			territory = e.authorTerritory(rd.FullSchema())
 		}
 		activity[rd.FullSchema().EntityByID(f.person).Name] = create(f.person, channel.Values{"owner": owner, "territory": territory, "campaign": campaign,
 			"lead_source": crm.ChoiceValue("Web"), "locale": crm.TextValue(e.language)})
@@ -171,4 +171,14 @@ func (e *entry) hasOptedOut(rd *store.Reader) (bool, error) {
 		}
 	}
 	return channel.Suppressed(rd, e.email())
+}
+
+// authorTerritory returns the default territory of the form's author, or Null if the node chooses the territory.
+func (e *entry) authorTerritory(s *crm.Schema) crm.Value {
+	if e.trialLead != nil {
+		if c := e.trialLead.Cell(s.EntityByID(catalog.Lead).Field("territory").ID); c != nil && !c.Stamp.Derived() {
+			return c.Value
+		}
+	}
+	return crm.Value{}
 }
