@@ -23,11 +23,11 @@ type Builder func(rd *store.Reader, req *crm.Request) error
 
 // A Validator checks an edit against what its actor sees, and returns a *crm.Error if a value is
 // not acceptable. To normalize the edit it may replace elements of req.Ops, but it must not
-// modify the cells of an op in place: they belong to the caller.
+// modify the cells of an op in place: they belong to the caller. If it appends ops, it must call [Authorize].
 type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 
-// A Hook may change or refuse an edit before it is validated. It follows the rules of a [Validator], and may also append
-// ops. It must check its changes with [Authorize].
+// A Hook may change or refuse an edit before it is validated. It follows the rules of a [Validator].
+// It must check its changes with [Authorize].
 type Hook func(ctx context.Context, c Caller, rd *store.Reader, req *crm.Request) error
 
 // Write builds an edit from data at the given consistency level and commits it. The steps are, in order:

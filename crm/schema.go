@@ -108,6 +108,10 @@ type Field struct {
 	Format    string      `json:"format,omitempty"`    // format of an encrypted field, validated before encryption: FormatIBAN
 	Retired   bool        `json:"retired,omitempty"`   // hidden from users; existing values are kept
 
+	// Lookup is for a Text that names a record by its key: LookupSite, LookupTerritory or LookupTemplate. Nodes
+	// refuse an unknown key, and the web app offers a picker.
+	Lookup string `json:"lookup,omitempty"`
+
 	// AllowCycles is for a Link to its own entity that is not a hierarchy, such as a spouse. Without it, the
 	// link must never lead back to its record.
 	AllowCycles bool `json:"allow_cycles,omitempty"`

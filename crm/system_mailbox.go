@@ -11,6 +11,8 @@ const (
 	MailboxAddress  FieldID = 16 // in lowercase
 	MailboxSettings FieldID = 17 // JSON
 	MailboxOwner    FieldID = 18 // ID of the user, for a personal mailbox
+	MailboxQueue    FieldID = 19 // ID of the queue for new cases
+	MailboxTemplate FieldID = 20 // name of the template that acknowledges a new case
 )
 
 // Fields of a mailbox's state.
@@ -24,7 +26,8 @@ const (
 
 func mailboxEntities() []*Entity {
 	mailbox := queueEntity(EntityMailbox, "mailbox", "Mailbox", nil, field(MailboxAddress, "address", "Address", Text).with(unique),
-		field(MailboxSettings, "settings", "Settings", Text), field(MailboxOwner, "user", "User", Text))
+		field(MailboxSettings, "settings", "Settings", Text), field(MailboxOwner, "user", "User", Text), field(MailboxQueue, "queue", "Queue", Text),
+		field(MailboxTemplate, "template", "Template", Text).with(indexed).with(ignoreCase).with(func(f *Field) { f.Lookup = LookupTemplate }))
 	mailbox.Home, mailbox.Plural = HomeShared, "Mailboxes"
 	return []*Entity{mailbox, queueEntity(EntityMailboxState, "mailbox_state", "Mailbox state", nil,
 		field(MailboxConnection, "connection", "Connection", Text), field(MailboxSecret, "secret", "Secret", Encrypted).with(maxBytes(4096)),

@@ -34,7 +34,7 @@ func (n *Node) appConfig() app.Config {
 		Blobs: n.blobs, MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys,
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
 		Rand: n.env.Rand}
-	c.Validators = append(c.Validators, merge.ValidateTemplates)
+	c.Validators = append(c.Validators, merge.RenameTranslations, merge.ValidateTemplates, app.ResolveLookups)
 	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo)
 	if n.env.Hosted {
 		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)

@@ -167,7 +167,7 @@ func (e *Engine) checkReferences(rd *store.Reader, s *step) (property string, er
 	}
 	for _, a := range s.set {
 		if a.value.isConstant() {
-			if _, err := (scope{rd: rd}).valueOf(a); err != nil {
+			if err := checkConstant(rd, a); err != nil {
 				return "set." + a.field.Name, err
 			}
 		}
@@ -183,6 +183,19 @@ func (e *Engine) checkReferences(rd *store.Reader, s *step) (property string, er
 		}
 	}
 	return "", nil
+}
+
+// checkConstant returns an error if the value of an assignment refers to a record that does not exist.
+func checkConstant(rd *store.Reader, a assignment) error {
+	v, err := (scope{rd: rd}).valueOf(a)
+	switch {
+	case err != nil:
+	case v.Kind() == crm.Link:
+		_, _, err = app.LiveRecord(rd, a.field.Target, v.Link())
+	default:
+		_, err = app.ResolveLookup(rd, a.field, v)
+	}
+	return err
 }
 
 func disabledValue(enabled bool) crm.Value {

@@ -27,7 +27,7 @@ func account() *crm.Entity {
 			link(32, "parent", "Parent account", "account", alias("ParentId", "Parent.Name", "Parent company", "subsidiary_of", "src_parent")),
 			text(33, "description", "Description", searchable, alias("Notes", "Comments", "Remarks", "About us")),
 			choices(34, "tags", "Tags", indexed, alias("Labels", "Keywords")),
-			text(35, "territory", "Territory", indexed, maxBytes(40), alias("Territory code", "Sales territory")),
+			text(35, "territory", "Territory", lookup(crm.LookupTerritory), indexed, maxBytes(40), alias("Territory code", "Sales territory")),
 			text(36, "currency", "Currency", maxBytes(3), alias("CurrencyIsoCode", "Currency code")),
 			money(37, "credit_limit", "Credit limit"),
 			text(38, "payment_terms", "Payment terms", maxBytes(255), policy(crm.Review), alias("Terms", "Contract terms")),

@@ -11,7 +11,7 @@ func allocation() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("ProductItemId", "Legacy ID"),
 			owner("Allocation owner"),
-			text(18, "site", "Site", required, immutable, indexed, maxBytes(120), alias("Location", "Warehouse", "Branch")),
+			text(18, "site", "Site", lookup(crm.LookupSite), required, immutable, indexed, maxBytes(120), alias("Location", "Warehouse", "Branch")),
 			link(19, "product", "Product", "product", required, immutable, alias("ProductId", "Product2Id", "ProductCode", "SKU", "Item", "Article")),
 			decimal(20, "granted", "Allocated", required, policy(crm.Counter), alias("QuantityOnHand", "On hand", "Quantity")),
 			decimal(21, "returned", "Returned"),
@@ -30,7 +30,7 @@ func creditLimit() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("Legacy ID"),
 			owner("Credit limit owner"),
-			text(18, "site", "Site", required, immutable, indexed, maxBytes(120), alias("Location", "Branch")),
+			text(18, "site", "Site", lookup(crm.LookupSite), required, immutable, indexed, maxBytes(120), alias("Location", "Branch")),
 			link(19, "account", "Account", "account", immutable, alias("AccountId", "AccountName", "Customer", "CustomerID", "Company")),
 			money(20, "granted", "Limit", required, policy(crm.Counter), alias("Credit limit")),
 			money(21, "used", "Used"),

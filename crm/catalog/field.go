@@ -115,6 +115,8 @@ func alias(headers ...string) fieldOption {
 
 func policy(p crm.Policy) fieldOption { return func(f *crm.Field) { f.Policy = p } }
 
+func lookup(key string) fieldOption { return func(f *crm.Field) { f.Lookup = key } }
+
 func maxBytes(bytes int) fieldOption { return func(f *crm.Field) { f.Max = bytes } }
 
 func scale(digits uint8) fieldOption { return func(f *crm.Field) { f.Scale = digits } }

@@ -30,7 +30,7 @@ func lead() *crm.Entity {
 			yesNo(36, "do_not_call", "Do not call", policy(crm.Strictest)),
 			yesNo(37, "has_opted_out_of_email", "Email opt-out", policy(crm.Strictest)),
 			choices(38, "tags", "Tags", indexed, alias("Labels", "Keywords")),
-			text(39, "territory", "Territory", indexed, maxBytes(40), alias("Territory code", "Sales territory")),
+			text(39, "territory", "Territory", lookup(crm.LookupTerritory), indexed, maxBytes(40), alias("Territory code", "Sales territory")),
 			link(40, "converted_account", "Converted account", "account", alias("ConvertedAccountId")),
 			link(41, "converted_contact", "Converted contact", "contact", alias("ConvertedContactId")),
 			link(42, "converted_opportunity", "Converted opportunity", "opportunity", alias("ConvertedOpportunityId")),

@@ -13,7 +13,7 @@ func letterhead() *crm.Entity {
 			externalID("Legacy ID"),
 			owner("Letterhead owner"),
 			text(18, "name", "Name", required, searchable, maxBytes(255), alias("Company", "Company name", "Seller")),
-			text(19, "site", "Site", indexed, maxBytes(120), alias("Branch", "Location")),
+			text(19, "site", "Site", lookup(crm.LookupSite), indexed, maxBytes(120), alias("Branch", "Location")),
 			address(20, "address", "Address", alias("Company address", "Office")),
 			text(21, "tax_number", "Tax ID", maxBytes(80), alias("VAT number", "VAT id", "NIF", "ABN")),
 			text(22, "registration", "Company registration", maxBytes(255), alias("Company number", "Trade register")),

@@ -30,7 +30,7 @@ func order() *crm.Entity {
 			text(42, "payment_terms", "Payment terms", maxBytes(255), alias("Terms", "Term")),
 			choice(45, "shipment_status", "Shipment status", fulfillmentStatus, derived),
 			choice(46, "invoice_status", "Invoice status", fulfillmentStatus, derived),
-			text(50, "site", "Site", indexed, maxBytes(120)),
+			text(50, "site", "Site", lookup(crm.LookupSite), indexed, maxBytes(120)),
 			choice(51, "approval", "Approval status", options("waiting", "approved", "refused")),
 			text(52, "shortfall", "Shortfall"),
 			text(53, "approval_reason", "Approval comments", maxBytes(1000)),

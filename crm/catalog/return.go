@@ -17,7 +17,7 @@ func returnOrder() *crm.Entity {
 			link(23, "credit_note", "Credit note", "credit_note", alias("CreditNoteId", "CreditNoteNumber")),
 			text(24, "tracking_number", "Tracking number", searchable, maxBytes(120), alias("Tracking no")),
 			text(25, "description", "Description", alias("Notes", "Comments", "Remarks")),
-			text(26, "site", "Receiving site", maxBytes(120)),
+			text(26, "site", "Receiving site", lookup(crm.LookupSite), maxBytes(120)),
 		}}
 }
 

@@ -13,7 +13,7 @@ func user() *crm.Entity {
 			email(18, "email", "Email", required, unique, searchable, alias("Email address", "Login")),
 			text(19, "name", "Name", required, indexed, searchable, maxBytes(255), alias("Full name", "User", "User name", "Sales agent", "Agent")),
 			yesNo(20, "active", "Active", defaultValue("true"), alias("IsActive", "Enabled")),
-			text(21, "site", "Site", indexed, maxBytes(80), alias("officeCode", "Regional office", "Branch", "Location")),
+			text(21, "site", "Site", lookup(crm.LookupSite), indexed, maxBytes(80), alias("officeCode", "Regional office", "Branch", "Location")),
 			text(22, "title", "Title", maxBytes(120), alias("Job title", "Position")),
 			text(23, "time_zone", "Time zone", maxBytes(64), alias("TimeZoneSidKey", "TZ")),
 			text(24, "locale", "Language", maxBytes(35), alias("LocaleSidKey", "LanguageLocaleKey", "Lang")),

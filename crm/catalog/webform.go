@@ -16,7 +16,7 @@ func webForm() *crm.Entity {
 			text(23, "required_fields", "Required fields", maxBytes(2000)),
 			link(24, "assignee", "Assign to", "user"),
 			link(25, "queue", "Queue", "queue"),
-			text(26, "lead_territory", "Territory", maxBytes(40)),
+			text(26, "lead_territory", "Territory", lookup(crm.LookupTerritory), maxBytes(40)),
 			link(27, "campaign", "Campaign", "campaign"),
 			text(28, "consent_purpose", "Consent purpose", maxBytes(64)),
 			text(29, "consent_text", "Consent text", maxBytes(2000)),

@@ -66,6 +66,7 @@ var steps = []func(*decide.Draft) error{
 	updateQuotas,
 	validateRates,
 	updateConsents,
+	followTemplateRenames,
 	assignOwners,
 }
 

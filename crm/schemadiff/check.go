@@ -164,6 +164,12 @@ func fieldNames(e *crm.Entity) (out []string) {
 
 // checkField validates a new or changed field. old is nil for a new one.
 func checkField(s *crm.Schema, old, f *crm.Field) error {
+	if f.Lookup != "" && (f.Kind != crm.Text || !slices.Contains([]string{crm.LookupSite, crm.LookupTerritory, crm.LookupTemplate}, f.Lookup)) {
+		return invalid("", "lookup: use a text field with site.name, territory.code or message_template.name; for other records, use a link")
+	}
+	if f.Lookup == crm.LookupTemplate && !f.Indexed {
+		return invalid("", "lookup: a field that names a template must be indexed, so that it follows a rename")
+	}
 	switch {
 	case old == nil && !namePattern.MatchString(f.Name):
 		return invalid("", "a name must start with a letter and contain only lower-case letters, digits and _")

@@ -74,6 +74,7 @@ var memberFormats = map[string]string{
 	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a string such as MAC", "scale": "a number of digits", "money": "true or false", "percent": "true or false",
 	"max": "a number of bytes", "policy": "latest, set, counter, transition, review or strictest", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of strings", "format": "iban",
 	"allow_cycles": "true or false",
+	"lookup":       "site.name, territory.code or message_template.name",
 }
 
 // expandShorthand converts shorthand to the canonical form. An option may be given as just its value, and

@@ -11,7 +11,7 @@ import (
 func Describe(rd *store.Reader, r *crm.Record) (d dependency.Definition, err error) {
 	box, err := loadMailbox(rd, r)
 	if err == nil {
-		d.Names = dependency.Names{catalog.Queue: {box.Queue}, catalog.MessageTemplate: {box.Acknowledge}}
+		d.Names = dependency.Names{catalog.MessageTemplate: {box.Acknowledge}}
 	}
 	return d, err
 }

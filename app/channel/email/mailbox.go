@@ -51,8 +51,29 @@ func loadMailbox(rd *store.Reader, r *crm.Record) (box *mailbox, err error) {
 			box.Owner = channel.Get(rd, box.user, "email").Str()
 		}
 	}
+	q, err := box.caseQueue(rd)
+	if err != nil {
+		return nil, err
+	}
+	box.Queue, box.Acknowledge = channel.Get(rd, q, "name").Str(), r.Value(crm.MailboxTemplate).Str()
 	box.state, err = rd.Record(crm.EntityMailboxState, stateID(r.ID))
 	return box, err
+}
+
+// caseQueue returns the queue for new cases, or nil if the mailbox has none or it was deleted.
+func (box *mailbox) caseQueue(rd *store.Reader) (*crm.Record, error) {
+	id, parseErr := crm.ParseRecordID(box.record.Value(crm.MailboxQueue).Str())
+	if parseErr != nil {
+		return nil, nil
+	}
+	q, err := rd.Record(catalog.Queue, id)
+	if q != nil && q.Merged() {
+		q, err = crm.Survivor(rd.Record, catalog.Queue, id)
+	}
+	if q == nil || q.Deleted {
+		return nil, err
+	}
+	return q, err
 }
 
 // findMailbox returns nil if no mailbox has the address.

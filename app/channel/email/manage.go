@@ -12,7 +12,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -243,11 +242,11 @@ func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddre
 		return nil, err
 	}
 	stored := in.MailboxSettings
-	stored.Owner = "" // stored by ID, because a user's address can change
-	v = queue.Values{crm.MailboxSettings: jsonValue(stored), crm.MailboxOwner: {}}
+	stored.Owner, stored.Queue, stored.Acknowledge = "", "", "" // these have their own fields, because names can change
+	v = queue.Values{crm.MailboxSettings: jsonValue(stored), crm.MailboxOwner: {}, crm.MailboxQueue: {}, crm.MailboxTemplate: {}}
 	return v, queue.Read(ctx, c, func(rd *store.Reader) error {
 		if in.Owner == "" {
-			return checkReferences(rd, in.MailboxSettings)
+			return resolveReferences(rd, in.MailboxSettings, v)
 		}
 		user, err := channel.FindByEmail(rd, catalog.User, in.Owner)
 		if user == nil {
@@ -278,34 +277,25 @@ func checkSettings(s api.MailboxSettings) error {
 	return nil
 }
 
-// checkReferences returns an error if the settings name something that does not exist.
-func checkReferences(rd *store.Reader, s api.MailboxSettings) error {
+// resolveReferences adds the queue and the template to v. It fails if the settings name something that does not exist.
+func resolveReferences(rd *store.Reader, s api.MailboxSettings, v queue.Values) (err error) {
 	for _, role := range s.Roles {
 		if !slices.ContainsFunc(rd.Schema().Permissions, func(p *crm.Record) bool { return p.Value(crm.PermissionRole).Str() == role }) {
 			return app.Invalid("roles", "there is no role %q; run `tradepost role list`", app.Truncate(role))
 		}
 	}
-	if link, err := queueLink(rd, s); s.Queue != "" && link.IsNull() {
+	queues := rd.Schema().EntityByID(catalog.Queue)
+	if id, ok, err := rd.Lookup(queues, queues.Field("name"), crm.TextValue(s.Queue)); ok {
+		v[crm.MailboxQueue] = crm.TextValue(id.String())
+	} else if s.Queue != "" {
 		return cmp.Or(err, app.Invalid("queue", "there is no queue %q; create it first", app.Truncate(s.Queue)))
 	}
 	if link, err := accountLink(rd, s); s.Account != "" && link.IsNull() {
 		return cmp.Or(err, app.Invalid("account", "%q is not the ID of an account", app.Truncate(s.Account)))
 	}
-	if s.Acknowledge == "" {
-		return nil
-	}
-	_, err := merge.Find(rd, s.Acknowledge, "")
+	template := rd.Schema().EntityByID(crm.EntityMailbox).FieldByID(crm.MailboxTemplate)
+	v[crm.MailboxTemplate], err = app.ResolveLookup(rd, template, crm.TextValue(s.Acknowledge))
 	return err
-}
-
-// queueLink returns an empty value if the mailbox has no queue, or if the queue no longer exists.
-func queueLink(rd *store.Reader, s api.MailboxSettings) (crm.Value, error) {
-	e := rd.Schema().EntityByID(catalog.Queue)
-	id, ok, err := rd.Lookup(e, e.Field("name"), crm.TextValue(s.Queue))
-	if !ok {
-		return crm.Value{}, err
-	}
-	return crm.LinkValue(id), err
 }
 
 // accountLink is like queueLink, for the account of unknown senders.

@@ -108,7 +108,10 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 			return err
 		}
 	}
-	v["queue"], err = queueLink(p.all, p.box.MailboxSettings)
+	q, err := p.box.caseQueue(p.all)
+	if q != nil {
+		v["queue"] = crm.LinkValue(q.ID)
+	}
 	out.Ops, out.newCase, found.links["case"] = append(out.Ops, v.Create(p.all, catalog.Case, id)), id, crm.LinkValue(id)
 	return err
 }
@@ -173,7 +176,11 @@ func (box *mailbox) renderAcknowledgment(rd *store.Reader, e *crm.Entity, c *crm
 	if err != nil {
 		return merge.Result{}, err
 	}
-	t, err := merge.Find(rd, box.Acknowledge, language)
+	current, err := rd.Record(crm.EntityMailbox, box.record.ID) // renaming the template does not restart the sync
+	if err != nil {
+		return merge.Result{}, err
+	}
+	t, err := merge.Find(rd, cmp.Or(current, box.record).Value(crm.MailboxTemplate).Str(), language)
 	if err != nil {
 		return merge.Result{}, err
 	}

@@ -181,9 +181,6 @@ func (f *Form) checkFields(rd *store.Reader) error {
 
 func (f *Form) checkSettings(rd *store.Reader) error {
 	territory, limit := f.setting("lead_territory").Str(), f.setting("hourly_limit")
-	if _, ok, err := rd.TerritoryByCode(territory); territory != "" && !ok {
-		return cmp.Or(err, app.Invalid("lead_territory", "no territory has this code; run `tradepost territory list`"))
-	}
 	switch u, err := url.Parse(f.Redirect); {
 	case f.Redirect != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http"):
 		return app.Invalid("redirect", "give a complete URL, such as https://example.com/thanks")

@@ -4,6 +4,7 @@ import type { Address, Field, Money } from "../api/types";
 import { DateInput } from "./DateInput";
 import { InputAddress } from "./InputAddress";
 import { InputLink } from "./InputLink";
+import { InputLookup } from "./InputLookup";
 import { InputMoney } from "./InputMoney";
 import { type InputValue, isMultiline, optionsOf } from "./inputValue";
 
@@ -34,6 +35,10 @@ export function Input({ field, value, onChange, error, previousValue, label = fi
     "data-autofocus": focus || undefined, // tells an enclosing dialog to focus this input
     name: field.name,
   };
+  if (field.lookup) {
+    const clearable = !field.required && field.name !== "territory"; // a record is always in a territory
+    return <InputLookup {...common} lookup={field.lookup} value={String(value ?? "")} onChange={onChange} clearable={clearable} />;
+  }
   switch (field.kind) {
     case "bool":
       return (

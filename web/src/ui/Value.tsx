@@ -6,12 +6,14 @@ import { formatDate, formatDateTime, numberFormat } from "./format";
 import { Logo } from "./Logo";
 import { Phone } from "./Phone";
 import { telURI } from "./telURI";
+import { territoryLookup, useLookup } from "./useLookup";
 
 // Value shows a field's value in the current locale. If links is true, it makes email addresses, phone
 // numbers, URLs and linked records clickable.
 export function Value({ field, value, links }: { field: Field; value: unknown; links?: boolean }) {
   const text = textOf(field, value);
   if (field.name === "logo" && text.startsWith("data:image/")) return <Logo src={text} alt={field.label} />;
+  if (field.lookup === territoryLookup && text) return <TerritoryName code={text} />;
   if (!links || text === "") return <>{text}</>;
   switch (field.kind) {
     case "email":
@@ -51,6 +53,8 @@ export function Value({ field, value, links }: { field: Field; value: unknown; l
       return text;
   }
 }
+
+const TerritoryName = ({ code }: { code: string }) => useLookup(territoryLookup).data?.[code] ?? code;
 
 // textOf formats a field's value as text, or returns "" if it is empty.
 export function textOf(field: Field, value: unknown): string {

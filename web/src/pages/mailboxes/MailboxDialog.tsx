@@ -1,8 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Checkbox, MultiSelect, NativeSelect, Select, SimpleGrid, TextInput } from "@mantine/core";
+import { Checkbox, MultiSelect, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import { useSetState } from "@mantine/hooks";
-import { useQuery } from "@tanstack/react-query";
-import { callApi, fetchPage } from "../../api/client";
+import { callApi } from "../../api/client";
 import { currentActor, useHasPrivilege } from "../../api/currentUser";
 import { type Mailbox, mailboxesQuery } from "../../api/email";
 import { queryClient, useItem } from "../../api/hooks";
@@ -10,6 +9,7 @@ import { rolesIn, usePermissions } from "../../api/permissions";
 import type { Api } from "../../api/types";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { InputLink } from "../../ui/InputLink";
+import { InputLookup } from "../../ui/InputLookup";
 import { type Connection, ConnectionFields } from "./ConnectionFields";
 import { kindLabels, toOptions, visibilityLabels } from "./labels";
 
@@ -94,10 +94,9 @@ function AdminFields({ settings, change }: { settings: Settings; change: (change
         onChange={(e) => change({ kind: e.currentTarget.value })}
       />
       {kind === "personal" ? (
-        <ValueSelect
+        <InputLookup
           label={i18n.t("Owner")}
-          entity="user"
-          field="email"
+          lookup="user.email"
           value={settings.owner}
           onChange={(owner) => change({ owner })}
         />
@@ -120,17 +119,15 @@ function AdminFields({ settings, change }: { settings: Settings; change: (change
           />
           {kind === "support" && (
             <>
-              <ValueSelect
+              <InputLookup
                 label={i18n.t("Queue for new cases")}
-                entity="queue"
-                field="name"
+                lookup="queue.name"
                 value={settings.queue}
                 onChange={(queue) => change({ queue })}
               />
-              <ValueSelect
+              <InputLookup
                 label={i18n.t("Confirmation template")}
-                entity="message_template"
-                field="name"
+                lookup="message_template.name"
                 value={settings.acknowledge}
                 onChange={(acknowledge) => change({ acknowledge })}
               />
@@ -142,28 +139,3 @@ function AdminFields({ settings, change }: { settings: Settings; change: (change
   );
 }
 
-// ValueSelect picks a record by the value of one of its fields.
-function ValueSelect(props: {
-  label: string;
-  entity: string;
-  field: string;
-  value?: string;
-  onChange: (value?: string) => void;
-}) {
-  const { label, entity, field, value, onChange } = props;
-  const { data } = useQuery({
-    queryKey: ["list", entity, "values", field],
-    queryFn: ({ signal }) => fetchPage(entity, { fields: field, sort: field, limit: 1000 }, signal),
-  });
-  const values = [...(data?.items.map((item) => item[field]) ?? []), value].filter(Boolean).map(String);
-  return (
-    <Select
-      label={label}
-      searchable
-      clearable
-      data={[...new Set(values)]}
-      value={value ?? null}
-      onChange={(v) => onChange(v ?? undefined)}
-    />
-  );
-}

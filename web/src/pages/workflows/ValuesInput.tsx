@@ -3,6 +3,7 @@ import { Button, CloseButton, Group, Select } from "@mantine/core";
 import { useState } from "react";
 import type { Entity, Field } from "../../api/types";
 import { InputLink } from "../../ui/InputLink";
+import { InputLookup } from "../../ui/InputLookup";
 import { isDateField } from "../../ui/Rows";
 import { useValueText } from "../../ui/useValueText";
 import { choicesOf, including, isRecordId, isRelativeDate, toChoice } from "./choices";
@@ -84,6 +85,7 @@ interface ValueProps {
 function pickerFor(field: Field) {
   if (isDateField(field)) return { Picker: DatePicker, shows: isRelativeDate, initial: "now" };
   if (field.kind === "link") return { Picker: LinkPicker, shows: (v: string) => !v || isRecordId(v), initial: "" };
+  if (field.lookup) return { Picker: LookupPicker, shows: (v: string) => !v.includes("{{"), initial: "" };
   if (field.kind === "bool" || (field.kind === "choice" && field.options?.length))
     return { Picker: ChoicePicker, shows: (v: string) => !v.includes("{{"), initial: "" };
 }
@@ -128,6 +130,8 @@ const DatePicker = ({ field, value, onChange }: ValueProps) => (
     onChange={(offset) => onChange(offset.startsWith("-") ? `now${offset}` : `now+${offset}`)}
   />
 );
+
+const LookupPicker = ({ field, ...props }: ValueProps) => <InputLookup label={field.label} lookup={field.lookup ?? ""} {...props} />;
 
 function LinkPicker({ field, value, onChange }: ValueProps) {
   const title = useValueText(field, value || undefined);

@@ -5,6 +5,7 @@ import { useReport } from "../../api/lists";
 import type { Field } from "../../api/types";
 import { DateInput } from "../DateInput";
 import { InputLink } from "../InputLink";
+import { InputLookup } from "../InputLookup";
 import { toDateTimeLocal } from "../inputValue";
 import { choiceLabel } from "../labels";
 import { titleOf } from "../title";
@@ -24,6 +25,8 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
   const [value = ""] = condition.value;
   const label = i18n.t("Value for {field}", { field: field.label });
   if (isSegment(field)) return <SegmentValue label={label} value={value} onChange={onChange} />;
+  if (field.lookup)
+    return <InputLookup size="xs" aria-label={label} lookup={field.lookup} value={value} onChange={(key) => onChange([key])} />;
   switch (field.kind) {
     case "choice":
     case "choices":
