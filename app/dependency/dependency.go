@@ -58,8 +58,9 @@ func (s Sources) Find(ctx context.Context, c *app.Call, targets ...api.Dependenc
 			return err
 		}
 		out = []api.Dependent{}
+		cache := keyMatchers{}
 		for _, t := range targets {
-			uses, record, err := resolve(rd, t)
+			uses, record, err := resolve(rd, t, cache)
 			if err = cmp.Or(err, ctx.Err()); err != nil {
 				return err
 			}
@@ -86,6 +87,7 @@ type stored struct {
 	Definition
 	entity *crm.Entity
 	record *crm.Record
+	text   string // see textOf
 }
 
 func (d stored) toAPI(c *app.Call, t api.DependencyTarget) api.Dependent {
@@ -111,7 +113,7 @@ func (s Sources) load(rd *store.Reader) (out []stored, err error) {
 				return nil, err
 			}
 			d.Name = cmp.Or(d.Name, e.TitleOf(r))
-			out = append(out, stored{d, e, r})
+			out = append(out, stored{d, e, r, textOf(r)})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b stored) int {

@@ -15,8 +15,11 @@ import (
 // A matcher reports whether a definition uses a target.
 type matcher func(stored) bool
 
+// keyMatchers caches the matchers of key fields for the records of one request, because each builds a schema.
+type keyMatchers map[api.DependencyTarget]matcher
+
 // resolve validates a target. It returns its matcher, and its record if it is one.
-func resolve(rd *store.Reader, t api.DependencyTarget) (matcher, *crm.Record, error) {
+func resolve(rd *store.Reader, t api.DependencyTarget, cache keyMatchers) (matcher, *crm.Record, error) {
 	schema := rd.Schema().Public()
 	e, err := app.EntityOf(schema, t.Entity)
 	if err != nil {
@@ -45,7 +48,7 @@ func resolve(rd *store.Reader, t api.DependencyTarget) (matcher, *crm.Record, er
 	if err != nil {
 		return nil, nil, err
 	}
-	uses, err := recordMatcher(schema, e, r)
+	uses, err := recordMatcher(schema, e, r, cache)
 	return uses, r, err
 }
 
@@ -93,17 +96,20 @@ func without(e crm.Entity, t api.DependencyTarget) *crm.Entity {
 }
 
 // recordMatcher matches the definitions that contain the ID of r, or refer to its title or another unique value.
-func recordMatcher(schema *crm.Schema, e *crm.Entity, r *crm.Record) (matcher, error) {
+func recordMatcher(schema *crm.Schema, e *crm.Entity, r *crm.Record, cache keyMatchers) (_ matcher, err error) {
 	matchers := []matcher{func(d stored) bool { return d.contains(r.ID.String()) }}
 	for _, f := range e.Fields {
 		key := r.Value(f.ID).String()
 		if key == "" || !f.Unique && !slices.Equal(e.Title[:min(1, len(e.Title))], []string{f.Name}) {
 			continue
 		}
-		readsKey, err := schemaMatcher(schema, api.DependencyTarget{Entity: e.Name, Field: f.Name})
-		if err != nil {
-			return nil, err
+		field := api.DependencyTarget{Entity: e.Name, Field: f.Name}
+		if cache[field] == nil {
+			if cache[field], err = schemaMatcher(schema, field); err != nil {
+				return nil, err
+			}
 		}
+		readsKey := cache[field]
 		isKey := func(name string) bool { return crm.FoldText(name) == crm.FoldText(key) }
 		matchers = append(matchers, func(d stored) bool {
 			return slices.ContainsFunc(d.Names[e.ID], isKey) || d.quotes(key) && readsKey(d) // as in queue.name == "Support"
@@ -116,10 +122,17 @@ func recordMatcher(schema *crm.Schema, e *crm.Entity, r *crm.Record) (matcher, e
 }
 
 // contains reports whether a value of the definition's record contains text, ignoring case.
-func (d stored) contains(text string) bool {
-	return slices.ContainsFunc(d.record.Cells, func(c crm.Cell) bool {
-		return !c.Value.Kind().Opaque() && strings.Contains(crm.FoldCase(c.Value.String()), crm.FoldCase(text))
-	})
+func (d stored) contains(text string) bool { return strings.Contains(d.text, crm.FoldCase(text)) }
+
+// textOf returns the values of r with their case folded, one per line.
+func textOf(r *crm.Record) string {
+	var values []string
+	for _, c := range r.Cells {
+		if !c.Value.Kind().Opaque() {
+			values = append(values, c.Value.String())
+		}
+	}
+	return crm.FoldCase(strings.Join(values, "\n"))
 }
 
 // quotes reports whether the definition has text as a string literal, also in an expression that is stored in JSON.

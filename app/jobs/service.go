@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/dependency"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/app/mass"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -18,7 +19,10 @@ import (
 
 // A Service exposes a node's jobs to callers. A caller with restricted permissions sees only their own
 // jobs, because a file and its failed rows may contain any data.
-type Service struct{ Jobs *Jobs }
+type Service struct {
+	Jobs    *Jobs
+	Sources dependency.Sources
+}
 
 // An ID identifies a job. It is the input of the use cases that act on one job.
 type ID struct {
@@ -229,7 +233,8 @@ func setDefaultZone(ctx context.Context, c *app.Call, spec *api.ImportSpec) erro
 
 // PreviewMass returns what a mass update would do, and changes nothing.
 func (s Service) PreviewMass(ctx context.Context, c *app.Call, in api.MassUpdate) (api.MassPreview, error) {
-	return app.Query(ctx, c, func(rd *app.Reader) (api.MassPreview, error) {
+	var deleted []crm.RecordID
+	out, err := app.Query(ctx, c, func(rd *app.Reader) (api.MassPreview, error) {
 		zone, err := rd.Zone()
 		if err != nil {
 			return api.MassPreview{}, err
@@ -241,8 +246,13 @@ func (s Service) PreviewMass(ctx context.Context, c *app.Call, in api.MassUpdate
 		c.AddCost(len(plan.Targets))
 		preview, err := plan.Preview(rd)
 		auditDisclosedRecords(c, preview.Skipped)
+		deleted = plan.SharedDeletions(rd.Schema())
 		return preview, err
 	})
+	if err == nil && len(deleted) > 0 {
+		out.Dependents, err = s.Sources.FindAny(ctx, c, in.Entity, deleted)
+	}
+	return out, err
 }
 
 // StartMass queues a mass update or its undo.

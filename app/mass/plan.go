@@ -344,6 +344,20 @@ func (p *Plan) Preview(rd *app.Reader) (api.MassPreview, error) {
 	return out, err
 }
 
+// SharedDeletions returns the records that the plan has yet to delete, if all sites share them, as they do queues.
+func (p *Plan) SharedDeletions(schema *crm.Schema) (ids []crm.RecordID) {
+	e := schema.Entity(p.Request.Entity)
+	if p.Request.Verb != api.MassDelete || e == nil || e.Home != crm.HomeShared || e.ID.IsSystem() {
+		return nil
+	}
+	for _, t := range p.Targets {
+		if t.Status.queued() {
+			ids = append(ids, t.Record)
+		}
+	}
+	return ids
+}
+
 // dryRun calls fn with each queued target and its ops until fn returns false. For a target that needs no
 // ops, it sets the status and passes nil.
 func (p *Plan) dryRun(rd *store.Reader, fn func(*Target, []crm.Op) bool) error {

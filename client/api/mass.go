@@ -38,6 +38,8 @@ type MassPreview struct {
 	Examples      []SearchHit     `json:"examples"` // the first 5 of them
 	SkippedValues int             `json:"kept"`     // for an undo: values that it would skip because they have changed since
 	Skipped       []SkippedRecord `json:"skipped"`  // the first 100 skipped values
+	// For an administrator's delete of records that all sites share: what uses any of them.
+	Dependents []Dependent `json:"dependents,omitempty"`
 }
 
 // A MassJob describes the job of a mass update. In the job's Counts, Updated counts the records that were

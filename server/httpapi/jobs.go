@@ -8,7 +8,7 @@ import (
 )
 
 func (s *Server) jobRoutes() []route {
-	j := jobs.Service{Jobs: s.cfg.Jobs}
+	j := jobs.Service{Jobs: s.cfg.Jobs, Sources: s.dependencySources()}
 	routes := withTag("jobs",
 		newRoute("GET /api/v1/jobs", "list_jobs", staff, app.AuditRead, handleCall(j.List), "List jobs, newest first", whileDrained),
 		newRoute("POST /api/v1/jobs", "upload_import", staff, app.AuditAction, handleCall(j.Upload), "Upload a file to import", created, noDeadline, idempotent),

@@ -45,16 +45,19 @@ async function runMassJob(body: object, onProgress?: (result: MassResult) => voi
   return toMassResult(job);
 }
 
+const selectionOf = ({ entity, chosen, filter }: MassTarget) =>
+  chosen ? { entity, records: chosen.map((it) => ({ id: it.id, etag: etagOf(it) })) } : { entity, filter };
+
+export const previewMassDelete = (target: MassTarget) =>
+  callApi("POST", "mass-updates/preview", { body: { verb: "delete", ...selectionOf(target) } });
+
 // massUpdate sets fields of many records, or deletes the records if fields is undefined.
 export const massUpdate = (
-  { entity, chosen, filter }: MassTarget,
+  target: MassTarget,
   name: string,
   fields: Fields | undefined,
   onProgress: (result: MassResult) => void,
-) => {
-  const selection = chosen ? { records: chosen.map((it) => ({ id: it.id, etag: etagOf(it) })) } : { filter };
-  return runMassJob({ verb: fields ? "patch" : "delete", name, entity, set: fields, ...selection }, onProgress);
-};
+) => runMassJob({ verb: fields ? "patch" : "delete", name, set: fields, ...selectionOf(target) }, onProgress);
 
 // undoMassUpdate reverts a mass update. It first waits for the update's job, which may still be changing
 // records after a lost connection.

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, List, Loader } from "@mantine/core";
+import { Alert, List, Loader, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { get } from "../api/client";
 import { useHasPrivilege } from "../api/currentUser";
@@ -10,11 +10,11 @@ import { ActionDialog } from "./form/ActionDialog";
 
 type Dependent = Api["Dependent"];
 
-// Dependents lists what uses the named field, option or record. It renders nothing for an empty list.
-export function Dependents({ name, items }: { name: string; items: Dependent[] }) {
+// Dependents lists what uses the named field, option or record, or else the selected records.
+export function Dependents({ name, items }: { name?: string; items: Dependent[] }) {
   if (items.length === 0) return null;
   return (
-    <Alert color="orange" mt="xs" role="status" title={i18n.t("{name} is used by", { name })}>
+    <Alert color="orange" mt="xs" role="status" title={name ? i18n.t("{name} is used by", { name }) : i18n.t("The selected records are used by")}>
       <List size="sm">
         {items.map((item) => (
           <DependentItem key={JSON.stringify(item)} item={item} />
@@ -80,6 +80,7 @@ export function DeleteDialog({
       action={action}
       onClose={onClose}
     >
+      <Text size="sm">{i18n.t("You can undo this. Deleted records stay in the recycle bin for 60 days.")}</Text>
       <RecordDependents {...target} />
     </ActionDialog>
   );

@@ -89,6 +89,9 @@ func massVerbCommand(c *cli.Env, verb api.MassVerb) *cobra.Command {
 			return err
 		}
 		output := massPreviewOutput{cli.SchemaVersion, dryRun, preview}
+		for _, d := range preview.Dependents {
+			c.Note("the selection is used by %s", cli.DescribeDependent(d))
+		}
 		if dryRun || output.Matched == 0 {
 			return c.Print(output, output.write)
 		}

@@ -1,7 +1,10 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Select, Stack, Text } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import type { MassTarget } from "../../api/mass";
+import { useQuery } from "@tanstack/react-query";
+import { type MassTarget, previewMassDelete } from "../../api/mass";
+import { Dependents } from "../../ui/Dependents";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import type { Entity, Field } from "../../api/types";
 import { fieldsOf } from "../../ui/filter/paths";
 import { Input } from "../../ui/Input";
@@ -76,6 +79,12 @@ export function MassUpdate({ entity, mass, count, onDone }: Props) {
 }
 
 export function MassDelete({ entity, mass, count, onDone }: Props) {
+  const preview = useQuery({
+    queryKey: ["dependents", mass],
+    queryFn: () => previewMassDelete(mass),
+    enabled: entity.home === "shared",
+    gcTime: 0,
+  });
   const mutation = useMassChange(mass, onDone);
   const submit = (event: FormEvent) => {
     event.preventDefault();
@@ -85,7 +94,9 @@ export function MassDelete({ entity, mass, count, onDone }: Props) {
     <form onSubmit={submit}>
       <Stack>
         <Text size="sm">{i18n.t("You can undo this. Deleted records stay in the recycle bin for 60 days.")}</Text>
-        <Footer mutation={mutation} color="red">
+        <ErrorAlert error={preview.error} />
+<Dependents items={preview.data?.dependents ?? []} />
+<Footer mutation={mutation} color="red" disabled={preview.isLoading}>
           {i18n.t("{count, plural, one {Delete # record} other {Delete # records}}", { count })}
         </Footer>
       </Stack>
