@@ -270,10 +270,13 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 func TestEmail_SupportMailbox(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"
-	e.mustCreate(t, "message_template", api.Fields{"name": "Received", "entity": "case", "body": "<p>Your case is {{ number }}.</p>"})
-	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support", Acknowledge: "Received"})
+	template := e.mustCreate(t, "message_template", api.Fields{"name": "Received", "entity": "case", "body": "<p>Your case is {{ number }}.</p>"})
+	desk := e.mustCreate(t, "queue", api.Fields{"name": "Desk"})
+	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support", Queue: "Desk", Acknowledge: "Received"})
+	e.mustPatch(t, "queue", desk, api.Fields{"name": "Support"}) // the mailbox follows both renames
+	e.mustPatch(t, "message_template", template, api.Fields{"name": "Thanks"})
 	e.receive(mailserver.Draft{From: "rui@acme.test", To: support, Subject: "Leak", Text: "It drips."})
-	c := e.one("case", `contact.last_name == "Costa"`)
+	c := e.one("case", `contact.last_name == "Costa" && queue.name == "Support"`)
 	e.awaitDelivery(e.one("activity", `direction == "out"`).ID, "sent", "")
 	ack := e.mail.CaughtFor("rui@acme.test")[0]
 	if m := ack.Parse(); !m.AutoReply || !strings.Contains(m.Text, c.Text("number")) {

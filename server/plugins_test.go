@@ -230,6 +230,7 @@ func TestPlugin_IsLimitedToTheUsersPermissions(t *testing.T) {
 				wantPluginError(t, err, api.CodePluginRejected, `{'id':'`+hookedAccount+`',`+want)
 			}
 		}
+		master.mustCreate(t, "service_level", api.Fields{"code": "gold"})
 		must(t, installPlugin(t, master.api, accountPlugin, writingModule(setOnAccount("service_level", "gold"))))
 		_, err := sales.Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "M"}, 0)
 		wantPluginError(t, err, crm.CodeForbidden, "plug-in p")

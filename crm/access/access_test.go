@@ -44,6 +44,9 @@ func newFixture(tb testing.TB) *fixture {
 	for _, role := range []string{"admin", "manager", "sales", "service", "billing", "shipping", "auditor", "data_protection"} {
 		fx.addUser(role, fields{"roles": []string{role}})
 	}
+	for _, team := range []string{"north", "south", "board"} {
+		fx.assertAccepted(fx.editAs("cluster", "create", "team", "team-"+team, fields{"name": team}))
+	}
 	fx.addUser("mate", fields{"roles": []string{"sales"}, "team": "north"})
 	fx.addUser("rival", fields{"roles": []string{"sales"}, "team": "south"})
 	fx.assertAccepted(fx.editAs("cluster", "patch", "user", "sales", fields{"team": "North"}))

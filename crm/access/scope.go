@@ -214,7 +214,7 @@ func (s *Scope) DependsOn(r *crm.Record) bool {
 	case s.customerIdentity != nil && e.Name == "contact":
 		return s.customerIdentity.changedAccount(e, r)
 	case e.Name == "share":
-		return value("user").Link() == s.user || s.team != "" && crm.FoldText(value("team").Str()) == crm.FoldText(s.team)
+		return value("user").Link() == s.user || s.team != "" && value("team").Str() == s.team
 	}
 	return e.ID == crm.EntityPermission || e.Name == "user"
 }
@@ -424,7 +424,7 @@ func (s *Scope) ownerRelation(id crm.RecordID) (relation, error) {
 	if err != nil {
 		return unrelated, err
 	}
-	if r != nil && crm.FoldText(r.Value(e.Field("team").ID).Str()) == crm.FoldText(s.team) {
+	if r != nil && r.Value(e.Field("team").ID).Str() == s.team {
 		rel = teammate
 	}
 	if s.ownerRelations == nil {

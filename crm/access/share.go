@@ -38,7 +38,7 @@ func (s *Scope) loadShares() error {
 		return nil
 	}
 	found := map[crm.RecordRef]bool{}
-	for name, grantee := range map[string]crm.Value{"user": crm.LinkValue(s.user), "team": crm.TextValue(s.team)} {
+	for name, grantee := range map[string]crm.Value{"user": crm.LinkValue(s.user), "team": crm.ChoiceValue(s.team)} {
 		if grantee.IsNull() || name == "user" && s.user.IsZero() {
 			continue
 		}

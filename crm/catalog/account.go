@@ -31,8 +31,8 @@ func account() *crm.Entity {
 			text(36, "currency", "Currency", maxBytes(3), alias("CurrencyIsoCode", "Currency code")),
 			money(37, "credit_limit", "Credit limit"),
 			text(38, "payment_terms", "Payment terms", maxBytes(255), policy(crm.Review), alias("Terms", "Contract terms")),
-			text(39, "price_book", "Price book", maxBytes(120), alias("Price list")),
-			choice(40, "service_level", "Service level", indexed, alias("SLA", "Support level")),
+			setting(39, "price_book", "Price book", "price_book", alias("Price list")),
+			setting(40, "service_level", "Service level", "service_level", alias("SLA", "Support level")),
 			encrypted(41, "tax_id", "Tax ID", indexed, maxBytes(40), alias("Tax number", "VAT number", "VAT id", "Tax registration number", "NIF", "USt-IdNr")),
 			encrypted(42, "bank_account", "Bank account", indexed, maxBytes(42), iban, alias("IBAN", "Bank account number")),
 		}}

@@ -21,7 +21,7 @@ func documentFields(specific ...*crm.Field) []*crm.Field {
 		money(37, "tax_amount", "Tax", alias("TotalTax", "VAT", "VAT amount", "Sales tax")),
 		percent(38, "freight_tax_rate", "Freight tax rate (%)", scale(2)),
 		yesNo(39, "tax_included", "Prices include tax"),
-		text(44, "price_book", "Price book", maxBytes(120), alias("Pricebook2.Name", "Price list")))
+		setting(44, "price_book", "Price book", "price_book", alias("Pricebook2.Name", "Price list")))
 	slices.SortFunc(fields, func(a, b *crm.Field) int { return cmp.Compare(a.ID, b.ID) })
 	return fields
 }

@@ -2,6 +2,18 @@ package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
+// priceBook is a set of prices for some customers, such as dealers.
+func priceBook() *crm.Entity {
+	return asSetting(&crm.Entity{ID: PriceBook, Name: "price_book", Label: "Price book", Plural: "Price books",
+		Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
+		Fields: []*crm.Field{
+			externalID("Legacy ID"),
+			owner(),
+			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Price book name")),
+			text(19, "description", "Description", maxBytes(1000)),
+		}})
+}
+
 // price is a product's price in one price book and currency from a given date. A price without a book
 // applies when the customer's book has no entry.
 func price() *crm.Entity {
@@ -11,7 +23,7 @@ func price() *crm.Entity {
 			externalID("PricebookEntryId", "Legacy ID"),
 			owner("Price owner"),
 			link(18, "product", "Product", "product", required, immutable, alias("ProductId", "Product2Id", "ProductCode", "Product name", "SKU")),
-			text(19, "book", "Price book", indexed, maxBytes(120), alias("Pricebook2.Name", "Price list")),
+			setting(19, "book", "Price book", "price_book", alias("Pricebook2.Name", "Price list")),
 			money(20, "price", "Price", required, alias("UnitPrice", "List price")),
 			date(21, "valid_from", "Valid from", alias("Effective from", "Start date")),
 			date(22, "valid_until", "Valid until", alias("Effective until", "End date")),

@@ -20,7 +20,7 @@ func calendar() *crm.Entity {
 // code: an urgent case of an account with the service level "gold" uses the first of "gold/urgent",
 // "gold", "urgent" and "standard" that exists.
 func serviceLevel() *crm.Entity {
-	return &crm.Entity{ID: ServiceLevel, Name: "service_level", Label: "Service level", Plural: "Service levels", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"code"},
+	return asSetting(&crm.Entity{ID: ServiceLevel, Name: "service_level", Label: "Service level", Plural: "Service levels", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"code"},
 		Fields: []*crm.Field{
 			externalID("SlaProcessId", "EntitlementId", "Legacy ID"),
 			owner("Service level owner"),
@@ -29,7 +29,7 @@ func serviceLevel() *crm.Entity {
 			integer(20, "respond_minutes", "Response target (min)", alias("First response time", "Response time")),
 			integer(21, "resolve_minutes", "Resolution target (min)", alias("Resolution time", "Solution time")),
 			link(22, "escalate_to", "Escalate to", "queue", alias("Escalation queue")),
-		}}
+		}})
 }
 
 // queue holds cases and tasks until they are assigned to a user.

@@ -99,7 +99,7 @@ func share() *crm.Entity {
 			text(18, "entity", "Object", required, immutable, maxBytes(64)),
 			text(19, "record", "Record", required, immutable, indexed, maxBytes(36)),
 			link(20, "user", "User", "user", immutable),
-			text(21, "team", "Team", immutable, indexed, maxBytes(120)),
+			setting(21, "team", "Team", "team", immutable),
 			yesNo(22, "edit", "Can edit"),
 		}}
 }

@@ -54,7 +54,7 @@ func (e entity) isChildOf(name string) bool {
 var requiredKinds = map[string]crm.Kind{"currency": crm.Text, "tax_included": crm.Bool, "status": crm.Choice, "payment_status": crm.Choice,
 	"pipeline": crm.Choice, "stage": crm.Choice, "forecast_category": crm.Choice, "result": crm.Choice, "name": crm.Text, "from_stage": crm.Choice, "to_stage": crm.Choice,
 	"kind": crm.Choice, "sentiment": crm.Choice, "converted_at": crm.Instant,
-	"book": crm.Text, "base": crm.Text, "valid_from": crm.Date, "valid_until": crm.Date,
+	"book": crm.Choice, "base": crm.Text, "valid_from": crm.Date, "valid_until": crm.Date,
 	"priority": crm.Choice, "service_level": crm.Choice, "code": crm.Text, "hours": crm.Text, "holidays": crm.Text, "clock_changes": crm.Text, "time_zone": crm.Text,
 	"closed_at": crm.Instant, "responded_at": crm.Instant, "respond_by": crm.Instant, "resolve_by": crm.Instant, "paused_at": crm.Instant, "direction": crm.Choice, "from": crm.Choice,
 	"site": crm.Text, "approval": crm.Choice, "shortfall": crm.Text, "approval_reason": crm.Text, "condition": crm.Choice, "order_date": crm.Date, "shipped_date": crm.Date, "shipment_status": crm.Choice, "invoice_status": crm.Choice,

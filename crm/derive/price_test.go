@@ -12,6 +12,7 @@ import (
 // Each new line gets the price that applies to its customer on the document date.
 func TestFillPrices(t *testing.T) {
 	fx := newFixture(t)
+	fx.mustAccept(fx.do("create price_book/dealers name=Dealers", "create price_book/schools name=Schools"))
 	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR", "create price/1 product=net price=10_EUR valid_from=2026-01-01", "create price/2 product=net price=11_EUR valid_from=2026-06-01",
 		"create price/3 product=net price=12_USD", "create price/4 product=net book=Dealers price=8_EUR valid_until=2026-12-31", "create price/5 product=net book=Dealers price=7_EUR min_quantity=100",
 		"create account/dealer name=Dealer price_book=dealers currency=EUR", "create order/there account=dealer order_date=2026-03-01"))
@@ -30,7 +31,7 @@ func TestFillPrices(t *testing.T) {
 		{order("account=dealer order_date=2026-07-01"), "order=o quantity=100 product=net", "7 EUR"},
 		{order("account=dealer order_date=2027-07-01"), "order=o quantity=1 product=net", "11 EUR"},
 		{order("account=acme price_book=Dealers order_date=2026-07-01"), "order=o quantity=1 product=net", "8 EUR"},
-		{order("account=acme price_book=Déalers order_date=2026-07-01"), "order=o quantity=1 product=net", "11 EUR"},
+		{order("account=acme price_book=Schools order_date=2026-07-01"), "order=o quantity=1 product=net", "11 EUR"},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1 product=net unit_price=1_EUR", "1 EUR"},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1 product=net amount=1_EUR", ""},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1", ""},

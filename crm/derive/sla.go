@@ -1,8 +1,9 @@
 package derive
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -167,34 +168,27 @@ type serviceLevel struct {
 }
 
 // slaFor returns the most specific service level that matches the case.
-func (e entity) slaFor(d *decide.Draft, r *crm.Record) (serviceLevel, error) {
-	level := serviceLevel{entity: e.entityNamed(d, "service_level")}
-	codeField := level.compatibleField("code")
-	if codeField == nil || !codeField.Unique {
-		return level, nil
-	}
-	priority, codes := e.value(r, "priority").Str(), []string{"standard"}
-	if priority != "" {
-		codes = append(codes, priority)
-	}
+func (e entity) slaFor(d *decide.Draft, r *crm.Record) (level serviceLevel, err error) {
+	level.entity = e.entityNamed(d, "service_level")
+	levels, priority := d.Schema().Settings("service_level"), e.value(r, "priority").Str()
+	var ofAccount *crm.Setting
 	if account := e.entityNamed(d, "account"); account.Entity != nil && !e.link(r, "account").IsZero() {
 		a, err := d.Record(account.ID, e.link(r, "account"))
 		if err != nil {
 			return level, err
 		}
-		if a != nil && !account.value(a, "service_level").IsNull() {
-			accountLevel := account.value(a, "service_level").Str()
-			codes = append(codes, accountLevel, accountLevel+"/"+priority)
+		if a != nil {
+			ofAccount = levels.ByKey(account.value(a, "service_level").Str())
 		}
 	}
-	for _, code := range slices.Backward(codes) {
-		found, err := d.Lookup(level.Entity, codeField, crm.TextValue(code))
-		if found != nil || err != nil {
-			level.record = found
-			return level, err
-		}
+	ofBoth := levels.Find(func(s *crm.Setting) bool {
+		name, ok := strings.CutSuffix(crm.FoldText(s.Name), "/"+crm.FoldText(priority))
+		return ok && ofAccount != nil && levels.Named(name) == ofAccount
+	})
+	if best := cmp.Or(ofBoth, ofAccount, levels.Named(priority), levels.Named("standard")); best != nil {
+		level.record, err = d.Record(best.Record.Entity, best.Record.ID)
 	}
-	return level, nil
+	return level, err
 }
 
 func (level serviceLevel) link(name string) crm.RecordID {

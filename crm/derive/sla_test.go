@@ -47,7 +47,9 @@ func TestBusiness_SLAUsesBusinessHours(t *testing.T) {
 func TestBusiness_MostSpecificSLAWins(t *testing.T) {
 	fx := newSLAFixture(t)
 	fx.mustAccept(fx.do("create service_level/urgent code=urgent respond_minutes=30", "create service_level/gold code=gold respond_minutes=20",
-		"create service_level/both code=gold/urgent respond_minutes=10", "create account/best name=Best service_level=gold"))
+		"create service_level/both code=gold/urgent respond_minutes=10"))
+	fx.mustAccept(fx.do("create account/best name=Best service_level=gold"))
+	fx.mustAccept(fx.do("edit service_level/gold code=Premium", "edit service_level/standard code=Basic")) // a rename changes nothing
 	fx.setClock(10)
 	fx.mustAccept(fx.do("create case/1 subject=1 account=acme", "create case/2 subject=2 account=acme priority=urgent", "create case/3 subject=3 account=best", "create case/4 subject=4 account=best priority=urgent",
 		"create case/5 subject=5"))
@@ -92,7 +94,8 @@ func TestBusiness_ATaskKeepsItsTimeOfDay(t *testing.T) {
 
 func TestBusiness_MovedCaseUsesNewAccountSLA(t *testing.T) {
 	fx := newSLAFixture(t)
-	fx.mustAccept(fx.do("create service_level/gold code=gold respond_minutes=20", "create account/best name=Best service_level=gold"))
+	fx.mustAccept(fx.do("create service_level/gold code=gold respond_minutes=20"))
+	fx.mustAccept(fx.do("create account/best name=Best service_level=gold"))
 	fx.setClock(10)
 	fx.mustAccept(fx.do("create case/1 subject=1 account=acme"))
 	fx.mustAccept(fx.do("edit case/1 account=best"))

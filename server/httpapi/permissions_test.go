@@ -74,6 +74,7 @@ func newRBACServer(t *testing.T, extraRoles ...crm.Request) *permissionMatrix {
 		}
 	}
 	m.do(t, "system", "POST", "/api/v1/sites", `{"name":"lisbon","territories":["lis"]}`, 201)
+	m.do(t, "system", "POST", "/api/v1/team", `{"name":"north"}`, 201)
 	return m
 }
 
@@ -551,6 +552,7 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	userByLevel := map[string]string{}
 	for _, level := range levels {
+		create("team", fmt.Sprintf(`{"name":%q}`, level))
 		userByLevel[level] = create("user", fmt.Sprintf(`{"name":"me","email":"%s@example.com","roles":["sees %s"],"team":"%s","site":"lisbon"}`, level, level, level))
 	}
 	accounts := map[string]string{} // by the access level needed to see the account

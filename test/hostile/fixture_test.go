@@ -102,6 +102,9 @@ func (w *world) add(g *generator, entity string, fields ...string) key {
 func address(name string) string { return name + "@example.com" }
 
 func (w *world) addUsers(g *generator) {
+	for _, site := range []string{ownSite, headOffice, foreignSite} {
+		w.add(g, "team", "name", site)
+	}
 	add := func(name, site, role string) {
 		k := w.add(g, "user", "email", address(name), "name", name, "site", site, "team", site, "roles", role)
 		secret := "secret"

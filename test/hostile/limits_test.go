@@ -30,7 +30,7 @@ var classes = func() map[string]class {
 			dashboard dashboard_card report_schedule machine_model campaign`,
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule phone_line web_form plugin permission territory site join_token service_account pipeline stage calendar
-			service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook
+			team price_book service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook
 			workflow workflow_version workflow_state mailbox mailbox_state mail_server mail_secret campaign_claim suppression analytics_model`,
 		special: `user credential node purge erasure break_glass allocation credit_limit`,
 	} {

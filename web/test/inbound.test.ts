@@ -86,7 +86,7 @@ test("a call opens the right customer, takes notes and keeps unsaved input", asy
   const [agent] = await cluster.list("m1", "user", 'email == "tove@example.com"');
   await Promise.all([
     page.waitForRequest(/v1\/changes/),
-    cluster.run("m1", "record", "update", "user", String(agent?.id), "team=phones"),
+    cluster.run("m1", "user", "edit", String(agent?.email), "--team", "phones"),
   ]);
   await report({ call_id: "3", status: "ringing", number: "0255507732" });
   reconnect();

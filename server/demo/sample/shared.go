@@ -19,7 +19,20 @@ const setupActor = "sample"
 func (c *Company) Shared() []crm.Request {
 	r := newRandom(c.seed, sharedStream-1)
 	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), c.campaignOps(), articleOps(), savedReplyOps(), webFormOps(), messageTemplateOps(), c.adminOps())
-	return pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(ops, 1)))
+	teams := pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(c.teamOps(), 1))) // only later edits can use them
+	return append(teams, pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(ops, 1)))...)
+}
+
+func (c *Company) teamOps() (ops []crm.Op) {
+	var names []string
+	for _, b := range c.branches {
+		names = append(names, b.City+" Sales", b.City+" Service")
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		ops = append(ops, create(catalog.Team, sharedID(catalog.Team, name), text("name", name)))
+	}
+	return ops
 }
 
 // pack returns the fewest requests that apply the steps in order without
@@ -40,7 +53,7 @@ func (c *Company) userOps() []crm.Op {
 		add := func(u User, title, department, role string, manager User) {
 			serial++
 			ops = append(ops, create(catalog.User, u.ID, link("owner", manager.ID), cell{"email", crm.EmailValue(u.Email)}, text("name", u.Name),
-				text("site", b.Name), text("title", title), text("department", department), text("team", b.City+" "+department), cell{"roles", crm.ChoicesValue(role)},
+				text("site", b.Name), text("title", title), text("department", department), choice("team", b.City+" "+department), cell{"roles", crm.ChoicesValue(role)},
 				text("time_zone", b.country.zone), b.clockChanges(), phone("phone", b.country.phone, serial)))
 		}
 		add(b.manager, "Branch manager", "Sales", "manager", User{})

@@ -54,6 +54,14 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/team",
+    group: "people",
+    icon: "people",
+    label: i18n.t("Teams"),
+    description: i18n.t("Group users who work on each other’s records"),
+    privilege: "administer",
+  },
+  {
     to: "/admin/roles",
     group: "people",
     icon: "shield",
@@ -119,6 +127,14 @@ export const settingsPages = (): SettingsPage[] => [
     icon: "list",
     label: i18n.t("Number sequences"),
     description: i18n.t("Set how orders, invoices, and other records are numbered"),
+    privilege: "administer",
+  },
+  {
+    to: "/price_book",
+    group: "records",
+    icon: "list",
+    label: i18n.t("Price books"),
+    description: i18n.t("Name the price lists for groups of customers"),
     privilege: "administer",
   },
   {

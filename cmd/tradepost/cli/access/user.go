@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -36,11 +38,12 @@ func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f.StringSliceVar(&u.roles, "role", nil, "roles of the user (replaces the current list)")
 	f.StringVar(&u.site, "site", "", "site where the user works")
 	f.StringSliceVar(&u.signInSites, "signin-sites", nil, "other sites where the user may sign in; they receive the user's credentials (replaces the current list)")
-	f.StringVar(&u.team, "team", "", "team of the user")
+	f.StringVar(&u.team, "team", "", "team of the user; created if it is new")
 	f.StringVar(&u.timeZone, "time-zone", "", "time zone of the user, such as Europe/Oslo (default: the site's)")
 	f.StringVar(&u.locale, "locale", "", "language and region of the user, such as en-US; determines the first day of the week")
 	c.CompleteFlagFromNode(cmd, "role", cli.CompleteFieldValues("permission", "role"))
 	c.CompleteFlagFromNode(cmd, "signin-sites", cli.CompleteFieldValues("site", "name"))
+	c.CompleteFlagFromNode(cmd, "team", cli.CompleteFieldValues("team", "name"))
 	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 }
 
@@ -54,6 +57,24 @@ func (u *userFlags) changedFields(cmd *cobra.Command) api.Fields {
 		}
 	}
 	return out
+}
+
+// ensureTeam creates a team unless the name is empty, or a team has or had it.
+func ensureTeam(ctx context.Context, c *cli.Env, cl *client.Client, name string) error {
+	if name == "" {
+		return nil
+	}
+	isName := func(other string) bool { return crm.FoldText(other) == crm.FoldText(name) }
+	for team, err := range cl.List(ctx, "team", client.Query{}) {
+		if err != nil || isName(team.Text("name")) || slices.ContainsFunc(strings.Split(team.Text("former_names"), "\n"), isName) {
+			return err
+		}
+	}
+	_, err := cl.Create(ctx, "team", api.Fields{"name": name}, 0)
+	if err == nil {
+		c.Note("Created the team %q.", name)
+	}
+	return err
 }
 
 func userAdd(c *cli.Env) *cobra.Command {
@@ -73,6 +94,9 @@ func userAdd(c *cli.Env) *cobra.Command {
 		}
 		err := cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			if err := checkRolesExist(ctx, api, user.roles); err != nil {
+				return client.EditResult{}, err
+			}
+			if err := ensureTeam(ctx, c, api, user.team); err != nil {
 				return client.EditResult{}, err
 			}
 			return api.Create(ctx, "user", fields, w)
@@ -143,6 +167,9 @@ func userEdit(c *cli.Env) *cobra.Command {
 			}
 			record, err := findUser(ctx, api, args[0])
 			if err != nil {
+				return client.EditResult{}, err
+			}
+			if err := ensureTeam(ctx, c, api, user.team); err != nil {
 				return client.EditResult{}, err
 			}
 			if !active {

@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Autocomplete, MultiSelect, Select, SimpleGrid } from "@mantine/core";
+import { MultiSelect, Select, SimpleGrid } from "@mantine/core";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import { useSites } from "../../api/sites";
-import { useUsers } from "../../api/users";
+import { InputLookup } from "../../ui/InputLookup";
 
 export interface UserAccess {
   roles: string[];
@@ -16,9 +16,7 @@ export function AccessFields(props: { value: UserAccess; onChange: (value: UserA
   const { value, onChange, disabled } = props;
   const permissions = usePermissions();
   const sites = useSites();
-  const users = useUsers();
   const otherSites = (sites.data ?? []).map((s) => s.name).filter((name) => name !== value.site);
-  const teams = [...new Set((users.data ?? []).map((u) => u.team).filter(Boolean))].sort();
   const roles = rolesIn(permissions.data ?? []).filter((role) => role !== "customer");
   return (
     <SimpleGrid cols={{ base: 1, sm: 2 }}>
@@ -49,9 +47,11 @@ export function AccessFields(props: { value: UserAccess; onChange: (value: UserA
         searchable
         nothingFoundMessage={i18n.t("No results")}
       />
-      <Autocomplete
+      <InputLookup
         label={i18n.t("Team")}
-        data={teams}
+        lookup="team.name"
+description={i18n.t("Add teams under Settings > Teams.")}
+inputWrapperOrder={["label", "input", "description"]}
         value={value.team}
         onChange={(team) => onChange({ ...value, team })}
         disabled={disabled}

@@ -1,0 +1,91 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// wantText checks the value that the API shows for a field.
+func wantText(t *testing.T, cl *client.Client, entity, id, field, want string) {
+	t.Helper()
+	r, _, err := cl.Get(t.Context(), entity, id, client.ReadOptions{})
+	if got := r.Text(field); got != want || err != nil {
+		t.Errorf("%s.%s: got %q, %v, want %q", entity, field, got, err, want)
+	}
+}
+
+func TestTerritory_IsAlwaysShown(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		for _, entity := range []string{"account", "lead"} {
+			name := map[string]string{"account": "name", "lead": "last_name"}[entity]
+			local, err := branch.api.Create(t.Context(), entity, api.Fields{name: "Osprey"}, client.Wait(30*time.Second))
+			must(t, err)
+			wantText(t, master.api, entity, local.Item.ID, "territory", "iberia")
+			id := master.mustCreate(t, entity, api.Fields{name: "Heron"})
+			wantText(t, master.api, entity, id, "territory", "headoffice")
+			for _, move := range [][2]string{{"IBERIA", "iberia"}, {"", "iberia"}, {"headoffice", "headoffice"}} {
+				_, err = master.api.Patch(t.Context(), entity, id, "", api.Fields{"territory": move[0]}, 0)
+				must(t, err)
+				wantText(t, master.api, entity, id, "territory", move[1])
+			}
+			_, err = master.api.Merge(t.Context(), entity, id, local.Item.ID, nil, 0)
+			must(t, err)
+			wantText(t, master.api, entity, local.Item.ID, "territory", "iberia")
+		}
+	})
+}
+
+func TestReferences_RefuseUnknownNamesAndSurviveARename(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n, _ := newPair(t)
+		translation := n.mustCreate(t, "message_template", api.Fields{"name": "Old", "language": "fr", "body": "Salut"})
+		for _, c := range []struct {
+			entity, field string
+			fields        api.Fields
+			target, key   string // empty if it cannot be renamed
+			targetFields  api.Fields
+		}{
+			{"account", "price_book", api.Fields{"name": "Osprey"}, "price_book", "name", api.Fields{}},
+			{"account", "service_level", api.Fields{"name": "Heron"}, "service_level", "code", api.Fields{}},
+			{"user", "team", api.Fields{"name": "Ines", "email": "ines@example.com"}, "team", "name", api.Fields{}},
+			{"campaign", "template", api.Fields{"name": "News"}, "message_template", "name", api.Fields{"body": "Hi"}},
+			{entity: "user", field: "site", fields: api.Fields{"name": "Rui", "email": "rui@example.com"}},
+			{entity: "letterhead", field: "site", fields: api.Fields{"name": "Acme"}},
+			{entity: "web_form", field: "lead_territory", fields: api.Fields{"name": "ask", "title": "Ask", "form_fields": "last_name"}},
+		} {
+			c.fields[c.field] = "Nowhere"
+			if _, err := n.api.Create(t.Context(), c.entity, c.fields, 0); !strings.Contains(fmt.Sprint(err), `"Nowhere"`) {
+				t.Errorf("%s.%s: got %v, want an error about the unknown name", c.entity, c.field, err)
+			}
+			if c.target == "" {
+				continue
+			}
+			c.targetFields[c.key], c.fields[c.field] = "Old", "old"
+			target := n.mustCreate(t, c.target, c.targetFields)
+			id := n.mustCreate(t, c.entity, c.fields)
+			wantText(t, n.api, c.entity, id, c.field, "Old")
+			_, err := n.api.Patch(t.Context(), c.target, target, "", api.Fields{c.key: "New"}, 0)
+			must(t, err)
+			wantText(t, n.api, c.entity, id, c.field, "New")
+
+			preview, err := n.api.PreviewMassUpdate(t.Context(), api.MassUpdate{Verb: api.MassDelete, Entity: c.target})
+			if err != nil || len(preview.Dependents) != 1 || preview.Dependents[0].Entity != c.entity {
+				t.Errorf("mass delete of %s: got the dependents %+v, %v, want one %s", c.target, preview.Dependents, err, c.entity)
+			}
+		}
+		wantText(t, n.api, "message_template", translation, "name", "New")
+
+		for field, value := range map[string]string{"territory": "nowhere", "price_book": "nowhere", "parent": translation} {
+			yaml := fmt.Sprintf("{name: w, entity: account, trigger: {type: created}, steps: [{type: update, set: {%s: %s}}]}", field, value)
+			_, err := n.api.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{YAML: yaml}})
+			wantCode(t, err, crm.CodeInvalid)
+		}
+	})
+}
