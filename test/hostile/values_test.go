@@ -284,7 +284,7 @@ func (g *generator) meaningfulText(d *draft, f *crm.Field) (string, bool) {
 		return oneOf(g, "auditor", "auditor", "data_protection", "admin"), true
 	case "saved_report.entity", "saved_view.entity", "permission.entity", "rule.entity":
 		return oneOf(g, "account", "opportunity"), true
-	case "campaign.checksum", "campaign.test_to", "campaign.filter", "campaign.exclude":
+	case "campaign.checksum", "campaign.test_to", "campaign.filter", "campaign.exclude", "campaign.template":
 		return "", d.style == fixtureValues
 	case "campaign.status":
 		return "draft", d.style == fixtureValues

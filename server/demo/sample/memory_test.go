@@ -14,6 +14,7 @@ import (
 type memoryView struct {
 	tb          testing.TB
 	now         time.Time
+	schema      *crm.Schema
 	business    decide.Business // if nil, no derived values are computed
 	records     map[crm.RecordID]*crm.Record
 	byEntity    map[crm.EntityID][]crm.RecordID
@@ -30,7 +31,8 @@ type childKey struct {
 }
 
 func newMemoryView(tb testing.TB, territories ...string) *memoryView {
-	m := &memoryView{tb: tb, now: testEnd, records: map[crm.RecordID]*crm.Record{}, byEntity: map[crm.EntityID][]crm.RecordID{}, children: map[childKey][]crm.RecordID{},
+	m := &memoryView{tb: tb, now: testEnd, schema: builtIn(),
+		records: map[crm.RecordID]*crm.Record{}, byEntity: map[crm.EntityID][]crm.RecordID{}, children: map[childKey][]crm.RecordID{},
 		unique: map[string]crm.RecordID{}, territories: map[string]crm.TerritoryID{}, rev: 1}
 	for i, code := range territories {
 		m.territories[code] = crm.FirstTerritory + crm.TerritoryID(i)
@@ -77,6 +79,21 @@ func (m *memoryView) put(r *crm.Record) {
 		m.byEntity[e.ID] = append(m.byEntity[e.ID], r.ID)
 	}
 	m.records[r.ID] = r
+	if e.OptionSource {
+		m.addSetting(r)
+	}
+}
+
+// addSetting adds r to the schema. Fields whose settings do not come with the sample data accept any value.
+func (m *memoryView) addSetting(r *crm.Record) {
+	m.schema = m.schema.WithSettings(append(m.schema.SettingRecords(), r))
+	for _, e := range m.schema.Entities {
+		for _, f := range e.Fields {
+			if f.Source != "" && len(f.Settings) == 0 {
+				f.Settings = nil
+			}
+		}
+	}
 }
 
 func uniqueKey(e *crm.Entity, f *crm.Field, v crm.Value) string {
@@ -109,7 +126,7 @@ func (m *memoryView) yieldAll(ids []crm.RecordID) iter.Seq2[*crm.Record, error] 
 	}
 }
 
-func (m *memoryView) Schema() *crm.Schema { return builtIn() }
+func (m *memoryView) Schema() *crm.Schema { return m.schema }
 
 func (m *memoryView) Record(_ crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return m.records[id], nil

@@ -14,7 +14,12 @@ type Dependent = Api["Dependent"];
 export function Dependents({ name, items }: { name?: string; items: Dependent[] }) {
   if (items.length === 0) return null;
   return (
-    <Alert color="orange" mt="xs" role="status" title={name ? i18n.t("{name} is used by", { name }) : i18n.t("The selected records are used by")}>
+    <Alert
+      color="orange"
+      mt="xs"
+      role="status"
+      title={name ? i18n.t("{name} is used by", { name }) : i18n.t("The selected records are used by")}
+    >
       <List size="sm">
         {items.map((item) => (
           <DependentItem key={JSON.stringify(item)} item={item} />

@@ -37,7 +37,15 @@ export function Input({ field, value, onChange, error, previousValue, label = fi
   };
   if (field.lookup) {
     const clearable = !field.required && field.name !== "territory"; // a record is always in a territory
-    return <InputLookup {...common} lookup={field.lookup} value={String(value ?? "")} onChange={onChange} clearable={clearable} />;
+    return (
+      <InputLookup
+        {...common}
+        lookup={field.lookup}
+        value={String(value ?? "")}
+        onChange={onChange}
+        clearable={clearable}
+      />
+    );
   }
   switch (field.kind) {
     case "bool":

@@ -324,6 +324,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Previous API key hash", message: "Previous API key hash" });
   i18n.t({ id: "label/Price", message: "Price" });
   i18n.t({ id: "label/Price book", message: "Price book" });
+  i18n.t({ id: "label/Price books", message: "Price books" });
   i18n.t({ id: "label/Prices", message: "Prices" });
   i18n.t({ id: "label/Prices include tax", message: "Prices include tax" });
   i18n.t({ id: "label/Primary", message: "Primary" });
@@ -483,6 +484,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Tax ID", message: "Tax ID" });
   i18n.t({ id: "label/Tax rate (%)", message: "Tax rate (%)" });
   i18n.t({ id: "label/Team", message: "Team" });
+  i18n.t({ id: "label/Teams", message: "Teams" });
   i18n.t({ id: "label/Template", message: "Template" });
   i18n.t({ id: "label/Templates", message: "Templates" });
   i18n.t({ id: "label/Terms", message: "Terms" });

@@ -1,11 +1,11 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Select, Stack, Text } from "@mantine/core";
-import { type FormEvent, useState } from "react";
 import { useQuery } from "@tanstack/react-query";
+import { type FormEvent, useState } from "react";
 import { type MassTarget, previewMassDelete } from "../../api/mass";
+import type { Entity, Field } from "../../api/types";
 import { Dependents } from "../../ui/Dependents";
 import { ErrorAlert } from "../../ui/ErrorAlert";
-import type { Entity, Field } from "../../api/types";
 import { fieldsOf } from "../../ui/filter/paths";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
@@ -95,8 +95,8 @@ export function MassDelete({ entity, mass, count, onDone }: Props) {
       <Stack>
         <Text size="sm">{i18n.t("You can undo this. Deleted records stay in the recycle bin for 60 days.")}</Text>
         <ErrorAlert error={preview.error} />
-<Dependents items={preview.data?.dependents ?? []} />
-<Footer mutation={mutation} color="red" disabled={preview.isLoading}>
+        <Dependents items={preview.data?.dependents ?? []} />
+        <Footer mutation={mutation} color="red" disabled={preview.isLoading}>
           {i18n.t("{count, plural, one {Delete # record} other {Delete # records}}", { count })}
         </Footer>
       </Stack>

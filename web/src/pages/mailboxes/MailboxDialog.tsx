@@ -138,4 +138,3 @@ function AdminFields({ settings, change }: { settings: Settings; change: (change
     </>
   );
 }
-

@@ -50,8 +50,8 @@ export function AccessFields(props: { value: UserAccess; onChange: (value: UserA
       <InputLookup
         label={i18n.t("Team")}
         lookup="team.name"
-description={i18n.t("Add teams under Settings > Teams.")}
-inputWrapperOrder={["label", "input", "description"]}
+        description={i18n.t("Add teams under Settings > Teams.")}
+        inputWrapperOrder={["label", "input", "description"]}
         value={value.team}
         onChange={(team) => onChange({ ...value, team })}
         disabled={disabled}

@@ -131,7 +131,9 @@ const DatePicker = ({ field, value, onChange }: ValueProps) => (
   />
 );
 
-const LookupPicker = ({ field, ...props }: ValueProps) => <InputLookup label={field.label} lookup={field.lookup ?? ""} {...props} />;
+const LookupPicker = ({ field, ...props }: ValueProps) => (
+  <InputLookup label={field.label} lookup={field.lookup ?? ""} {...props} />
+);
 
 function LinkPicker({ field, value, onChange }: ValueProps) {
   const title = useValueText(field, value || undefined);

@@ -26,7 +26,15 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
   const label = i18n.t("Value for {field}", { field: field.label });
   if (isSegment(field)) return <SegmentValue label={label} value={value} onChange={onChange} />;
   if (field.lookup)
-    return <InputLookup size="xs" aria-label={label} lookup={field.lookup} value={value} onChange={(key) => onChange([key])} />;
+    return (
+      <InputLookup
+        size="xs"
+        aria-label={label}
+        lookup={field.lookup}
+        value={value}
+        onChange={(key) => onChange([key])}
+      />
+    );
   switch (field.kind) {
     case "choice":
     case "choices":
