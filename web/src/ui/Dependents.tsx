@@ -68,7 +68,9 @@ export function RecordDependents({ entity, record, name, exceptOwned }: Target &
   });
   if (error) return <ErrorAlert error={error} />;
   if (isLoading) return <Loader size="xs" />;
-  const items = (data?.items ?? []).filter((item) => !(exceptOwned && item.records && item.name === "owner"));
+  // The owner of a user is their manager.
+  const isOwned = (item: Dependent) => item.records && item.name === "owner" && item.entity !== "user";
+  const items = (data?.items ?? []).filter((item) => !(exceptOwned && isOwned(item)));
   return <Dependents name={name} items={items} />;
 }
 
@@ -82,6 +84,7 @@ export function DeleteDialog({
     <ActionDialog
       title={i18n.t("Delete {name}", { name: target.name })}
       label={i18n.t("Delete")}
+      color="red"
       action={action}
       onClose={onClose}
     >

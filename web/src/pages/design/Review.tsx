@@ -3,6 +3,7 @@ import { Alert, Badge, Button, Group, List, Modal, Stack, Text } from "@mantine/
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
 import { applyDesign, type EntityDesign, previewDesign, type SchemaChange } from "../../api/design";
+import { useEntity } from "../../api/hooks";
 import type { Api } from "../../api/types";
 import { Dependents } from "../../ui/Dependents";
 import { describeDetail, type FormError, offlineImpact, toFormError } from "./labels";
@@ -92,11 +93,14 @@ function ChangeSummary({ change, dependents }: { change: SchemaChange; dependent
     retire: i18n.t("Deactivated"),
     restore: i18n.t("Reactivated"),
   };
+  const entity = useEntity(change.entity);
+  const existing = change.field ? entity?.fields.find((f) => f.name === change.field) : entity;
+  const name = existing?.label ?? change.field ?? change.entity;
   const offlineNote = offlineImpact(change);
   return (
     <div>
       <Group gap="xs">
-        <Text fw={600}>{change.field ?? change.entity}</Text>
+        <Text fw={600}>{name}</Text>
         <Badge variant="light" tt="none">
           {actionLabels[change.action]}
         </Badge>
@@ -106,7 +110,7 @@ function ChangeSummary({ change, dependents }: { change: SchemaChange; dependent
           <List.Item key={detail}>{describeDetail(detail)}</List.Item>
         ))}
       </List>
-      <Dependents name={change.field ?? change.entity} items={dependents} />
+      <Dependents name={name} items={dependents} />
       {change.records !== undefined && (
         <Alert color="orange" mt="xs" p="xs">
           {i18n.t(

@@ -156,7 +156,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
           </Menu>
         </Group>
       </div>
-      {deleteRecord.error && (
+      {deleteRecord.error && dialog !== "delete" && (
         <Text c="red" role="alert">
           {deleteRecord.error.message}
         </Text>

@@ -8,6 +8,7 @@ import { FormDialog } from "./FormDialog";
 interface Props {
   title: string;
   label: string; // of the button that runs the action
+  color?: string; // of that button
   action: () => Promise<unknown>;
   width?: number; // pixels
   onClose: () => void;
@@ -15,7 +16,7 @@ interface Props {
 }
 
 // ActionDialog asks for confirmation or input, and runs an action. It closes on success, and otherwise shows the error.
-export function ActionDialog({ title, label, action, width, onClose, children }: Props) {
+export function ActionDialog({ title, label, action, color, width, onClose, children }: Props) {
   const run = useMutation({ mutationFn: () => action(), onSuccess: () => onClose() });
   return (
     <FormDialog title={title} width={width} onClose={onClose}>
@@ -32,7 +33,7 @@ export function ActionDialog({ title, label, action, width, onClose, children }:
             <Button variant="default" onClick={onClose}>
               {i18n.t("Cancel")}
             </Button>
-            <Button type="submit" loading={run.isPending}>
+            <Button type="submit" color={color} loading={run.isPending}>
               {label}
             </Button>
           </Group>
