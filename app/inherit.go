@@ -12,19 +12,41 @@ import (
 // caller may not set the field, the op is left unchanged and the value is derived when the mutation is
 // evaluated.
 func addInheritedValues(rd, unscoped *store.Reader, ops []crm.Op) error {
-	for i, op := range ops {
+	for i := range ops {
 		in, err := derive.Inherited(unscoped, ops, i)
 		if err != nil {
 			return err
 		}
-		if in.Value.IsNull() {
-			continue
-		}
-		op.Cells = append(slices.DeleteFunc(slices.Clone(op.Cells), func(c crm.Input) bool { return c.Field == in.Field }), in)
-		SortInputs(op.Cells)
-		if rd.PrecheckOps([]crm.Op{op}) == nil {
-			ops[i] = op
+		if !in.Value.IsNull() {
+			setIfPermitted(rd, &ops[i], in)
 		}
 	}
 	return nil
+}
+
+// addLineTaxes completes the tax of the lines in req; see [derive.LineTax]. Imported lines keep the tax that they had.
+func addLineTaxes(rd, unscoped *store.Reader, req crm.Request) error {
+	if crm.IsImportIntent(req.Intent) {
+		return nil
+	}
+	for i := range req.Ops {
+		inputs, err := derive.LineTax(unscoped, req.Ops, i)
+		if err != nil {
+			return err
+		}
+		for _, in := range inputs {
+			setIfPermitted(rd, &req.Ops[i], in)
+		}
+	}
+	return nil
+}
+
+// setIfPermitted makes op set a value, unless the caller may not set the field.
+func setIfPermitted(rd *store.Reader, op *crm.Op, in crm.Input) {
+	changed := *op
+	changed.Cells = append(slices.DeleteFunc(slices.Clone(op.Cells), func(c crm.Input) bool { return c.Field == in.Field }), in)
+	SortInputs(changed.Cells)
+	if rd.PrecheckOps([]crm.Op{changed}) == nil {
+		*op = changed
+	}
 }

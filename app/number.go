@@ -74,7 +74,7 @@ func setsNumber(op crm.OpJSON, f *crm.Field, number crm.Value) bool {
 }
 
 func (a *App) checkDocumentNumber(unscoped *store.Reader, e *crm.Entity, f *crm.Field, number crm.Value) error {
-	site, ok := crm.SiteOfNumber(f.Series, number.Str())
+	site, ok := f.SiteOfNumber(number.Str())
 	if !ok || !a.cfg.Master && strings.EqualFold(site, a.cfg.Site) {
 		return nil
 	}

@@ -68,6 +68,9 @@ func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, 
 		return a.checkLease(c)
 	})
 	if err == nil {
+		err = a.fixIssuedDocuments(ctx, c, schema, &req)
+	}
+	if err == nil {
 		err = a.attachKey(c, &req)
 	}
 	if err != nil {
@@ -168,6 +171,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if err := a.useHomeTerritory(rd, &req); err != nil {
 			return err
 		}
+		if err := addLineTaxes(rd, unscoped, req); err != nil {
+			return err
+		}
 		if err := addInheritedValues(rd, unscoped, req.Ops); err != nil {
 			return err
 		}
@@ -207,7 +213,7 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 // Authorize returns an error if the actor lacks permission for the edit, or cannot see a record that it links
 // to or bookmarks.
 func Authorize(rd *store.Reader, req crm.Request) error {
-	if err := rd.PrecheckOps(req.Ops); err != nil {
+	if err := cmp.Or(rd.PrecheckOps(req.Ops), checkInternalFields(rd, req.Ops)); err != nil {
 		return err
 	}
 	if err := rd.CheckLinks(req.Ops); err != nil {

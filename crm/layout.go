@@ -62,7 +62,7 @@ func LayoutOf(e *Entity, fallback Layout) Layout {
 		out = e.Layout.without(isRetired).or(out)
 	}
 	for _, f := range e.Fields {
-		if e.maintainsForSetting(f) && !slices.Contains(out.Hidden, f.Name) {
+		if (f.Internal || e.maintainsForSetting(f)) && !slices.Contains(out.Hidden, f.Name) {
 			out.Hidden = append(slices.Clip(out.Hidden), f.Name)
 		}
 	}

@@ -43,6 +43,9 @@ func FormatOps(s *Schema, ops []Op) []OpJSON {
 			opJSON.Op, opJSON.Into, op.Cells = "merge", survivorID.String(), nil
 		}
 		for i, c := range op.Cells {
+			if e != nil && e.FieldByID(c.Field) != nil && e.FieldByID(c.Field).Internal {
+				continue // derived again if the op is applied
+			}
 			if e != nil {
 				c.Value = e.FieldByID(c.Field).Display(c.Value)
 			}

@@ -100,7 +100,7 @@ type Field struct {
 	Money     bool        `json:"money,omitempty"`     // a Decimal that carries a currency
 	Percent   bool        `json:"percent,omitempty"`   // a Decimal in percent, from 0 to 100
 	Max       int         `json:"max,omitempty"`       // longest text in bytes; 0 is MaxText
-	Series    string      `json:"series,omitempty"`    // document number series: "ORD"; see DocumentNumber
+	Series    string      `json:"series,omitempty"`    // document number series: "ORD"; see Field.Numbering
 	Default   string      `json:"default,omitempty"`   // parsed by ParseText when a new record omits the field
 	Options   []Option    `json:"options,omitempty"`   // for a Choice or Choices: the allowed values; empty allows any text
 	Moves     [][2]string `json:"moves,omitempty"`     // for the Transition policy: the allowed (from, to) pairs; empty allows all
@@ -111,6 +111,12 @@ type Field struct {
 	// Lookup is for a Text that names a record by its key: LookupSite, LookupTerritory or LookupTemplate. Nodes
 	// refuse an unknown key, and the web app offers a picker.
 	Lookup string `json:"lookup,omitempty"`
+
+	NumberFormat string `json:"number_format,omitempty"` // for a Series: see IsNumberFormat; "" is the series, a dash and six digits
+	NumberStart  int64  `json:"number_start,omitempty"`  // for a Series: the lowest counter that a new record gets
+
+	// Internal marks a ReadOnly field that only callers with full access see. A node may add its value to an op.
+	Internal bool `json:"internal,omitempty"`
 
 	// AllowCycles is for a Link to its own entity that is not a hierarchy, such as a spouse. Without it, the
 	// link must never lead back to its record.

@@ -171,6 +171,7 @@ var optionLabels = map[string]string{"move": "Transition", "parked": "Held for r
 
 func systemEntities() []*Entity {
 	return append([]*Entity{
+		logoEntity(),
 		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
 			field(MetaNumber, "number", "Number", Integer).with(unique), field(MetaName, "name", "Name", Text).with(unique),
 			field(MetaDefinition, "definition", "Definition", Text).with(required)}},

@@ -10,7 +10,7 @@ const (
 const (
 	MailServerSettings     FieldID = 16 // JSON; empty after a removal
 	MailServerWebAddress   FieldID = 17
-	MailSecretsServer FieldID = 16 // the title of the secrets
+	MailSecretsServer      FieldID = 16 // the title of the secrets
 	MailServerPassword     FieldID = 18 // or the OAuth client secret
 	MailServerRefreshToken FieldID = 19
 	MailServerDKIMKey      FieldID = 20

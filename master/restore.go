@@ -223,7 +223,7 @@ func (o Restoration) skipNumbers(tx *store.Tx) error {
 		return err
 	}
 	state.LastSeq += crm.Seq(n) * 1000
-	return errors.Join(tx.SetNode(state), tx.SkipNumbers(crm.EntityNode, n), tx.SkipNumbers(crm.EntityTerritory, n),
+	return errors.Join(advanceToStart(tx), tx.SetNode(state), tx.SkipNumbers(crm.EntityNode, n), tx.SkipNumbers(crm.EntityTerritory, n),
 		tx.SetMeta(metaSkippedNumbers, binary.BigEndian.AppendUint64(nil, uint64(skipped+n))))
 }
 

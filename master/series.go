@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -30,17 +28,33 @@ func lastNumber(tx *store.Tx, e *crm.Entity, f *crm.Field) (int64, error) {
 	if len(b) == 8 {
 		return int64(binary.BigEndian.Uint64(b)) + skipped, nil
 	}
-	highest := int64(0)
+	highest, counterOf := int64(0), f.Numbering("").Parser()
 	for r, err := range tx.Scan(e.ID) {
 		if err != nil {
 			return 0, err
 		}
-		digits, ok := strings.CutPrefix(r.Value(f.ID).Str(), f.Series+"-")
-		if n, err := strconv.ParseInt(digits, 10, 62); ok && err == nil { // 62 bits leave room to increment
-			highest = max(highest, n)
-		}
+		highest = max(highest, counterOf(r.Value(f.ID).Str()))
 	}
 	return highest + skipped, nil
+}
+
+// advanceToStart moves each series that has not reached its starting number to just before it. A restore skips numbers from there,
+// because that is where the masters continued after the backup.
+func advanceToStart(tx *store.Tx) error {
+	numbers := map[string]int64{}
+	for _, e := range tx.Schema().Entities {
+		for _, f := range e.Fields {
+			if f.NumberStart == 0 {
+				continue
+			}
+			last, err := lastNumber(tx, e, f)
+			if err != nil {
+				return err
+			}
+			numbers[f.Series] = max(last, f.NumberStart-1)
+		}
+	}
+	return putNumbers(tx, numbers)
 }
 
 // putNumbers stores the last numbers that a decision issued.

@@ -2,8 +2,7 @@ package replica
 
 import (
 	"slices"
-	"strconv"
-	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -42,7 +41,7 @@ func (w *writer) assignNumbers(m *crm.Mutation) (bool, error) {
 			if f.Series == "" || f.Retired || hasValue(op, f.ID) {
 				continue
 			}
-			v, err := w.nextNumber(e, f)
+			v, err := w.nextNumber(e, f, m.UTCOffset.Date(m.HLC.Time()).Time())
 			if err != nil {
 				return false, err
 			}
@@ -73,18 +72,21 @@ func withoutField(cells []crm.Input, f crm.FieldID) []crm.Input {
 }
 
 // nextNumber allocates the next free number, skipping any that a user entered manually.
-func (w *writer) nextNumber(e *crm.Entity, f *crm.Field) (crm.Value, error) {
+func (w *writer) nextNumber(e *crm.Entity, f *crm.Field, today time.Time) (crm.Value, error) {
 	issuer, err := issuerName(w.j, w.tx, w.identity)
 	if err != nil {
 		return crm.Value{}, err
 	}
-	series := f.Series + "-" + issuer
+	series, numbering := f.Series+"-"+issuer, f.Numbering(issuer)
 	n, err := w.j.NextInSeries(series)
 	if err == nil && n == 1 {
-		n, err = w.seedSeries(e, f, series)
+		n, err = w.seedSeries(e, f, series, numbering)
+	}
+	if err == nil && n < f.NumberStart {
+		n, err = f.NumberStart, w.j.SetSeries(series, f.NumberStart)
 	}
 	for ; err == nil; n, err = w.j.NextInSeries(series) {
-		v := crm.DocumentNumber(series, n)
+		v := numbering.Format(n, today)
 		_, taken, err := w.view.Lookup(e, f, v)
 		if err != nil || !taken {
 			return v, err
@@ -95,16 +97,13 @@ func (w *writer) nextNumber(e *crm.Entity, f *crm.Field) (crm.Value, error) {
 
 // seedSeries initializes a series that is new to this journal and returns its next number. It continues
 // after the highest number in the records, such as imported ones.
-func (w *writer) seedSeries(e *crm.Entity, f *crm.Field, series string) (int64, error) {
-	highest := int64(0)
+func (w *writer) seedSeries(e *crm.Entity, f *crm.Field, series string, numbering crm.Numbering) (int64, error) {
+	highest, counterOf := int64(0), numbering.Parser()
 	for rec, err := range w.tx.Scan(e.ID) {
 		if err != nil {
 			return 0, err
 		}
-		digits, ok := strings.CutPrefix(rec.Value(f.ID).Str(), series+"-")
-		if n, err := strconv.ParseInt(digits, 10, 64); ok && err == nil {
-			highest = max(highest, n)
-		}
+		highest = max(highest, counterOf(rec.Value(f.ID).Str()))
 	}
 	if highest == 0 {
 		return 1, nil

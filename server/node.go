@@ -222,7 +222,9 @@ func (n *Node) open() error {
 	n.reports = reports.New(n.app, columnBytes)
 	n.analytics = analytics.New(n.app, n.reports.Columns())
 	n.app.SetSegmentResolver(n.analytics.ResolveSegment)
-	if n.reports.Fonts, err = pdf.LoadFonts(n.settings.PDFFonts); err != nil {
+	if len(n.settings.PDFFonts) == 0 {
+		n.reports.Fonts = pdf.SystemFonts(n.env.Logger)
+	} else if n.reports.Fonts, err = pdf.LoadFonts(n.settings.PDFFonts); err != nil {
 		return config.Invalid("pdf_fonts", "%v", err)
 	}
 	if n.master != nil {

@@ -66,7 +66,9 @@ func (n *Node) serveJobs(ctx context.Context, c net.Conn) {
 // bootstrap initializes the cluster when its first master first runs, and then clears the bootstrap flag
 // in node.json.
 func (n *Node) bootstrap(ctx context.Context) error {
-	builtin := slices.Concat(catalog.Requests("cluster"), []crm.Request{catalog.PipelineRequest("cluster"), catalog.PrivacyRequest("cluster")}, catalog.DashboardRequests("cluster"), catalog.RoleRequests("cluster"))
+	builtin := slices.Concat(catalog.Requests("cluster"),
+		[]crm.Request{catalog.PipelineRequest("cluster"), catalog.PrivacyRequest("cluster"), catalog.PaymentTermsRequest("cluster")},
+		catalog.DashboardRequests("cluster"), catalog.RoleRequests("cluster"))
 	if err := n.master.Bootstrap(ctx, master.Initial{Catalog: builtin}); err != nil {
 		if ctx.Err() != nil {
 			return nil // the next start resumes the bootstrap

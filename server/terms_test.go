@@ -1,9 +1,11 @@
 package server
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 // An invoice that a branch issued offline keeps the due date that the customer received.
@@ -28,5 +30,58 @@ func TestPaymentTerms_OfAnOfflineInvoiceHold(t *testing.T) {
 		_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Later"}, waitCommitted)
 		must(t, err)
 		wantCount(t, master, "invoice", `due_date == date("2026-03-02")`, 1)
+	})
+}
+
+// Head office changes everything that an offline branch's invoice printed, and numbers its own invoices in a new format.
+func TestInvoice_IssuedOfflineKeepsItsDetailsAndNumber(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		ctx := t.Context()
+		create := func(n *testNode, entity string, fields api.Fields) string {
+			created, err := n.api.Create(ctx, entity, fields, 0)
+			must(t, err)
+			return created.Item.ID
+		}
+		setFormat := func(format string) {
+			var spec schemadiff.Spec
+			text := `{"entities":[{"name":"invoice","fields":[{"name":"number","number_start":500,"number_format":"` + format + `"}]}]}`
+			must(t, json.Unmarshal([]byte(text), &spec))
+			_, err := master.api.ApplySchema(ctx, spec, false)
+			must(t, err)
+		}
+		setFormat("F{0000}")
+		ids := map[string]string{
+			"letterhead":   create(master, "letterhead", api.Fields{"name": "Seller"}),
+			"account":      create(master, "account", api.Fields{"name": "Bolt", "territory": "iberia"}),
+			"tax_rate":     create(master, "tax_rate", api.Fields{"name": "Standard", "rate": "20", "is_default": true}),
+			"payment_term": create(master, "payment_term", api.Fields{"name": "Prompt", "days": 5, "is_default": true}),
+		}
+		catchUp(t, branch)
+		master.stop()
+		waitConnected(t, branch, false)
+		draft := api.Fields{"account": ids["account"], "invoice_date": "2026-01-01", "currency": "EUR"}
+		invoice := create(branch, "invoice", draft)
+		create(branch, "invoice_line", api.Fields{"invoice": invoice, "quantity": "1", "unit_price": "100 EUR"})
+		_, err := branch.api.Patch(ctx, "invoice", invoice, "", api.Fields{"status": "issued"}, 0)
+		must(t, err)
+		branch.stop()
+
+		master = startNode(t, master.settings)
+		eventually(t, master.backend().Ready)
+		for entity, fields := range map[string]api.Fields{"letterhead": {}, "account": {}, "tax_rate": {"rate": "25"}, "payment_term": {"days": 9}} {
+			fields["name"] = "Renamed"
+			_, err = master.api.Patch(ctx, entity, ids[entity], "", fields, waitCommitted)
+			must(t, err)
+		}
+		create(master, "invoice", draft)
+		setFormat("{0}")
+		create(master, "invoice", draft)
+		branch = startNode(t, branch.settings)
+		_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Later"}, waitCommitted)
+		must(t, err)
+		wantCount(t, master, "invoice", `number in ["F0500", "501"] && due_date == date("2026-01-10")`, 2)
+		wantCount(t, master, "invoice", `number == "F-LISBON-0500" && due_date == date("2026-01-06") && total == 120`, 1)
+		wantCount(t, master, "invoice", `snapshot.contains("Seller") && !snapshot.contains("Renamed")`, 1)
 	})
 }

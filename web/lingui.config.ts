@@ -11,15 +11,23 @@ const signInExtractor: typeof extractor = {
   },
 };
 
+// PDF files are rendered by the server, with the app's catalog. Their messages are say("…") and texts.Say("…").
+const pdfExtractor: typeof extractor = {
+  match: (file) => file.endsWith(".go"),
+  extract(file, code, onMessage) {
+    for (const [, id = ""] of code.matchAll(/\b[sS]ay\("([^"]+)"/g)) onMessage({ id, origin: [file, 0] });
+  },
+};
+
 export default defineConfig({
   sourceLocale: "en",
   locales: ["en", "fr", "es", "sk"],
   catalogs: [
-    { path: "src/locales/{locale}", include: ["src"], exclude: ["src/portal/**"] },
+    { path: "src/locales/{locale}", include: ["src", "../app/channel/document"], exclude: ["src/portal/**"] },
     { path: "src/portal/locales/{locale}", include: ["src/portal"] }, // the only messages sent to customers
     { path: "src/signin/locales/{locale}", include: ["../server/httpapi/page"] },
   ],
-  extractors: [signInExtractor, extractor],
+  extractors: [signInExtractor, pdfExtractor, extractor],
   format: formatter({ lineNumbers: false }),
   orderBy: "messageId",
 });

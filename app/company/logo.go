@@ -29,7 +29,7 @@ func ValidateLogo(_ *store.Reader, req *crm.Request, _ time.Time) error {
 			continue
 		}
 		if logo := op.Draft().Value(catalog.LetterheadLogo).Str(); logo != "" {
-			if err := checkLogo(logo); err != nil {
+			if _, err := DecodeLogo(logo); err != nil {
 				return err
 			}
 		}
@@ -37,25 +37,27 @@ func ValidateLogo(_ *store.Reader, req *crm.Request, _ time.Time) error {
 	return nil
 }
 
-func checkLogo(url string) error {
+// DecodeLogo returns the image in a data URL. It refuses the same images as [ValidateLogo].
+func DecodeLogo(url string) (image.Image, error) {
 	notImage := app.Invalid("logo", "not an intact PNG or JPEG image in a data URL; upload one under Settings > Company")
 	parts := logoPattern.FindStringSubmatch(url)
 	if parts == nil {
-		return notImage
+		return nil, notImage
 	}
 	content, err := base64.StdEncoding.DecodeString(parts[2])
 	if err != nil {
-		return notImage
+		return nil, notImage
 	}
 	size, format, err := image.DecodeConfig(bytes.NewReader(content))
 	if err != nil || format != parts[1] {
-		return notImage
+		return nil, notImage
 	}
 	if side := max(size.Width, size.Height); side > maxLogoSide {
-		return app.Invalid("logo", "a side of the image has %d pixels; scale it down to %d", side, maxLogoSide)
+		return nil, app.Invalid("logo", "a side of the image has %d pixels; scale it down to %d", side, maxLogoSide)
 	}
-	if _, _, err := image.Decode(bytes.NewReader(content)); err != nil {
-		return notImage
+	decoded, _, err := image.Decode(bytes.NewReader(content))
+	if err != nil || decoded.Bounds().Empty() {
+		return nil, notImage
 	}
-	return nil
+	return decoded, nil
 }

@@ -77,3 +77,12 @@ type Fax struct {
 	Missing  []string `json:"missing,omitempty" doc:"Merge fields that were left empty"`
 	PDF      []byte   `json:"pdf,omitempty" doc:"Only in a preview"`
 }
+
+// A DocumentWarning names a part that an invoice or a credit note lacks. It does not prevent issuing.
+type DocumentWarning struct {
+	Code    string `json:"code" doc:"Such as seller_address or due_date"`
+	Message string `json:"message"`
+	Entity  string `json:"entity,omitempty" doc:"With record and field, the value concerned"`
+	Record  string `json:"record,omitempty"`
+	Field   string `json:"field,omitempty"`
+}

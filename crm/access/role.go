@@ -111,6 +111,9 @@ func (p permission) allowsEverything() bool {
 
 // denies reports whether the permission denies the action on the field.
 func (p permission) denies(a Action, f *crm.Field) bool {
+	if f.Internal { // a node sets it in the name of any user
+		return a != Create && a != Edit
+	}
 	return slices.Contains(p.hidden, f.Name) || len(p.visibleFields) > 0 && !slices.Contains(p.visibleFields, f.Name) || (a == Create || a == Edit) && slices.Contains(p.readOnly, f.Name)
 }
 

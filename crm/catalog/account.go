@@ -30,10 +30,12 @@ func account() *crm.Entity {
 			text(35, "territory", "Territory", lookup(crm.LookupTerritory), indexed, maxBytes(40), alias("Territory code", "Sales territory")),
 			text(36, "currency", "Currency", maxBytes(3), alias("CurrencyIsoCode", "Currency code")),
 			money(37, "credit_limit", "Credit limit"),
-			text(38, "payment_terms", "Payment terms", maxBytes(255), policy(crm.Review), alias("Terms", "Contract terms")),
+			paymentTerms(38, policy(crm.Review), alias("Terms", "Contract terms")),
 			setting(39, "price_book", "Price book", "price_book", alias("Price list")),
 			setting(40, "service_level", "Service level", "service_level", alias("SLA", "Support level")),
-			encrypted(41, "tax_id", "Tax ID", indexed, maxBytes(40), alias("Tax number", "VAT number", "VAT id", "Tax registration number", "NIF", "USt-IdNr")),
+			encrypted(41, "tax_id", "Tax ID", indexed, maxBytes(40), alias("Tax number", "Tax registration number", "NIF")),
 			encrypted(42, "bank_account", "Bank account", indexed, maxBytes(42), iban, alias("IBAN", "Bank account number")),
+			text(140, "vat_number", "VAT number", maxBytes(40), alias("VAT id", "VAT no", "VAT registration number", "USt-IdNr", "Numéro de TVA")),
+			text(141, "tax_exemption", "Tax exemption reason", maxBytes(255)),
 		}}
 }

@@ -80,13 +80,17 @@ const (
 
 	PriceBook crm.EntityID = 133
 	Team      crm.EntityID = 134
+
+	TaxRate     crm.EntityID = 140
+	PaymentTerm crm.EntityID = 141
 )
 
 // Entities returns new copies of the built-in entity definitions. Each entity comes after the entities
 // that it links to, so every prefix of the list is a valid schema.
 func Entities() []*crm.Entity {
 	return []*crm.Entity{
-		user(), team(), priceBook(), queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(), campaign(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
+		user(), team(), priceBook(), taxRate(), paymentTerm(),
+		queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(), campaign(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
 		allocation(), creditLimit(),
 		quote(), quoteLine(), order(), orderLine(), shipment(), shipmentLine(),
 		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),

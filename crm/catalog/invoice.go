@@ -19,14 +19,14 @@ func invoice() *crm.Entity {
 			link(24, "order", "Order", "order", alias("OrderId", "OrderNumber", "Order.OrderNumber")),
 			address(25, "billing_address", "Billing address", alias("Billing", "Bill to", "Invoice address")),
 			address(26, "shipping_address", "Shipping address", alias("Shipping", "Ship to", "Delivery address")),
-			text(30, "payment_terms", "Payment terms", maxBytes(255), alias("Terms", "Term")),
+			paymentTerms(30, alias("Terms", "Term")),
 			text(31, "description", "Description", alias("Notes", "Comments", "Remarks")),
 			text(32, "purchase_order", "PO number", searchable, maxBytes(80), alias("Purchase order number", "Customer reference")),
 			money(40, "paid", "Paid", alias("Amount paid", "TotalPaid")),
 			money(41, "credited", "Credited", alias("Amount credited")),
 			money(42, "balance", "Balance", alias("Amount due", "Balance due", "Outstanding", "Open amount")),
 			choice(43, "payment_status", "Payment status", options("open", "partly_paid", "settled"), alias("Payment state")),
-			importedFlag(), importedTotal(),
+			importedFlag(), importedTotal(), snapshot(),
 		)}
 }
 

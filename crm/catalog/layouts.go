@@ -19,7 +19,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		list: "name type industry phone email rating owner", card: "industry phone owner", header: "phone website industry owner", create: "name phone email website industry",
 		page: `Contact details: name phone email website fax
 			Company: legal_name account_number type industry rating number_of_employees annual_revenue parent owner territory tags description
-			Terms: currency payment_terms credit_limit price_book service_level tax_id bank_account
+			Terms: currency payment_terms credit_limit price_book service_level vat_number tax_exemption tax_id bank_account
 			` + addressesSection},
 	Contact: {
 		list: "last_name account title email phone owner", card: "account title email phone", header: "account title email phone", create: "first_name last_name account title email phone",
@@ -75,7 +75,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	Shipment:    {list: "tracking_number order status carrier shipped_date delivered_date", card: "order carrier shipped_date", header: "order carrier shipped_date delivered_date", create: "order carrier tracking_number"},
 	ReturnOrder: {list: "number order status reason return_date credit_note", card: "order reason return_date", header: "order reason return_date", create: "order reason return_date description"},
 	Feedback:    {list: "kind score sentiment account contact given_at comment", card: "account given_at comment", header: "account contact given_at", create: "kind score account contact comment"},
-	Product:     {list: "name code family unit_price units_in_stock active", card: "code family unit_price", header: "code family unit_price units_in_stock", create: "name code family unit_price unit"},
+	Product:     {list: "name code family unit_price units_in_stock active", card: "code family unit_price", header: "code family unit_price units_in_stock", create: "name code family unit_price tax_code unit"},
 	Price:       {list: "product book price min_quantity valid_from valid_until", card: "product price valid_from"},
 	Article:     {list: "title status category language public owner", card: "category language owner", header: "category language owner", create: "title body status category"},
 	SavedReply:  {list: "name body owner", card: "body", create: "name body"},
@@ -98,6 +98,8 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	Queue:           {list: "name email description", create: "name email"},
 	Calendar:        {list: "name hours holidays time_zone", hidden: "clock_changes"},
 	WebForm:         {list: "title name creates active assignee queue", card: "name assignee", create: "title name creates form_fields"},
+	TaxRate:         {list: "name rate is_default", create: "name rate is_default"},
+	PaymentTerm:     {list: "name days end_of_month is_default", create: "name days end_of_month is_default"},
 	Letterhead:      {list: "name site address tax_number email"},
 }
 

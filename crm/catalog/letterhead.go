@@ -25,5 +25,6 @@ func letterhead() *crm.Entity {
 			choice(88, "fiscal_year_start", "First month of fiscal year",
 				options("january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december")),
 			text(LetterheadLogo, "logo", "Logo"),
+			yesNo(140, "is_default", "Default", internal, indexed),
 		}}
 }

@@ -52,6 +52,9 @@ func UpgradeRequests(s *crm.Schema) []crm.Request {
 	if added["retention_rule"] && added["processing"] {
 		out = append(out, PrivacyRequest("cluster"))
 	}
+	if added["payment_term"] {
+		out = append(out, PaymentTermsRequest("cluster"))
+	}
 	if added["saved_report"] && added["dashboard_card"] {
 		out = append(out, DashboardRequests("cluster")...)
 	}

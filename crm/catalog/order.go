@@ -27,7 +27,7 @@ func order() *crm.Entity {
 			link(33, "opportunity", "Opportunity", "opportunity", alias("OpportunityId", "Opportunity.Name", "Deal", "Deal name")),
 			address(40, "billing_address", "Billing address", alias("Billing", "Bill to", "Invoice address")),
 			link(41, "quote", "Quote", "quote", alias("QuoteId", "QuoteNumber", "Quote.QuoteNumber")),
-			text(42, "payment_terms", "Payment terms", maxBytes(255), alias("Terms", "Term")),
+			paymentTerms(42, alias("Terms", "Term")),
 			choice(45, "shipment_status", "Shipment status", fulfillmentStatus, derived),
 			choice(46, "invoice_status", "Invoice status", fulfillmentStatus, derived),
 			text(50, "site", "Site", lookup(crm.LookupSite), indexed, maxBytes(120)),

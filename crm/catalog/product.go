@@ -50,5 +50,6 @@ func product() *crm.Entity {
 			money(27, "cost", "Cost", alias("buyPrice", "Purchase price", "Unit cost")),
 			text(28, "vendor", "Vendor", maxBytes(255), alias("productVendor", "Supplier", "SupplierID", "Manufacturer")),
 			yesNo(29, "discontinued", "Discontinued", alias("Is discontinued")),
+			namedTax(),
 		}}
 }

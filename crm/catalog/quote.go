@@ -18,7 +18,7 @@ func quote() *crm.Entity {
 			link(24, "opportunity", "Opportunity", "opportunity", alias("OpportunityId", "Opportunity.Name", "Deal", "Deal name")),
 			address(25, "billing_address", "Billing address", alias("Billing", "Bill to", "Quote to")),
 			address(26, "shipping_address", "Shipping address", alias("Shipping", "Ship to", "Delivery address")),
-			text(30, "payment_terms", "Payment terms", maxBytes(255), alias("Terms", "Term")),
+			paymentTerms(30, alias("Terms", "Term")),
 			text(31, "description", "Description", alias("Notes", "Comments", "Remarks")),
 		)}
 }

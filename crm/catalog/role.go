@@ -53,7 +53,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms,rating,description
 		contact territory none none none none none -description,lead_source
 		order territory none none none none none -subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total,currency,price_book,payment_terms,credit_limit,credit_used,shortfall
-		order_line territory none none none none none -unit_price,discount,tax_rate,amount,invoiced
+		order_line territory none none none none none -unit_price,discount,tax_code,tax_rate,amount,invoiced
 		shipment,shipment_line territory territory territory own territory none
 		return_order,return_order_line territory territory territory none none none`},
 	{"auditor", `
@@ -68,7 +68,7 @@ var builtinRoles = []struct{ name, permissions string }{
 	// account. They see only the fields listed here, so a new field is hidden by default.
 	{"customer", `
 		contact own none own none none none +account,salutation,first_name,middle_name,last_name,suffix,title,email,phone,mobile_phone,home_phone,fax,mailing_address,do_not_call,has_opted_out_of_email,locale =account,email
-		account team none none none none none +name,account_number,phone,website,billing_address,shipping_address
+		account team none none none none none +name,legal_name,vat_number,tax_exemption,account_number,phone,website,billing_address,shipping_address
 		order team none none none none none +number,account,contact,status,order_date,required_date,shipped_date,ship_name,shipping_address,billing_address,purchase_order,payment_terms,shipment_status,` + customerTotalFields + `
 		invoice team none none none none none +number,account,contact,order,status,invoice_date,due_date,shipping_address,billing_address,purchase_order,payment_terms,paid,credited,balance,payment_status,` + customerTotalFields + `
 		credit_note team none none none none none +number,invoice,status,credit_date,` + customerTotalFields + `
@@ -89,8 +89,8 @@ var importingRoles = []string{"admin", "manager", "sales", "service", "billing"}
 
 // Fields of a document and of a line item that customers can see.
 const (
-	customerTotalFields = "currency,subtotal,discount,discount_amount,tax_amount,tax_included,freight,total"
-	customerLineFields  = "product,line_number,quantity,unit_price,discount,description,tax_rate,amount"
+	customerTotalFields = "currency,subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total"
+	customerLineFields  = "product,line_number,quantity,unit_price,discount,description,tax_code,tax_rate,amount"
 )
 
 // personalPermissions covers each user's own views, reports and similar records, in the format of

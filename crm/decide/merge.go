@@ -115,7 +115,7 @@ func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Inp
 	switch {
 	case f == nil:
 		return reject(crm.CodeUnknownField, fmt.Sprintf("%s.%d", e.Name, in.Field), "no such field in the schema at this time")
-	case f.ID < crm.FirstField || f.ReadOnly && !(f.Historical && op.Kind.MayCreate()):
+	case f.ID < crm.FirstField || f.ReadOnly && !f.Internal && !(f.Historical && op.Kind.MayCreate()):
 		return reject(crm.CodeReadOnly, f.Name, "the field is set by the system")
 	case d.retirementApplies(f.Retired) && !in.Value.IsNull():
 		return reject(crm.CodeRetired, f.Name, "the field is retired: omit it, or ask an administrator to reactivate it")

@@ -17,9 +17,11 @@ func (d *decider) assignSeriesNumbers(e *crm.Entity, r *crm.Record) error {
 			continue
 		}
 		n, err := d.lastNumber(e, f)
+		n = max(n, f.NumberStart-1)
+		numbering, today := f.Numbering(""), d.m.UTCOffset.Date(d.env.HLC.Time()).Time()
 		for taken := true; taken && err == nil; {
 			n++
-			taken, err = d.numberTaken(e, f, crm.DocumentNumber(f.Series, n))
+			taken, err = d.numberTaken(e, f, numbering.Format(n, today))
 		}
 		if err != nil {
 			return err
@@ -28,7 +30,7 @@ func (d *decider) assignSeriesNumbers(e *crm.Entity, r *crm.Record) error {
 			d.numbers = map[string]int64{}
 		}
 		d.numbers[f.Series] = n
-		d.put(r, f.ID, crm.DocumentNumber(f.Series, n))
+		d.put(r, f.ID, numbering.Format(n, today))
 	}
 	return nil
 }

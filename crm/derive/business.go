@@ -49,7 +49,10 @@ var steps = []func(*decide.Draft) error{
 	invariant.MarkImported,
 	inheritValues,
 	checkPayments,
+	checkPaymentTerms,
+	keepOneDefault,
 	updateDueDates,
+	alignLineTaxes,
 	followConversions,
 	assignAccounts,
 	applyMessages,
@@ -68,6 +71,8 @@ var steps = []func(*decide.Draft) error{
 	updateConsents,
 	followTemplateRenames,
 	assignOwners,
+	updateLetterheads,
+	snapshotIssued,
 }
 
 // Derive runs all derivations in order. Among other things, it assigns records to accounts, records stage
@@ -147,7 +152,9 @@ var otherDerivedFields = map[string][]string{
 	"lead":        {"converted_at"},
 	"order":       {"approval", "approval_reason", "shipment_status", "invoice_status"},
 	"order_line":  {"shipped", "invoiced"},
-	"invoice":     {"due_date"},
+	"invoice":     {"due_date", "snapshot"},
+	"credit_note": {"snapshot"},
+	"letterhead":  {"is_default"},
 	"message":     {"from"},
 	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, slaFields...),
 	"activity":    {"account", "contact", "repeat_from", "original_due_date"},

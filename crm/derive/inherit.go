@@ -1,8 +1,6 @@
 package derive
 
 import (
-	"slices"
-
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
@@ -86,15 +84,5 @@ func Inherited(v crm.View, ops []crm.Op, i int) (crm.Input, error) {
 	if creates, err := ops[i].Creates(v); !creates || err != nil {
 		return crm.Input{}, err
 	}
-	return e.inherited(v.Schema(), ops[i].Draft(), func(entityID crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-		r, err := v.Record(entityID, id)
-		earlier := slices.DeleteFunc(slices.Clone(ops[:i]), func(op crm.Op) bool { return op.Entity != entityID || op.Record != id })
-		switch {
-		case err != nil || len(earlier) == 0:
-			return r, err
-		case r == nil:
-			r = earlier[0].Draft()
-		}
-		return r.WithMutation(&crm.Mutation{Ops: earlier}), nil
-	})
+	return e.inherited(v.Schema(), ops[i].Draft(), recordsAfter(v, ops[:i]))
 }

@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -11,7 +12,7 @@ import (
 )
 
 // updateDueDates sets the due date of a new invoice from its payment terms, and keeps it up to date while
-// the invoice is a draft. An entered due date wins.
+// the invoice is a draft. An entered due date wins. A new invoice that has neither gets the default terms, unless it is imported.
 func updateDueDates(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -19,10 +20,13 @@ func updateDueDates(d *decide.Draft) error {
 			continue
 		}
 		due := e.value(now, "due_date")
+		if f := e.Field("payment_terms"); was == nil && due.IsNull() && f != nil && now.Value(f.ID).IsNull() && !crm.IsImportIntent(d.Mutation().Intent) {
+			d.Set(now, f.ID, defaultTerms(d.Schema()))
+		}
 		switch {
 		case was != nil && e.value(was, "status").Str() != "draft":
 		case due.IsNull(), was != nil && e.dueDateFollowsTerms(d, was, now):
-			e.setIfValid(d, now, "due_date", e.dueDateByTerms(now))
+			e.setIfValid(d, now, "due_date", e.dueDateByTerms(d, now))
 		}
 	}
 	return nil
@@ -31,15 +35,64 @@ func updateDueDates(d *decide.Draft) error {
 // dueDateFollowsTerms reports whether the invoice's due date came from its previous terms, rather than
 // from a user or a default rule.
 func (e entity) dueDateFollowsTerms(d *decide.Draft, was, now *crm.Record) bool {
-	return !e.hasEnteredValue(now, "due_date") && !d.SetByOp(now, e.Field("due_date")) && e.value(now, "due_date").Equal(e.dueDateByTerms(was))
+	return !e.hasEnteredValue(now, "due_date") && !d.SetByOp(now, e.Field("due_date")) && e.value(now, "due_date").Equal(e.dueDateByTerms(d, was))
 }
 
-func (e entity) dueDateByTerms(invoice *crm.Record) crm.Value {
-	f := e.Field("invoice_date")
-	if f == nil {
-		return crm.Value{}
+func (e entity) dueDateByTerms(d *decide.Draft, r *crm.Record) crm.Value {
+	invoice := row{e.Entity, r}
+	return DueDate(termsText(d.Schema(), invoice.get("payment_terms")), invoice.get("invoice_date"))
+}
+
+// DueDateOfNew returns the due date of a new invoice, given the values of its payment_terms and invoice_date. It is Null if the
+// terms give none.
+func DueDateOfNew(s *crm.Schema, terms, invoiceDate crm.Value) crm.Value {
+	if terms.IsNull() {
+		terms = defaultTerms(s)
 	}
-	return DueDate(textValue(e, invoice, "payment_terms"), invoice.Value(f.ID))
+	return DueDate(termsText(s, terms), invoiceDate)
+}
+
+func defaultTerms(s *crm.Schema) crm.Value {
+	if terms := defaultSetting(s, "payment_term"); terms != nil {
+		return terms.Value()
+	}
+	return crm.Value{}
+}
+
+// termsText returns the value of a payment_terms field in a form for DueDate.
+func termsText(s *crm.Schema, terms crm.Value) string {
+	if named := s.Settings("payment_term").ByKey(terms.Str()); named != nil {
+		return namedTermsText(row{s.Entity("payment_term"), named.Record})
+	}
+	return terms.Str()
+}
+
+func namedTermsText(terms row) string {
+	text := "Net " + terms.get("days").String()
+	if terms.get("end_of_month").Bool() {
+		text += " EOM"
+	}
+	return text
+}
+
+// checkPaymentTerms refuses named terms that give no due date, and those whose name would contradict it on an invoice.
+func checkPaymentTerms(d *decide.Draft) error {
+	for _, now := range d.Changes() {
+		e := entityOf(d, now)
+		terms := row{e.Entity, now}
+		if e.name() != "payment_term" || now.Deleted || terms.get("days").IsNull() {
+			continue
+		}
+		day, name := crm.DateValue(time.Date(2001, 3, 10, 0, 0, 0, 0, time.UTC)), terms.get("name").Str()
+		switch days, byName := terms.get("days").Int(), DueDate(name, day); {
+		case days < 0 || days > 999:
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: "enter a number of days from 0 to 999"})
+		case !byName.IsNull() && !byName.Equal(DueDate(namedTermsText(terms), day)):
+			message := fmt.Sprintf("the name %q means another due date than these days; change one of them", name)
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: message})
+		}
+	}
+	return nil
 }
 
 // Parts of payment terms. They match folded text in which each token is followed by one space.

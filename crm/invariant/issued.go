@@ -18,8 +18,8 @@ var billingDocuments = []string{"invoice", "credit_note"}
 var contentFields = []string{
 	"number", "account", "contact", "order", "invoice", "credit_note", "invoice_date", "credit_date", "due_date", "billing_address", "shipping_address",
 	"payment_terms", "purchase_order", "description", "reason", "currency", "price_book", "discount", "freight", "freight_tax_rate", "tax_included",
-	"subtotal", "discount_amount", "tax_amount", "total",
-	"line_number", "product", "quantity", "unit_price", "tax_rate", "amount", "order_line", "invoice_line",
+	"subtotal", "discount_amount", "tax_amount", "total", "snapshot",
+	"line_number", "product", "quantity", "unit_price", "tax_code", "tax_rate", "amount", "order_line", "invoice_line",
 }
 
 // balanceFields are computed from the payments and credit notes of an issued invoice. Users can set them

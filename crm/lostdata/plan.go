@@ -260,7 +260,7 @@ func (p *planner) isConflict(s *saved, lost crm.Stamp, cur *crm.Cell) bool {
 
 // eventFields lists derived fields that record when or where something happened. Deriving them again would give
 // the time and place of the recovery.
-var eventFields = []string{"closed_at", "responded_at", "converted_at", "from", "site"}
+var eventFields = []string{"closed_at", "responded_at", "converted_at", "from", "site", "snapshot"}
 
 // creation completes the change for a record that does not exist.
 func (p *planner) creation(c *Change) (*Change, error) {
@@ -272,7 +272,7 @@ func (p *planner) creation(c *Change) (*Change, error) {
 	c.Action, c.Title, c.rejection = Create, s.e.TitleOf(s.Record), item
 	for _, cell := range s.Cells {
 		f := s.e.FieldByID(cell.Field)
-		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical || cell.Stamp.Derived() && derive.IsOutput(s.e, f) && !slices.Contains(eventFields, f.Name) {
+		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical && !f.Internal || cell.Stamp.Derived() && derive.IsOutput(s.e, f) && !slices.Contains(eventFields, f.Name) {
 			continue
 		}
 		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value})

@@ -39,7 +39,7 @@ func (p *Person) findMentions() error {
 			}
 			continue
 		}
-		fields := p.identifiers.matchingFields(e, rec)
+		fields := p.mentioningFields(Item{Entity: e, Record: rec})
 		mentioned := len(fields) > 0
 		if !mentioned {
 			history, err := p.view.History(rec)

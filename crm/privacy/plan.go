@@ -197,7 +197,9 @@ func (p *Plan) redactOp(s Step, version crm.Version) (*crm.Op, error) {
 		if f.Kind == crm.Encrypted {
 			v = crm.Value{}
 		}
-		if f.Immutable || f.ReadOnly {
+		if isSnapshot(f) {
+			v = p.Person.redactedSnapshot(s.Item)
+		} else if f.Immutable || f.ReadOnly {
 			continue // the preview reports these fields
 		}
 		if v.IsNull() && f.Required {

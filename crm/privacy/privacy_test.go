@@ -37,8 +37,8 @@ func TestErase_APrivateCustomerAndTheirInvoice(t *testing.T) {
 	if got := tm.entitiesContaining("xylander.example"); got != nil {
 		t.Errorf("the email address remains in %v", got)
 	}
-	if got := tm.entitiesContaining("Xylander"); len(got) != 2 {
-		t.Errorf("the name is in %v, want it in the contact and the account only", got)
+	if got := tm.entitiesContaining("Xylander"); len(got) != 4 {
+		t.Errorf("the name is in %v, want it only in the contact, the account and the two retained invoices", got)
 	}
 
 	eraseExpired := func() (edits []crm.Request) {

@@ -274,10 +274,15 @@ func checkOptions(_ *crm.Schema, f *crm.Field) error {
 // checkSeries validates a number series. A series belongs to one field, because two would share its
 // counter.
 func checkSeries(s *crm.Schema, f *crm.Field) error {
-	if f.Series == "" {
-		return nil
-	}
 	switch {
+	case f.Series == "" && (f.NumberFormat != "" || f.NumberStart != 0):
+		return invalid("", "number_format and number_start apply only to a field with a series; set series too")
+	case f.Series == "":
+		return nil
+	case f.NumberFormat != "" && (!crm.IsNumberFormat(f.NumberFormat) || len(f.NumberFormat) > 40):
+		return invalid("", "number_format: want a format such as INV-{YYYY}-{0000}, with capital letters only in its first word and the counter last")
+	case f.NumberStart < 0 || f.NumberStart >= 1e12:
+		return invalid("", "number_start: want a positive number of at most 12 digits")
 	case f.Kind != crm.Text:
 		return invalid("", "series: numbers such as %s-LISBON-000001 are text; make it a field of kind text", f.Series)
 	case !seriesPattern.MatchString(f.Series):
@@ -287,6 +292,9 @@ func checkSeries(s *crm.Schema, f *crm.Field) error {
 	}
 	for _, e := range s.Entities {
 		for _, o := range e.Fields {
+			if o.Series != "" && o.Series != f.Series && o.Numbering("") == f.Numbering("") {
+				return invalid("", "number_format: %s.%s already has this format; choose another prefix", e.Name, o.Name)
+			}
 			if o != f && o.Series == f.Series {
 				return invalid("", "series: %s is already used by %s.%s; choose another prefix", f.Series, e.Name, o.Name)
 			}

@@ -73,6 +73,7 @@ var memberFormats = map[string]string{
 	"search": "true or false", "default": "a string", "options": `a list such as ["new", {"value": "won", "label": "Closed won", "color": "green"}]`,
 	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a string such as MAC", "scale": "a number of digits", "money": "true or false", "percent": "true or false",
 	"max": "a number of bytes", "policy": "latest, set, counter, transition, review or strictest", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of strings", "format": "iban",
+	"number_format": "a string such as INV-{YYYY}-{0000}", "number_start": "a whole number",
 	"allow_cycles": "true or false",
 	"lookup":       "site.name, territory.code or message_template.name",
 }

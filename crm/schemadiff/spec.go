@@ -50,7 +50,7 @@ func (m Members) Set(name string, v any) {
 var (
 	EntityMembers = []string{"label", "plural", "home", "scope", "parent", "owned", "delete", "title", "layout", "translations", "reference", "retired"}
 	FieldMembers  = []string{"label", "kind", "target", "required", "unique", "ignore_case", "indexed", "search", "default", "options", "moves", "series",
-		"scale", "money", "percent", "max", "policy", "immutable", "read_only", "allow_cycles", "aliases", "retired"}
+		"number_format", "number_start", "scale", "money", "percent", "max", "policy", "immutable", "read_only", "allow_cycles", "aliases", "retired"}
 )
 
 // UnmarshalJSON reads the flat object.

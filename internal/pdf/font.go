@@ -9,27 +9,37 @@ import (
 	"codeberg.org/go-fonts/dejavu/dejavusans"
 	"codeberg.org/go-fonts/dejavu/dejavusansbold"
 	"github.com/go-text/typesetting/font"
+	"github.com/go-text/typesetting/font/opentype"
 )
 
-// Fonts holds the fonts for characters that the built-in font lacks, in order of preference. It is safe for
-// concurrent use.
-type Fonts []*font.Font
+// Fonts returns the fonts to try for a character before the built-in one, in order of preference. isBuiltIn reports whether the
+// built-in font has the character. Fonts may be nil, and is safe for concurrent use.
+type Fonts func(r rune, isBuiltIn bool) []*font.Font
 
 // LoadFonts reads TrueType or OpenType files. If a file is a font collection, it uses the first font.
 func LoadFonts(paths []string) (Fonts, error) {
-	var fonts Fonts
+	var fonts []*font.Font
 	for _, path := range paths {
-		b, err := os.ReadFile(path)
+		f, err := loadFont(path)
 		if err != nil {
 			return nil, err
 		}
-		faces, err := font.ParseTTC(bytes.NewReader(b))
-		if err != nil || len(faces) == 0 {
-			return nil, fmt.Errorf("%s is not a TrueType or OpenType font; use a .ttf, .otf or .ttc file", path)
-		}
-		fonts = append(fonts, faces[0].Font)
+		fonts = append(fonts, f)
 	}
-	return fonts, nil
+	return func(rune, bool) []*font.Font { return fonts }, nil
+}
+
+func loadFont(path string) (*font.Font, error) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if loaders, err := opentype.NewLoaders(bytes.NewReader(b)); err == nil && len(loaders) > 0 {
+		if f, err := font.NewFont(loaders[0]); err == nil {
+			return f, nil
+		}
+	}
+	return nil, fmt.Errorf("%s is not a TrueType or OpenType font; use a .ttf, .otf or .ttc file", path)
 }
 
 // A Weight selects a variant of the built-in font, DejaVu Sans. Its values are fpdf's style names.

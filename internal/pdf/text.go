@@ -33,8 +33,9 @@ func (s Style) Em() float64 { return s.Points * 25.4 / 72 }
 type Document struct {
 	*fpdf.Fpdf
 	builtin   map[Weight]*font.Face
-	fallbacks []*font.Face
-	Missing   map[rune]bool // characters that were drawn as a box
+	fallbacks Fonts
+	faces     map[*font.Font]*font.Face // of the fallbacks used so far
+	Missing   map[rune]bool             // characters that were drawn as a box
 
 	segmenter shaping.Segmenter
 	shaper    shaping.HarfbuzzShaper
@@ -61,9 +62,7 @@ func New(title, orientation string, fallbacks Fonts) (*Document, error) {
 		d.builtin[w] = font.NewFace(f)
 	}
 	d.SetFont(builtinFamily, "", 10) // fpdf needs a font even for an empty cell
-	for _, f := range fallbacks {
-		d.fallbacks = append(d.fallbacks, font.NewFace(f))
-	}
+	d.fallbacks, d.faces = fallbacks, map[*font.Font]*font.Face{}
 	return d, nil
 }
 
@@ -108,12 +107,26 @@ func (c fontChooser) ResolveFace(r rune) *font.Face {
 	if c.isPlain(r, c.Weight) {
 		return c.builtin[c.Weight]
 	}
-	for _, face := range slices.Concat(c.fallbacks, []*font.Face{c.builtin[c.Weight]}) {
+	for _, face := range append(c.fallbackFaces(r), c.builtin[c.Weight]) {
 		if id, ok := face.NominalGlyph(r); ok && c.outline(glyph{face, id}) != nil {
 			return face
 		}
 	}
 	return c.builtin[Regular]
+}
+
+func (d *Document) fallbackFaces(r rune) (faces []*font.Face) {
+	if d.fallbacks == nil {
+		return nil
+	}
+	_, isBuiltIn := d.builtin[Regular].NominalGlyph(r)
+	for _, f := range d.fallbacks(r, isBuiltIn) {
+		if d.faces[f] == nil {
+			d.faces[f] = font.NewFace(f)
+		}
+		faces = append(faces, d.faces[f])
+	}
+	return faces
 }
 
 // shapingSize is the font size at which text is shaped; see ems.

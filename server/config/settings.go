@@ -56,7 +56,7 @@ type Settings struct {
 	MCPWriters     []string       `yaml:"mcp_writers"`     // names of the service accounts that may create and update records through MCP at this node; all others can only read
 	SQL            SQL            `yaml:"sql"`             // read-only access for BI tools over the PostgreSQL protocol
 	FileMB         int            `yaml:"file_mb"`         // maximum size in MB of an attachment uploaded at this node
-	PDFFonts       []string       `yaml:"pdf_fonts"`       // TrueType or OpenType files for scripts that the built-in font of PDF files lacks, in order of preference
+	PDFFonts       []string       `yaml:"pdf_fonts"`       // TrueType or OpenType files for scripts that the built-in font of PDF files lacks, in order of preference; by default, the installed fonts
 	Scrub          Scrub          `yaml:"scrub"`           // background verification of the node's files
 	WAN            probe.Settings `yaml:"wan"`             // WAN probes to other nodes, and client locations
 	SignIn         SignIn         `yaml:"sign_in"`         // user authentication and sessions

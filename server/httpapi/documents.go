@@ -10,8 +10,16 @@ import (
 func (s *Server) documentRoutes() (routes []route) {
 	d := s.cfg.Documents
 	for _, entity := range document.Entities {
-		routes = append(routes, newRoute("GET /api/v1/"+entity+"/{id}/pdf", "download_"+entity+"_pdf", staff, app.AuditRead,
-			handleCall(d.Download(entity)).withMediaTypes(document.MediaType), "Download one "+strings.ReplaceAll(entity, "_", " ")+" as a PDF"))
+		path, name, audience := "GET /api/v1/"+entity+"/{id}/", strings.ReplaceAll(entity, "_", " "), staff
+		if entity == "invoice" || entity == "credit_note" {
+			audience = staffAndCustomers
+		}
+		routes = append(routes, newRoute(path+"pdf", "download_"+entity+"_pdf", audience, app.AuditRead,
+			handleCall(d.Download(entity)).withMediaTypes(document.MediaType), "Download one "+name+" as a PDF"))
+		if entity != "quote" {
+			routes = append(routes, newRoute(path+"warnings", "list_"+entity+"_warnings", staff, app.AuditRead,
+				handleRead("point", d.Warnings(entity)), "List the details that one "+name+" lacks for billing"))
+		}
 	}
 	return withTag("documents", append(routes,
 		newRoute("POST /api/v1/message_template/preview", "preview_template", staff, app.AuditRead, handleRead("point", document.PreviewText), "Fill in the merge fields of a text for one record"),

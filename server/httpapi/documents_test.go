@@ -87,11 +87,6 @@ func TestDocumentPDF(t *testing.T) {
 	m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"tax_included":true,"status":"issued"}`, 200)
 	wantTexts(t, pdfPages(t, "included", []byte(m.do(t, letterWriter, "GET", path+"?language=en", "", 200)))[1], "Includes 20% tax on €79.17|€15.83", "Total|€185.00")
 
-	m.create(t, "system", "payment", `{"invoice":%q,"payment_date":"2026-03-06","amount":"185 EUR"}`, invoice)
-	if page := pdfPages(t, "paid", []byte(m.do(t, letterWriter, "GET", path+"?language=en", "", 200)))[1]; strings.Contains(page, "Please pay") {
-		t.Errorf("a paid invoice asks for payment: %s", page)
-	}
-
 	credit := m.create(t, "system", "credit_note", `{"invoice":%q,"credit_date":"2026-03-06"}`, invoice)
 	file := m.do(t, "system", "GET", "/api/v1/credit_note/"+credit+"/pdf?language=en", "", 200)
 	wantTexts(t, pdfPages(t, "credit", []byte(file))[0], "Pueblo, CO 81001", "Zoé Roy", "Original invoice|March 5, 2026")
@@ -106,7 +101,9 @@ func TestDocumentPDF(t *testing.T) {
 	m.do(t, "system", "PATCH", "/api/v1/permission/"+permission, `{"read":"own","hidden":null}`, 200)
 	m.do(t, "ivo@example.com", "GET", path, "", 403)
 	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"name":"北京"}`, 200)
-	wantTexts(t, m.do(t, letterWriter, "GET", path, "", 400), "U+5317", "pdf_fonts")
+	draft := "/api/v1/invoice/" + m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"EUR"}`, account)
+	wantTexts(t, m.do(t, letterWriter, "GET", draft+"/pdf", "", 400), "U+5317", "pdf_fonts")
+	wantTexts(t, m.do(t, letterWriter, "GET", draft+"/warnings", "", 200), `"font"`)
 }
 
 func TestMailMerge(t *testing.T) {

@@ -193,9 +193,13 @@ func TestPortal_EveryRoute(t *testing.T) {
 	for _, r := range s.server.portalRoutes(s.server.routes()) {
 		portalPatterns[r.method+" "+r.path] = true
 	}
+	const issued = `{"account":%q,"status":"issued","invoice_date":"2026-11-20","total":"9 EUR"}`
+	invoice := s.createNamed(t, "invoice", "invoice", fmt.Sprintf(issued, s.ids["Acme"]))
+	s.createNamed(t, "credit_note", "credit_note", `{"invoice":"`+invoice+`","status":"issued","credit_date":"2026-11-20","total":"1 EUR"}`)
+	documents := strings.NewReplacer("invoice/{id}", "invoice/"+invoice, "credit_note/{id}", "credit_note/"+s.ids["credit_note"])
 	customerRouteCount := 0
 	for _, r := range s.server.routes() {
-		path := strings.NewReplacer("{entity}", "order", "{id}", s.ids["Acme order"], "{node}", "3", "{actor}", "ana").Replace(r.path)
+		path := strings.NewReplacer("{entity}", "order", "{id}", s.ids["Acme order"], "{node}", "3", "{actor}", "ana").Replace(documents.Replace(r.path))
 		if status, response := eva.request(r.method, path, "{}"); r.allow != anyone && status != http.StatusUnauthorized {
 			t.Errorf("%s %s with a customer's session: %d %.200s", r.method, path, status, response)
 		}

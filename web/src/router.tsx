@@ -146,6 +146,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/taxes",
+    component: lazyPage(() => import("./pages/taxes/TaxesPage"), "TaxesPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/series",
     component: lazyPage(() => import("./pages/design/SequencesPage"), "SequencesPage"),
   }),
@@ -232,11 +237,6 @@ const pageRoutes = [
       component: lazyPage(() => import("./pages/record/NewDocument"), "NewDocument"),
     }),
   ),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/$entity/$id/paper",
-    component: lazyPage(() => import("./pages/print/PrintPage"), "PrintPage"),
-  }),
   createRoute({
     getParentRoute: () => root,
     path: "/agenda",

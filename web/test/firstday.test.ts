@@ -40,7 +40,7 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await page.getByLabel("Street").fill("1 Quay Street");
   await checkPage(page, "company");
   await click(page, "Finish setup");
-  await page.getByText("0 of 5 done").waitFor();
+  await page.getByText("0 of 6 done").waitFor();
 
   // One invitation fails without affecting the other, and can be corrected.
   await page.getByRole("link", { name: "Invite your colleagues" }).click();
@@ -59,7 +59,7 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await click(page, "Create invitation links");
   await click(page, "Done");
   await page.getByRole("link", { name: "Tradepost", exact: true }).click();
-  await page.getByText("1 of 5 done").waitFor();
+  await page.getByText("1 of 6 done").waitFor();
   await checkPage(page, "home");
 
   await page.getByRole("link", { name: "Set up email" }).click();

@@ -1,14 +1,8 @@
-import { execFileSync } from "node:child_process";
-import type { Locator, Page } from "playwright-core";
+import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import { axeViolations } from "./browser";
+import { downloadedText } from "./pdf";
 import { test } from "./sharedSession";
-
-// downloadedText clicks a control, and returns the text of the PDF that it downloads, as Poppler reads it.
-async function downloadedText(page: Page, control: Locator): Promise<string> {
-  const [download] = await Promise.all([page.waitForEvent("download"), control.click()]);
-  return execFileSync("pdftotext", [await download.path(), "-"], { encoding: "utf8" });
-}
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const address = { street: "5 rue Neuve", city: "Lyon", postal_code: "69001", country: "FR" };

@@ -75,7 +75,7 @@ test.for(variants)("every page is accessible: %o", { timeout: 400_000 }, async (
     record: `/app/account/${await oldestId(cluster, "account")}`,
     deal: `/app/opportunity/${await oldestId(cluster, "opportunity")}`,
     order: `/app/order/${await oldestId(cluster, "order")}`,
-    print: `/app/order/${await oldestId(cluster, "order")}/paper`,
+    taxes: "/app/admin/taxes",
     user: `/app/admin/users/${await oldestId(cluster, "user")}`,
     case: `/app/case/${await oldestId(cluster, "case")}`,
     saved: `/app/dashboards/${await oldestId(cluster, "dashboard")}`,

@@ -2,6 +2,7 @@ import { expect } from "vitest";
 import { axeViolations, newPageAt, test } from "./browser";
 import type { Cluster } from "./cluster";
 import { MailCatcher } from "./mail";
+import { downloadedText } from "./pdf";
 
 // create creates a record at a branch and returns its ID.
 async function create(cluster: Cluster, entity: string, ...fields: string[]): Promise<string> {
@@ -53,6 +54,7 @@ test("a customer tracks an order, opens a support request and gets a reply", asy
   await page.getByRole("link", { name: "Invoices" }).click();
   await page.locator("a.row").click();
   await page.getByText("Balance due").waitFor();
+  expect(await downloadedText(page, page.getByRole("link", { name: "Download PDF" }))).toContain("INV-");
   expect.soft(await axeViolations(page)).toEqual([]);
 
   await page.getByRole("link", { name: "Help" }).click();

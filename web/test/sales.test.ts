@@ -2,6 +2,7 @@ import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import { axeViolations, holdRequests, test } from "./browser";
 import type { Cluster } from "./cluster";
+import { downloadedText } from "./pdf";
 
 const getRecord = async (cluster: Cluster, entity: string, id: string) =>
   JSON.parse(await cluster.run("m1", "record", "get", entity, id, "-o", "json").catch(() => "{}")).record ?? {};
@@ -50,7 +51,7 @@ test("a quote entered by keyboard is ordered, shipped, invoiced and paid", { tag
   await page.goto(
     `/app/quote/new?account=${encodeURIComponent(JSON.stringify({ id: account, title: customer.name }))}`,
   );
-  await expect.poll(() => page.getByLabel("Payment terms").inputValue(), { timeout: 30_000 }).toBe("Net 30");
+  await expect.poll(() => page.locator("input[name=payment_terms]").inputValue(), { timeout: 30_000 }).toBe("Net 30");
 
   const typeKeys = async (...keys: string[]) => {
     for (const key of keys)
@@ -104,7 +105,6 @@ test("a quote entered by keyboard is ordered, shipped, invoiced and paid", { tag
     .toEqual({ amount: "0.00", currency: "AUD" });
   await page.locator("main a[href^='/app/payment/']").first().waitFor();
 
-  await page.getByRole("link", { name: "Print" }).click();
-  await page.getByRole("article", { name: "Invoice" }).getByText("20% tax on A$135.68").waitFor();
+  expect(await downloadedText(page, page.getByRole("link", { name: "Print" }))).toMatch(/20% tax on A?\$135.68/);
   expect(await axeViolations(page)).toEqual([]);
 });

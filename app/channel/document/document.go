@@ -28,7 +28,7 @@ func Supports(entity string) bool { return slices.Contains(Entities, entity) }
 // A Renderer writes PDF files. The zero value uses only the built-in font. It is safe for concurrent use.
 type Renderer struct{ Fonts pdf.Fonts }
 
-// PDF returns a sales document in the language of its contact, or else of the caller. The error has crm.CodeForbidden
+// PDF returns a sales document in the language of its contact, or else of the seller. The error has crm.CodeForbidden
 // if the caller cannot see all of its amounts, and crm.CodeInvalid if no font has one of its characters.
 func (r Renderer) PDF(ctx context.Context, c *app.Call, in app.Ref) (app.File, error) {
 	return r.Download(in.Entity)(ctx, c, DownloadInput{ByID: app.ByID{ID: in.ID}})
@@ -37,7 +37,7 @@ func (r Renderer) PDF(ctx context.Context, c *app.Call, in app.Ref) (app.File, e
 // DownloadInput is the input of Download.
 type DownloadInput struct {
 	app.ByID
-	Language string `query:"language" doc:"en, fr, es or sk, optionally with a region; by default the contact's, or else yours"`
+	Language string `query:"language" doc:"en, fr, es or sk, optionally with a region; by default the contact's, or else the seller's"`
 }
 
 // Download returns the use case of [Renderer.PDF] for one entity, with a choice of language.
@@ -63,6 +63,9 @@ func (r Renderer) salesPages(ctx context.Context, c *app.Call, ref app.Ref, lang
 		return "", nil, err
 	}
 	c.AddCost(costPerFile + len(d.lines))
+	if d.stationery.logo, err = readLogo(ctx, c.App, d.stationery.text("logo")); err != nil {
+		return "", nil, err
+	}
 	t, err := r.typesetter()
 	if err == nil {
 		pages, err = d.layOut(t)

@@ -12,23 +12,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/internal/locale"
+	"github.com/tradepost-crm/tradepost/internal/phone"
+	"github.com/tradepost-crm/tradepost/internal/taxid"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/web"
 )
 
-// A salesDocument holds the records that a quote, order, invoice or credit note shows.
+// A salesDocument holds what a quote, order, invoice or credit note shows.
 type salesDocument struct {
 	merge.Record
-	billed                  merge.Record // names the customer: the document itself, or the invoice of a credit note
-	account, contact, order merge.Record
-	lines                   []salesLine
-	stationery              stationery
-	locale                  locale.Locale
-	texts                   *web.Texts
+	billed     merge.Record // names the customer: the document itself, or the invoice of a credit note
+	account    merge.Record
+	own, buyer snapshot // of the document, and of billed
+	lines      []salesLine
+	stationery stationery
+	locale     locale.Locale
+	texts      *web.Texts
 }
 
 type salesLine struct {
 	merge.Record
-	product merge.Record
+	description, taxName string
 }
 
 func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, error) {
@@ -36,7 +40,14 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	if err != nil {
 		return nil, err
 	}
+	unrestricted, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
+	if err != nil {
+		return nil, err
+	}
 	d := &salesDocument{Record: merge.Record{Entity: e, Data: rec}}
+	if d.own, err = readSnapshot(rd, unrestricted, d.Record); err != nil {
+		return nil, err
+	}
 	keep := func(r merge.Record, readErr error) merge.Record {
 		err = cmp.Or(err, readErr)
 		disclose(rd, r)
@@ -45,22 +56,56 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	if d.billed = keep(d.Record, nil); e.Name == "credit_note" {
 		d.billed = keep(d.Linked(rd.Reader, "invoice"))
 	}
-	d.account, d.contact, d.order = keep(d.billed.Linked(rd.Reader, "account")), keep(d.billed.Linked(rd.Reader, "contact")), keep(d.Linked(rd.Reader, "order"))
+	d.account = keep(d.billed.Linked(rd.Reader, "account"))
 	lines, linesErr := d.Children(rd.Reader, e.Name+"_line")
 	for _, l := range lines {
-		d.lines = append(d.lines, salesLine{keep(l, nil), keep(l.Linked(rd.Reader, "product"))})
+		description := l.Text("description")
+		if description == "" && !l.Value("product").IsNull() { // an import adds its lines after the snapshot
+			description = cmp.Or(d.own.Texts[derive.ProductKey(l.Data.ID)], keep(l.Linked(rd.Reader, "product")).Title())
+		}
+		d.lines = append(d.lines, salesLine{keep(l, nil), description, d.own.Texts[derive.TaxKey(storedValue(l, "tax_code"))]})
 	}
 	slices.SortStableFunc(d.lines, func(a, b salesLine) int { return cmp.Compare(a.position(), b.position()) })
-	sender, senderErr := merge.Sender(rd.Reader)
-	if err = cmp.Or(err, linesErr, senderErr, d.checkComplete(rd)); err != nil {
+	if err = cmp.Or(err, linesErr, d.checkComplete(rd, unrestricted)); err != nil {
 		return nil, err
 	}
-	d.locale = firstLocale(append([]string{language, d.contact.Text("locale")}, web.PreferredLanguages(sender.Text("locale"), rd.Languages)...)...)
+	if d.buyer = d.own; e.Name == "credit_note" {
+		if d.buyer, err = readSnapshot(rd, unrestricted, d.billed); err != nil {
+			return nil, err
+		}
+	}
+	sellerText := func(field string) string { return d.own.Texts["letterhead."+field] }
+	d.stationery = newStationery(sellerText, d.own.Addresses["letterhead.address"], d.own.Country)
+	d.setLanguage(language, rd.Languages)
+	return d, nil
+}
+
+// storedValue is like [merge.Record.Value], but returns the key of a setting instead of its current name.
+func storedValue(r merge.Record, field string) crm.Value {
+	if r.Value(field).IsNull() {
+		return crm.Value{}
+	}
+	return r.Data.Value(r.Entity.Field(field).ID)
+}
+
+// setLanguage chooses the texts and formats. The reader's languages never apply to an issued document. A language without a
+// region gets the seller's, unless it was requested.
+func (d *salesDocument) setLanguage(requested, readerLanguages string) {
+	tags := []string{requested, d.buyer.Language}
+	if !d.buyer.isStored {
+		tags = append(tags, web.PreferredLanguages("", readerLanguages)...)
+	}
+	d.locale = firstLocale(tags...)
 	if d.texts = web.AppTexts(d.locale.Language()); d.texts.Language != d.locale.Language() {
 		d.locale = locale.English
 	}
-	d.stationery, err = readStationery(rd)
-	return d, err
+	if region := phone.Region(d.stationery.country); requested == "" && region != "" && string(d.locale) == d.locale.Language() {
+		d.locale += locale.Locale("-" + region)
+	}
+}
+
+func (d *salesDocument) buyerTaxNumber() taxid.Number {
+	return taxid.Parse(d.buyer.Texts["account.vat_number"], phone.Region(cmp.Or(d.buyer.address.Country, d.stationery.country)))
 }
 
 func (l salesLine) position() int64 {
@@ -71,11 +116,7 @@ func (l salesLine) position() int64 {
 }
 
 // checkComplete refuses a document that would be wrong without the parts that are hidden from the caller.
-func (d *salesDocument) checkComplete(rd *app.Reader) error {
-	unrestricted, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
-	if err != nil {
-		return err
-	}
+func (d *salesDocument) checkComplete(rd *app.Reader, unrestricted *store.Reader) error {
 	allLines, err := d.Children(unrestricted, d.Entity.Name+"_line")
 	if err != nil {
 		return err

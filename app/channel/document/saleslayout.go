@@ -3,28 +3,41 @@ package document
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/internal/postal"
 )
 
-// The content and the wording are those of the print view in web/src/pages/print, whose translations are used here.
-
-var salesTitles = map[string]string{"quote": "Quote", "order": "Order confirmation", "invoice": "Invoice", "credit_note": "Credit note"}
+func (d *salesDocument) isBill() bool {
+	return d.Entity.Name == "invoice" || d.Entity.Name == "credit_note"
+}
 
 // name returns the kind and number of the document. It marks an invoice or a credit note that is not in force.
 func (d *salesDocument) name() string {
-	name := join(" ", d.texts.Say(salesTitles[d.Entity.Name]), d.Text("number"))
-	if status := d.Text("status"); (d.Entity.Name == "invoice" || d.Entity.Name == "credit_note") && (status == "draft" || status == "void") {
-		name += " (" + d.texts.Say(status) + ")"
+	say := d.texts.Say
+	titles := map[string]string{"quote": say("Quote"), "order": say("Order confirmation"), "invoice": say("Invoice"), "credit_note": say("Credit note")}
+	name, status := join(" ", titles[d.Entity.Name], d.Text("number")), map[string]string{"draft": say("draft"), "void": say("void")}[d.Text("status")]
+	if d.isBill() && status != "" {
+		name += " (" + status + ")"
 	}
 	return name
 }
 
+// recipient returns the customer's name and address.
+func (d *salesDocument) recipient() []string {
+	text := d.buyer.Texts
+	person := []string{text["contact.first_name"], text["contact.last_name"]}
+	if postal.IsEastAsian(person[1]) {
+		slices.Reverse(person)
+	}
+	return postal.Block(d.buyer.address, d.stationery.country, cmp.Or(text["account.legal_name"], text["account.name"]), join(" ", person...))
+}
+
 func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
-	address := cmp.Or(d.billed.Value("billing_address").Address(), d.billed.Value("shipping_address").Address(), d.account.Value("billing_address").Address())
-	f := d.stationery.begin(t, d.locale, postal.Block(address, d.stationery.country, d.account.Title(), d.contact.Title()), d.details())
+	f := d.stationery.begin(t, d.locale, d.recipient(), d.details())
 	f.paragraph(bold(14), d.name())
 	f.y += gap
 	f.repeatOnPages = func() {
@@ -33,24 +46,35 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 	}
 	f.table(d.lineTable())
 
-	rows, totals := d.sums()
+	rows := d.sums()
 	columns := []column{{f.body.x, f.body.width - 45, alignRight}, {f.body.x + f.body.width - 42, 42, alignRight}}
 	f.y += gap / 2
-	f.reserve(float64(len(rows)+len(totals)) * (bodyStyle.lineHeight() + 1))
+	f.reserve(float64(len(rows)+1) * (bodyStyle.lineHeight() + 1))
 	for _, row := range rows {
 		f.row(tableStyle, columns, row[:]...)
 		f.y++
 	}
-	for _, row := range totals {
-		f.row(bold(10), columns, row[:]...)
-		f.y++
+	f.row(bold(10), columns, d.texts.Say("Total"), d.locale.Money(d.Value("total")))
+	note := func(heading, text string) {
+		if text != "" {
+			lines := append(f.lines(bold(9), f.body.width, heading), f.lines(tableStyle, f.body.width, text)...)
+			f.y += gap
+			f.reserve(heightOf(lines))
+			f.add(f.body, lines)
+		}
 	}
-	settled := d.Text("payment_status") == "settled"
-	if bank := d.stationery.letterhead.Text("bank_details"); d.Entity.Name == "invoice" && bank != "" && !settled {
-		lines := append(f.lines(tableStyle, f.body.width, d.texts.Say("Please pay to the following account and include the invoice number:")), f.lines(bold(9), f.body.width, bank)...)
-		f.y += gap
-		f.reserve(heightOf(lines))
-		f.add(f.body, lines)
+	if d.Value("tax_amount").Int() == 0 || slices.ContainsFunc(d.lines, func(l salesLine) bool { return l.Value("tax_rate").Int() == 0 }) {
+		note(d.texts.Say("Tax exemption"), d.buyer.Texts["account.tax_exemption"])
+	}
+	if text := d.own.Texts[d.Entity.Name+".tax_amount"]; text != "" && d.isBill() {
+		converted, err := d.Entity.Field("tax_amount").ParseText(text)
+		if err != nil {
+			return nil, err
+		}
+		note(d.texts.Say("Tax in {currency}", "currency", converted.Currency()), d.locale.Money(converted))
+	}
+	if d.Entity.Name == "invoice" {
+		note(d.texts.Say("Bank details (use the invoice number as the reference)"), d.stationery.text("bank_details"))
 	}
 	return f.end()
 }
@@ -68,17 +92,27 @@ func (d *salesDocument) details() [][2]string {
 	if d.Entity.Name == "credit_note" {
 		original = join("\n", d.billed.Text("number"), date(d.billed, "invoice_date"))
 	}
-	say := d.texts.Say
+	shipped := ""
+	if day, err := time.Parse(time.DateOnly, d.own.Texts["order.shipped_date"]); err == nil {
+		shipped = d.locale.Date(day)
+	}
+	say, buyer := d.texts.Say, d.buyerTaxNumber()
+	buyerLabel := say("Your tax ID")
+	if buyer.IsVAT {
+		buyerLabel = say("Your VAT number")
+	}
 	return [][2]string{
 		{say("Number"), d.Text("number")},
 		{say("Date"), date(d.Record, "invoice_date", "quote_date", "order_date", "credit_date")},
 		{say("Original invoice"), original},
 		{say("Your reference"), d.billed.Text("purchase_order")},
-		{say("Order number"), d.order.Title()},
-		{say("Shipped on"), date(d.order, "shipped_date")},
+		{say("Order number"), d.own.Texts["order.number"]},
+		{say("Shipped on"), shipped},
 		{say("Valid until"), date(d.Record, "valid_until")},
 		{say("Due date"), date(d.Record, "due_date")},
-		{say("Payment terms"), d.Text("payment_terms")},
+		{say("Payment terms"), d.own.Texts[d.Entity.Name+".payment_terms"]},
+		{say("Currency"), d.Value("total").Currency()},
+		{buyerLabel, join(" ", buyer.Name, buyer.Text)},
 	}
 }
 
@@ -91,7 +125,7 @@ func (d *salesDocument) lineTable() [][]string {
 		if l.Value("discount").Int() != 0 {
 			discount = d.locale.Percent(l.Value("discount"))
 		}
-		rows = append(rows, []string{cmp.Or(l.Text("description"), l.product.Title()), d.locale.Number(l.Value("quantity")),
+		rows = append(rows, []string{l.description, d.locale.Number(l.Value("quantity")),
 			d.locale.Money(l.Value("unit_price")), discount, d.locale.Percent(l.Value("tax_rate")), d.locale.Money(l.Value("amount"))})
 	}
 	for _, optional := range []int{4, 3} {
@@ -104,34 +138,45 @@ func (d *salesDocument) lineTable() [][]string {
 	return rows
 }
 
-// sums returns the labels and amounts below the lines.
-func (d *salesDocument) sums() (rows, totals [][2]string) {
+// sums returns the labels and amounts between the lines and the total.
+func (d *salesDocument) sums() (rows [][2]string) {
+	say := d.texts.Say
 	row := func(label, field string) [2]string {
-		return [2]string{d.texts.Say(label), d.locale.Money(d.Value(field))}
+		return [2]string{label, d.locale.Money(d.Value(field))}
 	}
 	if !d.Value("subtotal").IsNull() {
-		rows = append(rows, row("Subtotal", "subtotal"))
+		rows = append(rows, row(say("Subtotal"), "subtotal"))
 	}
 	if discount := d.Value("discount_amount"); discount.Int() != 0 {
 		rows = append(rows, [2]string{d.texts.Say("Discount"), d.locale.Money(discount.Negate())})
 	}
 	if d.Value("freight").Int() != 0 {
-		rows = append(rows, row("Freight", "freight"))
+		rows = append(rows, row(say("Freight"), "freight"))
 	}
-	taxes, label := d.taxes(), "{rate}% tax on {amount}"
-	if d.Value("tax_included").Bool() {
-		label = "Includes {rate}% tax on {amount}"
-	}
+	taxes := d.taxes()
 	for _, t := range taxes {
-		rows = append(rows, [2]string{d.texts.Say(label, "rate", d.locale.Number(t.rate), "amount", d.locale.Money(t.net)), d.locale.Money(t.amount)})
+		values := []string{"rate", d.locale.Number(t.rate), "amount", d.locale.Money(t.net)}
+		label := say("{rate}% tax on {amount}", values...)
+		if d.Value("tax_included").Bool() {
+			label = say("Includes {rate}% tax on {amount}", values...)
+		}
+		rows = append(rows, [2]string{join(": ", d.taxNames(t.rate), label), d.locale.Money(t.amount)})
 	}
-	if len(taxes) == 0 && d.Value("tax_amount").Int() != 0 {
-		rows = append(rows, row("Tax", "tax_amount"))
+	if len(taxes) != 1 && d.Value("tax_amount").Int() != 0 {
+		rows = append(rows, row(say("Total tax"), "tax_amount"))
 	}
-	if totals = append(totals, row("Total", "total")); d.Value("paid").Int() != 0 || d.Value("credited").Int() != 0 {
-		totals = append(totals, row("Balance due", "balance"))
+	return rows
+}
+
+// taxNames returns the names under which the lines charge a percentage.
+func (d *salesDocument) taxNames(percent crm.Value) string {
+	var names []string
+	for _, l := range d.lines {
+		if crm.Compare(l.Value("tax_rate"), percent) == 0 && !slices.Contains(names, l.taxName) {
+			names = append(names, l.taxName)
+		}
 	}
-	return rows, totals
+	return join(", ", names...)
 }
 
 // table lays out rows whose first column is text and whose others are numbers. The first row is the header, and is

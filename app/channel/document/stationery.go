@@ -10,9 +10,11 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/internal/postal"
+	"github.com/tradepost-crm/tradepost/internal/taxid"
 	"github.com/tradepost-crm/tradepost/web"
 )
 
@@ -33,19 +35,29 @@ var (
 
 // Stationery is the sender's paper, envelopes and letterhead.
 type stationery struct {
-	letterhead  merge.Record
+	text        func(field string) string // of the letterhead
+	address     crm.PostalAddress
+	logo        *logo  // may be nil
 	country     string // where the mail is posted; may be ""
 	size        fpdf.SizeType
 	windowTop   float64
 	windowRight bool
 }
 
-func readStationery(rd *app.Reader) (s stationery, err error) {
-	if s.letterhead, err = merge.Letterhead(rd.Reader); err != nil {
-		return s, err
+func readStationery(rd *app.Reader) (stationery, error) {
+	letterhead, err := merge.Letterhead(rd.Reader)
+	country, countryErr := rd.SiteCountry("")
+	if err = cmp.Or(err, countryErr); err != nil {
+		return stationery{}, err
 	}
-	site, err := rd.SiteCountry("")
-	s.country = cmp.Or(s.letterhead.Value("address").Address().Country, site)
+	disclose(rd, letterhead)
+	s := newStationery(letterhead.Text, letterhead.Value("address").Address(), country)
+	s.logo, err = newLogo(letterhead.Text("logo"))
+	return s, err
+}
+
+func newStationery(text func(field string) string, address crm.PostalAddress, siteCountry string) stationery {
+	s := stationery{text: text, address: address, country: cmp.Or(address.Country, siteCountry)}
 	in := func(countries string) bool {
 		return slices.Contains(strings.Fields(countries), phone.Region(s.country))
 	}
@@ -58,8 +70,11 @@ func readStationery(rd *app.Reader) (s stationery, err error) {
 	case in("AT DE"): // the address zone of DIN 5008, form B
 		s.windowTop = 62.7
 	}
-	disclose(rd, s.letterhead)
-	return s, err
+	return s
+}
+
+func (s stationery) taxNumber() taxid.Number {
+	return taxid.Parse(s.text("tax_number"), phone.Region(s.country))
 }
 
 func disclose(rd *app.Reader, records ...merge.Record) {
@@ -86,24 +101,18 @@ type flow struct {
 // label and a value, and is left out if the value is empty.
 func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, details [][2]string) *flow {
 	f := &flow{typesetter: t, page: &page{size: s.size}, body: column{x: leftMargin, width: s.size.Wd - leftMargin - rightMargin}}
-	head := s.letterhead
 	f.pages = []*page{f.page}
-	f.footer = f.lines(smallStyle, f.body.width-20, strings.Join(strings.Fields(join(" · ", head.Text("name"), head.Text("registration"), head.Text("footer"))), " "))
+	f.footer = f.lines(smallStyle, f.body.width-20, strings.Join(strings.Fields(join(" · ", s.text("name"), s.text("registration"), s.text("footer"))), " "))
 	f.bottom = s.size.Ht - bottomMargin - max(heightOf(f.footer), smallStyle.lineHeight()) - gap
 
 	left, right := column{x: leftMargin, width: windowWidth}, column{x: s.size.Wd - rightMargin - windowWidth, width: windowWidth}
-	y := f.put(left, topMargin, f.lines(bold(11), right.x-left.x-gap, head.Text("name"))...)
-	address, _ := f.fit(tableStyle, left.width, s.windowTop-gap-y, postal.Lines(head.Value("address").Address(), "")...)
-	contact := []string{head.Text("phone"), head.Text("email"), head.Text("website")}
-	if id := head.Text("tax_number"); id != "" {
-		contact = append(contact, web.AppTexts(l.Language()).Say("Tax ID")+" "+id)
-	}
-	top := max(s.windowTop, f.put(left, y, address...), f.put(column{right.x, right.width, alignRight}, topMargin, f.lines(tableStyle, right.width, contact...)...))
+	top := max(s.windowTop, s.putLetterhead(f, web.AppTexts(l.Language()), left, right))
 
 	window, beside := left, right
 	if s.windowRight {
 		window, beside = right, left
 	}
+	var address []line
 	address, f.addressFits = f.fit(bodyStyle, window.width, windowHeight, recipient...)
 	addressEnd := f.put(window, top, address...)
 	f.y = top
@@ -114,6 +123,33 @@ func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, det
 	}
 	f.y = max(bodyTop, f.y+gap, addressEnd+gap)
 	return f
+}
+
+// putLetterhead lays out the sender's details above the window, and returns their lower edge. A logo takes the left side.
+func (s stationery) putLetterhead(f *flow, texts *web.Texts, left, right column) float64 {
+	contact := []string{s.text("phone"), s.text("email"), s.text("website")}
+	taxNumber := ""
+	if n := s.taxNumber(); n.IsVAT {
+		taxNumber = texts.Say("VAT number") + " " + n.Text
+	} else if n.Text != "" {
+		taxNumber = cmp.Or(n.Name, texts.Say("Tax ID")) + " " + n.Text
+	}
+	if s.address != (crm.PostalAddress{}) {
+		s.address.Country = s.country
+	}
+	details, bottom := postal.Lines(s.address, ""), 0.0
+	right.align, left.width = alignRight, right.x-left.x-gap
+	sender := left
+	if s.logo == nil {
+		bottom = f.put(right, topMargin, f.lines(tableStyle, right.width, append(contact, taxNumber)...)...)
+	} else {
+		f.putLogo(s.logo)
+		sender = column{f.body.x + maxLogoWidth + gap, f.body.width - maxLogoWidth - gap, alignRight}
+		details = append(details, join(" · ", contact...), taxNumber)
+	}
+	y := f.put(sender, topMargin, f.lines(bold(11), sender.width, s.text("name"))...)
+	lines, _ := f.fit(tableStyle, sender.width, s.windowTop-gap-y, details...)
+	return max(bottom, f.put(sender, y, lines...))
 }
 
 // join joins the texts that are not empty.

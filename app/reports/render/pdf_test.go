@@ -79,7 +79,7 @@ func TestPDF_ReportsMissingCharacters(t *testing.T) {
 	} {
 		text := pageText(t, c.title, c.fonts)
 		if got := strings.Contains(text, "shown as boxes"); got != (c.missing != "") || !strings.Contains(text, c.missing) {
-			t.Errorf("%q with %d fonts: has a note: %v, want one for %q", c.title, len(c.fonts), got, c.missing)
+			t.Errorf("%q with fonts %t: has a note: %v, want one for %q", c.title, c.fonts != nil, got, c.missing)
 		}
 	}
 	if _, err := pdf.LoadFonts([]string{"pdf.go"}); err == nil {

@@ -148,7 +148,7 @@ func (a *accountGenerator) landline(slot int) cell {
 }
 
 func (a *accountGenerator) paymentTerms() cell {
-	return text("payment_terms", "Net "+strconv.Itoa(a.termsDays))
+	return choice("payment_terms", "Net "+strconv.Itoa(a.termsDays))
 }
 
 func (a *accountGenerator) addAccount() {

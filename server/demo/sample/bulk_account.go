@@ -86,7 +86,7 @@ func (a *bulkAccount) account() {
 		cell{"phone", crm.PhoneValue(a.digits(c.phone))}, cell{"email", crm.EmailValue("info@" + a.domain)}, cell{"website", crm.URLValue("https://www." + a.domain)},
 		cell{"billing_address", a.address}, cell{"shipping_address", a.shippingAddress()}, cell{"tags", a.tags(founder)},
 		cell{"territory", crm.TextValue(a.site.Territory)}, cell{"currency", crm.TextValue(c.currency)},
-		cell{"payment_terms", crm.TextValue(pick(a.random, []string{"Net 14", "Net 30", "Net 30", "Net 60"}))})
+		cell{"payment_terms", crm.ChoiceValue(pick(a.random, []string{"Net 14", "Net 30", "Net 30", "Net 60"}))})
 }
 
 // chooseName names the account after one founder, two founders, or a founder and

@@ -130,7 +130,7 @@ type seriesDay struct {
 func (n documentNumbers) issue(entity crm.EntityID, issuedOn time.Time) crm.Value {
 	key := seriesDay{builtIn().EntityByID(entity).Field("number").Series, crm.DateValue(issuedOn).Int()}
 	n[key]++
-	return crm.DocumentNumber(key.series, n[key])
+	return builtIn().EntityByID(entity).Field("number").Numbering("").Format(n[key], issuedOn)
 }
 
 // accumulate replaces each day's count with the total of the earlier days, so

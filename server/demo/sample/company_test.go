@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -133,7 +134,7 @@ func TestCompany_DefaultSize(t *testing.T) {
 			rows, series := m.rows(entity), builtIn().Entity(entity).Field("number").Series
 			slices.SortFunc(rows, func(a, b row) int { return strings.Compare(a.str("number"), b.str("number")) })
 			for i, r := range rows {
-				if !r.get("number").Equal(crm.DocumentNumber(series, int64(i+1))) || i > 0 && r.get(field).Int() < rows[i-1].get(field).Int() {
+				if r.get("number").Str() != fmt.Sprintf("%s-%06d", series, i+1) || i > 0 && r.get(field).Int() < rows[i-1].get(field).Int() {
 					t.Fatalf("%s %d is %s of %v", entity, i+1, r.str("number"), r.get(field))
 				}
 			}

@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Button, Stack, Table, Title } from "@mantine/core";
 import { type Item, listPath, useFetch } from "./api";
-import { LineItems, PropertyTable, RecordList, RecordView } from "./components";
-import { formatAddress, formatDate, formatMoney, statusLabel } from "./format";
+import { PropertyTable, RecordList, RecordView } from "./components";
+import { formatDate, formatMoney, statusLabel } from "./format";
 import { TitleWithDetail } from "./Orders";
 
 const paymentStatus = (i: Item) => statusLabel("invoice", i.status === "void" ? "void" : (i.payment_status ?? "open"));
@@ -63,19 +63,13 @@ function Invoice({ id }: { id: string }) {
               [i18n.t("Status"), paymentStatus(invoice)],
               [i18n.t("Date"), formatDate(invoice.invoice_date)],
               [i18n.t("Due date"), formatDate(invoice.due_date)],
-              [i18n.t("Your reference"), String(invoice.purchase_order ?? "")],
-              [i18n.t("Billing address"), formatAddress(invoice.billing_address)],
-            ]}
-          />
-          <LineItems entity="invoice" document={invoice} />
-          <PropertyTable
-            rows={[
+              [i18n.t("Total"), formatMoney(invoice.total)],
               [i18n.t("Paid"), formatMoney(invoice.paid)],
               [i18n.t("Balance due"), formatMoney(invoice.balance ?? invoice.total)],
             ]}
           />
-          <Button className="no-print" variant="default" w="fit-content" onClick={() => window.print()}>
-            {i18n.t("Print")}
+          <Button component="a" href={`/portal/api/v1/invoice/${invoice.id}/pdf`} w="fit-content">
+            {i18n.t("Download PDF")}
           </Button>
         </>
       )}

@@ -99,6 +99,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Converted date", message: "Converted date" });
   i18n.t({ id: "label/Converted opportunity", message: "Converted opportunity" });
   i18n.t({ id: "label/Cost", message: "Cost" });
+  i18n.t({ id: "label/Count from the end of the month", message: "Count from the end of the month" });
   i18n.t({ id: "label/Country", message: "Country" });
   i18n.t({ id: "label/Create", message: "Create" });
   i18n.t({ id: "label/Creates", message: "Creates" });
@@ -122,6 +123,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Data subjects", message: "Data subjects" });
   i18n.t({ id: "label/Date", message: "Date" });
   i18n.t({ id: "label/Date range", message: "Date range" });
+  i18n.t({ id: "label/Days until due", message: "Days until due" });
+  i18n.t({ id: "label/Default", message: "Default" });
   i18n.t({ id: "label/Default territory", message: "Default territory" });
   i18n.t({ id: "label/Definition", message: "Definition" });
   i18n.t({ id: "label/Delete", message: "Delete" });
@@ -131,6 +134,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Department", message: "Department" });
   i18n.t({ id: "label/Depends on", message: "Depends on" });
   i18n.t({ id: "label/Description", message: "Description" });
+  i18n.t({ id: "label/Details at issue", message: "Details at issue" });
   i18n.t({ id: "label/Direction", message: "Direction" });
   i18n.t({ id: "label/Discontinued", message: "Discontinued" });
   i18n.t({ id: "label/Discount (%)", message: "Discount (%)" });
@@ -350,6 +354,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Quotes", message: "Quotes" });
   i18n.t({ id: "label/Raft address", message: "Raft address" });
   i18n.t({ id: "label/Rate", message: "Rate" });
+  i18n.t({ id: "label/Rate (%)", message: "Rate (%)" });
   i18n.t({ id: "label/Rating", message: "Rating" });
   i18n.t({ id: "label/Read", message: "Read" });
   i18n.t({ id: "label/Read notifications", message: "Read notifications" });
@@ -414,6 +419,10 @@ export function builtinLabels() {
   i18n.t({ id: "label/Roles", message: "Roles" });
   i18n.t({ id: "label/Rollout", message: "Rollout" });
   i18n.t({ id: "label/Result filter", message: "Result filter" });
+  i18n.t({ id: "label/Tax code", message: "Tax code" });
+  i18n.t({ id: "label/Tax exemption reason", message: "Tax exemption reason" });
+  i18n.t({ id: "label/Tax rate", message: "Tax rate" });
+  i18n.t({ id: "label/Tax rates", message: "Tax rates" });
   i18n.t({ id: "label/Top rows per group", message: "Top rows per group" });
   i18n.t({ id: "label/Row limit", message: "Row limit" });
   i18n.t({ id: "label/Rule", message: "Rule" });
@@ -516,6 +525,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Used", message: "Used" });
   i18n.t({ id: "label/User", message: "User" });
   i18n.t({ id: "label/Users", message: "Users" });
+  i18n.t({ id: "label/VAT number", message: "VAT number" });
   i18n.t({ id: "label/Valid from", message: "Valid from" });
   i18n.t({ id: "label/Valid until", message: "Valid until" });
   i18n.t({ id: "label/Vendor", message: "Vendor" });

@@ -122,11 +122,21 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/taxes",
+    group: "general",
+    icon: "document",
+    label: i18n.t("Taxes and payment terms"),
+    description: i18n.t("Set your tax rates, and when invoices are due"),
+    keywords: i18n.t("tax rates, VAT, GST, sales tax, exemption, due date"),
+    privilege: "administer",
+  },
+  {
     to: "/admin/series",
     group: "records",
     icon: "list",
     label: i18n.t("Number sequences"),
     description: i18n.t("Set how orders, invoices, and other records are numbered"),
+    keywords: i18n.t("invoice number, number format, starting number"),
     privilege: "administer",
   },
   {

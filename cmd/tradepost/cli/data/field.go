@@ -54,6 +54,8 @@ func addFieldFlags(cmd *cobra.Command, dryRun *bool) {
 	f.StringArray("option", nil, "choice option, as value or value=Label (repeatable; replaces all options, in order)")
 	f.StringArray("transition", nil, "allowed transition between options, as from:to (repeatable; replaces all transitions)")
 	f.String("auto-number-prefix", "", "prefix for automatic numbering per site: MAC gives MAC-LISBON-000001")
+	f.String("number-format", "", "format of automatic numbers, such as INV-{YYYY}-{0000}")
+	f.Int("number-start", 0, "lowest counter of new automatic numbers")
 	f.Uint8("scale", 0, "number of decimal places to display")
 	f.Bool("money", false, "store a currency with the decimal value")
 	f.Bool("percent", false, "make the decimal value a percentage from 0 to 100")
@@ -146,7 +148,7 @@ func fieldRetire(c *cli.Env) *cobra.Command {
 // lists only the flags whose name differs from the member's.
 var memberByFlag = map[string]string{
 	"option": "options", "transition": "moves", "alias": "aliases", "read-only": "read_only", "ignore-case": "ignore_case", "auto-number-prefix": "series", "cascade-delete": "owned",
-	"allow-cycles": "allow_cycles",
+	"allow-cycles": "allow_cycles", "number-format": "number_format", "number-start": "number_start",
 }
 
 // membersFromFlags returns the JSON members of an entity or field definition for the flags that the user

@@ -39,6 +39,7 @@ const steps = (): Step[] => [
     // The cluster creates the default stages. Using them counts as well as changing them.
     isDone: async () => (await hasRecords("stage", 'updated_by != "cluster"')) || hasRecords("opportunity"),
   },
+  { to: "/admin/taxes", icon: "document", title: i18n.t("Add your tax rates"), isDone: () => hasRecords("tax_rate") },
   { to: "/product", icon: "box", title: i18n.t("Add your products"), isDone: () => hasRecords("product") },
   {
     to: "/import",

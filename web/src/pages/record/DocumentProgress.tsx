@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link, useNavigate } from "@tanstack/react-router";
+import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { callApi } from "../../api/client";
 import { useCanCreate } from "../../api/currentUser";
+import { downloadFile } from "../../api/download";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createdKey, etagOf, updateRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
@@ -13,7 +14,9 @@ import { fieldsNamed } from "../../ui/labels";
 import { RecordChip } from "../../ui/RecordChip";
 import { StepBar } from "../../ui/StepBar";
 import { titleOf } from "../../ui/title";
+import { useDownload } from "../../ui/useDownload";
 import { useChildren } from "./document";
+import { IssueDialog } from "./IssueWarnings";
 import { PaymentDialog } from "./PaymentDialog";
 import { QuantitiesDialog } from "./QuantitiesDialog";
 import css from "./record.module.css";
@@ -37,7 +40,6 @@ const actionLabels: Record<Action, () => string> = {
 const statusByAction: Partial<Record<Action, string>> = {
   send: "delivered",
   confirm: "confirmed",
-  issue: "issued",
   markShipped: "in_transit",
   markDelivered: "delivered",
 };
@@ -86,6 +88,8 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
     },
     onSuccess: refresh,
   });
+  const pdfPath = `${document.name}/${item.id}/pdf`;
+  const download = useDownload(() => downloadFile(pdfPath, {}, `${titleOf(document, item)}.pdf`));
   if (steps.length === 0) return null;
   const handlerFor = (action: Action) =>
     action in statusByAction || action === "order" ? () => runAction.mutate(action) : () => setDialog(action);
@@ -103,9 +107,13 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
               <Button
                 key={action}
                 variant="default"
-                component={Link}
-                to="/$entity/$id/paper"
-                params={{ entity: document.name, id: item.id } as never}
+                component="a"
+                href={`/api/v1/${pdfPath}`}
+                loading={download.isPending}
+                onClick={(event) => {
+                  event.preventDefault(); // so that an error is shown on this page
+                  download.mutate("pdf");
+                }}
               >
                 {actionLabels.print()}
               </Button>
@@ -142,6 +150,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
         </Alert>
       )}
       <RelatedDocuments document={document} item={item} />
+      {dialog === "issue" && <IssueDialog entity={document.name} item={item} onClose={() => setDialog(undefined)} />}
       {dialog === "pay" && <PaymentDialog invoice={item} onClose={() => setDialog(undefined)} />}
       {(dialog === "ship" || dialog === "invoice" || dialog === "credit" || dialog === "return") && (
         <QuantitiesDialog

@@ -57,7 +57,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
   });
   if (history.error) return <Alert color="red">{history.error.message}</Alert>;
   if (!history.data) return <Skeleton height={120} aria-label={i18n.t("Loading")} />;
-  const technicalFields = entity.name === "activity" ? ["html", "message_id", "thread", "references"] : [];
+  const technicalFields = entity.name === "activity" ? ["html", "message_id", "thread", "references"] : ["snapshot"];
   const entries = history.data.items.filter((entry) => !technicalFields.includes(entry.field ?? ""));
   const formatValue = (entry: HistoryEntry, value: unknown) => {
     const field = entity.fields.find((f) => f.name === entry.field);

@@ -110,7 +110,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
       lines.length > 0 || !amount
         ? lines
         : [{ ...deal, product: undefined, description: deal.name, unit_price: amount }];
-    const copied = fieldsNamed(lineEntity, ["product", "description", ...numericFields]);
+    const copied = fieldsNamed(lineEntity, ["product", "description", "tax_code", ...numericFields]);
     const cells = (item: Item) =>
       copied.filter((f) => item[f.name] !== undefined).map((f) => [f.name, cellValue({ key: "", item, typed: {} }, f)]);
     editor.sheet.add(

@@ -9,6 +9,7 @@ import type { Item } from "../../api/types";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, parseNumber, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
+import { IssueWarnings, useIssueWarnings } from "./IssueWarnings";
 import type { Action } from "./steps";
 
 // QuantityAction is an action that can apply to part of each line's quantity.
@@ -76,6 +77,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
   const [id] = useState(newID);
   const [saving, setSaving] = useState(false);
   const [errorMessage, setErrorMessage] = useState("");
+  const warnings = useIssueWarnings(document, item.id, action === "invoice");
   if (!targetEntity) return null;
   const fields = fieldsNamed(targetEntity, spec.promptFields);
 
@@ -94,6 +96,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
     setSaving(true);
     setErrorMessage("");
     try {
+      await warnings.saveCorrections();
       if (action === "return") {
         await mutate("return_order.create", returnOps(id, item, lineQuantities, extraFields));
       } else {
@@ -170,6 +173,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
               />
             ))}
           </Group>
+          <IssueWarnings {...warnings} />
           {errorMessage && (
             <Alert color="red" role="alert">
               {errorMessage}
@@ -179,7 +183,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
             <Button variant="default" onClick={onClose}>
               {i18n.t("Cancel")}
             </Button>
-            <Button type="submit" loading={saving}>
+            <Button type="submit" loading={saving} disabled={warnings.isLoading}>
               {i18n.t("Create {what}", { what: targetEntity.label })}
             </Button>
           </Group>

@@ -20,6 +20,7 @@ import {
   type Row,
   type Sheet as Rows,
 } from "./rows";
+import { TaxCell } from "./TaxCell";
 
 export interface SheetHandle {
   addProduct: (product: Product) => void; // fills the first blank line, or a new one
@@ -55,11 +56,14 @@ export function focusCell(key: string, column: string) {
   cell?.select();
 }
 
-// addLine appends a line with the tax rate of the previous line, and focuses it.
+const taxNamesOf = (lineEntity: Entity): string[] =>
+  lineEntity.fields.find((f) => f.name === "tax_code" && !f.retired)?.options?.map((o) => o.value) ?? [];
+
+// addLine appends a line and focuses it. If there are no named tax rates, it gets the percentage of the previous line.
 export function addLine(sheet: Rows, lineEntity: Entity) {
   const last = sheet.rows.at(-1);
   const taxRateField = last && lineEntity.fields.find((f) => f.name === "tax_rate");
-  const rate = taxRateField ? cellValue(last, taxRateField) : "";
+  const rate = taxRateField && taxNamesOf(lineEntity).length === 0 ? cellValue(last, taxRateField) : "";
   const [key = ""] = flushSync(() => sheet.add([isEmpty(rate) ? {} : { tax_rate: rate }]));
   focusCell(key, "product");
 }
@@ -147,7 +151,11 @@ export function Sheet({ ref, lineEntity, document: name, id, currency, documentO
     } else if (event.key === "Enter" && !event.ctrlKey && !event.metaKey) {
       if (index + 1 < rows.length) focusRow(index + 1);
       else if (!isBlank(row)) addLine(sheetRef.current, lineEntity);
-    } else if (column !== "product" && (event.key === "ArrowUp" || event.key === "ArrowDown")) {
+    } else if (
+      column !== "product" &&
+      column !== "tax_code" &&
+      (event.key === "ArrowUp" || event.key === "ArrowDown")
+    ) {
       focusRow(index + (event.key === "ArrowUp" ? -1 : 1));
     } else return;
     event.preventDefault();
@@ -164,6 +172,7 @@ export function Sheet({ ref, lineEntity, document: name, id, currency, documentO
           n={i + 1}
           row={row}
           fields={fields}
+          taxNames={taxNamesOf(lineEntity)}
           previewResult={preview.find((r) => r.id === row.key)}
           currency={currency}
           errors={errors[row.key]}
@@ -179,6 +188,7 @@ interface RowProps {
   n: number;
   row: Row;
   fields: Field[];
+  taxNames: string[];
   previewResult?: Item;
   currency: string;
   errors?: Record<string, string>;
@@ -200,6 +210,7 @@ const SheetRow = memo(function SheetRow({
   n,
   row,
   fields,
+  taxNames,
   previewResult,
   currency,
   errors,
@@ -248,6 +259,23 @@ const SheetRow = memo(function SheetRow({
         )}
       </Table.Td>
       {fields.map((f) => {
+        if (f.name === "tax_rate" && taxNames.length > 0) {
+          return (
+            <Table.Td key={f.name} data-label={i18n.t("Tax rate")} className={css.tax}>
+              <TaxCell
+                label={label(i18n.t("Tax rate"))}
+                cell={cell("tax_code")}
+                names={taxNames}
+                line={{ ...priced, ...row.typed }}
+                error={cellErrors.tax_code ?? cellErrors.tax_rate}
+                onChoose={(name) => {
+                  sheet.current.type(row, "tax_code", name);
+                  sheet.current.type(row, "tax_rate", ""); // the server sets the percentage
+                }}
+              />
+            </Table.Td>
+          );
+        }
         const typed = cellValue(row, f);
         const previewPrice =
           f.name === "unit_price" ? (previewResult?.unit_price as Money | undefined)?.amount : undefined;
@@ -297,6 +325,7 @@ function areRowPropsEqual(a: RowProps, b: RowProps): boolean {
       p.previewResult,
       p.currency,
       p.errors,
+      p.taxNames,
       i18n.locale,
     ]);
   return fingerprint(a) === fingerprint(b);

@@ -1,0 +1,77 @@
+package document
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/internal/postal"
+)
+
+// Warnings returns the use case that lists what an invoice or credit note would lack if the caller issued it now. For an order it
+// checks the invoice that would be created. Parts that are hidden from the caller are not checked. It has the errors of [Renderer.PDF].
+func (r Renderer) Warnings(entity string) func(*app.Reader, app.ByID) (api.Items[api.DocumentWarning], error) {
+	return func(rd *app.Reader, in app.ByID) (api.Items[api.DocumentWarning], error) {
+		out := api.Items[api.DocumentWarning]{Items: []api.DocumentWarning{}}
+		d, err := readSales(rd, app.Ref{Entity: entity, ID: in.ID}, "")
+		if err != nil {
+			return out, err
+		}
+		t, err := r.typesetter()
+		if err != nil {
+			return out, err
+		}
+		rd.RecordsScanned += costPerFile
+		out.Items = append(out.Items, d.warnings(rd)...)
+		if _, err := d.layOut(t); err != nil {
+			out.Items = append(out.Items, api.DocumentWarning{Code: "font", Message: app.ErrorOf(err).Message})
+		}
+		return out, nil
+	}
+}
+
+func (d *salesDocument) warnings(rd *app.Reader) (out []api.DocumentWarning) {
+	warn := func(applies bool, code, message string, r merge.Record, field string) {
+		if applies && r.Exists() && r.Entity.Field(field) != nil {
+			id := r.Data.ID.String()
+			out = append(out, api.DocumentWarning{Code: code, Message: message, Entity: r.Entity.Name, Record: id, Field: field})
+		}
+	}
+	seller, own := d.stationery, d.stationery.taxNumber()
+	if seller.text("name") == "" {
+		out = append(out, api.DocumentWarning{Code: "seller", Message: "your company's details are missing; enter them under Settings > Company"})
+	}
+	warn(!postal.Deliverable(seller.address), "seller_address", "your company's address is incomplete", d.own.letterhead, "address")
+	warn(own.Text == "", "seller_tax_number", "your company's tax number is missing", d.own.letterhead, "tax_number")
+	warn(own.Malformed, "seller_tax_format", "your company's tax number does not have its country's format", d.own.letterhead, "tax_number")
+	converted, isForeign := d.own.Texts[d.Entity.Name+".tax_amount"]
+	warn(isForeign && converted == "", "exchange_rate", "no exchange rate gives the tax in your company's currency", d.Record, "tax_amount")
+	if d.Entity.Name == "credit_note" { // the rest is that of its invoice
+		return out
+	}
+	warn(seller.text("bank_details") == "", "bank_details", "your company's bank details are missing", d.own.letterhead, "bank_details")
+
+	addressed, buyer, exempt := d.account, d.buyerTaxNumber(), d.buyer.Texts["account.tax_exemption"] != ""
+	if !d.Value("billing_address").IsNull() {
+		addressed = d.Record
+	}
+	warn(!postal.Deliverable(d.buyer.address), "buyer_address", "the customer's billing address is incomplete", addressed, "billing_address")
+	warn(exempt && buyer.Text == "", "buyer_tax_number", "the customer is exempt from tax, but has no VAT number", d.account, "vat_number")
+	warn(buyer.Malformed, "buyer_tax_format", "the customer's VAT number does not have its country's format", d.account, "vat_number")
+
+	terms, today := storedValue(d.Record, "payment_terms"), crm.DateValue(rd.App.Now())
+	if terms.IsNull() {
+		terms = storedValue(d.account, "payment_terms")
+	}
+	hasDueDate := !d.Value("due_date").IsNull() || d.Entity.Name == "order" && !derive.DueDateOfNew(rd.FullSchema(), terms, today).IsNull()
+	warn(!hasDueDate, "due_date", "the payment terms give no due date", d.Record, "payment_terms")
+	untaxed := slices.ContainsFunc(d.lines, func(l salesLine) bool { return l.Value("tax_rate").IsNull() && l.Value("amount").Int() != 0 })
+	warn(untaxed && !exempt, "line_tax", "a line has no tax rate", d.Record, "tax_amount")
+	untaxed = d.Value("freight").Int() != 0 && d.Value("freight_tax_rate").IsNull()
+	warn(untaxed && !exempt, "freight_tax", "the freight has no tax rate", d.Record, "freight_tax_rate")
+	warn(exempt && d.Value("tax_amount").Int() != 0, "exempt_taxed", "the customer is exempt from tax, but tax is charged", d.Record, "tax_amount")
+	return out
+}

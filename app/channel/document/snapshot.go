@@ -1,0 +1,84 @@
+package document
+
+import (
+	"cmp"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A snapshot is what a document prints from other records, without the parts that are hidden from the caller or erased.
+type snapshot struct {
+	*derive.Snapshot
+	isStored   bool              // it was taken at issue; otherwise it has the current values
+	letterhead merge.Record      // the source of current values
+	address    crm.PostalAddress // the customer's
+}
+
+func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc merge.Record) (s snapshot, err error) {
+	var full merge.Record
+	if full.Entity, full.Data, err = app.LiveRecord(unrestricted, doc.Entity.Name, doc.Data.ID); err != nil {
+		return s, err
+	}
+	if s.Snapshot, err = derive.StoredSnapshot(full.Entity, full.Data); err != nil {
+		return s, err
+	}
+	if s.isStored = s.Snapshot != nil && full.Text("status") != "draft"; !s.isStored {
+		var letterhead *crm.Record
+		if s.Snapshot, letterhead, err = derive.CurrentSnapshot(unrestricted, full.Data, derive.Seller{Actor: rd.Actor, Site: rd.Reader.Site()}); err != nil {
+			return s, err
+		}
+		if e := rd.Schema().Entity("letterhead"); e != nil && letterhead != nil {
+			if letterhead, err = rd.FilterRecord(letterhead); err != nil {
+				return s, err
+			}
+			s.letterhead = merge.Record{Entity: e, Data: letterhead}
+			disclose(rd, s.letterhead)
+		}
+	}
+	withheld := map[string]bool{}
+	for _, link := range []string{"account", "contact", "order"} {
+		if withheld[link], err = isWithheld(rd, unrestricted, doc, link); err != nil {
+			return s, err
+		}
+	}
+	_, accountHasAddress := s.Addresses["account.billing_address"]
+	s.Omit(func(entity, field string) bool {
+		e := rd.Schema().Entity(entity)
+		if e == nil { // whoever may read a document may see its seller and its taxes
+			return entity != "letterhead" && entity != "tax_rate"
+		}
+		return withheld[entity] || e.Field(field) == nil
+	})
+	switch { // a hidden address is left out, and not replaced with the next one
+	case !full.Value("billing_address").IsNull() || doc.Entity.Field("billing_address") == nil:
+		s.address = doc.Value("billing_address").Address()
+	case accountHasAddress:
+		s.address = s.Addresses["account.billing_address"]
+	default:
+		s.address = doc.Value("shipping_address").Address()
+	}
+	return s, nil
+}
+
+// isWithheld reports whether the record in a link field, which is named after its entity, is hidden from the caller or was
+// erased together with its name. A record that was only deleted stays on the document.
+func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc merge.Record, link string) (bool, error) {
+	e, id := rd.FullSchema().Entity(link), doc.Value(link).Link()
+	if id.IsZero() {
+		return link != doc.Entity.Name, nil
+	}
+	r, err := unrestricted.Record(e.ID, id)
+	if r == nil || err != nil {
+		return false, err
+	}
+	if r.Erased() && cmp.Or(e.TitleOf(r), crm.ErasedText) == crm.ErasedText {
+		return true, nil
+	}
+	visible, err := rd.FilterRecord(r)
+	disclose(rd, merge.Record{Entity: e, Data: visible})
+	return visible == nil, err
+}

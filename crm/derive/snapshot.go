@@ -1,0 +1,238 @@
+package derive
+
+import (
+	"cmp"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/money"
+)
+
+// A Snapshot holds what a sales document prints from other records. An invoice or credit note stores one when it is issued.
+// Each value is keyed by its source, as in "account.name", so that permissions and erasures can be applied to it.
+// See docs/internals/design/0061-issued-invoices.md.
+type Snapshot struct {
+	Language  string                       `json:"language,omitempty"` // a language tag, not validated
+	Country   string                       `json:"country,omitempty"`  // of the seller's site
+	Texts     map[string]string            `json:"texts"`
+	Addresses map[string]crm.PostalAddress `json:"addresses"`
+}
+
+// printedFields lists the fields that a Snapshot copies, by entity.
+var printedFields = map[string][]string{
+	"letterhead": {"name", "address", "tax_number", "registration", "bank_details", "email", "phone", "website", "footer"},
+	"account":    {"name", "legal_name", "billing_address", "vat_number", "tax_exemption"},
+	"contact":    {"first_name", "last_name"},
+	"order":      {"number", "shipped_date"},
+}
+
+// ProductKey returns the key of the product name of a line without a description. It does not depend on the product's ID,
+// which a merge changes.
+func ProductKey(line crm.RecordID) string {
+	hash := line.Derive("product")
+	return "product.name." + hex.EncodeToString(hash[:6])
+}
+
+// TaxKey returns the key of the name of a line's tax rate.
+func TaxKey(tax crm.Value) string { return "tax_rate.name." + tax.Str() }
+
+// StoredSnapshot returns the snapshot of a document, or nil if it has none. The error has crm.CodeInvalid.
+func StoredSnapshot(e *crm.Entity, r *crm.Record) (*Snapshot, error) {
+	text := row{e, r}.get("snapshot").Str()
+	if text == "" || !(entity{e}).takesSnapshot() {
+		return nil, nil
+	}
+	s := new(Snapshot)
+	if err := json.Unmarshal([]byte(text), s); err != nil {
+		message := fmt.Sprintf("the details that were saved with the document cannot be read: %v", err)
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "snapshot", Message: message}
+	}
+	return s, nil
+}
+
+// Value returns s in its stored form.
+func (s *Snapshot) Value() crm.Value {
+	b, err := json.Marshal(s)
+	if err != nil {
+		panic("derive: cannot encode a snapshot: " + err.Error())
+	}
+	return crm.TextValue(string(b))
+}
+
+// Omit removes the values for whose source omit returns true.
+func (s *Snapshot) Omit(omit func(entity, field string) bool) {
+	matches := func(key string) bool {
+		entity, rest, _ := strings.Cut(key, ".")
+		field, _, _ := strings.Cut(rest, ".")
+		return omit(entity, field)
+	}
+	maps.DeleteFunc(s.Texts, func(key, _ string) bool { return matches(key) })
+	maps.DeleteFunc(s.Addresses, func(key string, _ crm.PostalAddress) bool { return matches(key) })
+}
+
+func (s *Snapshot) put(key string, v crm.Value) {
+	if v.Kind() == crm.Address {
+		s.Addresses[key] = v.Address()
+	} else if !v.IsNull() {
+		s.Texts[key] = v.String()
+	}
+}
+
+// A Seller is the user who issues or prints a document, and the site of their node.
+type Seller struct{ Actor, Site string }
+
+// CurrentSnapshot returns the snapshot that a sales document would get if the seller issued it now, and the letterhead
+// that it uses, which may be nil. v must not hide any records.
+func CurrentSnapshot(v crm.View, r *crm.Record, by Seller) (*Snapshot, *crm.Record, error) {
+	return takeSnapshot(v, v, r, by)
+}
+
+// documentRecords is the part of a View that a Draft also has.
+type documentRecords interface {
+	Record(crm.EntityID, crm.RecordID) (*crm.Record, error)
+	Children(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error]
+}
+
+func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller) (*Snapshot, *crm.Record, error) {
+	links := &linkReader{schema: v.Schema(), load: records.Record}
+	doc := row{v.Schema().EntityByID(r.Entity), r}
+	user := links.first(v, "user", "email", crm.EmailValue(by.Actor))
+	siteName := crm.TextValue(cmp.Or(user.get("site").Str(), links.follow(doc, "owner").get("site").Str(), by.Site))
+	site := links.first(v, "site", "name", siteName)
+	letterhead := cmp.Or(links.first(v, "letterhead", "site", siteName), links.first(v, "letterhead", "is_default", crm.BoolValue(true)))
+	contact := links.follow(doc, "contact") // a credit note has no customer of its own, and prints that of its invoice
+
+	s := &Snapshot{Country: site.get("country").Str(), Texts: map[string]string{}, Addresses: map[string]crm.PostalAddress{}}
+	s.Language = cmp.Or(contact.get("locale").Str(), site.get("language").Str(), user.get("locale").Str())
+	for _, source := range []row{letterhead, links.follow(doc, "account"), contact, links.follow(doc, "order")} {
+		for _, name := range printedFields[entity{source.e}.name()] {
+			if f := source.e.Field(name); f != nil && !f.Retired {
+				s.put(source.e.Name+"."+name, source.get(name))
+			}
+		}
+	}
+	if logo := letterhead.get("logo"); !logo.IsNull() {
+		s.Texts["letterhead.logo"] = crm.LogoID(logo).String()
+	}
+	if f := doc.e.Field("payment_terms"); f != nil {
+		s.put(doc.e.Name+".payment_terms", f.Display(r.Value(f.ID)))
+	}
+	if e := (entity{v.Schema().Entity(doc.e.Name + lineSuffix)}); e.isLine() {
+		for l, err := range records.Children(crm.Child{Entity: e.Entity, Field: e.Field(e.Parent)}, r.ID) {
+			if err != nil {
+				return nil, nil, err
+			}
+			line := row{e.Entity, l}
+			if line.get("description").IsNull() {
+				s.put(ProductKey(l.ID), links.follow(line, "product").get("name"))
+			}
+			if tax := line.get("tax_code"); !tax.IsNull() {
+				s.put(TaxKey(tax), e.Field("tax_code").Display(tax))
+			}
+		}
+	}
+	if letterhead.get("site").IsNull() { // a site with its own letterhead may pay tax in another currency
+		links.err = cmp.Or(links.err, s.convertTax(v, doc))
+	}
+	return s, letterhead.r, links.err
+}
+
+// convertTax adds the tax of a document in a foreign currency in the company's currency, as EU Directive 2006/112/EC,
+// article 230, requires. It uses the rate of the document's date. Without a rate, the text is "".
+func (s *Snapshot) convertTax(v crm.View, doc row) error {
+	tax, date, company := doc.get("tax_amount"), doc.get(strings.TrimSuffix(doc.e.Name, "_note")+"_date"), money.CompanyCurrency(v.Schema())
+	if tax.Int() == 0 || date.IsNull() || company == "" || tax.Currency() == company {
+		return nil
+	}
+	converter, err := money.Load(v, date)
+	if err != nil {
+		return err
+	}
+	key := doc.e.Name + ".tax_amount"
+	s.Texts[key] = ""
+	if converted, ok := converter.Value(tax); ok {
+		s.put(key, converted)
+	}
+	return nil
+}
+
+func (e entity) takesSnapshot() bool {
+	return e.isDocument() && e.Field("snapshot") != nil && e.Field("snapshot").Internal
+}
+
+// snapshotIssued stores a snapshot with each document that the mutation issues, unless a branch has supplied one.
+func snapshotIssued(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		if !e.takesSnapshot() || e.value(now, "status").Str() != "issued" || was != nil && e.value(was, "status").Str() == "issued" {
+			continue
+		}
+		s, err := StoredSnapshot(e.Entity, now)
+		if err != nil {
+			return reject(d, e, now, err)
+		}
+		if f := e.Field("snapshot"); s == nil || !d.SetByOp(now, f) {
+			if s, _, err = takeSnapshot(d.Before(), d, now, Seller{d.Mutation().Actor, d.Site()}); err != nil {
+				return err
+			}
+			d.Set(now, f.ID, s.Value())
+		}
+	}
+	return nil
+}
+
+// FixedAtIssue returns the derived fields that depend on other records at the moment when op issues a document. It returns
+// nil if op issues none.
+func FixedAtIssue(s *crm.Schema, op crm.Op) (fields []*crm.Field) {
+	e := entity{s.EntityByID(op.Entity)}
+	if !e.takesSnapshot() {
+		return nil
+	}
+	if status := e.Field("status"); status != nil {
+		value := ""
+		if op.Kind.MayCreate() {
+			value = status.Default
+		}
+		for _, c := range op.Cells {
+			if c.Field == status.ID {
+				value = c.Value.Str() // the last one, because a transition lists the old value first
+			}
+		}
+		if value == "issued" {
+			fields = []*crm.Field{e.Field("due_date"), e.Field("payment_terms"), e.Field("snapshot")}
+		}
+	}
+	return slices.DeleteFunc(fields, func(f *crm.Field) bool { return f == nil || f.Retired })
+}
+
+// updateLetterheads flags the letterheads without a site, which an index cannot find otherwise, and stores each new logo. A
+// logo that loses a conflict is stored too, because its branch may have issued documents with it.
+func updateLetterheads(d *decide.Draft) error {
+	e := d.Schema().Entity("letterhead")
+	if e == nil || e.Field("is_default") == nil {
+		return nil
+	}
+	for _, now := range d.Changes() {
+		if now.Entity == e.ID && !now.Deleted {
+			d.Set(now, e.Field("is_default").ID, crm.BoolValue(row{e, now}.get("site").IsNull()))
+		}
+	}
+	for _, op := range d.Mutation().Ops {
+		if op.Entity != e.ID {
+			continue
+		}
+		if logo := (row{e, op.Draft()}).get("logo"); logo.Kind() == crm.Text {
+			if err := d.Create(d.Schema().EntityByID(crm.EntityLogo), crm.LogoID(logo), crm.Input{Field: crm.LogoImage, Value: logo}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

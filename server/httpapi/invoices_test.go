@@ -1,0 +1,158 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"image"
+	"image/png"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+// deepLogo returns a PNG with 16 bits per pixel, which the PDF library cannot embed as it is.
+func deepLogo(t *testing.T, width int) string {
+	var file bytes.Buffer
+	must(t, png.Encode(&file, image.NewGray16(image.Rect(0, 0, width, 40))))
+	return "data:image/png;base64," + base64.StdEncoding.EncodeToString(file.Bytes())
+}
+
+func TestInvoice_IsFixedAtIssue(t *testing.T) {
+	t.Parallel()
+	m, ids := newRBACServer(t), map[string]string{}
+	create := func(entity, body string, args ...any) { ids[entity] = m.create(t, "system", entity, body, args...) }
+	patch := func(entity, body string) { m.do(t, "system", "PATCH", "/api/v1/"+entity+"/"+ids[entity], body, 200) }
+	create("user", `{"name":"Bea","email":"bea@example.com","roles":["billing"],"site":"lisbon"}`)
+	create("letterhead", `{"name":"Seller Ltd","logo":%q}`, deepLogo(t, 123))
+	create("tax_rate", `{"name":"Standard","rate":"20","is_default":true}`)
+	create("tax_rate", `{"name":"Reduced","rate":"5"}`)
+	create("payment_term", `{"name":"Trade","days":10,"end_of_month":true,"is_default":true}`)
+	create("product", `{"name":"Heater","code":"H","tax_code":"Reduced"}`)
+	create("account", `{"name":"Acme","territory":"lis","vat_number":"GB12"}`)
+	create("contact", `{"first_name":"Zoe","last_name":"Roy","account":%q}`, ids["account"])
+	create("invoice", `{"account":%q,"contact":%q,"invoice_date":"2026-03-05","currency":"GBP"}`, ids["account"], ids["contact"])
+	create("invoice_line", `{"invoice":%q,"product":%q,"quantity":"2","unit_price":"100 GBP"}`, ids["invoice"], ids["product"])
+	create("invoice_line", `{"invoice":%q,"description":"Fitting","quantity":"1","unit_price":"50 GBP"}`, ids["invoice"])
+	path := "/api/v1/invoice/" + ids["invoice"]
+	wantWarnings := func(want string) {
+		t.Helper()
+		var list api.Items[api.DocumentWarning]
+		must(t, json.Unmarshal([]byte(m.do(t, "bea@example.com", "GET", path+"/warnings", "", 200)), &list))
+		var codes []string
+		for _, w := range list.Items {
+			codes = append(codes, w.Code)
+		}
+		if got := strings.Join(codes, " "); got != want {
+			t.Errorf("got warnings %q, want %q", got, want)
+		}
+	}
+	wantWarnings("seller_address seller_tax_number bank_details buyer_address")
+	patch("letterhead", `{"tax_number":"gb123456789","bank_details":"20-00-00","address":{"street":"1 Mill Lane","city":"York","country":"GB"}}`)
+	patch("account", `{"billing_address":{"street":"10 High St","city":"Leeds","postal_code":"LS1 4AB"}}`)
+	wantWarnings("buyer_tax_format")
+	patch("account", `{"vat_number":"GB987654321"}`)
+	wantWarnings("")
+
+	m.do(t, "bea@example.com", "PATCH", path, `{"status":"issued","snapshot":"{}"}`, 400)
+	m.do(t, "bea@example.com", "PATCH", path, `{"status":"issued"}`, 200)
+	printAs := func(actor string) string {
+		file := m.do(t, actor, "GET", path+"/pdf", "", 200)
+		if !strings.Contains(file, "/Width 123\n") {
+			t.Errorf("the PDF for %s lacks the original logo", actor)
+		}
+		return strings.Join(pdfPages(t, "invoice", []byte(file)), "")
+	}
+	issued := printAs("bea@example.com")
+	wantTexts(t, issued, "VAT number GB 123 4567 89", "Acme|Zoe Roy|10 High St|Leeds|LS1 4AB", "Your VAT number|GB 987 6543 21", "Heater",
+		"Due date|10 April 2026|Payment terms|Trade", "Reduced: 5% tax on £200.00|£10.00", "Standard: 20% tax on £50.00|£10.00", "Total|£270.00")
+
+	patch("letterhead", fmt.Sprintf(`{"name":"X","address":null,"bank_details":"X","logo":%q}`, deepLogo(t, 50)))
+	patch("account", `{"name":"X","vat_number":"X","billing_address":null}`)
+	patch("contact", `{"last_name":"X","locale":"fr"}`)
+	patch("user", `{"locale":"es"}`)
+	patch("tax_rate", `{"name":"X","rate":"6"}`)
+	patch("payment_term", `{"name":"X","days":1}`)
+	create("letterhead", `{"name":"X","site":"lisbon"}`)
+	create("payment", `{"invoice":%q,"payment_date":"2026-03-06","amount":"270 GBP"}`, ids["invoice"])
+	for entity, body := range map[string]string{"product": `{"name":"Y","code":"Y"}`, "account": `{"name":"Y","territory":"lis"}`} {
+		into := m.create(t, "system", entity, "%s", body)
+		m.do(t, "system", "POST", "/api/v1/"+entity+"/"+ids[entity]+"/merge", `{"into":"`+into+`"}`, 200)
+	}
+	for _, actor := range []string{"system", "bea@example.com"} {
+		if got := printAs(actor); got != issued {
+			t.Errorf("%s now gets\n%s\nwant\n%s", actor, got, issued)
+		}
+	}
+
+	create("permission", `{"role":"intern","entity":"*","read":"all"}`)
+	create("permission", `{"role":"intern","entity":"account","read":"all","hidden":["vat_number","billing_address"]}`)
+	create("user", `{"name":"Ivo","email":"ivo@example.com","roles":["intern"],"site":"lisbon"}`)
+	seen := printAs("ivo@example.com") + m.do(t, "ivo@example.com", "GET", path, "", 200) + m.do(t, "ivo@example.com", "GET", path+"/history", "", 200)
+	if strings.Contains(seen, "GB 987") || strings.Contains(seen, "High St") {
+		t.Errorf("hidden fields are shown: %s", seen)
+	}
+}
+
+func TestInvoice_LineTax(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	m.create(t, "system", "tax_rate", `{"name":"Reduced","rate":"5.5","is_default":true}`)
+	m.create(t, "system", "tax_rate", `{"name":"Standard","rate":"20","is_default":true}`)
+	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"JPY"}`, account)
+	const newLine = `{"invoice":%q,"quantity":"1","unit_price":"1000 JPY"}`
+	line := "/api/v1/invoice_line/" + m.create(t, "system", "invoice_line", newLine, invoice)
+	for _, step := range [][2]string{
+		{`{"quantity":"2"}`, "Standard 20"},
+		{`{"tax_code":"reduced"}`, "Reduced 5.5"},
+		{`{"tax_rate":"7"}`, "<nil> 7"},
+		{`{"tax_code":"Standard","tax_rate":null}`, "Standard 20"},
+		{`{"tax_code":null}`, "<nil> <nil>"},
+	} {
+		var out struct{ Record map[string]any }
+		must(t, json.Unmarshal([]byte(m.do(t, "system", "PATCH", line, step[0], 200)), &out))
+		if got := fmt.Sprintf("%v %v", out.Record["tax_code"], out.Record["tax_rate"]); got != step[1] {
+			t.Errorf("after %s: got %s, want %s", step[0], got, step[1])
+		}
+	}
+	m.do(t, "system", "PATCH", line, `{"tax_code":"Standart"}`, 400)
+	m.do(t, "system", "POST", "/api/v1/payment_term", `{"name":"Net 45","days":30}`, 400)
+	wantTexts(t, m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/warnings", "", 200), "line_tax", "due_date")
+
+	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"tax_exemption":"Reverse charge"}`, 200)
+	m.create(t, "system", "invoice_line", newLine, invoice)
+	file := m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)
+	wantTexts(t, pdfPages(t, "exempt", []byte(file))[0], "|0% tax on ¥1,000", "Total|¥3,000", "Tax exemption|Reverse charge")
+}
+
+func TestInvoice_InThePortal(t *testing.T) {
+	t.Parallel()
+	s := newPortalFixture(t)
+	s.createNamed(t, "", "letterhead", `{"name":"Seller Ltd","bank_details":"20-00-00"}`)
+	s.createNamed(t, "", "tax_rate", `{"name":"Standard","rate":"20","is_default":true}`)
+	s.do(t, "system", "PATCH", "/api/v1/account/"+s.ids["Acme"], `{"legal_name":"Acme Ltd","vat_number":"GB987654321"}`, 200)
+	const draft = `{"account":%q,"contact":%q,"invoice_date":"2026-03-05","currency":"GBP","freight":"5 GBP","freight_tax_rate":"20"}`
+	invoice := s.createNamed(t, "", "invoice", fmt.Sprintf(draft, s.ids["Acme"], s.ids["EvaAcme"]))
+	s.createNamed(t, "", "invoice_line", `{"invoice":"`+invoice+`","quantity":"1","unit_price":"50 GBP"}`)
+	eva, path := s.signedInCustomer(t, s.ids["EvaAcme"]), "/api/v1/invoice/"+invoice
+	eva.want(t, "GET", "/portal"+path+"/pdf", "", 404, "not_found")
+	s.do(t, "system", "PATCH", path, `{"status":"issued"}`, 200)
+	s.signedInCustomer(t, s.ids["EvaBolt"]).want(t, "GET", "/portal"+path+"/pdf", "", 404, "not_found")
+	_, file := eva.request("GET", "/portal"+path+"/pdf", "")
+	want := pdfPages(t, "staff", []byte(s.do(t, "system", "GET", path+"/pdf", "", 200)))[0]
+	if got := strings.Join(pdfPages(t, "portal", []byte(file)), ""); got != want {
+		t.Errorf("the customer gets\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestInvoice_ShowsForeignTaxInTheCompanysCurrency(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	m.do(t, "system", "POST", "/api/v1/schema", `{"entities":[{"name":"exchange_rate","fields":[{"name":"base","default":"EUR"}]}]}`, 200)
+	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"JPY"}`, account)
+	m.create(t, "system", "invoice_line", `{"invoice":%q,"quantity":"1","unit_price":"8000 JPY","tax_rate":"20"}`, invoice)
+	wantTexts(t, m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/warnings", "", 200), "exchange_rate")
+	m.create(t, "system", "exchange_rate", `{"currency":"JPY","valid_from":"2026-03-05","rate":"160"}`)
+	m.create(t, "system", "exchange_rate", `{"currency":"JPY","valid_from":"2026-03-06","rate":"100"}`)
+	wantTexts(t, pdfPages(t, "yen", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0], "Tax in EUR|€10.00")
+}
