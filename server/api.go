@@ -35,7 +35,7 @@ func (n *Node) appConfig() app.Config {
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
 		Rand: n.env.Rand}
 	c.Validators = append(c.Validators, merge.RenameTranslations, merge.ValidateTemplates, app.ResolveLookups)
-	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo)
+	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency)
 	if n.env.Hosted {
 		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)
 	}

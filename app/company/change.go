@@ -10,12 +10,18 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/dependency"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
+
+const changeIntent = "company.update"
+
+// An Editor changes the company's settings.
+type Editor struct{ Sources dependency.Sources }
 
 // ChangeInput is the input of Change.
 type ChangeInput struct {
@@ -24,13 +30,19 @@ type ChangeInput struct {
 }
 
 // Change saves the default letterhead, the regional settings of this node's site and the company's currency in one
-// edit, and returns the letterhead. It creates the letterhead if there is none, which needs a name.
-func Change(ctx context.Context, c *app.Call, in ChangeInput) (app.Written, error) {
+// edit, and returns the letterhead. It creates the letterhead if there is none, which needs a name. The error has
+// crm.CodeConflict if a change of the currency needs confirmation.
+func (e Editor) Change(ctx context.Context, c *app.Call, in ChangeInput) (app.Written, error) {
+	if !in.Body.ConfirmCurrency {
+		if err := requireConfirmation(ctx, c, e.Sources, in.Body.Currency); err != nil {
+			return app.Written{}, err
+		}
+	}
 	c.MembershipOperation = true
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		currency, currencyErr := currencyOps(rd, in.Body.Currency)
 		site, siteErr := siteOps(rd, in.Body)
-		if err := cmp.Or(currencyErr, siteErr, ed.SetOps(rd, "company.update", slices.Concat(currency, site))); err != nil {
+		if err := cmp.Or(currencyErr, siteErr, ed.SetOps(rd, changeIntent, slices.Concat(currency, site))); err != nil {
 			return err
 		}
 		if err := addLetterhead(rd, ed, in); err != nil || len(ed.Ops) > 0 {

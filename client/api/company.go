@@ -7,6 +7,8 @@ type CompanyChange struct {
 	Country    string `json:"country,omitempty" doc:"ISO 3166 code, for this master's site"`
 	TimeZone   string `json:"time_zone,omitempty" doc:"IANA name, for this master's site"`
 	Language   string `json:"language,omitempty" doc:"BCP 47 tag, for this master's site"`
+
+	ConfirmCurrency bool `json:"confirm_currency,omitempty" doc:"Change the currency although invoices or saved thresholds depend on it"`
 }
 
 // A MailServer is the company's SMTP server, without its secrets.

@@ -11,7 +11,8 @@ func (s *Server) companyRoutes() []route {
 		return h.onlyIf(s.cfg.App.Env().Master, "change the company's settings", "a master")
 	}
 	return withTag("company",
-		newRoute("PATCH /api/v1/company-settings", "change_company", admins, app.AuditAction, atMaster(handleCall(company.Change)),
+		newRoute("PATCH /api/v1/company-settings", "change_company", admins, app.AuditAction,
+			atMaster(handleCall(company.Editor{Sources: s.dependencySources()}.Change)),
 			"Change the company's letterhead, currency and regional settings in one edit"),
 		newRoute("GET /api/v1/mail-server", "get_mail_server", admins, app.AuditDenials, handleCall(company.GetMailServer),
 			"Get the settings for outgoing email"),

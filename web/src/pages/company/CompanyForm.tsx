@@ -14,7 +14,9 @@ import {
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
-import { hasRecords } from "../../api/company";
+import { get, Problem } from "../../api/client";
+import type { Api } from "../../api/types";
+import { Dependents } from "../../ui/Dependents";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { Logo } from "../../ui/Logo";
@@ -40,14 +42,18 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
   const { base, values } = draft ?? initial;
   const set = (name: keyof Settings) => (value: string | null) =>
     setDraft((old = initial) => ({ ...old, values: { ...old.values, [name]: value ?? "" } }));
-  const [confirming, setConfirming] = useState(false);
+  const [dependents, setDependents] = useState<Api["Dependent"][]>(); // set while a new currency awaits confirmation
   const [from, to] = [base.settings.currency, values.currency];
-  const save = async () => {
-    await saveCompany(base, values);
+  const save = async (confirmCurrency: boolean) => {
+    await saveCompany(base, values, confirmCurrency);
     setDraft(undefined);
   };
   const submit = useMutation({
-    mutationFn: async () => (from && from !== to && (await hasRecords("invoice")) ? setConfirming(true) : save()),
+    mutationFn: () =>
+      save(false).catch(async (error) => {
+        if (!(error instanceof Problem && error.item === "confirm_currency")) throw error;
+        setDependents((await get("schema/dependents", { entity: "exchange_rate", field: "base" })).items);
+      }),
   });
   const countries = useMemo(countryOptions, []);
   const currencies = useMemo(currencyOptions, []);
@@ -118,19 +124,28 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
           </Stack>
         </Fieldset>
       </form>
-      {confirming && (
+      {dependents && (
         <ActionDialog
           title={i18n.t("Change the currency from {from} to {to}?", { from, to })}
           label={i18n.t("Change currency")}
-          action={save}
-          onClose={() => setConfirming(false)}
+          action={() => save(true)}
+          onClose={() => setDependents(undefined)}
         >
           <Text size="sm">
             {i18n.t(
-              "You already have invoices. They keep their amounts and currencies, as do prices and opportunities. Totals will be shown in {to}, which needs exchange rates from {from}, also for past dates.",
+              "Invoices, prices, and rates keep their currencies. Totals in {to} need an exchange rate from {from}, also for past dates.",
               { from, to },
             )}
           </Text>
+          {dependents.length > 0 && (
+            <Text size="sm">
+              {i18n.t("A threshold such as 1000 will mean {to}. To keep its value, first write it as {example}.", {
+                to,
+                example: `"1000 ${from}"`,
+              })}
+            </Text>
+          )}
+          <Dependents name={from} items={dependents} />
         </ActionDialog>
       )}
     </>

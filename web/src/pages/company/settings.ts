@@ -50,7 +50,11 @@ export function useCompany(): { company?: Company; error: Error | null } {
 }
 
 // saveCompany stores the settings that differ from the company's, so that concurrent changes to the others are kept.
-export async function saveCompany({ settings: old, letterhead }: Company, next: Settings): Promise<void> {
+export async function saveCompany(
+  { settings: old, letterhead }: Company,
+  next: Settings,
+  confirmCurrency = false,
+): Promise<void> {
   const differs = (name: keyof Settings) => next[name] !== old[name];
   if (![...letterheadFields, ...addressParts, ...regionalSettings].some(differs)) return;
   const fields: Record<string, unknown> = Object.fromEntries(
@@ -60,7 +64,11 @@ export async function saveCompany({ settings: old, letterhead }: Company, next: 
     const hasAddress = addressParts.some((name) => next[name]);
     fields.address = hasAddress ? pickTexts(next, [...addressParts, "country"]) : null;
   }
-  const body = { ...pickTexts(next, regionalSettings.filter(differs)), letterhead: fields };
+  const body = {
+    ...pickTexts(next, regionalSettings.filter(differs)),
+    letterhead: fields,
+    confirm_currency: confirmCurrency,
+  };
   await callApi("PATCH", "company-settings", { body, etag: letterhead ? etagOf(letterhead) : undefined });
   // The letterhead goes last, because the setup ends when there is one.
   for (const queryKey of [["schema"], ["list", "site"], ["list", "letterhead"]])

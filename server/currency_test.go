@@ -1,0 +1,45 @@
+package server
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+)
+
+func TestCompany_CurrencyChangeNeedsConfirmation(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s, _ := newStoppedMaster(t)
+		m, ctx := startNode(t, s), t.Context()
+		eventually(t, m.app.Ready)
+		change := func(currency string, confirm bool, want string) {
+			t.Helper()
+			in := api.CompanyChange{Letterhead: api.Fields{"name": "Harbor"}, Currency: currency, ConfirmCurrency: confirm}
+			if _, err := m.api.Company().Change(ctx, in); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("change to %s: got %v, want %s", currency, err, want)
+			}
+		}
+		change("USD", false, "<nil>")
+		change("GBP", false, "<nil>")
+		account := m.mustCreate(t, "account", api.Fields{"name": "Acme"})
+		m.mustCreate(t, "invoice", api.Fields{"account": account, "invoice_date": "2000-01-01", "total": "5"})
+		change("EUR", false, "exchange rates from GBP to EUR")
+
+		for name, condition := range map[string]string{"Plain": "amount * 2 < 900", "Explicit": `amount < "900 GBP"`, "Zero": "amount > 0"} {
+			m.mustCreate(t, "rule", api.Fields{"name": name, "entity": "opportunity", "kind": "validation", "expression": condition, "message": "no"})
+		}
+		m.mustCreate(t, "saved_view", api.Fields{"name": "Large", "entity": "opportunity", "filter": "amount > 900"})
+		change("EUR", false, "check Plain, Large, then")
+
+		var spec schemadiff.Spec
+		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "exchange_rate", "fields": [{"name": "base", "default": "EUR"}]}]}`), &spec))
+		if _, err := m.api.ApplySchema(ctx, spec, false); !strings.Contains(fmt.Sprint(err), "from GBP to EUR") {
+			t.Errorf("schema change: got %v, want a refusal", err)
+		}
+		change("EUR", true, "<nil>")
+		change("GBP", false, "GBP instead of EUR")
+	})
+}
