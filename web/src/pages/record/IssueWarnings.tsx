@@ -58,12 +58,17 @@ export function IssueWarnings({ items, error, isLoading, correct }: ReturnType<t
   if (isLoading) return <Loader size="xs" />;
   if (items.length === 0) return <ErrorAlert error={error} />;
   return (
-    <Alert color="orange" role="status" title={i18n.t("Check these details. They cannot be changed after issuing.")}>
+    <Alert
+      color="orange"
+      variant="default"
+      role="status"
+      title={i18n.t("Check these details. They cannot be changed after issuing.")}
+    >
       <Stack gap="xs">
         {items.map((w) => (
           <div key={w.code}>
             <Text size="sm">{messages()[w.code] ?? w.message}</Text>
-            {(w.entity === "account" || w.entity === "letterhead") && (
+            {(w.entity === "account" || w.entity === "letterhead" || w.code === "buyer_address") && (
               <Correction {...w} onChange={(op) => correct(w.code, op)} />
             )}
           </div>

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, Group, Modal, Stack, Table, TextInput } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, Modal, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
 import { callApi } from "../../api/client";
@@ -173,6 +173,9 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
               />
             ))}
           </Group>
+          {action === "invoice" && (
+            <Text size="xs">{i18n.t("Leave the due date empty to use the payment terms.")}</Text>
+          )}
           <IssueWarnings {...warnings} />
           {errorMessage && (
             <Alert color="red" role="alert">

@@ -84,7 +84,7 @@ function SettingsPanel(props: Props) {
   );
   return (
     <Panel title={entity.plural}>
-      <Stack px="md" pb="md" gap="xs">
+      <Stack gap="xs">
         <Text size="sm" c="dimmed">
           {hint}
         </Text>
