@@ -29,6 +29,9 @@ func LineTax(v crm.View, ops []crm.Op, i int) ([]crm.Input, error) {
 	case e.Parent == "opportunity", op.Kind == crm.OpPatch && inputOf(e, op, "product").IsNull():
 		return nil, nil
 	}
+	if stored, err := v.Record(e.ID, op.Record); err != nil || stored != nil && e.link(stored, "product") == inputOf(e, op, "product").Link() {
+		return nil, err
+	}
 	links := &linkReader{schema: s, load: recordsAfter(v, ops[:i+1])}
 	line := links.record(e.Entity, op.Record)
 	account := links.follow(links.billed(links.follow(line, e.Parent)), "account")

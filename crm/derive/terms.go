@@ -77,19 +77,22 @@ func namedTermsText(terms row) string {
 
 // checkPaymentTerms refuses named terms that give no due date, and those whose name would contradict it on an invoice.
 func checkPaymentTerms(d *decide.Draft) error {
-	for _, now := range d.Changes() {
+	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		terms := row{e.Entity, now}
 		if e.name() != "payment_term" || now.Deleted || terms.get("days").IsNull() {
 			continue
 		}
-		day, name := crm.DateValue(time.Date(2001, 3, 10, 0, 0, 0, 0, time.UTC)), terms.get("name").Str()
-		switch days, byName := terms.get("days").Int(), DueDate(name, day); {
-		case days < 0 || days > 999:
+		if days := terms.get("days").Int(); days < 0 || days > 999 {
 			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: "enter a number of days from 0 to 999"})
-		case !byName.IsNull() && !byName.Equal(DueDate(namedTermsText(terms), day)):
-			message := fmt.Sprintf("the name %q means another due date than these days; change one of them", name)
-			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: message})
+		}
+		// Former names still refer to the terms, so "Net 30" must keep its meaning after a rename.
+		setting, day := crm.SettingOf(e.Entity, now), crm.DateValue(time.Date(2001, 3, 10, 0, 0, 0, 0, time.UTC))
+		for _, name := range append(setting.FormerNames, setting.Name, row{e.Entity, was}.get("name").Str()) {
+			if byName := DueDate(name, day); !byName.IsNull() && !byName.Equal(DueDate(namedTermsText(terms), day)) {
+				message := fmt.Sprintf("the name %q means another due date than these days; add new payment terms with another name", name)
+				return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: message})
+			}
 		}
 	}
 	return nil

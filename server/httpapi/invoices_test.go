@@ -103,12 +103,15 @@ func TestInvoice_LineTax(t *testing.T) {
 	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"JPY"}`, account)
 	const newLine = `{"invoice":%q,"quantity":"1","unit_price":"1000 JPY"}`
 	line := "/api/v1/invoice_line/" + m.create(t, "system", "invoice_line", newLine, invoice)
+	product := m.create(t, "system", "product", `{"name":"Book","code":"B","tax_code":"Reduced"}`)
 	for _, step := range [][2]string{
 		{`{"quantity":"2"}`, "Standard 20"},
 		{`{"tax_code":"reduced"}`, "Reduced 5.5"},
 		{`{"tax_rate":"7"}`, "<nil> 7"},
 		{`{"tax_code":"Standard","tax_rate":null}`, "Standard 20"},
+		{`{"product":"` + product + `"}`, "Reduced 5.5"},
 		{`{"tax_code":null}`, "<nil> <nil>"},
+		{`{"product":"` + product + `"}`, "<nil> <nil>"},
 	} {
 		var out struct{ Record map[string]any }
 		must(t, json.Unmarshal([]byte(m.do(t, "system", "PATCH", line, step[0], 200)), &out))
@@ -118,6 +121,8 @@ func TestInvoice_LineTax(t *testing.T) {
 	}
 	m.do(t, "system", "PATCH", line, `{"tax_code":"Standart"}`, 400)
 	m.do(t, "system", "POST", "/api/v1/payment_term", `{"name":"Net 45","days":30}`, 400)
+	terms := m.create(t, "system", "payment_term", `{"name":"Net 30","days":30}`)
+	m.do(t, "system", "PATCH", "/api/v1/payment_term/"+terms, `{"name":"Net 45","days":45}`, 400)
 	wantTexts(t, m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/warnings", "", 200), "line_tax", "due_date")
 
 	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"tax_exemption":"Reverse charge"}`, 200)

@@ -30,9 +30,10 @@ var classes = func() map[string]class {
 			dashboard dashboard_card report_schedule machine_model campaign`,
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule phone_line web_form plugin permission territory site join_token service_account pipeline stage calendar
+			tax_rate payment_term
 			team price_book service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook
 			workflow workflow_version workflow_state mailbox mailbox_state mail_server mail_secret campaign_claim suppression analytics_model`,
-		special: `user credential node purge erasure break_glass allocation credit_limit`,
+		special: `user credential node purge erasure break_glass allocation credit_limit letterhead_logo`,
 	} {
 		for _, name := range strings.Fields(names) {
 			out[name] = c
@@ -131,6 +132,8 @@ func (l limits) violation(w *world, c change) string {
 		return companyChanged
 	}
 	switch c.entity.Name {
+	case "letterhead_logo": // only ever added, under the hash of its content
+		return unless(c.before == nil && c.after.ID == crm.LogoID(c.after.Value(crm.LogoImage)), companyChanged)
 	case "user":
 		if !c.always(func(r *crm.Record) bool { return w.isOwnUser(r) || w.isImportedStaff(r) }) {
 			return userChanged

@@ -76,6 +76,7 @@ var (
 		"record/review-remedy": "crm.Remedy",
 		"record/review-side":   "crm.Side",
 		"record/rollout":       "client/api.RolloutProgress",
+		"record/snapshot":      "crm/derive.Snapshot",
 		"record/workflow":      "client/api.WorkflowDefinition",
 		"wire/access":          "server.accessUpdate",
 		"wire/health":          "server.statusReport",
