@@ -53,3 +53,56 @@ func resolveSettings(rd *store.Reader, req *crm.Request) error {
 	}
 	return nil
 }
+
+// addImpliedSettings adds the stage to a patch of only the pipeline, and the pipeline to a new record with only a stage.
+// Unlike a derived value, it is then covered by undo and conflict detection. If the caller may not set the field, the
+// decision derives it.
+func addImpliedSettings(rd, unscoped *store.Reader, ops []crm.Op) error {
+	for i, op := range ops {
+		e := unscoped.Schema().EntityByID(op.Entity)
+		if e == nil {
+			continue
+		}
+		j := slices.IndexFunc(e.Fields, func(f *crm.Field) bool { return f.Within != "" && !f.Retired })
+		if j < 0 || slices.ContainsFunc(ops[:i], func(earlier crm.Op) bool { return earlier.Ref() == op.Ref() }) {
+			continue
+		}
+		in, err := impliedSetting(unscoped, e.Fields[j], e.Field(e.Fields[j].Within), op)
+		if err != nil {
+			return err
+		}
+		if in.Value.IsNull() {
+			continue
+		}
+		op.Cells = append(slices.Clone(op.Cells), in)
+		if SortInputs(op.Cells); rd.PrecheckOps([]crm.Op{op}) == nil {
+			ops[i] = op
+		}
+	}
+	return nil
+}
+
+// impliedSetting returns the value of f or within that follows from the other in op, or Null.
+func impliedSetting(rd *store.Reader, f, within *crm.Field, op crm.Op) (none crm.Input, err error) {
+	if within == nil || within.Retired {
+		return none, nil
+	}
+	draft := op.Draft()
+	group := draft.Cell(within.ID)
+	if s := f.Setting(draft.Value(f.ID)); op.Kind == crm.OpCreate && s != nil && group == nil {
+		return crm.Input{Field: within.ID, Value: crm.ChoiceValue(s.GroupKey)}, nil
+	}
+	if op.Kind != crm.OpPatch || group == nil || draft.Cell(f.ID) != nil {
+		return none, nil
+	}
+	stored, err := rd.Record(op.Entity, op.Record)
+	if stored == nil || err != nil {
+		return none, err
+	}
+	if from := f.Setting(stored.Value(f.ID)); from != nil && from.GroupKey != group.Value.Str() {
+		if to := f.Settings.In(group.Value.Str()).Closest(from.Name, from.Result); to != nil {
+			return crm.Input{Field: f.ID, Value: to.Value()}, nil
+		}
+	}
+	return none, nil
+}

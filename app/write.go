@@ -180,6 +180,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if err := resolveSettings(unscoped, &req); err != nil {
 			return err
 		}
+		if err := addImpliedSettings(rd, unscoped, req.Ops); err != nil {
+			return err
+		}
 		if access.ChangesPrivileges(rd.Schema(), req.Ops) {
 			if err := c.RequireRecentSession(now); err != nil {
 				return err

@@ -20,7 +20,7 @@ func (e *Entity) maintainsForSetting(f *Field) bool {
 	return e.OptionSource && (f.ID == FieldSettingKey || f.ID == FieldFormerNames)
 }
 
-// keySeparator follows the name in a key that needs a number to be unique. A value that ends with it is a name that
+// keySeparator follows the name in a key that needs a suffix to be unique. A value that ends with it is a name that
 // several groups have; see [Field.Resolve]. No name contains it.
 const keySeparator = "\t"
 
@@ -86,11 +86,6 @@ func (list Settings) ByKey(key string) *Setting {
 	return list.Find(func(s *Setting) bool { return s.Key == key })
 }
 
-// WithResult returns the first stage with that result, or nil.
-func (list Settings) WithResult(result string) *Setting {
-	return list.Find(func(s *Setting) bool { return s.Result == result })
-}
-
 // In returns the settings of the group with that key.
 func (list Settings) In(groupKey string) Settings {
 	return slices.DeleteFunc(slices.Clone(list), func(s *Setting) bool { return s.GroupKey != groupKey })
@@ -124,6 +119,17 @@ func (list Settings) UnusedKey(key string) string {
 		key = name + keySeparator + strconv.Itoa(n)
 	}
 	return key
+}
+
+// KeyWithID returns a key that no deleted setting has had.
+func (s *Setting) KeyWithID() string { return s.Name + keySeparator + s.ID[len(s.ID)-12:] }
+
+// Closest returns the stage with that name and result, or else the first with the result, or nil.
+func (list Settings) Closest(name, result string) *Setting {
+	if s := list.Named(name); s != nil && s.Result == result {
+		return s
+	}
+	return list.Find(func(s *Setting) bool { return s.Result == result })
 }
 
 func nameInKey(key string) string {
@@ -280,6 +286,13 @@ func (f *Field) Resolve(v, group Value) (Value, error) {
 	if name, isName := strings.CutSuffix(v.str, keySeparator); isName {
 		if s = members.Named(name); s != nil {
 			return s.Value(), nil
+		}
+		if group.IsNull() {
+			var groups []string
+			for _, s := range f.Settings.Matching(name) {
+				groups = append(groups, s.Group)
+			}
+			return v, f.invalid("%q is ambiguous; also set %s to one of: %s", Clip(name), f.Within, strings.Join(groups, ", "))
 		}
 	}
 	return v, f.invalid("%q is not in this %s; choose another %s, or one of: %s", Clip(f.Display(v).str), f.Within, f.Within, listOptions(members.options()))

@@ -148,7 +148,7 @@ func (u *undoBuilder) undoChange(s Step) {
 	case now.Stamp != s.Stamp:
 		u.skip(f.ID, now.Stamp, "")
 	case f.ConflictPolicy() == Transition && !f.AllowsTransition(now.Value.Str(), s.From.Str()):
-		u.skip(f.ID, Stamp{}, fmt.Sprintf("it cannot be changed back from %q to %q", now.Value.Str(), s.From.Str()))
+		u.skip(f.ID, Stamp{}, fmt.Sprintf("it cannot be changed back from %q to %q", f.Display(now.Value), f.Display(s.From)))
 	default:
 		u.patch.Cells = append(u.patch.Cells, Input{f.ID, s.From})
 	}

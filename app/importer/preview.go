@@ -90,7 +90,8 @@ func (r *runner) preview(it *item, p *Problem) api.PreviewRow {
 		return row
 	}
 	for _, c := range changes {
-		row.Fields[r.mapping.entity.FieldByID(c.field).Name] = c.newValue
+		f := r.mapping.entity.FieldByID(c.field)
+		row.Fields[f.Name] = f.Display(c.newValue)
 	}
 	for _, l := range it.draft.links {
 		row.Fields[l.field.Name] = api.RecordRef{Title: l.value.String()}

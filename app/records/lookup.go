@@ -28,6 +28,9 @@ func Lookup(rd *app.Reader, in LookupInput) (app.JSON[api.Record], error) {
 	if f.Kind == crm.Address || f.Kind == crm.Choices || f.Kind.Opaque() {
 		return nil, app.Invalid("field", "a record cannot be looked up by a field of kind %s", f.Kind)
 	}
+	if f.Source != "" {
+		return nil, app.Invalid("field", "%s does not identify a record; list the records with a filter", f.Name)
+	}
 	v, err := f.ParseText(in.Value)
 	if err != nil {
 		return nil, app.WithParam("value", err)

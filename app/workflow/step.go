@@ -106,6 +106,15 @@ func effectID(run crm.RecordID, path, key string) crm.RecordID { return run.Deri
 // update sets the values that differ. The step is evaluated again if one of them changes before the edit commits.
 func (x *execution) update(v queue.Values) {
 	v = maps.Clone(v)
+	for _, f := range x.entity.Fields {
+		if within := x.entity.Field(f.Within); within != nil && !v[f.ID].IsNull() {
+			group, changes := v[within.ID]
+			if !changes {
+				group = x.record.Value(within.ID)
+			}
+			v[f.ID], _ = f.Resolve(v[f.ID], group) // the decision reports a stage of another pipeline
+		}
+	}
 	maps.DeleteFunc(v, func(f crm.FieldID, value crm.Value) bool { return value.Equal(x.record.Value(f)) })
 	if len(v) > 0 {
 		queue.Update(x.rd, x.req, x.record, v)

@@ -50,6 +50,9 @@ func (d *decider) validateMerge(e *crm.Entity, source *crm.Record, survivorID cr
 	if e.System {
 		return nil, reject(crm.CodeForbidden, e.Name, "system records cannot be merged")
 	}
+	if e.OptionSource {
+		return nil, reject(crm.CodeInvalid, e.Name, "settings cannot be merged; move the records that use one to the other, then delete it")
+	}
 	survivor, err := mergeTarget(d, e, survivorID)
 	switch {
 	case err != nil:

@@ -62,6 +62,9 @@ func nameSetting(d *decider, e *crm.Entity, was, now *crm.Record) error {
 		if sameGroup && s.Name != "" && crm.FoldText(other.Name) == crm.FoldText(s.Name) {
 			return reject(crm.CodeDuplicateKey, e.Title[0], "the name %q is already in use; choose another", crm.Clip(s.Name))
 		}
+		if sameGroup && was != nil {
+			forgetName(d, other, crm.SettingOf(e, was).Name)
+		}
 		if i < slices.Index(records, now) { // it has its key
 			taken = append(taken, other)
 		}
@@ -75,6 +78,10 @@ func nameSetting(d *decider, e *crm.Entity, was, now *crm.Record) error {
 			draft.Set(now, crm.FieldFormerNames, crm.TextValue(strings.Join(names, "\n")))
 		}
 	}
+	// Another group may once have had the name, and history and offline edits may still refer to that setting.
+	if was == nil && parent != nil && len(d.Schema().Settings(e.Name)) > 0 {
+		key = s.KeyWithID()
+	}
 	if was == nil || was.Deleted {
 		key = taken.UnusedKey(key)
 	}
@@ -82,6 +89,14 @@ func nameSetting(d *decider, e *crm.Entity, was, now *crm.Record) error {
 		draft.Set(now, crm.FieldSettingKey, crm.TextValue(key))
 	}
 	return nil
+}
+
+// forgetName removes a former name that another setting has taken, so that it keeps that meaning after the next rename.
+func forgetName(d *decider, s *crm.Setting, name string) {
+	isName := func(former string) bool { return crm.FoldText(former) == crm.FoldText(name) }
+	if slices.ContainsFunc(s.FormerNames, isName) {
+		(&Draft{d}).Set(s.Record, crm.FieldFormerNames, crm.TextValue(strings.Join(slices.DeleteFunc(s.FormerNames, isName), "\n")))
+	}
 }
 
 func checkUnused(d *decider, e *crm.Entity, s *crm.Setting) error {

@@ -59,6 +59,8 @@ func TestPipeline_OwnsItsStages(t *testing.T) {
 		{"edit stage/won name=Dropped; edit stage/lost name=Fitted", "Fitting Dropped won"},
 		{"edit stage/won name=Done; create stage/new pipeline=p name=Dropped", "Fitting Done won"},
 		{"edit opportunity/o stage=Dropped", "Fitting Dropped open"},
+		{"edit stage/new name=Paused", "Fitting Paused open"},
+		{"edit opportunity/o stage=Dropped", "Fitting Paused open"},
 		{"delete opportunity/o; delete stage/new", "Fitting Dropped open"},
 		{"restore opportunity/o", "Fitting Proposal open"},
 	} {
@@ -76,13 +78,16 @@ func TestPipeline_OfflineEdit(t *testing.T) {
 		{"edit stage/won name=Done; edit stage/proposal name=Fitted", "Fitting Done won", crm.Accepted},
 		{"delete stage/won", "Fitting Visit open", crm.Parked},
 		{"delete stage/won; create stage/new pipeline=p name=Fitted", "Fitting Visit open", crm.Parked},
+		{"delete stage/won, then create stage/new pipeline=p name=Fitted", "Fitting Visit open", crm.Parked},
 		{"edit opportunity/o stage=Dropped", "Fitting Dropped lost", crm.Parked},
 		{"edit opportunity/o pipeline=Sales", "Sales Prospecting open", crm.Parked},
 	} {
 		t.Run(tc.meanwhile, func(t *testing.T) {
 			fx := newPipelineFixture(t)
 			seen, edit := fx.headRev(), fx.op("edit opportunity/o stage=Fitted next_step=Bill")
-			fx.mustAccept(fx.do(strings.Split(tc.meanwhile, "; ")...))
+			for edits := range strings.SplitSeq(tc.meanwhile, ", then ") {
+				fx.mustAccept(fx.do(strings.Split(edits, "; ")...))
+			}
 			fx.site = "lisbon"
 			if out := fx.decide(2, seen, edit); out.Kind != tc.outcome || out.Kind == crm.Parked && !strings.Contains(out.Message, `"Fitted"`) {
 				t.Errorf("got %+v, want %v", out, tc.outcome)

@@ -82,10 +82,7 @@ func AssignStage(d *decide.Draft, was, now *crm.Record) error {
 	if stage != nil {
 		result = stage.Result
 	}
-	if stage = stages.Named(f.Display(value).Str()); stage == nil || stage.Result != result {
-		stage = stages.WithResult(result)
-	}
-	if stage == nil {
+	if stage = stages.Closest(f.Display(value).Str(), result); stage == nil {
 		const format = "the pipeline %q has no stage with the result %s; choose a stage, or ask an administrator to add one"
 		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: f.Name, Message: fmt.Sprintf(format, pipeline.Name, result)})
 	}

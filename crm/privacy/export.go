@@ -83,7 +83,7 @@ func (p *Person) appendFields(to *[]ExportedField, i Item, r *crm.Record) error 
 		fields = p.identifiers.matchingFields(i.Entity, r)
 	}
 	for _, f := range fields {
-		v := r.Value(f.ID)
+		v := f.Display(r.Value(f.ID))
 		if v.IsNull() {
 			continue
 		}

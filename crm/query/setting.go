@@ -13,7 +13,7 @@ func (n *Node) resolveSettings() {
 	}
 	for _, name := range n.Values {
 		matches := n.Path.Field.Settings.Matching(name.Str())
-		if len(matches) == 0 {
+		if f := n.Path.Field; len(matches) == 0 || f.AllowOther && f.Setting(name) == nil { // text from before the setting existed
 			n.keys = append(n.keys, name)
 		}
 		for _, s := range matches {

@@ -1,0 +1,24 @@
+package httpapi
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+// The history has only entered values, which are those that undo and conflict detection cover.
+func TestPipeline_MoveEntersTheStage(t *testing.T) {
+	s := newRBACServer(t)
+	for _, name := range []string{"Fitting", "Repairs"} {
+		s.mustCreate(t, "stage", api.Fields{"name": "Visit", "pipeline": s.mustCreate(t, "pipeline", api.Fields{"name": name}).Item.ID})
+	}
+	deal := "/api/v1/opportunity/" + s.create(t, "system", "opportunity", `{"name":"Ovens","stage":"Negotiation"}`)
+	s.do(t, "system", "PATCH", deal, `{"pipeline":"Fitting"}`, 200)
+	if got := s.do(t, "system", "GET", deal+"/history", "", 200); !strings.Contains(got, `"to":"Visit"`) {
+		t.Errorf("the history lacks the stage: %s", got)
+	}
+	if got := s.do(t, "system", "POST", "/api/v1/opportunity", `{"name":"Hobs","stage":"Visit"}`, 400); !strings.Contains(got, "Fitting, Repairs") {
+		t.Errorf("the error does not list the pipelines: %s", got)
+	}
+}
