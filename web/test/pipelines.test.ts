@@ -28,11 +28,15 @@ test("an admin adds a pipeline, renames a stage, and removes one that has a deal
 
   await page.goto("/app/admin/pipelines");
   await editor.getByRole("button", { name: "Add stage" }).click();
-  await page.keyboard.type("Measured");
-  await editor.getByRole("button", { name: "Remove Site visit" }).click();
+  await page.keyboard.type("Site visit");
+  await editor.getByRole("button", { name: "Remove Site visit" }).first().click();
   await editor.getByText("Opportunities (Stage): 1").waitFor();
-  await editor.getByLabel("Move the opportunities in Site visit to").selectOption("Measured");
+  await editor.getByLabel("Move the opportunities in Site visit to").selectOption("Site visit");
   expect(await axeViolations(page)).toEqual([]);
+  await save();
+
+  await page.reload();
+  await editor.getByLabel("Name of stage 1").fill("Measured");
   await save();
 
   await page.goto("/app/opportunity?board=stage");

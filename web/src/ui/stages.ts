@@ -25,3 +25,11 @@ export function initialStage(field: Field, values: Record<string, unknown>): Rec
   const stage = stages?.find((s) => s.name === values[field.name]) ?? stages?.find((s) => s.result === "open");
   return { [within]: group, [field.name]: stage?.name ?? "" };
 }
+
+// exactCondition returns the condition for the stages that have a name now, if the name would also match others
+// that once had it.
+export function exactCondition({ settings }: Pick<Field, "settings">, name: unknown): string | undefined {
+  const isName = (text: string) => text.toLowerCase() === String(name).toLowerCase();
+  const ids = settings?.filter((s) => isName(s.name)).map((s) => s.id);
+  return ids?.length && settings?.some((s) => s.former_names?.some(isName)) ? `in ${JSON.stringify(ids)}` : undefined;
+}

@@ -9,6 +9,7 @@ import {
   Select,
   Stack,
   Table,
+  Text,
   TextInput,
   Title,
 } from "@mantine/core";
@@ -17,6 +18,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { queryClient, useEntity } from "../../api/hooks";
 import { useRecords } from "../../api/lists";
+import { createRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
 import { RecordDependents } from "../../ui/Dependents";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -24,7 +26,16 @@ import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
 import { mayFollow } from "../../ui/stages";
-import { createPipeline, hasDeals, moveAndDelete, newStage, type StageDraft, savePipeline, toDraft } from "./pipelines";
+import {
+  hasDeals,
+  losesName,
+  moveAndDelete,
+  newStage,
+  type StageDraft,
+  savePipeline,
+  starterStages,
+  toDraft,
+} from "./pipelines";
 
 const refresh = () =>
   Promise.all([["list"], ["schema"]].map((queryKey) => queryClient.invalidateQueries({ queryKey })));
@@ -37,7 +48,11 @@ export function PipelinesPage() {
   const [name, setName] = useState("");
   const allPipelines = pipelines.data?.pages.flatMap((p) => p.items) ?? [];
   const allStages = stages.data?.pages.flatMap((p) => p.items) ?? [];
-  const add = useMutation({ mutationFn: () => createPipeline(name), onSuccess: () => setName(""), onSettled: refresh });
+  const add = useMutation({
+    mutationFn: () => createRecord("pipeline", { name }),
+    onSuccess: () => setName(""),
+    onSettled: refresh,
+  });
   return (
     <Stack maw={1000}>
       <Title order={1}>{i18n.t("Pipelines")}</Title>
@@ -125,7 +140,8 @@ function PipelineEditor({
   const [editedName, setName] = useState<string>();
   const [targets, setTargets] = useState<Record<string, string | null>>({});
   const [deleting, setDeleting] = useState(false);
-  const drafts = edited ?? stages.map(toDraft);
+  const [starters] = useState(starterStages);
+  const drafts = edited ?? (stages.length > 0 ? stages.map(toDraft) : starters);
   const name = editedName ?? String(pipeline.name);
   const removal = (item: Item, candidates: RemovalProps["candidates"]) => (
     <Removal
@@ -274,6 +290,19 @@ function PipelineEditor({
             drafts.filter((d) => mayFollow(String(s.result), d.result)),
           ),
         )}
+        {stages
+          .filter((s) => !removed.includes(s) && losesName(s, stages, drafts))
+          .map((s) => (
+            <div key={s.id}>
+              <Text size="sm" mt="xs" role="status">
+                {i18n.t(
+                  "Another stage takes a name of {name}. Filters, rules and workflows with that name will refer to the other stage.",
+                  { name: String(s.name) },
+                )}
+              </Text>
+              <RecordDependents entity="stage" record={s.id} name={String(s.name)} />
+            </div>
+          ))}
         <ErrorAlert error={save.error} />
         <Group mt="xs">
           <Button variant="light" size="xs" onClick={addStage}>

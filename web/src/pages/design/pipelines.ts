@@ -45,18 +45,18 @@ const stageOps = (pipeline: string, drafts: StageDraft[], saved: Item[]) =>
       : { op: "create", entity: "stage", record: id, fields: { ...fields, pipeline } };
   });
 
-// createPipeline creates a pipeline with one stage for each result.
-export function createPipeline(name: string) {
-  const id = newID();
-  const stages = [
-    newStage("Prospecting", "open", 10),
-    newStage("Closed Won", "won", 100),
-    newStage("Closed Lost", "lost"),
-  ];
-  return mutate("pipeline.create", [
-    { op: "create", entity: "pipeline", record: id, fields: { name } },
-    ...stageOps(id, stages, []),
-  ]);
+// starterStages are proposed for a new pipeline. They are not saved before the user has named them.
+export const starterStages = () => [
+  newStage("Prospecting", "open", 10),
+  newStage("Closed Won", "won", 100),
+  newStage("Closed Lost", "lost"),
+];
+
+// losesName reports whether another stage takes a current or former name of a saved one.
+export function losesName(stage: Item, saved: Item[], drafts: StageDraft[]) {
+  const names = `${stage.name}\n${stage.former_names ?? stage.name}`.toLowerCase().split("\n");
+  const isRenamed = (d: StageDraft) => d.name !== saved.find((s) => s.id === d.id)?.name;
+  return drafts.some((d) => d.id !== stage.id && isRenamed(d) && names.includes(d.name.trim().toLowerCase()));
 }
 
 // dealsIn returns the filter for the opportunities in a stage or pipeline.
@@ -73,7 +73,7 @@ export async function moveAndDelete(item: Item, target?: string | null) {
     const result = await massUpdate(deals, name, { [String(item.entity)]: target }, () => {});
     if (result.failed > 0) throw new Error(result.reason);
   }
-  await mutate("pipeline.shape", [opOn("delete", item)]);
+  await mutate("pipeline.shape", [{ ...opOn("delete", item), etag: undefined }]);
 }
 
 // savePipeline replaces the saved stages with the drafts. targets has, by removed stage, the stage that gets its
@@ -89,6 +89,9 @@ export async function savePipeline(
   await mutate("pipeline.shape", [
     { ...opOn("patch", pipeline), fields: { name } },
     ...removed.filter((s) => !targets[s.id]).map((s) => opOn("delete", s)),
+    ...removed
+      .filter((s) => targets[s.id] && losesName(s, saved, drafts))
+      .map((s) => ({ ...opOn("patch", s), fields: { name: `${s.name} (2)` } })),
     ...stageOps(pipeline.id, drafts, saved),
   ]);
   for (const stage of removed.filter((s) => targets[s.id])) await moveAndDelete(stage, targets[stage.id]);

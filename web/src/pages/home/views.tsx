@@ -14,6 +14,7 @@ import { choiceLabel, fieldsNamed } from "../../ui/labels";
 import { EmptyState, Panel, RowsSkeleton } from "../../ui/Panel";
 import { presetsOf } from "../../ui/presets";
 import { RecordRow, Rows } from "../../ui/Rows";
+import { exactCondition } from "../../ui/stages";
 import classes from "./home.module.css";
 import type { ViewRef } from "./layout";
 
@@ -162,7 +163,10 @@ export function Pipeline({ owner }: { owner?: string }) {
       <Rows>
         {groups.map((group, i) => (
           <li key={group.condition}>
-            <Link {...view.link(`stage ${group.condition}`)} className={classes.stage}>
+            <Link
+              {...view.link(`stage ${exactCondition(stage, group.value) ?? group.condition}`)}
+              className={classes.stage}
+            >
               <span>
                 {choiceLabel(stage, String(group.value))} <small>{group.count.toLocaleString(i18n.locale)}</small>
               </span>

@@ -7,6 +7,7 @@ import type { Entity, Field } from "../../api/types";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
 import { Icon } from "../../ui/Icon";
+import { exactCondition } from "../../ui/stages";
 import { ChoiceTag } from "../../ui/Tag";
 import { textOf } from "../../ui/Value";
 import { TitleLink } from "./Cell";
@@ -100,7 +101,10 @@ function GroupRows({
   const [open, setOpen] = useState(initiallyOpen);
   const [limit, setLimit] = useState(rowsPerPage);
   const records = useRecords(
-    { ...query, filter: allOf(query.filter, `${groupField.name} ${group.condition}`) },
+    {
+      ...query,
+      filter: allOf(query.filter, `${groupField.name} ${exactCondition(groupField, group.value) ?? group.condition}`),
+    },
     open,
     rowsPerPage,
   );

@@ -4,6 +4,7 @@ import type { Entity, Field, Money, Schema } from "../../api/types";
 import { allPathsOf } from "../filter/allPaths";
 import { allOf, quoted } from "../filter/text";
 import { numberFormat } from "../format";
+import { exactCondition } from "../stages";
 import { textOf } from "../Value";
 import { bucketLabel, cycleLabel, nextBucket } from "./buckets";
 import {
@@ -300,7 +301,8 @@ function groupFilter({ field, bucket, width }: Header, path: string, value: unkn
     const day = String(value);
     return `${path} >= ${literal(day)} && ${path} < ${literal(nextBucket(bucket, day))}`;
   }
-  return equalsFilter(field.kind, path, value);
+  const exact = exactCondition(field, value);
+  return exact ? `${path} ${exact}` : equalsFilter(field.kind, path, value);
 }
 
 function equalsFilter(kind: string, path: string, value: unknown): string {
