@@ -7,6 +7,7 @@ import { Cluster, type ClusterNode, password } from "./cluster";
 
 export interface PageOptions {
   language?: string;
+  timeZone?: string;
   dark?: boolean;
   phone?: boolean;
 }
@@ -60,6 +61,7 @@ export async function newPageAt(browser: Browser, node: ClusterNode, options: Pa
   const context = await browser.newContext({
     baseURL: node.address,
     locale: options.language ?? "en",
+    timezoneId: options.timeZone,
     colorScheme: options.dark ? "dark" : "light",
     viewport: options.phone ? { width: 390, height: 844 } : { width: 1440, height: 900 },
     reducedMotion: "reduce",
