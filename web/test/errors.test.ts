@@ -19,8 +19,8 @@ const goSource = (...dirs: string[]) =>
 test.each([
   ['email: "a; b: c" is not an email address', 'E-mail: "a; b: c" n’est pas une adresse e-mail'],
   [
-    'column 3 (Né le): "31/02" is not a date; write it as 2026-11-21',
-    'Né le: "31/02" n’est pas une date; écrivez par exemple 2026-11-21',
+    'column 3 (Date de naissance): "31/02" is not a date; write it as 2026-11-21',
+    'Date de naissance: "31/02" n’est pas une date; écrivez par exemple 2026-11-21',
   ],
   [
     'more than one account has the name "name"',

@@ -22,7 +22,8 @@ export const stripCliHints = (message: string) =>
     .filter(Boolean)
     .join("; ");
 
-const clauseSyntax = /((?:"(?:[^"\\]|\\.)*"|.)+?)([;:] |$)/gs;
+// A separator inside quotes or parentheses does not end a clause.
+const clauseSyntax = /((?:"(?:[^"\\]|\\.)*"|\([^()]*\)|.)+?)([;:] |$)/gs;
 
 // isSentence tells a clause from data, such as a title or a list of options.
 const isSentence = (text: string) => /(^| )[a-z]+ [a-z]+( |$)/.test(text.replace(/".*"/, ""));
@@ -47,7 +48,10 @@ export function newTranslator(catalog: Catalog, labelOf: (name: string) => strin
   return (message) => {
     const clauses = [...stripCliHints(message).matchAll(clauseSyntax)].map(([, text = "", end]) => ({ text, end }));
     const unknown = clauses.filter(({ text }) => translateClause(text) === undefined);
-    if (unknown.length === clauses.length || unknown.some(({ text }) => isSentence(text))) return undefined;
+    // A column's header or a list of options is data even if it has several words.
+    const isData = (text: string) =>
+      !isSentence(text) || message.includes(`(${text}): `) || message.includes(`one of: ${text}`);
+    if (unknown.length === clauses.length || !unknown.every(({ text }) => isData(text))) return undefined;
     return clauses.map(({ text, end }) => translateTerm(text) + end).join("");
   };
 }

@@ -167,7 +167,7 @@ export const duplicateColumns = (entity: Entity, setup: ImportSettings, columns:
   sharedPaths(setup, columns).flatMap(([path, headers]) => (isJoinable(entity, path) ? [] : headers.slice(1)));
 
 // importText prepares a server message about a file or a row for display.
-export const importText = (message: string) => serverText(stripCliHints(message));
+export const importText = (message: string) => stripCliHints(serverText(message));
 
 // unmappedRequiredFields returns the required fields that no column or constant fills.
 export function unmappedRequiredFields(entity: Entity, setup: ImportSettings, columns: ImportColumn[]): Field[] {
