@@ -21,6 +21,7 @@ import { NotificationBell, NotificationList } from "./NotificationBell";
 import { OutageBanner } from "./OutageBanner";
 import { PageTracker } from "./PageTracker";
 import { blockOversizedPastes } from "./paste";
+import { useRemainingSteps } from "./preferences";
 import { SiteBadge } from "./SiteBadge";
 import { type Screen, screenOf } from "./screens";
 import classes from "./shell.module.css";
@@ -30,6 +31,7 @@ import { PreferenceInputs, UserMenu } from "./UserMenu";
 const Palette = lazy(() => import("./Palette").then((m) => ({ default: m.Palette })));
 const ShortcutsDialog = lazy(() => import("./ShortcutsDialog").then((m) => ({ default: m.ShortcutsDialog })));
 const ReauthDialog = lazy(() => import("./ReauthDialog").then((m) => ({ default: m.ReauthDialog })));
+const NextStep = lazy(() => import("../pages/home/Checklist").then((m) => ({ default: m.NextStep })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
 const LeaseBanner = lazy(() => import("./LeaseBanner").then((m) => ({ default: m.LeaseBanner })));
 const Telephony = lazy(() => import("./Telephony").then((m) => ({ default: m.Telephony })));
@@ -67,6 +69,7 @@ export function Shell() {
   const [helpScreen, setHelpScreen] = useState<Screen>();
   const { data: session, isFetched: sessionLoaded } = useSession();
   const schema = useSchema();
+  const [remainingSteps] = useRemainingSteps();
   const reauthPrompt = useReauthPrompt();
   const hasNoRole = schema.error instanceof Problem && schema.error.code === "no_role";
   const navigate = useNavigate();
@@ -139,6 +142,7 @@ export function Shell() {
       <AppShell.Main id="main" tabIndex={-1}>
         <OutageBanner />
         <LeaseWarning />
+        <Suspense>{remainingSteps.length > 0 && <NextStep />}</Suspense>
         <Suspense>
           {paletteOpenCount > 0 && (
             <Palette openCount={paletteOpenCount} onShowShortcuts={shortcutsDialog.open} onHelp={setHelpScreen} />

@@ -1,10 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Button } from "@mantine/core";
+import { Button, CloseButton, Group, Paper, Text } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
+import { useLocation, useNavigate } from "@tanstack/react-router";
 import { get } from "../../api/client";
 import { hasRecords } from "../../api/company";
 import { currentActor } from "../../api/currentUser";
+import { useRemainingSteps } from "../../shell/preferences";
 import { IconTile } from "../../ui/Avatar";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import type { IconName } from "../../ui/Icon";
@@ -27,7 +29,7 @@ const steps = (): Step[] => [
     isDone: async () => !!(await get("session")).mail,
   },
   {
-    to: "/admin/users",
+    to: "/admin/users?invite=yes",
     icon: "people",
     title: i18n.t("Invite your colleagues"),
     isDone: () => hasRecords("user", "", 2),
@@ -40,7 +42,7 @@ const steps = (): Step[] => [
     isDone: async () => (await hasRecords("stage", 'updated_by != "cluster"')) || hasRecords("opportunity"),
   },
   { to: "/admin/taxes", icon: "document", title: i18n.t("Add your tax rates"), isDone: () => hasRecords("tax_rate") },
-  { to: "/product", icon: "box", title: i18n.t("Add your products"), isDone: () => hasRecords("product") },
+  { to: "/product/new", icon: "box", title: i18n.t("Add your products"), isDone: () => hasRecords("product") },
   {
     to: "/import",
     icon: "upload",
@@ -51,6 +53,7 @@ const steps = (): Step[] => [
 
 // Checklist shows an admin the first steps, until they are done or the company has an invoice.
 export function Checklist() {
+  const [, setRemaining] = useRemainingSteps();
   const [hidden, setHidden] = useLocalStorage({
     key: `tradepost.checklistHidden.${currentActor()}`,
     defaultValue: false,
@@ -78,6 +81,7 @@ export function Checklist() {
           <Row
             key={to}
             to={to}
+            onOpen={() => setRemaining(steps().flatMap((step, n) => (n > i && !done[n] ? [step.to] : [])))}
             title={title}
             start={<IconTile name={done[i] ? "check" : icon} size={28} />}
             end={done[i] && i18n.t("Done")}
@@ -85,5 +89,32 @@ export function Checklist() {
         ))}
       </Rows>
     </Panel>
+  );
+}
+
+// NextStep leads from one step of the checklist to the next, without a return to the home page.
+export function NextStep() {
+  const [[next, ...later], setRemaining] = useRemainingSteps();
+  const navigate = useNavigate();
+  const isHome = useLocation({ select: ({ pathname }) => pathname === "/" });
+  const step = steps().find(({ to }) => to === next);
+  if (!step || isHome) return null;
+  const open = () => {
+    const [to, query] = step.to.split("?");
+    setRemaining(later);
+    navigate({ to, search: Object.fromEntries(new URLSearchParams(query)) as never });
+  };
+  return (
+    <Paper withBorder p="xs" mb="sm">
+      <Group gap="sm">
+        <Text size="sm" fw={600}>
+          {i18n.t("Get started")}
+        </Text>
+        <Button size="xs" variant="default" onClick={open}>
+          {i18n.t("Next: {step}", { step: step.title })}
+        </Button>
+        <CloseButton ms="auto" aria-label={i18n.t("Hide")} onClick={() => setRemaining([])} />
+      </Group>
+    </Paper>
   );
 }

@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
 import { Alert, Paper, Skeleton, Stack } from "@mantine/core";
 import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { useState } from "react";
 import { useEntity, useSchema } from "../../api/hooks";
-import type { Entity } from "../../api/types";
+import type { Entity, RecordRef } from "../../api/types";
 import { newLabel } from "../../ui/form/NewButton";
 import { NewRecordForm } from "../../ui/form/NewRecordForm";
 import { PageHeader } from "../../ui/Panel";
@@ -21,12 +22,20 @@ export function NewPage() {
 function NewRecord({ entity }: { entity: Entity }) {
   const prefill = useSearch({ strict: false }) as Record<string, unknown>;
   const navigate = useNavigate();
+  const [previous, setPrevious] = useState<RecordRef>();
   return (
     <Stack gap="md" maw={820}>
       <PageHeader title={newLabel(entity)} />
+      {previous && (
+        <Alert color="green" role="status">
+          {i18n.t("Saved: {title}", { title: previous.title || entity.label })}
+        </Alert>
+      )}
       <Paper withBorder p="lg" radius="lg">
         <NewRecordForm
+          key={previous?.id}
           entity={entity}
+          onCreatedAndNew={setPrevious}
           draftKey={`${entity.name}/new`}
           prefill={prefill}
           onCreated={({ id }) => navigate({ to: "/$entity/$id", params: { entity: entity.name, id }, replace: true })}

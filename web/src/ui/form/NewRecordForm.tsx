@@ -25,6 +25,7 @@ export interface NewRecordProps {
   draftKey: string;
   prefill?: Fields; // initial API values, with links as {id, title}
   onCreated: (record: RecordRef) => void;
+  onCreatedAndNew?: (record: RecordRef) => void; // adds the button "Save and new"
   onDiscard?: () => void;
 }
 
@@ -59,7 +60,14 @@ function useDefaultCurrency(account?: RecordRef | null): string {
 }
 
 // NewRecordForm enters a new record. It shows the entity's quick-create fields, and the others on request.
-export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDiscard }: NewRecordProps) {
+export function NewRecordForm({
+  entity,
+  draftKey,
+  prefill = {},
+  onCreated,
+  onCreatedAndNew,
+  onDiscard,
+}: NewRecordProps) {
   const draft = useDraft(draftKey);
   const form = useRef<HTMLFormElement>(null);
   const [errors, setErrors] = useState<FieldErrors>({});
@@ -124,7 +132,7 @@ export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDis
     return first !== undefined;
   };
 
-  const save = async (event: SyntheticEvent) => {
+  const save = async (event: SyntheticEvent, onSaved = onCreated) => {
     event.preventDefault();
     event.stopPropagation(); // the form may have been opened from another form
     if (showErrors(validateFields(fields, typed)) || saving) return;
@@ -136,7 +144,7 @@ export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDis
       draft.drop();
       const createdID = written.record?.id ?? id; // the server derives some IDs from field values
       queryClient.setQueryData(createdKey(createdID), written);
-      onCreated({ id: createdID, title: written.record ? titleOf(entity, written.record) : "" });
+      onSaved({ id: createdID, title: written.record ? titleOf(entity, written.record) : "" });
     } catch (error) {
       showErrors(serverErrors(entity, error));
       setSaving(false);
@@ -191,6 +199,11 @@ export function NewRecordForm({ entity, draftKey, prefill = {}, onCreated, onDis
             <Button type="submit" loading={saving}>
               {i18n.t("Save")}
             </Button>
+            {onCreatedAndNew && (
+              <Button variant="default" disabled={saving} onClick={(e) => save(e, onCreatedAndNew)}>
+                {i18n.t("Save and new")}
+              </Button>
+            )}
             <Button
               variant="default"
               disabled={saving}
