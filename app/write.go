@@ -171,6 +171,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if err := a.useHomeTerritory(rd, &req); err != nil {
 			return err
 		}
+		if err := cmp.Or(checkCurrencies(schema, req.Ops), addConversions(rd, unscoped, &req, req.UTCOffset.Date(now))); err != nil {
+			return err
+		}
 		if err := addLineTaxes(rd, unscoped, req); err != nil {
 			return err
 		}

@@ -30,6 +30,7 @@ type Page struct {
 // the record if the index does not decide the filter. The error has code invalid if the cursor belongs to
 // another list, or if the offset exceeds MaxOffset and no index serves the order.
 func (r *Reader) List(q query.List) (Page, error) {
+	q.Rates = r.ratesForSort(q)
 	o := orderOf(q, r.base.Schema().EntityByID(q.Entity.ID))
 	from, err := o.parseCursor(q.Cursor)
 	if err != nil {
@@ -65,12 +66,12 @@ type order struct {
 	keys     []query.Key
 	rates    *money.Converter // see ratesForSort
 	idDesc   bool
-	checksum uint32 // checksum of the entity, sort keys and collation, stored in each cursor to detect a cursor from another list
+	checksum uint32 // checksum of the entity, sort keys, collation and rates, stored in each cursor to detect a cursor from another list
 }
 
 func orderOf(q query.List, e *crm.Entity) order {
-	o := order{entity: e, rates: ratesForSort(q)}
-	spec := fmt.Appendf(nil, "%d%s", q.Entity.ID, o.rates.Currency())
+	o := order{entity: e, rates: q.Rates}
+	spec := fmt.Appendf(nil, "%d%s", q.Entity.ID, o.rates.Fingerprint())
 	for _, k := range q.Sort {
 		spec = fmt.Appendf(spec, " %d %v%s", k.Field.ID, k.Desc, collationOf(e, k.Field))
 		o.idDesc = k.Desc

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -35,14 +36,26 @@ func (r *Reader) Rates(zone *time.Location) (_ *money.Converter, err error) {
 }
 
 // ratesForSort returns the Converter by which q orders amounts, or nil if it orders them like an index: by currency
-// and number. An index therefore still serves the order in a company that has no exchange rates.
-func ratesForSort(q query.List) *money.Converter {
+// and number. An index still serves the order as long as all its amounts are in the company's currency.
+func (r *Reader) ratesForSort(q query.List) *money.Converter {
 	for _, k := range q.Sort {
-		if k.Field.Money && q.Rates.Currency() != "" && (q.Rates.HasRates() || indexOn(q.Entity, k.Field) == nil) {
+		if k.Field.Money && q.Rates.Currency() != "" && !r.indexHasOnly(q.Entity, k.Field, q.Rates.Currency()) {
 			return q.Rates
 		}
 	}
 	return nil
+}
+
+// indexHasOnly reports whether f has an index, and all amounts in it have the currency.
+func (r *Reader) indexHasOnly(e *crm.Entity, f *crm.Field, currency string) bool {
+	x := indexOn(e, f)
+	if x == nil {
+		return false
+	}
+	key := func(n int64) []byte { return crm.AppendKey(nil, crm.DecimalValue(n, 0, currency)) }
+	others := r.mergeRows(spaceIndex, e.ID, x.ID, keyRange{[]byte{nullIndexKey + 1}, key(math.MinInt64)})
+	others.add(spaceIndex, e.ID, x.ID, keyRange{lo: prefixEnd(key(math.MaxInt64))}, 0)
+	return !others.next()
 }
 
 // noRateSortKey precedes the sort key of an amount without a rate, which sorts before nulls in both directions.

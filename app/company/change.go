@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
@@ -57,8 +56,8 @@ func currencyOps(rd *app.Reader, currency string) ([]crm.Op, error) {
 	if currency == "" {
 		return nil, nil
 	}
-	if !money.IsCurrency(currency) {
-		return nil, app.Invalid("currency", "%q is not a currency code such as EUR", app.Truncate(currency))
+	if err := app.CheckCurrency("currency", currency); err != nil {
+		return nil, err
 	}
 	var spec schemadiff.Spec
 	const format = `{"entities": [{"name": "exchange_rate", "fields": [{"name": "base", "default": %s}]}]}`

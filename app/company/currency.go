@@ -33,10 +33,10 @@ func ValidateCurrency(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if err := json.Unmarshal([]byte(definition.Value.Str()), &next); err != nil {
 			return app.Invalid("definition", "the definition is not valid JSON: %v", err)
 		}
-		switch current := money.CompanyCurrency(schema); {
+		switch current, invalid := money.CompanyCurrency(schema), app.CheckCurrency("currency", next.Default); {
 		case next.Default == current:
-		case !money.IsCurrency(next.Default):
-			return app.Invalid("currency", "the currency must be three capital letters, such as EUR")
+		case invalid != nil:
+			return invalid
 		case current != "" && req.Intent != changeIntent:
 			return app.Invalid("currency", "this would change the company's currency from %s to %s, which affects totals, filters and rules; "+
 				"change it under Settings > Company, or with PATCH /api/v1/company-settings", current, next.Default)
@@ -55,7 +55,7 @@ func requireConfirmation(ctx context.Context, c *app.Call, sources dependency.So
 		invoices, err = rd.Count(catalog.Invoice)
 		return err
 	})
-	if err != nil || from == "" || from == to || !money.IsCurrency(to) {
+	if err != nil || from == "" || from == to || app.CheckCurrency("currency", to) != nil {
 		return err
 	}
 	dependents, err := sources.Find(ctx, c, api.DependencyTarget{Entity: money.RateEntity, Field: money.BaseField})

@@ -109,6 +109,7 @@ type rejection struct {
 	reason    crm.Error
 	dependsOn crm.RecordID // review item of the earlier rejection that caused this one
 	held      bool         // the mutation changes an issued document, and is parked for review
+	parked    bool         // see Draft.Park
 	remedies  []Remedy     // what the review item of a held mutation offers
 
 	rule         *crm.Rule   // the violated rule; nil: none

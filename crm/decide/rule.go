@@ -18,10 +18,19 @@ func (t *Draft) Violation(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
 	return rej
 }
 
+// Park makes the error of [Draft.Violation] or [Draft.Refuse] park a branch's mutation instead of rejecting it. Use it
+// if the cause is a change that the author may not have seen.
+func (t *Draft) Park(refusal error) error {
+	if rej, ok := asRejection(refusal); ok {
+		rej.parked = !t.AtMaster()
+	}
+	return refusal
+}
+
 // shouldPark reports whether the mutation is parked for review instead of rejected, because it changes an
-// issued document or the violated rule is newer than the author's schema.
+// issued document, the violated rule is newer than the author's schema, or [Draft.Park] says so.
 func (r *rejection) shouldPark() bool {
-	return r.held || r.rule != nil && r.rule.Version > r.authorSchema
+	return r.held || r.parked || r.rule != nil && r.rule.Version > r.authorSchema
 }
 
 // setRuleFields stores the violated rule and the author's schema version in the review item.

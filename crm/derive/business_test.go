@@ -28,6 +28,7 @@ type fixture struct {
 	site     string                     // site of the edits; "" for head office
 	fixedIDs map[string]crm.RecordID    // by record name, the IDs that are determined by a record's values (see derive.FixedID)
 
+	versioned  bool // mutations state the schema and the revision that their node had
 	sequential bool // every site has seen all edits, so it refuses one that breaks an invariant
 }
 
@@ -119,6 +120,9 @@ func (fx *fixture) decide(node crm.NodeID, seen crm.Rev, ops ...crm.Op) (out crm
 	fx.Helper()
 	fx.seq++
 	m := &crm.Mutation{Node: node, Seq: fx.seq, Actor: fmt.Sprint("clerk", node), Intent: cmp.Or(fx.intent, "test"), UTCOffset: fx.utcOffset, Ops: ops}
+	if fx.versioned {
+		m.Schema, m.KnownRev = fx.schema.Version, seen
+	}
 	for i := range ops {
 		ops[i].BaseVersion.Rev = seen
 	}

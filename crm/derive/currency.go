@@ -28,6 +28,14 @@ func commonCurrency(currency string, amounts ...crm.Value) (string, error) {
 	return currency, nil
 }
 
+// IsCurrencyField reports whether f holds the currency code of an account, a document or an exchange rate.
+func IsCurrencyField(e *crm.Entity, f *crm.Field) bool {
+	if e.Name == money.RateEntity {
+		return f.Name == "currency" || f.Name == money.BaseField
+	}
+	return f.Name == "currency" && (e.Name == "account" || entity{e}.isDocument())
+}
+
 // enteredCurrency returns the currency that a user chose for the document, or "".
 func (e entity) enteredCurrency(r *crm.Record) string {
 	if !e.hasEnteredValue(r, "currency") {
@@ -145,13 +153,16 @@ func assignCurrencies(d *decide.Draft) error {
 // updateDocumentCurrencies sets the currency of each changed document for which no user has chosen one: to that of its
 // amounts, or else to the default.
 func updateDocumentCurrencies(d *decide.Draft) (err error) {
-	for _, now := range d.Changes() {
+	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		if !e.isDocument() || now.Deleted || e.Field("currency") == nil || e.hasEnteredValue(now, "currency") {
 			continue
 		}
 		currency := e.amountCurrency(now)
 		if currency == "" {
+			if was != nil && e.link(was, "account") != e.link(now, "account") && !e.redirectedByMerge(was, now, "account") {
+				d.Set(now, e.Field("currency").ID, crm.Value{}) // the default of the previous account
+			}
 			if currency, err = (currencyDefaults{d.Schema(), d.Record}).ofRecord(now); err != nil {
 				return err
 			}
@@ -166,7 +177,8 @@ func updateDocumentCurrencies(d *decide.Draft) (err error) {
 // documentAmounts lists the fields of a document and its lines that are in the document's currency.
 var documentAmounts = append([]string{"unit_price", "amount", "freight"}, documentTotals...)
 
-// convertDocuments converts the entered amounts of each document whose currency a user has changed.
+// convertDocuments converts the entered amounts of each document whose currency a user has changed, as far as
+// the ops have not; see [Conversions].
 func convertDocuments(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -202,21 +214,76 @@ func (e entity) convertDocument(d *decide.Draft, doc *crm.Record) error {
 		records = append(records, line)
 	}
 	for _, r := range records {
-		part := entityOf(d, r)
-		for _, name := range documentAmounts {
-			v := part.value(r, name)
-			if !part.hasEnteredValue(r, name) || v.Currency() == "" || v.Currency() == to || d.SetByOp(r, part.Field(name)) {
-				continue
-			}
-			converted, ok := rates.Price(v, to)
-			if !ok {
-				const format = "the prices cannot be converted from %s to %s; add an exchange rate for %s, or remove the prices first"
-				return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "currency", Message: fmt.Sprintf(format, v.Currency(), to, date)})
-			}
-			d.Enter(r, part.Field(name).ID, converted)
+		converted, failure := entityOf(d, r).convertAmounts(r, rates, to, date, func(c *crm.Cell) bool { return d.IsOwn(c.Stamp) })
+		if failure != nil {
+			return d.Park(d.Refuse(failure))
+		}
+		for _, in := range converted {
+			d.Enter(r, in.Field, in.Value)
 		}
 	}
 	return nil
+}
+
+// convertAmounts converts the entered amounts of a document or line, except those for which keep is true.
+func (e entity) convertAmounts(r *crm.Record, rates *money.Converter, to string, date crm.Value, keep func(*crm.Cell) bool) ([]crm.Input, *crm.Error) {
+	var out []crm.Input
+	for i := range r.Cells {
+		c := &r.Cells[i]
+		from, f := c.Value.Currency(), e.FieldByID(c.Field)
+		if from == "" || from == to || c.Stamp.Derived() || f == nil || !slices.Contains(documentAmounts, f.Name) || keep(c) {
+			continue
+		}
+		v, ok := rates.Price(c.Value, to)
+		if !ok {
+			const format = "the prices cannot be converted from %s to %s; add an exchange rate for %s, or remove the prices first"
+			return nil, &crm.Error{Code: crm.CodeInvalid, Item: "currency", Message: fmt.Sprintf(format, from, to, date)}
+		}
+		out = append(out, crm.Input{Field: c.Field, Value: v})
+	}
+	return out, nil
+}
+
+// Conversions returns the patches that convert the amounts of a document if ops[i] changes its currency. A node adds
+// them to the edit, so that the prices hold even if a rate changes before the edit syncs. What cannot be converted is
+// left to the decision. Errors come from v.
+func Conversions(v crm.View, ops []crm.Op, i int, today crm.Value, version func(*crm.Record) crm.Version) (out []crm.Op, err error) {
+	e := entity{v.Schema().EntityByID(ops[i].Entity)}
+	if ops[i].Kind != crm.OpPatch || !e.isDocument() || inputOf(e, &ops[i], "currency").IsNull() {
+		return nil, nil
+	}
+	doc, err := v.Record(e.ID, ops[i].Record)
+	if doc == nil || err != nil {
+		return nil, err
+	}
+	p, line := pricing{view: v, ops: ops}, entity{v.Schema().Entity(e.Name + lineSuffix)}
+	edited := p.edited(doc.Ref(), doc)
+	to, date := currencyCode(e.value(edited, "currency").Str()), e.documentDate(edited, today)
+	if to == "" || to == currencyCode(e.value(doc, "currency").Str()) || !line.isLine() {
+		return nil, nil
+	}
+	rates, err := money.Load(v, date)
+	if err != nil {
+		return nil, err
+	}
+	convert := func(part entity, r *crm.Record) {
+		cells, failure := part.convertAmounts(r, rates, to, date, func(c *crm.Cell) bool {
+			return slices.ContainsFunc(ops, func(op crm.Op) bool {
+				return op.Ref() == r.Ref() && (op.Kind == crm.OpDelete || op.Draft().Cell(c.Field) != nil)
+			})
+		})
+		if failure == nil && cells != nil {
+			out = append(out, crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: version(r), Cells: cells})
+		}
+	}
+	convert(e, doc)
+	for r, err := range v.Children(crm.Child{Entity: line.Entity, Field: line.Field(line.Parent)}, doc.ID) {
+		if err != nil {
+			return nil, err
+		}
+		convert(line, r)
+	}
+	return out, nil
 }
 
 // documentDate returns the date that determines a document's prices and exchange rates.

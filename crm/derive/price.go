@@ -193,7 +193,30 @@ func (p pricing) edited(ref crm.RecordRef, stored *crm.Record) *crm.Record {
 			}
 		}
 	}
+	if e := (entity{p.view.Schema().EntityByID(ref.Entity)}); stored == nil && e.isDocument() && e.amountCurrency(r) == "" {
+		p.addLineCurrency(e, r)
+	}
 	return r
+}
+
+// addLineCurrency gives a new document a total of zero in the first currency that the ops name for its lines, so that
+// its other amounts default to it.
+func (p pricing) addLineCurrency(e entity, doc *crm.Record) {
+	line, totals := entity{p.view.Schema().Entity(e.Name + lineSuffix)}, e.totalFields()
+	total := e.Field(totals[len(totals)-1])
+	if total == nil || !line.isLine() {
+		return
+	}
+	for i := range p.ops {
+		op := &p.ops[i]
+		if op.Entity != line.ID || inputOf(line, op, line.Parent).Link() != doc.ID {
+			continue
+		}
+		if currency := cmp.Or(inputOf(line, op, "unit_price").Currency(), inputOf(line, op, "amount").Currency()); currency != "" {
+			doc.SetCell(crm.Cell{Field: total.ID, Value: crm.DecimalValue(0, 0, currency)})
+			return
+		}
+	}
 }
 
 func inputOf(e entity, op *crm.Op, name string) crm.Value {

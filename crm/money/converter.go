@@ -2,6 +2,7 @@ package money
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -58,6 +59,14 @@ func (c *Converter) Currency() string {
 		return ""
 	}
 	return c.currency
+}
+
+// Fingerprint returns a text that differs between Converters that value amounts differently.
+func (c *Converter) Fingerprint() string {
+	if c == nil {
+		return ""
+	}
+	return fmt.Sprint(c.currency, c.factors) // in key order
 }
 
 // HasRates reports whether any other currency can be converted to the company's.

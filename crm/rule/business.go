@@ -1,6 +1,7 @@
 package rule
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -125,7 +126,21 @@ func recordsOf(d *decide.Draft, was, now *crm.Record, linked recordLookup) Recor
 // rateError returns the error for a record on which the rule needs a missing exchange rate.
 func (c *compiledRule) rateError(d *decide.Draft, r *crm.Record, cause error) error {
 	message := fmt.Sprintf("the rule %q cannot compare the amounts: %s", c.Name, cause)
-	return d.Violation(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: message})
+	return d.Park(d.Violation(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: message}))
+}
+
+// parkIfRevalued parks the violation of a rule if the author's node may have valued its amounts differently: because the
+// rule used exchange rates, or the company's currency has changed.
+func (c *compiledRule) parkIfRevalued(d *decide.Draft, violation error, usedRates bool) error {
+	if c.expr.currency == "" || !slices.ContainsFunc(c.expr.slots, func(s slot) bool { return s.path != nil && s.path.IsAmount() }) {
+		return violation
+	}
+	e := d.Schema().Entity(money.RateEntity)
+	setting, err := d.Record(crm.EntityField, crm.MetadataID(e.ID, e.Field(money.BaseField).ID))
+	if err == nil && (usedRates || setting != nil && !d.Saw(setting.Stamp)) {
+		return d.Park(violation)
+	}
+	return cmp.Or(err, violation)
 }
 
 // costError returns the error for a record on which the rule exceeds its cost limit.
@@ -223,11 +238,17 @@ func (c *compiledRule) check(d *decide.Draft, was, now *crm.Record, linked recor
 		return nil
 	}
 	linkMissing := false
-	holds, err := c.expr.Holds(recordsOf(d, was, now, func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	records := recordsOf(d, was, now, func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		r, err := linked(e, id)
 		linkMissing = linkMissing || r == nil
 		return r, err
-	}))
+	})
+	rates, usedRates := records.Filter.Rates, false
+	records.Filter.Rates = func(zone *time.Location) (*money.Converter, error) {
+		usedRates = true
+		return rates(zone)
+	}
+	holds, err := c.expr.Holds(records)
 	switch {
 	case errors.Is(err, errNoRate):
 		return c.rateError(d, now, err)
@@ -236,7 +257,8 @@ func (c *compiledRule) check(d *decide.Draft, was, now *crm.Record, linked recor
 	case err != nil, holds != (c.Kind == crm.RuleRequired), linkMissing && d.Optimistic():
 		return err
 	}
-	return d.Violation(c.Rule, now, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: c.violationMessage(was, now)})
+	violation := d.Violation(c.Rule, now, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: c.violationMessage(was, now)})
+	return c.parkIfRevalued(d, violation, usedRates)
 }
 
 // isTransition reports whether the rule's field changed from a non-empty value.

@@ -86,3 +86,37 @@ func TestAmounts_RulesCompareValues(t *testing.T) {
 	}
 	s.mustCreate(t, "opportunity", api.Fields{"name": "no rule needs a rate", "amount": "1 AUD"})
 }
+
+func TestAmounts_CursorAndIndexFollowRates(t *testing.T) {
+	s := newTestServer(t, nil)
+	must(t, applySpec(t, s.client, "exchange_rate", `{"name": "base", "default": "EUR"}`))
+	must(t, applySpec(t, s.client, "opportunity", `{"name": "fee", "kind": "decimal", "money": true, "indexed": true}`))
+	for _, fee := range []string{"5 USD", "1000 EUR"} {
+		s.mustCreate(t, "opportunity", api.Fields{"name": fee, "fee": fee})
+	}
+	page, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Sort: "-fee", Limit: 1})
+	must(t, err)
+	if got := page.Items[0].Text("name"); got != "1000 EUR" {
+		t.Errorf("%s is first, although it has no rate", got)
+	}
+	next := "/api/v1/opportunity?sort=-fee&cursor=" + page.Next
+	s.run(t, scenario{name: "same rates", method: "GET", path: next, status: 200})
+	s.mustCreate(t, "exchange_rate", api.Fields{"currency": "USD", "valid_from": "2020-01-01", "rate": "0.001"})
+	s.run(t, scenario{name: "new rate", method: "GET", path: next, status: 400, code: "invalid"})
+}
+
+func TestAmounts_NeedISOCurrencies(t *testing.T) {
+	s := newTestServer(t, nil)
+	for field, status := range map[string]int{`"credit_limit": "5 EUX"`: 400, `"currency": "€"`: 400, `"currency": "XCG"`: 201} {
+		s.run(t, scenario{name: field, method: "POST", path: "/api/v1/account", body: `{"name": "A", ` + field + `}`, status: status})
+	}
+}
+
+func TestAmounts_CurrencyChangeConvertsLines(t *testing.T) {
+	s := newEuroServer(t)
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	order := s.mustCreate(t, "order", api.Fields{"account": account, "number": "1", "order_date": "2026-01-05", "freight": "5"}).Item.ID
+	s.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": 1, "unit_price": "100"})
+	s.run(t, scenario{name: "to JPY", method: "PATCH", path: "/api/v1/order/" + order, body: `{"currency": "JPY"}`, status: 200,
+		want: []string{`"total":{"amount":"16800","currency":"JPY"}`}})
+}
