@@ -44,7 +44,6 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
 
   // One invitation fails without affecting the other, and can be corrected.
   await page.getByRole("link", { name: "Invite your colleagues" }).click();
-  await click(page, "Invite users");
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Email").fill("grace@example.com");
   await dialog.getByLabel("Full name").fill("Priya Shah");

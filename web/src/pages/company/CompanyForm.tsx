@@ -158,7 +158,7 @@ function LogoInput({ value, onChange }: { value: string; onChange: (url: string)
     <Input.Wrapper
       label={i18n.t("Logo")}
       labelElement="div"
-      description={i18n.t("Shown on the sign-in page and in the customer portal")}
+      description={i18n.t("Shown on documents, on the sign-in page, and in the customer portal")}
     >
       <Group gap="xs" my={6}>
         {value && <Logo src={value} alt={i18n.t("Logo")} />}

@@ -151,8 +151,12 @@ function PipelineEditor({
       onTarget={(id) => setTargets({ ...targets, [item.id]: id })}
     />
   );
-  const addStage = () =>
-    setDrafts(drafts.toSpliced(drafts.findLastIndex((s) => s.result === "open") + 1, 0, newStage()));
+  const addStage = () => {
+    const lastOpen = drafts.findLastIndex((s) => s.result === "open");
+    // Otherwise a deal that advances to the new stage would drop out of the forecast.
+    const { probability, forecast_category } = drafts[lastOpen] ?? newStage();
+    setDrafts(drafts.toSpliced(lastOpen + 1, 0, { ...newStage(), probability, forecast_category }));
+  };
   const updateStage = (id: string, patch: Partial<StageDraft>) =>
     setDrafts(drafts.map((s) => (s.id === id ? { ...s, ...patch } : s)));
   const optionsOfField = (name: string) =>

@@ -13,9 +13,11 @@ export function ImportPreview({ schema, entity, rows }: { schema: Schema; entity
     ...(row.owner && { owner: row.owner }),
   });
   const populatedFields = new Set(rows.flatMap((r) => Object.keys(valuesOf(r))));
-  const createsLinks = rows.some((r) => r.creates?.length);
+  const links = rows.flatMap((r) => r.creates ?? []);
+  const createsLinks = links.length > 0;
   const newRecords = (row: PreviewRow) =>
     (row.creates ?? [])
+      .filter((link) => link === links.find((l) => l.entity === link.entity && l.title === link.title)) // created once
       .map(({ entity: name, title, owner }) => {
         const record = `${schema.entities.find((e) => e.name === name)?.label ?? name}: ${title}`;
         return owner?.title ? i18n.t("{record} (owner: {owner})", { record, owner: owner.title }) : record;

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Button, CloseButton, Group, Input, NumberInput, Select, Stack } from "@mantine/core";
+import { Button, CloseButton, Group, Input, Select, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Field } from "../../api/types";
 import { pathOptions } from "../../ui/filter/allPaths";
@@ -101,15 +101,14 @@ function GroupRow({ n, paths, group: g, onChange }: GroupRowProps) {
           />
         )}
         {(isFormula || (isNumber(field) && !field?.money)) && (
-          <NumberInput
+          <TextInput
+            type="number"
             w={150}
             aria-label={i18n.t("Range width")}
             placeholder={i18n.t("Range width")}
             min={1}
-            allowDecimal={false}
-            allowNegative={false}
             value={g.bucket && Number(g.bucket)}
-            onChange={(width) => onChange({ ...g, bucket: String(width || "") })}
+            onChange={(e) => onChange({ ...g, bucket: e.currentTarget.value })}
           />
         )}
         {g.path && <CloseButton aria-label={i18n.t("Remove group {n}", { n })} onClick={() => setPath("")} />}

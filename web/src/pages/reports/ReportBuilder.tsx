@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Grid, NumberInput, Paper, Select, Skeleton, Stack, TextInput } from "@mantine/core";
+import { Alert, Grid, Paper, Select, Skeleton, Stack, TextInput } from "@mantine/core";
 import { Suspense } from "react";
 import { Problem } from "../../api/client";
 import { reportProperties, type SavedReport } from "../../api/reports";
@@ -138,25 +138,25 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
           />
         </Grid.Col>
         <Grid.Col span={{ base: 6, xs: 4, lg: 2 }}>
-          <NumberInput
+          <TextInput
+            type="number"
             label={i18n.t("Top rows per group")}
             min={1}
             max={10_000}
-            allowDecimal={false}
             error={errorOf("top")}
             value={report.top ?? ""}
-            onChange={(top) => onChange({ top: Number(top) || undefined })}
+            onChange={(e) => onChange({ top: Math.trunc(e.currentTarget.valueAsNumber) || undefined })}
           />
         </Grid.Col>
         <Grid.Col span={{ base: 6, xs: 4, lg: 2 }}>
-          <NumberInput
+          <TextInput
+            type="number"
             label={i18n.t("Row limit")}
             min={1}
             max={10_000}
-            allowDecimal={false}
             error={errorOf("limit")}
             value={report.limit ?? ""}
-            onChange={(limit) => onChange({ limit: Number(limit) || undefined })}
+            onChange={(e) => onChange({ limit: Math.trunc(e.currentTarget.valueAsNumber) || undefined })}
           />
         </Grid.Col>
         <Grid.Col span={{ base: 6, xs: 4, lg: 2 }}>

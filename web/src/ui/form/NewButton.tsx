@@ -25,6 +25,7 @@ export function newLabel(entity: Entity): string {
     case: i18n.t("New case"),
     payment: i18n.t("New payment"),
     shipment: i18n.t("New shipment"),
+    product: i18n.t("New product"),
     quote: i18n.t("New quote"),
     order: i18n.t("New order"),
   }[entity.name];

@@ -80,7 +80,7 @@ export function formatRounded(value: unknown): string {
   const n = numberOf(value);
   if (typeof value !== "object") return numberFormat({ maximumFractionDigits: 2 }).format(n);
   const { currency } = value as Money;
-  const digits = Math.abs(n) >= 1000 ? 0 : 2;
+  const digits = Math.abs(n) >= 1000 ? 0 : undefined; // the currency's own
   return numberFormat({
     style: "currency",
     currency,
