@@ -21,7 +21,7 @@ type Page struct {
 }
 
 // List returns one page of the records that match q. Records are ordered by the sort fields, with nulls last in both
-// directions and text by the site's language, and then by ID in the direction of the last. The order is total, so
+// directions, text by the site's language and settings by position, and then by ID in the direction of the last. The order is total, so
 // cursors are exact: a record whose sort position does not change appears exactly once. Sort keys after
 // the id field are ignored.
 //
@@ -42,6 +42,11 @@ func (r *Reader) List(q query.List) (Page, error) {
 	l.filter = q.Where.Residual(p.fixedFields)
 	l.showsAll = r.ShowsAll(q.Entity.ID)
 	l.matchesAll = l.showsAll && l.filter == nil
+	if done, err := l.collectBySetting(p); err != nil {
+		return Page{}, err
+	} else if done {
+		return l.page()
+	}
 	if !p.ordered && q.Offset > MaxOffset {
 		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset", Message: "the offset is too large for a sort order without an index; add a filter or sort by another field"}
 	}
@@ -74,6 +79,9 @@ func orderOf(q query.List, e *crm.Entity) order {
 	spec := fmt.Appendf(nil, "%d%s", q.Entity.ID, o.rates.Fingerprint())
 	for _, k := range q.Sort {
 		spec = fmt.Appendf(spec, " %d %v%s", k.Field.ID, k.Desc, collationOf(e, k.Field))
+		for _, s := range k.Field.Settings {
+			spec = append(spec, s.ID...)
+		}
 		o.idDesc = k.Desc
 		if k.Field.ID == crm.FieldIDField {
 			break
@@ -96,6 +104,9 @@ func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) []byt
 	b := make([]byte, 0, 64)
 	for _, k := range o.keys {
 		v := value(k.Field.ID)
+		if sortsBySetting(k) {
+			b = appendSettingRank(b, k, v)
+		}
 		if o.rates != nil && k.Field.Money {
 			var hasRate bool
 			if v, hasRate = o.rates.Value(v); !hasRate {
@@ -178,7 +189,7 @@ func (h *hit) encoded() string {
 
 // collectInOrder collects the first matching records of a plan that yields them in order.
 func (l *lister) collectInOrder(p plan) error {
-	l.hits = make([]hit, 0, min(l.pageSize, 128)+1) // a large page is often nearly empty
+	l.hits = slices.Grow(l.hits, min(l.pageSize, 128)+1) // a large page is often nearly empty
 	m := p.newMerge(l)
 	if err := l.skipOffset(m); err != nil {
 		return err
@@ -199,12 +210,12 @@ func (l *lister) collectInOrder(p plan) error {
 // record.
 const indexRowsPerRecordRead = 20
 
-// skipOffset skips the records before the page. If all records match, it does not read them.
+// skipOffset skips the records before the page, and deducts them from the offset. If all records match, it does not read them.
 func (l *lister) skipOffset(m *merge) error {
 	skipped := 0
-	for remaining := l.q.Offset; remaining > 0 && m.next(); {
+	for l.q.Offset > 0 && m.next() {
 		if l.matchesAll && !(m.inOverlay && m.holdsRecords) { // the overlay bucket also holds deleted records
-			remaining--
+			l.q.Offset--
 			skipped++
 			continue
 		}
@@ -213,7 +224,7 @@ func (l *lister) skipOffset(m *merge) error {
 			return err
 		}
 		if ok {
-			remaining--
+			l.q.Offset--
 		}
 	}
 	l.scanned += skipped / indexRowsPerRecordRead
