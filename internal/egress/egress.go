@@ -100,10 +100,10 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 }
 
 // limitedBodyTransport limits the size of response bodies.
-type limitedBodyTransport struct{ http.RoundTripper }
+type limitedBodyTransport struct{ *http.Transport }
 
 func (b limitedBodyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	resp, err := b.RoundTripper.RoundTrip(r)
+	resp, err := b.Transport.RoundTrip(r)
 	if err == nil {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxBody)
 	}
