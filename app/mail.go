@@ -13,7 +13,7 @@ type MailConfig struct {
 	Provider   *mail.Sender   // a hosting provider's server, for an organization that has none
 	Networks   []netip.Prefix // private networks in which the company's own server may be
 	WebAddress string         // the node's configured public URL, without a final slash
-	DirectURL  func() string  // returns the URL at which the node listens; nil behind a proxy
+	DirectURL  func() string  // returns the URL at which the node listens; nil if that is unknown or behind a proxy
 }
 
 // A Recipient is the addressee of an email.

@@ -3,7 +3,10 @@ package server
 import (
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -12,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
@@ -139,4 +143,51 @@ func storedMailPasswords(t *testing.T, n *testNode) (raw string) {
 	})
 	must(t, err)
 	return raw
+}
+
+func TestMailServer_SendsNoLinkToAnUnknownAddress(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	inVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		hq.setMailServer(t, sink.Addr, "crm@example.com")
+		awaitBranch(t, hq, branch)
+		for listen, proxy := range map[string]bool{"0.0.0.0:8400": false, "[::]:8400": false, ":8400": false, "10.0.0.1:8400": true} {
+			n := &Node{settings: config.Settings{Listen: config.Addresses{HTTP: listen}, BehindProxy: proxy}}
+			a := app.New(app.Config{Node: branch.backend(), Self: branch.id.Node, Mail: n.mailConfig()})
+			to := app.Recipient{Email: "rui@example.com"}
+			if err := company.SendLink(t.Context(), a, mail.SignIn, to, "/portal"); !strings.Contains(fmt.Sprint(err), "--web-address") {
+				t.Fatalf("%s: got %v, want advice", listen, err)
+			}
+			must(t, company.SendLink(t.Context(), a, mail.PasswordReset, to, "/signin"))
+			if text := sink.Next(t).Text; !strings.Contains(text, "https://crm.example.com/signin") {
+				t.Errorf("%s: got %q, want a link to head office", listen, text)
+			}
+		}
+	})
+}
+
+func TestMailServer_KeepsARotatedRefreshToken(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, func(_, token string) bool { return strings.Contains(token, "access") })
+	var valid atomic.Int32
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if r.FormValue("refresh_token") == fmt.Sprint(valid.Load()) {
+			fmt.Fprintf(w, `{"access_token": "access", "refresh_token": "%d"}`, valid.Add(1))
+		}
+	}))
+	defer provider.Close()
+	inVirtualTime(t, func(t *testing.T) {
+		s, _ := newStoppedMaster(t)
+		s.EgressAllow = []string{"127.0.0.1"}
+		m := startNode(t, s)
+		eventually(t, m.app.Ready)
+		eventually(t, m.keys.CheckCanEncrypt)
+		in := api.MailServerInput{MailSecrets: api.MailSecrets{Password: "secret", RefreshToken: "0"}, TestTo: "ana@example.com"}
+		in.MailServer = api.MailServer{Server: sink.Addr, From: "crm@example.com", User: "crm", TokenURL: provider.URL, ClientID: "id"}
+		_, err := m.api.Company().SetMailServer(t.Context(), in)
+		must(t, err)
+		for range 2 {
+			must(t, company.SendLink(t.Context(), m.app, mail.Invitation, app.Recipient{Email: "rui@example.com"}, "/"))
+		}
+	})
 }

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"net"
 	"net/netip"
 	"strings"
 
@@ -16,7 +18,8 @@ var localNetworks = []string{"127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0
 func (n *Node) mailConfig() app.MailConfig {
 	s := n.settings
 	c := app.MailConfig{WebAddress: strings.TrimRight(s.WebAddress, "/"), Networks: config.Prefixes(s.EgressAllow)}
-	if !s.BehindProxy && !n.env.NoHTTP {
+	host, _, _ := net.SplitHostPort(cmp.Or(s.Advertise.HTTP, s.Listen.HTTP))
+	if host != "" && !net.ParseIP(host).IsUnspecified() && !s.BehindProxy && !n.env.NoHTTP {
 		c.DirectURL = func() string { return webURL(n) }
 	}
 	if !n.env.Hosted {

@@ -123,6 +123,13 @@ func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
 			}
 			n.stop()
 		}
+		master = startNode(t, master.settings)
+		eventually(t, master.app.Ready)
+		_, err = master.api.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: api.MailServer{Server: sink.Addr, From: "crm@example.com"}})
+		must(t, err)
+		if passTime(2 * time.Minute); sink.UnreadCount() != 2 {
+			t.Error("the master did not take over from a branch that may not use the mail server")
+		}
 	})
 }
 

@@ -23,7 +23,7 @@ const (
 // RequestLink queues a sign-in link for a customer. Run sends it later, so that neither the result nor its
 // timing reveals whether a customer has that address.
 func (s *Service) RequestLink(ctx context.Context, client identity.Client, in api.SignInLinkRequest) error {
-	if err := cmp.Or(company.CheckMail(ctx, s.App), s.Portal.ThrottleLinkRequest(client)); err != nil {
+	if err := cmp.Or(company.CheckLink(ctx, s.App, mail.SignIn), s.Portal.ThrottleLinkRequest(client)); err != nil {
 		return err
 	}
 	return s.queueLink(func(ctx context.Context) error { return s.sendLink(ctx, in) })
@@ -86,7 +86,7 @@ func (s *Service) InviteCustomer(ctx context.Context, c *app.Call, in app.ByID) 
 	if s.Portal == nil {
 		return out, app.NotSupported("invite a customer", "a node that serves users")
 	}
-	hasMail, err := company.HasMail(ctx, c.App)
+	hasMail, err := company.CanSendLink(ctx, c.App, mail.Welcome)
 	if err != nil {
 		return out, err
 	}

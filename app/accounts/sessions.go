@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
 // ToAPISession converts a session to its API form. currentID is the ID of the caller's session.
@@ -44,7 +45,7 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 		return api.Session{}, err
 	}
 	out := ToAPISession(x, c.Session)
-	if out.Mail, err = company.HasMail(ctx, c.App); err != nil {
+	if out.Mail, err = company.CanSendLink(ctx, c.App, mail.Invitation); err != nil {
 		return out, err
 	}
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {

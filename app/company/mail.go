@@ -89,10 +89,30 @@ func CheckMail(ctx context.Context, a *app.App) error {
 	return cmp.Or(err, m.Ready())
 }
 
-// HasMail reports whether this node has a mail server that it may use. Errors come from the read.
-func HasMail(ctx context.Context, a *app.App) (bool, error) {
+// CheckLink returns the error with which [SendLink] would fail before it connects.
+func CheckLink(ctx context.Context, a *app.App, kind mail.Kind) error {
 	m, err := ReadMail(ctx, a)
-	return err == nil && m.Ready() == nil, err
+	if err == nil {
+		_, err = m.linkBase(kind)
+	}
+	return err
+}
+
+// CanSendLink reports whether [CheckLink] succeeds. Errors come from the read.
+func CanSendLink(ctx context.Context, a *app.App, kind mail.Kind) (bool, error) {
+	err := CheckLink(ctx, a, kind)
+	if crm.CodeOf(err) == mail.CodeUnavailable {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// BranchesSend reports whether branches send their own scheduled reports. Otherwise the masters do.
+func (m Mail) BranchesSend() bool {
+	if m.env.Master {
+		return m.server.Branches
+	}
+	return m.Ready() == nil
 }
 
 func (m Mail) settings() mail.Settings {
@@ -120,19 +140,38 @@ func (m Mail) From() netmail.Address {
 // FaxAddress returns the gateway's address for the digits of a fax number, or "" if there is no gateway.
 func (m Mail) FaxAddress(digits string) string { return new(m.settings()).FaxAddress(digits) }
 
-// BaseURL returns the start of a link that any master can serve, or at a branch, of a link to that branch.
-func (m Mail) BaseURL() string { return m.baseURL(m.env.Master) }
-
-// nodeURL returns the start of a link that only this node can serve.
-func (m Mail) nodeURL() string { return m.baseURL(m.addressAt == m.env.Self) }
-
-// baseURL never uses the host of a request, which whoever asks for a password reset could choose.
-func (m Mail) baseURL(preferStored bool) string {
-	node := m.env.Mail
-	if node.WebAddress != "" || node.DirectURL == nil || preferStored && m.webAddress != "" {
-		return cmp.Or(node.WebAddress, m.webAddress)
+// BaseURL returns the start of a link that this node or any master can serve, or "" if no address is known. It never
+// uses the host of a request, which whoever asks for a password reset could choose.
+func (m Mail) BaseURL() string {
+	if m.env.Master {
+		return cmp.Or(m.env.Mail.WebAddress, m.webAddress, m.nodeURL())
 	}
-	return node.DirectURL()
+	return cmp.Or(m.nodeURL(), m.webAddress)
+}
+
+// nodeURL returns the start of a link that only this node can serve, or "" if its address is unknown.
+func (m Mail) nodeURL() string {
+	address := m.env.Mail.WebAddress
+	if m.addressAt == m.env.Self {
+		address = cmp.Or(address, m.webAddress)
+	}
+	if address == "" && m.env.Mail.DirectURL != nil {
+		return m.env.Mail.DirectURL()
+	}
+	return address
+}
+
+// linkBase returns the start of the link in an email, or an error if this node cannot send one that works.
+func (m Mail) linkBase(kind mail.Kind) (string, error) {
+	base := m.BaseURL()
+	if kind == mail.Welcome || kind == mail.SignIn { // the credentials of customers are not replicated
+		base = m.nodeURL()
+	}
+	if err := m.Ready(); err != nil || base != "" {
+		return base, err
+	}
+	return "", &crm.Error{Code: mail.CodeUnavailable, Op: "send mail",
+		Message: "this node does not know its address for links; start it with --web-address"}
 }
 
 // secretFields returns the secrets by the field that stores each.
@@ -152,8 +191,9 @@ func (m Mail) secret(f crm.FieldID) (string, error) {
 	return m.env.Keys.Ring().Decrypt(m.secrets.Entity, f, m.secrets.Value(f))
 }
 
-// Sender returns a client for the mail server. The error has mail.CodeUnavailable.
-func (m Mail) Sender(ctx context.Context) (_ *mail.Sender, err error) {
+// Sender returns a client for the mail server. The error has mail.CodeUnavailable, or comes from saving a new refresh
+// token. Do not call it within a read.
+func (m Mail) Sender(ctx context.Context, a *app.App) (_ *mail.Sender, err error) {
 	if err := m.Ready(); err != nil {
 		return nil, err
 	}
@@ -164,10 +204,11 @@ func (m Mail) Sender(ctx context.Context) (_ *mail.Sender, err error) {
 				Message: "this node cannot decrypt the mail server's password; connect it to head office, or enter the password again"}
 		}
 	}
-	return m.senderWith(ctx, secrets)
+	return m.senderWith(ctx, a, &secrets)
 }
 
-func (m Mail) senderWith(ctx context.Context, secrets api.MailSecrets) (_ *mail.Sender, err error) {
+// senderWith updates the refresh token in secrets if the provider replaces it.
+func (m Mail) senderWith(ctx context.Context, a *app.App, secrets *api.MailSecrets) (_ *mail.Sender, err error) {
 	s := &mail.Sender{Settings: m.settings(), AllowedNetworks: m.env.Mail.Networks}
 	if s.From = new(m.From()).String(); m.usesProvider() {
 		s.AllowedNetworks, s.FixedFrom = m.env.Mail.Provider.AllowedNetworks, true
@@ -181,6 +222,12 @@ func (m Mail) senderWith(ctx context.Context, secrets api.MailSecrets) (_ *mail.
 			return nil, &crm.Error{Code: mail.CodeUnavailable, Item: "token_url", Message: fmt.Sprintf("cannot get an access token: %v", err)}
 		}
 		s.Login = mail.Login{User: m.server.User, AccessToken: token.AccessToken}
+		if used := secrets.RefreshToken; used != "" && token.RefreshToken != used {
+			secrets.RefreshToken = token.RefreshToken
+			if err := replaceRefreshToken(ctx, a, used, token.RefreshToken); err != nil {
+				return nil, err
+			}
+		}
 	}
 	if secrets.DKIMKey != "" {
 		s.DKIMKey, err = mail.ParseDKIMKey([]byte(secrets.DKIMKey))
@@ -194,7 +241,7 @@ func MailSender(ctx context.Context, a *app.App) (*mail.Sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m.Sender(ctx)
+	return m.Sender(ctx, a)
 }
 
 // SendLink emails a link to a path, in the company's name. The error has mail.CodeUnavailable if the node has no mail
@@ -204,13 +251,13 @@ func SendLink(ctx context.Context, a *app.App, kind mail.Kind, to app.Recipient,
 	if err != nil {
 		return err
 	}
-	sender, err := m.Sender(ctx)
+	sender, err := m.Sender(ctx, a)
 	if err != nil {
 		return err
 	}
-	base := m.BaseURL()
-	if kind == mail.Welcome || kind == mail.SignIn { // the credentials of customers are not replicated
-		base = m.nodeURL()
+	base, err := m.linkBase(kind)
+	if err != nil {
+		return err
 	}
 	return m.sendLink(ctx, sender, kind, to, base+path)
 }

@@ -41,11 +41,12 @@ func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput) (ou
 		return out, err
 	}
 	m.server, m.webAddress = in.MailServer, strings.TrimRight(strings.TrimSpace(in.WebAddress), "/")
+	m.webAddress = cmp.Or(m.webAddress, m.BaseURL()) // other masters may not know an address
 	if err := cmp.Or(checkAddresses(m), checkSecrets(in)); err != nil {
 		return out, err
 	}
 	if in.TestTo != "" {
-		if err := sendTest(ctx, m, in.MailSecrets, app.Recipient{Email: in.TestTo, Name: in.TestTo, Language: c.Languages}); err != nil {
+		if err := sendTest(ctx, c.App, m, &in.MailSecrets, app.Recipient{Email: in.TestTo, Name: in.TestTo, Language: c.Languages}); err != nil {
 			return out, err
 		}
 	}
@@ -83,7 +84,7 @@ func checkAddresses(m Mail) error {
 		return app.Invalid("server", "%q is not a server address such as smtp.example.com:587", app.Truncate(s.Server))
 	case m.From().Address == "":
 		return app.Invalid("from", "%q is not an email address", app.Truncate(s.From))
-	case !mail.IsBaseURL(cmp.Or(m.webAddress, m.BaseURL())):
+	case !mail.IsBaseURL(m.webAddress):
 		return app.Invalid("web_address", "enter the address at which users open this app, such as https://crm.example.com")
 	case s.FaxGateway != "" && (faxErr != nil || !strings.Contains(s.FaxGateway, "{number}")):
 		return app.Invalid("fax_gateway", "enter an address such as %s", "{number}@fax.example.com")
@@ -100,6 +101,8 @@ func checkSecrets(in api.MailServerInput) error {
 		return app.Invalid("password", "enter the password; it is needed again after a change of the server or the username")
 	case in.TokenURL+in.ClientID+in.RefreshToken != "" && (!mail.IsTokenURL(in.TokenURL) || in.ClientID == ""):
 		return app.Invalid("token_url", "OAuth needs a client ID and an https token URL")
+	case in.RefreshToken != "" && in.Branches:
+		return app.Invalid("branches", "branches cannot share a refresh token, because each use may replace it")
 	case !dkimSelector.MatchString(in.DKIMSelector) || in.DKIMSelector == "" && in.DKIMKey != "":
 		return app.Invalid("dkim_selector", "enter the selector of the public key in DNS, such as crm")
 	case in.DKIMSelector != "" && keyErr != nil:
@@ -109,10 +112,10 @@ func checkSecrets(in api.MailServerInput) error {
 }
 
 // sendTest returns an error that names the setting to correct.
-func sendTest(ctx context.Context, m Mail, secrets api.MailSecrets, to app.Recipient) error {
+func sendTest(ctx context.Context, a *app.App, m Mail, secrets *api.MailSecrets, to app.Recipient) error {
 	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
-	sender, err := m.senderWith(ctx, secrets)
+	sender, err := m.senderWith(ctx, a, secrets)
 	if err != nil {
 		return app.Invalid("token_url", "the OAuth provider issued no token, so nothing was saved (%s)", app.ErrorOf(err).Message)
 	}
@@ -161,4 +164,18 @@ func saveMailServer(ctx context.Context, c *app.Call, m Mail, secrets api.MailSe
 		return api.MailServerStatus{}, err
 	}
 	return GetMailServer(ctx, c, app.None{})
+}
+
+// replaceRefreshToken stores next, unless an admin has replaced the used token or it was never stored.
+func replaceRefreshToken(ctx context.Context, a *app.App, used, next string) error {
+	c := &app.Call{App: a, Caller: app.Caller{Actor: "mail", Channel: app.System}, Consistency: app.Local}
+	return queue.Edit(context.WithoutCancel(ctx), c, "mail_server.update", func(rd *store.Reader, req *crm.Request) error {
+		m, err := MailOf(rd, a.Env())
+		if stored, _ := m.secret(crm.MailServerRefreshToken); stored == used { // an unreadable token is not the used one
+			queue.Update(rd, req, m.secrets, queue.Values{crm.MailServerRefreshToken: crm.TextValue(next)})
+			req.Guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: m.secrets.Entity, Record: m.secrets.ID,
+				Field: crm.MailSecretsServer, Value: m.secrets.Value(crm.MailSecretsServer)}}
+		}
+		return err
+	})
 }

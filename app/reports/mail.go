@@ -51,7 +51,7 @@ type schedule struct {
 }
 
 // scheduleOf reads a schedule. If the schedule has no time zone, the author's time zone is used.
-func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time) (schedule, error) {
+func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, branchesSend bool) (schedule, error) {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
 	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), record: r, author: access.AuthorOf(creationStamp(r)), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
 		recipients: splitRecipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), lastRun: value("last_run"),
@@ -64,7 +64,7 @@ func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time) (sc
 		return out, err
 	}
 	if out.date, out.due = out.latestRunDate(now); out.due {
-		out.sender, out.atBranch, err = out.senderNode(rd)
+		out.sender, out.atBranch, err = out.senderNode(rd, branchesSend)
 	}
 	return out, err
 }
@@ -101,8 +101,8 @@ func (sched schedule) runTime(day time.Time) time.Time {
 
 // senderNode returns the node that sends a schedule's reports: the node set in the schedule, otherwise the
 // lowest-numbered node at the author's site, otherwise the lowest-numbered node overall. Nodes that do not
-// serve the platform role are skipped. It returns 0 if there is none.
-func (sched schedule) senderNode(rd *app.Reader) (node crm.NodeID, isBranch bool, err error) {
+// serve the platform role are skipped, as are branches unless branchesSend is set. It returns 0 if there is none.
+func (sched schedule) senderNode(rd *app.Reader, branchesSend bool) (node crm.NodeID, isBranch bool, err error) {
 	site := ""
 	if e := rd.Schema().Entity("user"); e != nil {
 		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(sched.author.Actor))
@@ -127,6 +127,9 @@ func (sched schedule) senderNode(rd *app.Reader) (node crm.NodeID, isBranch bool
 			continue
 		}
 		if rec.Value(crm.NodeRole).Str() != "master" {
+			if !branchesSend {
+				continue
+			}
 			branches = append(branches, n)
 		}
 		if serving = append(serving, n); rec.Value(crm.NodeSite).Str() == site {
@@ -168,6 +171,10 @@ const mailerActor = "report mailer"
 
 // dueSchedules returns the schedules whose latest run is due.
 func (s *Service) dueSchedules(ctx context.Context, now time.Time) (out []schedule, err error) {
+	settings, err := company.ReadMail(ctx, s.app)
+	if err != nil {
+		return nil, err
+	}
 	err = s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
 		e := rd.Schema().Entity("report_schedule")
 		if e == nil || e.Field("dashboard") == nil {
@@ -177,7 +184,7 @@ func (s *Service) dueSchedules(ctx context.Context, now time.Time) (out []schedu
 			if err != nil {
 				return err
 			}
-			sched, err := scheduleOf(rd, e, rec, now)
+			sched, err := scheduleOf(rd, e, rec, now, settings.BranchesSend())
 			if err != nil {
 				return err
 			}
@@ -224,7 +231,7 @@ func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, e
 		return d, err
 	}
 	var emails []mail.Message
-	sender, err := settings.Sender(ctx)
+	sender, err := settings.Sender(ctx, s.app)
 	if err == nil {
 		emails, err = s.composeEmails(ctx, sched, settings.BaseURL())
 	}
@@ -327,8 +334,8 @@ func (s *Service) callAs(actor string) *app.Call {
 	return &app.Call{App: s.app, Caller: app.Caller{Actor: actor, Channel: app.System}, Consistency: app.Local}
 }
 
-// MailStatus reports whether this node can send scheduled reports.
+// MailStatus reports whether this node knows of a mail server for scheduled reports.
 func MailStatus(ctx context.Context, call *app.Call, _ app.None) (api.MailStatus, error) {
-	hasMail, err := company.HasMail(ctx, call.App)
-	return api.MailStatus{Mail: hasMail, Node: call.App.Env().Self}, err
+	settings, err := company.ReadMail(ctx, call.App)
+	return api.MailStatus{Mail: settings.From().Address != "", Node: call.App.Env().Self}, err
 }

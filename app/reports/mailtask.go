@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -38,11 +39,15 @@ func (s *Service) runMailJob(ctx context.Context, a *queue.Attempt) error {
 	if err != nil {
 		return err
 	}
+	settings, err := company.ReadMail(ctx, s.app)
+	if err != nil {
+		return err
+	}
 	var sched schedule
 	err = s.callAs(mailerActor).ReadAt(ctx, crm.Consistency{Level: crm.Leader}, func(rd *app.Reader) error {
 		rec, err := rd.Record(catalog.ReportSchedule, id)
 		if rec != nil && !rec.Deleted {
-			sched, err = scheduleOf(rd, rd.Schema().EntityByID(rec.Entity), rec, s.app.Now())
+			sched, err = scheduleOf(rd, rd.Schema().EntityByID(rec.Entity), rec, s.app.Now(), settings.BranchesSend())
 		}
 		return err
 	})

@@ -36,7 +36,7 @@ type MailSecrets struct {
 type MailServerInput struct {
 	MailServer
 	MailSecrets
-	WebAddress string `json:"web_address,omitempty" doc:"URL of head office for links in emails. Default: each node's own address."`
+	WebAddress string `json:"web_address,omitempty" doc:"URL of head office for links in emails. Default: this master's address."`
 	TestTo     string `json:"test_to,omitempty" doc:"Send a test email to this address first, and save nothing if that fails"`
 }
 

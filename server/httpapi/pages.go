@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/web"
 )
 
@@ -79,8 +80,8 @@ func (s *Server) brand(ctx context.Context) company.Brand {
 }
 
 // hasMail reports whether a public page can offer links by email.
-func (s *Server) hasMail(ctx context.Context) bool {
-	ok, err := company.HasMail(ctx, s.cfg.App)
+func (s *Server) hasMail(ctx context.Context, kind mail.Kind) bool {
+	ok, err := company.CanSendLink(ctx, s.cfg.App, kind)
 	if err != nil {
 		s.log.WarnContext(ctx, "failed to read the mail settings", "error", err)
 	}
@@ -109,7 +110,7 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Failed:    r.URL.Query().Get("failed") != "",
 			Company:   cmp.Or(brand.Name, "Tradepost"), // only staff see these pages
 			Logo:      template.URL(brand.Logo),        // ReadBrand returns only PNG and JPEG data
-			Mail:      s.hasMail(x.ctx()),
+			Mail:      s.hasMail(x.ctx(), mail.PasswordReset),
 		}
 		if setup := s.cfg.Accounts.Setup; setup != nil {
 			var err error

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
 // portalPath is the path prefix of the customer portal. Its routes accept only customer sessions, and no
@@ -45,7 +46,7 @@ func hideInternalEntities(serve func(*exchange) error) func(*exchange) error {
 
 func (s *Server) aboutPortal(ctx context.Context) (api.PortalInfo, error) {
 	brand := s.brand(ctx)
-	return api.PortalInfo{Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: s.hasMail(ctx)}, nil
+	return api.PortalInfo{Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: s.hasMail(ctx, mail.SignIn)}, nil
 }
 
 func (s *Server) requestSignInLink(x *exchange, in api.SignInLinkRequest) error {

@@ -308,7 +308,7 @@ func (d *delivery) server(ctx context.Context) (*mail.Sender, error) {
 	if d.settings.Ready() != nil {
 		return nil, errNoServer
 	}
-	return d.settings.Sender(ctx)
+	return d.settings.Sender(ctx, d.Call.App)
 }
 
 // transmit connects first and claims the message last, so that few failures leave the outcome unknown.

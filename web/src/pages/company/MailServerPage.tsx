@@ -26,6 +26,8 @@ import { Row, Rows } from "../../ui/Rows";
 
 type Input = Api["MailServerInput"];
 
+const isLoopback = (address = "") => /^(https?:\/\/)?(localhost|127\.[\d.]+|\[::1\])([:/]|$)/i.test(address);
+
 // MailServerPage sets up the SMTP server through which the company sends email.
 export function MailServerPage() {
   const { data, error } = useQuery({
@@ -119,6 +121,11 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
             )}
             required
           />
+          {isLoopback(node_address || values.web_address) && values.server && !isLoopback(values.server) && (
+            <Alert color="yellow">
+              {i18n.t("This address works only on this computer. Other people cannot open the links in your emails.")}
+            </Alert>
+          )}
           <Checkbox
             label={i18n.t("Let branches send sign-in links and scheduled reports")}
             description={i18n.t(
@@ -127,6 +134,13 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
             checked={!!values.branches}
             onChange={(e) => setDraft({ ...draft, branches: e.currentTarget.checked })}
           />
+          {saved.branches && !values.branches && (saved.user || saved.dkim_selector) && (
+            <Alert color="yellow">
+              {i18n.t(
+                "Branches have already received these credentials. If you no longer trust a branch, replace them.",
+              )}
+            </Alert>
+          )}
           <details>
             <summary>{i18n.t("OAuth, DKIM, and fax")}</summary>
             <SimpleGrid cols={{ base: 1, sm: 2 }} mt="sm">
