@@ -52,10 +52,15 @@ release: require-go web
 # Builds the container image tradepost:VERSION. BUILDER is docker, podman or buildah.
 BUILDER ?= docker
 CA_BUNDLE ?= /etc/ssl/certs/ca-certificates.crt
+CJK_FONT ?= /usr/share/fonts/opentype/noto/NotoSansCJK-Regular.ttc
+CJK_FONT_LICENSE ?= /usr/share/doc/fonts-noto-cjk/copyright
 image: build
+	@test -f $(CJK_FONT) || { echo "Install fonts-noto-cjk, or set CJK_FONT and CJK_FONT_LICENSE" >&2; exit 1; }
 	mkdir -p dist/image/writable/tmp dist/image/writable/var/lib/tradepost
 	install -m 0755 tradepost dist/image/
 	install -m 0644 $(CA_BUNDLE) dist/image/ca-certificates.crt
+	install -m 0644 $(CJK_FONT) dist/image/cjk.ttc
+	install -m 0644 $(CJK_FONT_LICENSE) dist/image/FONT_LICENSE.txt
 	GO=$(GO) configs/packaging/notices.sh >dist/image/THIRD_PARTY_NOTICES.txt
 	$(BUILDER) build -f configs/packaging/Containerfile -t tradepost:$(VERSION) dist/image
 

@@ -10,7 +10,9 @@ description: |-
   CRM with a replica in every branch office
   A single binary provides the master, the replica, the web app and the CLI.
 depends: [systemd]
-recommends: [ca-certificates]
+overrides: # the font is for Chinese, Japanese and Korean names on invoices
+  deb: {recommends: [ca-certificates, fonts-noto-cjk]}
+  rpm: {recommends: [ca-certificates, google-noto-sans-cjk-fonts]}
 suggests: [age]
 contents:
   - {src: "${PACKAGE_FILES}/tradepost", dst: /usr/bin/tradepost, expand: true, file_info: {mode: 0755}}

@@ -28,7 +28,9 @@ const messages = (): Record<string, string> => ({
   freight_tax: i18n.t("The freight has no tax rate."),
   exempt_taxed: i18n.t("The customer is exempt from tax, but tax is charged."),
   exchange_rate: i18n.t("There is no exchange rate to show the tax in your company’s currency."),
-  font: i18n.t("The PDF needs a font that is not installed on the server. Ask an administrator."),
+  font: i18n.t(
+    "The PDF needs a font that is not installed on the server. Ask an administrator to install a package such as fonts-noto-cjk and to restart the server.",
+  ),
 });
 
 // useIssueWarnings loads what a document lacks, and holds the values that the user enters to complete it.
