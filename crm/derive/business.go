@@ -73,6 +73,7 @@ var steps = []func(*decide.Draft) error{
 	assignOwners,
 	updateLetterheads,
 	snapshotIssued,
+	snapshotImportedLines,
 }
 
 // Derive runs all derivations in order. Among other things, it assigns records to accounts, records stage

@@ -129,19 +129,23 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 			if err != nil {
 				return nil, nil, err
 			}
-			line := row{e.Entity, l}
-			if line.get("description").IsNull() {
-				s.put(ProductKey(l.ID), links.follow(line, "product").get("name"))
-			}
-			if tax := line.get("tax_code"); !tax.IsNull() {
-				s.put(TaxKey(tax), e.Field("tax_code").Display(tax))
-			}
+			s.addLine(links, row{e.Entity, l})
 		}
 	}
 	if letterhead.get("site").IsNull() { // a site with its own letterhead may pay tax in another currency
 		links.err = cmp.Or(links.err, s.convertTax(v, doc))
 	}
 	return s, letterhead.r, links.err
+}
+
+// addLine adds the names that a line prints. A tax rate keeps the name that it has for earlier lines.
+func (s *Snapshot) addLine(links *linkReader, line row) {
+	if line.get("description").IsNull() {
+		s.put(ProductKey(line.r.ID), links.follow(line, "product").get("name"))
+	}
+	if tax := line.get("tax_code"); !tax.IsNull() && s.Texts[TaxKey(tax)] == "" {
+		s.put(TaxKey(tax), line.e.Field("tax_code").Display(tax))
+	}
 }
 
 // convertTax adds the tax of a document in a foreign currency in the company's currency, as EU Directive 2006/112/EC,
@@ -167,11 +171,20 @@ func (e entity) takesSnapshot() bool {
 	return e.isDocument() && e.Field("snapshot") != nil && e.Field("snapshot").Internal
 }
 
+// becomesFinal reports whether a document is being issued, or is created as void, as in an import.
+func (e entity) becomesFinal(was, now *crm.Record) bool {
+	status := e.value(now, "status").Str()
+	if was == nil {
+		return status == "issued" || status == "void"
+	}
+	return status == "issued" && e.value(was, "status").Str() != "issued"
+}
+
 // snapshotIssued stores a snapshot with each document that the mutation issues, unless a branch has supplied one.
 func snapshotIssued(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if !e.takesSnapshot() || e.value(now, "status").Str() != "issued" || was != nil && e.value(was, "status").Str() == "issued" {
+		if !e.takesSnapshot() || !e.becomesFinal(was, now) {
 			continue
 		}
 		s, err := StoredSnapshot(e.Entity, now)
@@ -186,6 +199,30 @@ func snapshotIssued(d *decide.Draft) error {
 		}
 	}
 	return nil
+}
+
+// snapshotImportedLines extends the snapshot of an imported document with the lines that a later import adds.
+func snapshotImportedLines(d *decide.Draft) error {
+	if !crm.IsImportIntent(d.Mutation().Intent) {
+		return nil
+	}
+	links := &linkReader{schema: d.Schema(), load: d.Record}
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		if was != nil || !e.isLine() {
+			continue
+		}
+		doc := links.follow(row{e.Entity, now}, e.Parent)
+		s, err := StoredSnapshot(doc.e, doc.r)
+		if err != nil {
+			return reject(d, e, now, err)
+		}
+		if s != nil && s.Texts != nil && doc.get("imported").Bool() {
+			s.addLine(links, row{e.Entity, now})
+			d.Set(doc.r, doc.e.Field("snapshot").ID, s.Value())
+		}
+	}
+	return links.err
 }
 
 // FixedAtIssue returns the derived fields that depend on other records at the moment when op issues a document. It returns
