@@ -161,3 +161,16 @@ func TestInvoice_ShowsForeignTaxInTheCompanysCurrency(t *testing.T) {
 	m.create(t, "system", "exchange_rate", `{"currency":"JPY","valid_from":"2026-03-06","rate":"100"}`)
 	wantTexts(t, pdfPages(t, "yen", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0], "Tax in EUR|€10.00")
 }
+
+// 10% of 0.05 rounds to 0.01, and so does 10% of both such lines.
+func TestInvoice_SeparatesRatesWithTheSamePercentage(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"GBP"}`, account)
+	for _, l := range [][3]string{{"Zero-rated", "0", "30"}, {"Exempt", "0", "40"}, {"Goods", "10", "0.05"}, {"Services", "10", "0.05"}} {
+		m.create(t, "system", "tax_rate", `{"name":%q,"rate":%q}`, l[0], l[1])
+		m.create(t, "system", "invoice_line", `{"invoice":%q,"quantity":"1","tax_code":%q,"unit_price":%q}`, invoice, l[0], l[2])
+	}
+	wantTexts(t, pdfPages(t, "rates", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0],
+		"Exempt 0%|£40.00", "Exempt: 0% tax on £40.00|£0.00|Zero-rated: 0% tax on £30.00|£0.00",
+		"Goods: 10% tax on £0.05|£0.01|Services: 10% tax on £0.05|£0.00|Total tax|£0.01")
+}

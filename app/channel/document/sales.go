@@ -2,6 +2,7 @@ package document
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -60,7 +61,8 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	lines, linesErr := d.Children(rd.Reader, e.Name+"_line")
 	for _, l := range lines {
 		description := l.Text("description")
-		if description == "" && !l.Value("product").IsNull() { // an import adds its lines after the snapshot
+		if description == "" && !l.Value("product").IsNull() {
+			// A branch's snapshot lacks a line that another site added to the draft concurrently.
 			description = cmp.Or(d.own.Texts[derive.ProductKey(l.Data.ID)], keep(l.Linked(rd.Reader, "product")).Title())
 		}
 		d.lines = append(d.lines, salesLine{keep(l, nil), description, d.own.Texts[derive.TaxKey(storedValue(l, "tax_code"))]})
@@ -134,10 +136,13 @@ func (d *salesDocument) checkComplete(rd *app.Reader, unrestricted *store.Reader
 	return &crm.Error{Code: crm.CodeForbidden, Item: d.Entity.Name, Message: "you cannot see the customer, the lines or some amounts of this document, so its PDF would be incomplete; ask the document's owner for the PDF"}
 }
 
-// A tax is the net amount and the tax for one rate.
-type tax struct{ rate, net, amount crm.Value }
+// A tax is the net amount and the tax for one named rate.
+type tax struct {
+	name              string
+	rate, net, amount crm.Value
+}
 
-// taxes breaks down the document's tax by rate, using the calculation of its total. It returns nil if the result does
+// taxes breaks down the document's tax by percentage and name, using the calculation of its total. It returns nil if the result does
 // not add up to the stored tax, which can happen for an imported document.
 func (d *salesDocument) taxes() (taxes []tax) {
 	whole := derive.Document{Currency: d.Value("total").Currency(), Discount: d.Value("discount"), TaxIncluded: d.Value("tax_included").Bool(),
@@ -150,18 +155,32 @@ func (d *salesDocument) taxes() (taxes []tax) {
 		return nil
 	}
 	for _, t := range totals.Taxes {
-		differs := func(rate crm.Value) bool { return rate.IsNull() || rate.Rat().Cmp(t.Rate.Rat()) != 0 }
+		applies := func(rate crm.Value) bool { return !rate.IsNull() && rate.Rat().Cmp(t.Rate.Rat()) == 0 }
+		byName := map[string][]derive.Line{}
+		for i, l := range d.lines {
+			if applies(l.Value("tax_rate")) {
+				byName[l.taxName] = append(byName[l.taxName], whole.Lines[i])
+			}
+		}
 		part := whole
-		part.Lines = slices.DeleteFunc(slices.Clone(whole.Lines), func(l derive.Line) bool { return differs(l.TaxRate) })
-		if differs(part.FreightTaxRate) {
+		if part.Lines = nil; !applies(part.FreightTaxRate) {
 			part.Freight = crm.Value{}
+		} else if part.Freight.Int() != 0 && len(byName) != 1 && byName[""] == nil { // freight has no name, and cannot borrow one
+			byName[""] = nil
 		}
-		gross, err := part.Totals()
-		net, ok := crm.Add(gross.Total, t.Amount.Negate())
-		if err != nil || !ok {
-			return nil
+		// Tax is rounded once for each percentage. A name gets what its lines add, so that the rows sum to that amount.
+		var net, amount int64
+		for _, name := range slices.Sorted(maps.Keys(byName)) {
+			part.Lines = append(part.Lines, byName[name]...)
+			sum, err := part.Totals()
+			if err != nil {
+				return nil
+			}
+			inCurrency := func(n int64) crm.Value { return crm.DecimalValue(n, t.Amount.Scale(), t.Amount.Currency()) }
+			nextNet, nextAmount := sum.Total.Int()-sum.Tax.Int(), sum.Tax.Int()
+			taxes = append(taxes, tax{name, t.Rate, inCurrency(nextNet - net), inCurrency(nextAmount - amount)})
+			net, amount = nextNet, nextAmount
 		}
-		taxes = append(taxes, tax{t.Rate, net, t.Amount})
 	}
 	return taxes
 }

@@ -118,7 +118,7 @@ func (d *salesDocument) details() [][2]string {
 
 // lineTable returns a header and a row for each line. The discount and tax columns are left out if they are empty.
 func (d *salesDocument) lineTable() [][]string {
-	say := d.texts.Say
+	say, taxes := d.texts.Say, d.taxes()
 	rows := [][]string{{say("Description"), say("Quantity"), say("Price"), say("Discount"), say("Tax"), say("Amount")}}
 	for _, l := range d.lines {
 		discount := ""
@@ -126,7 +126,7 @@ func (d *salesDocument) lineTable() [][]string {
 			discount = d.locale.Percent(l.Value("discount"))
 		}
 		rows = append(rows, []string{l.description, d.locale.Number(l.Value("quantity")),
-			d.locale.Money(l.Value("unit_price")), discount, d.locale.Percent(l.Value("tax_rate")), d.locale.Money(l.Value("amount"))})
+			d.locale.Money(l.Value("unit_price")), discount, d.taxCell(l, taxes), d.locale.Money(l.Value("amount"))})
 	}
 	for _, optional := range []int{4, 3} {
 		if !slices.ContainsFunc(rows[1:], func(row []string) bool { return row[optional] != "" }) {
@@ -160,7 +160,7 @@ func (d *salesDocument) sums() (rows [][2]string) {
 		if d.Value("tax_included").Bool() {
 			label = say("Includes {rate}% tax on {amount}", values...)
 		}
-		rows = append(rows, [2]string{join(": ", d.taxNames(t.rate), label), d.locale.Money(t.amount)})
+		rows = append(rows, [2]string{join(": ", t.name, label), d.locale.Money(t.amount)})
 	}
 	if len(taxes) != 1 && d.Value("tax_amount").Int() != 0 {
 		rows = append(rows, row(say("Total tax"), "tax_amount"))
@@ -168,15 +168,13 @@ func (d *salesDocument) sums() (rows [][2]string) {
 	return rows
 }
 
-// taxNames returns the names under which the lines charge a percentage.
-func (d *salesDocument) taxNames(percent crm.Value) string {
-	var names []string
-	for _, l := range d.lines {
-		if crm.Compare(l.Value("tax_rate"), percent) == 0 && !slices.Contains(names, l.taxName) {
-			names = append(names, l.taxName)
-		}
+// taxCell returns a line's percentage, with the name of its rate if another line has that percentage under another name.
+func (d *salesDocument) taxCell(l salesLine, taxes []tax) string {
+	percent := l.Value("tax_rate")
+	if slices.ContainsFunc(taxes, func(t tax) bool { return t.name != l.taxName && crm.Compare(t.rate, percent) == 0 }) {
+		return join(" ", l.taxName, d.locale.Percent(percent))
 	}
-	return join(", ", names...)
+	return d.locale.Percent(percent)
 }
 
 // table lays out rows whose first column is text and whose others are numbers. The first row is the header, and is
