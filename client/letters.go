@@ -26,6 +26,12 @@ func (d Documents) PDF(ctx context.Context, entity, id, language string) ([]byte
 	return io.ReadAll(resp.Body)
 }
 
+// Warnings lists the details that an invoice or a credit note lacks, or that the invoice for an order would lack.
+func (d Documents) Warnings(ctx context.Context, entity, id string) ([]api.DocumentWarning, error) {
+	list, err := fetch[api.Items[api.DocumentWarning]](ctx, d.c, request{method: "GET", path: path(entity, id, "warnings")})
+	return list.Items, err
+}
+
 // CreateLetters runs a mail merge, and logs each letter on its record's timeline.
 func (d Documents) CreateLetters(ctx context.Context, in api.MailMergeRequest) (api.MailMerge, error) {
 	return fetch[api.MailMerge](ctx, d.c.withoutTimeout(), request{method: "POST", path: path("letters"), body: in, idempotent: true})

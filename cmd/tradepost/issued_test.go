@@ -44,3 +44,32 @@ func TestEraseMentionInIssuedInvoice(t *testing.T) {
 		t.Errorf("the invoice still mentions the person:\n%s", got)
 	}
 }
+
+func TestImportedLineKeepsItsProductName(t *testing.T) {
+	d := newTestNode(t)
+	acme, product := createRecordID(t, d, "account", "name=Acme"), createRecordID(t, d, "product", "name=Heater", "code=H")
+	first := runImport(t, d, cli.ExitOK, "invoice", tempCSV(t, "external_id,account,status,invoice_date,total\nI1,"+acme+",issued,2020-01-05,30 EUR\n"))
+	second := runImport(t, d, cli.ExitOK, "invoice_line", tempCSV(t, "invoice.external_id,product,quantity,unit_price\nI1,"+product+",1,30 EUR\n"))
+	mustRun(t, d, "record", "update", "product", product, "name=Cooler")
+	wantContains(t, mustRun(t, d, "record", "list", "invoice", "--fields", "snapshot", "-o", "json"), "Heater")
+	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(second.Job), "--yes"), "1 deleted")
+	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(first.Job), "--yes"), "1 deleted")
+}
+
+func TestIssuingPrintsWarnings(t *testing.T) {
+	d := newTestNode(t)
+	createRecordID(t, d, "letterhead", "name=Seller")
+	acme := "account=" + createRecordID(t, d, "account", "name=Acme")
+	order := createRecordID(t, d, "order", acme, "order_date=2026-01-05", "status=confirmed", "total=10 EUR")
+	draft := createRecordID(t, d, "invoice", acme, "invoice_date=2026-01-05", "total=10 EUR")
+	for _, args := range [][]string{
+		{"sales", "order", "invoice", order},
+		{"record", "update", "invoice", draft, "status=issued"},
+		{"sales", "invoice", "credit", draft},
+		{"record", "create", "invoice", acme, "invoice_date=2026-01-05", "total=10 EUR", "status=issued"},
+	} {
+		if r := tradepost(t, d, "", args...); r.code != cli.ExitOK || !strings.Contains(r.stderr, "warning: your company's tax number is missing") {
+			t.Errorf("%v: exit %d with %q", args, r.code, r.stderr)
+		}
+	}
+}

@@ -35,9 +35,12 @@ func (r Renderer) Warnings(entity string) func(*app.Reader, app.ByID) (api.Items
 
 func (d *salesDocument) warnings(rd *app.Reader) (out []api.DocumentWarning) {
 	warn := func(applies bool, code, message string, r merge.Record, field string) {
-		if applies && r.Exists() && r.Entity.Field(field) != nil {
-			id := r.Data.ID.String()
-			out = append(out, api.DocumentWarning{Code: code, Message: message, Entity: r.Entity.Name, Record: id, Field: field})
+		if applies && r.Entity != nil && r.Entity.Field(field) != nil {
+			w := api.DocumentWarning{Code: code, Message: message}
+			if r.Exists() {
+				w.Entity, w.Record, w.Field = r.Entity.Name, r.Data.ID.String(), field
+			}
+			out = append(out, w)
 		}
 	}
 	seller, own := d.stationery, d.stationery.taxNumber()

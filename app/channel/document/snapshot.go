@@ -14,7 +14,7 @@ import (
 type snapshot struct {
 	*derive.Snapshot
 	isStored   bool              // it was taken at issue; otherwise it has the current values
-	letterhead merge.Record      // the source of current values
+	letterhead merge.Record      // the source of current values; only its entity if isStored
 	address    crm.PostalAddress // the customer's
 }
 
@@ -31,13 +31,16 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc merge.Record) 
 		if s.Snapshot, letterhead, err = derive.CurrentSnapshot(unrestricted, full.Data, derive.Seller{Actor: rd.Actor, Site: rd.Reader.Site()}); err != nil {
 			return s, err
 		}
-		if e := rd.Schema().Entity("letterhead"); e != nil && letterhead != nil {
+		if letterhead != nil {
 			if letterhead, err = rd.FilterRecord(letterhead); err != nil {
 				return s, err
 			}
-			s.letterhead = merge.Record{Entity: e, Data: letterhead}
+			s.letterhead.Data = letterhead
 			disclose(rd, s.letterhead)
 		}
+	}
+	if s.Texts["letterhead.name"] != "" {
+		s.letterhead.Entity = rd.Schema().Entity("letterhead")
 	}
 	withheld := map[string]bool{}
 	for _, link := range []string{"account", "contact", "order"} {

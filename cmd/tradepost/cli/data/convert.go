@@ -98,9 +98,17 @@ func conversionCommand(c *cli.Env, conv conversion) *cobra.Command {
 					return client.EditResult{}, err
 				}
 			}
+			if conv.targetEntity == "invoice" && !setsStatus(req.Fields, "draft") {
+				if err := confirmIssue(ctx, c, cl, conv.sourceEntity, id.String(), req.Fields); err != nil {
+					return client.EditResult{}, err
+				}
+			}
 			result, err := conv.convert(cl, ctx, id.String(), req, w)
 			if err != nil {
 				return client.EditResult{}, err
+			}
+			if conv.targetEntity == "credit_note" {
+				warnIfIssued(ctx, c, cl, result.Items[0])
 			}
 			return client.EditResult{WriteResult: result.WriteResult, Item: result.Items[0], SessionToken: result.SessionToken}, nil
 		})

@@ -220,6 +220,7 @@ func recordCreate(c *cli.Env) *cobra.Command {
 			created, err := api.Create(ctx, args[0], fields, w)
 			if err == nil {
 				warn(created)
+				warnIfIssued(ctx, c, api, created.Item)
 			}
 			return created, err
 		})
@@ -255,6 +256,11 @@ concurrent edits, and defaults to the current version on this node.`,
 			}
 			if baseVersion == "" {
 				baseVersion = record.ETag
+			}
+			if isBillingDocument(record.Entity) && record.Text("status") == "draft" && setsStatus(fields, "issued") {
+				if err := confirmIssue(ctx, c, api, record.Entity, record.ID, fields); err != nil {
+					return client.EditResult{}, err
+				}
 			}
 			return api.Patch(ctx, args[0], args[1], baseVersion, fields, w)
 		})
