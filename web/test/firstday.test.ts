@@ -345,6 +345,7 @@ test("a French company also sells in yen", async ({ browser }) => {
   await admin.press("Save rate");
   await admin.sees(admin.t("Saved"));
   await admin.screenshot("rates");
+  await admin.follow("Back to app");
 
   // At 160 yen per euro, the prices are 39,998 and 2,960.
   // 3 × 39,998 = 119,994, with 23,999 tax. 12 × 2,960 = 35,520, with 1,954 tax.

@@ -137,12 +137,15 @@ export const useUsers = () =>
     staleTime: 600_000,
   });
 
+const systemActors = ["cluster", "mail", "report mailer", "discovery", "regional settings"];
+
 // useUserName returns a function that maps a user's email address or ID to the user's name. It also names a workflow.
 export function useUserName(): (actor: string | undefined) => string {
   const users = useUsers();
   return (actor = "") => {
     const [, initial, rest] = /^workflow:(.)(.*)$/.exec(actor) ?? [];
     if (initial) return i18n.t("Workflow “{name}”", { name: `${initial.toUpperCase()}${rest}`.replaceAll("-", " ") });
+    if (systemActors.includes(actor)) return i18n.t("System");
     const user = users.data?.items.find((u) => u.id === actor || u.email === actor);
     return user ? String(user.name) : actor;
   };
