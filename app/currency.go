@@ -6,9 +6,11 @@ import (
 
 	"golang.org/x/text/currency"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/money"
+	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -60,4 +62,12 @@ func addConversions(rd, unscoped *store.Reader, req *crm.Request, today crm.Valu
 		}
 	}
 	return nil
+}
+
+// MissingRates describes the records that a report or an analysis leaves out for lack of an exchange rate.
+func MissingRates(unrated []report.Unrated) (out []api.MissingRate) {
+	for _, u := range unrated {
+		out = append(out, api.MissingRate{Currency: u.Currency, Records: u.Records, First: u.First.String(), Last: u.Last.String()})
+	}
+	return out
 }

@@ -43,3 +43,24 @@ func TestCompany_CurrencyChangeNeedsConfirmation(t *testing.T) {
 		change("GBP", false, "GBP instead of EUR")
 	})
 }
+
+func TestWorkflow_ConditionComparesValues(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s, _ := newStoppedMaster(t)
+		m := startNode(t, s)
+		eventually(t, m.app.Ready)
+		_, err := m.api.Company().Change(t.Context(), api.CompanyChange{Letterhead: api.Fields{"name": "Harbor"}, Currency: "EUR"})
+		must(t, err)
+		for currency, rate := range map[string]string{"JPY": "160", "KWD": "0.3"} {
+			m.mustCreate(t, "exchange_rate", api.Fields{"currency": currency, "valid_from": "1999-01-01", "rate": rate})
+		}
+		m.applyWorkflow(t, `{name: large, entity: opportunity, trigger: {type: matches, condition: amount > 900}, steps: [{type: wait, duration: 1d}]}`)
+		deal := func(amount string) string {
+			return m.mustCreate(t, "opportunity", api.Fields{"name": amount, "amount": amount})
+		}
+		small, large, unrated := deal("16000 JPY"), deal("300 KWD"), deal("5 AUD")
+		awaitRuns(t, m.api, "opportunity", large, "large waiting wait")
+		awaitRuns(t, m.api, "opportunity", small)
+		wantRunError(t, awaitRuns(t, m.api, "opportunity", unrated, "large failed")[0], "no exchange rate from AUD to EUR")
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics/purchase"
 	"github.com/tradepost-crm/tradepost/crm/analytics/segment"
@@ -22,6 +23,8 @@ type customerData struct {
 	accounts []crm.RecordID // by account number in log
 	log      purchase.Log
 	fields   []segment.Field
+
+	missingRates []api.MissingRate
 }
 
 type customerCurrencies struct {
@@ -53,6 +56,7 @@ func (s *Service) loadCustomers(ctx context.Context, rd *app.Reader, spec custom
 		return d, err
 	}
 	c := orders.Columns
+	d.missingRates = orders.MissingRates
 	d.asOf, d.accounts = int32(crm.DateValue(asOf).Int()), c[0].Links
 	d.log = purchase.Log{Accounts: len(d.accounts), Account: c[0].Codes, Day: c[1].Days, Total: c[2].Numbers}
 	if len(spec.fields) == 0 {
@@ -60,6 +64,7 @@ func (s *Service) loadCustomers(ctx context.Context, rd *app.Reader, spec custom
 	}
 	accounts, err := s.selectInCurrency(ctx, rd, selections[1], &d.FieldCurrency)
 	if err == nil {
+		d.missingRates = append(d.missingRates, accounts.MissingRates...)
 		err = d.addFields(accounts)
 	}
 	return d, err
@@ -77,7 +82,7 @@ func (s *Service) selectInCurrency(ctx context.Context, rd *app.Reader, sel Sele
 }
 
 func (d *customerData) addFields(accounts Frame) error {
-	numbers, rows := make(map[crm.RecordID]int, len(d.accounts)), make([]int, len(d.accounts))
+	numbers, rows := make(map[crm.RecordID]int, len(d.accounts)), slices.Repeat([]int{-1}, len(d.accounts)) // -1: left out for lack of a rate
 	for n, id := range d.accounts {
 		numbers[id] = n
 	}
@@ -99,11 +104,13 @@ func clusterField(v report.Vector, rows []int) segment.Field {
 	f := segment.Field{Name: v.Path.String()}
 	for _, row := range rows {
 		switch {
+		case row < 0 && (v.Codes != nil || v.Path.Kind() == crm.Bool):
+			f.Categories = append(f.Categories, "")
 		case v.Codes != nil:
 			f.Categories = append(f.Categories, v.Values[v.Codes[row]].Str())
 		case v.Path.Kind() == crm.Bool:
 			f.Categories = append(f.Categories, crm.BoolValue(v.Numbers[row] != 0).String())
-		case v.IsNull(row):
+		case row < 0 || v.IsNull(row):
 			f.Numbers = append(f.Numbers, math.NaN())
 		default:
 			f.Numbers = append(f.Numbers, v.Numbers[row])

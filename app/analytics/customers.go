@@ -91,6 +91,7 @@ func (r *customerResult) compute(ctx context.Context, d customerData) (err error
 		return err
 	}
 	r.CustomerAnalysis = api.CustomerAnalysis{AsOf: crm.DateDays(int64(d.asOf)).String(), Currency: d.Currency, Customers: len(r.customers), Items: []api.Customer{}}
+	r.MissingRates = d.missingRates
 	if fit := r.spec.savedFit; fit != nil {
 		r.Backtest, r.Note = fit.Backtest, fit.Note
 		return nil

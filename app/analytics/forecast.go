@@ -113,7 +113,7 @@ func (s *Service) Forecast(ctx context.Context, c *app.Call, q api.ForecastQuery
 	if err != nil {
 		return out, err
 	}
-	out = api.Forecast{Measure: in.Measure, Period: in.Period, Currency: in.orders.Currency}
+	out = api.Forecast{Measure: in.Measure, Period: in.Period, Currency: in.orders.Currency, MissingRates: in.orders.MissingRates}
 	for i, total := range y {
 		out.History = append(out.History, in.period(i-len(y)).sales(total, "", in.Filter))
 	}

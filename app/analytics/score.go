@@ -43,6 +43,7 @@ func (s *Service) Scores(ctx context.Context, c *app.Call, in api.ScoreQuery) (o
 		return cmp.Or(cmp.Compare(scores[b], scores[a]), bytes.Compare(frame.IDs[a][:], frame.IDs[b][:]))
 	})
 	out = api.Scores{Entity: set["entity"], Outcome: set["outcome"], Evaluation: p.Evaluation, Total: frame.Len, Items: []api.ScoredRecord{}}
+	out.MissingRates = slices.Concat(frame.MissingRates, p.missingRates)
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
 		e, err := app.EntityOf(rd.Schema(), out.Entity)
 		if err != nil {

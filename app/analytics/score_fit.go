@@ -27,6 +27,8 @@ type scoreParameters struct {
 	scoring.Model
 	Currency   string              `json:"currency,omitempty"`
 	Evaluation api.ScoreEvaluation `json:"evaluation"`
+
+	missingRates []api.MissingRate // of the closed records; not saved
 }
 
 func (s *Service) scoreKind() Kind {
@@ -48,7 +50,7 @@ func (s *Service) fitScore(ctx context.Context, c *app.Call, set Settings) (scor
 	if err != nil {
 		return scoreParameters{}, err
 	}
-	return scoreParameters{result.Model, closed.frame.Currency, toScoreEvaluation(data, result, closed.leaks, set["date"])}, nil
+	return scoreParameters{result.Model, closed.frame.Currency, toScoreEvaluation(data, result, closed.leaks, set["date"]), closed.frame.MissingRates}, nil
 }
 
 // closedRecords holds the records whose outcome is known.

@@ -121,6 +121,7 @@ func (s *Service) scoreAccount(ctx context.Context, rd *app.Reader, spec custome
 	if err != nil || len(scores.customers) == 0 {
 		return out, err
 	}
+	out.MissingRates = scores.data.missingRates
 	if g := scores.groups[0]; g >= 0 {
 		out.Segment = &scores.segments[g]
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -29,14 +30,15 @@ type Selection struct {
 // A Frame is a copy of columns whose amounts are all in one currency.
 type Frame struct {
 	*report.Frame
-	Currency string // "" if no amount has a currency
+	Currency     string            // "" if no amount has a currency
+	MissingRates []api.MissingRate // the records that are left out
 }
 
 // Select copies columns of the records that the caller may read out of the column cache. The Frame stays valid
 // after the read ends. Select discloses nothing: pass the records that a result shows to [app.Call.Disclose].
 //
-// A hidden entity or field gives the same error as an unknown one. The error has crm.CodeInvalid if the amounts
-// cannot all be converted to one currency.
+// A hidden entity or field gives the same error as an unknown one. The error has crm.CodeInvalid if there is no
+// currency to convert to, or if missing rates leave no record.
 func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Frame, error) {
 	def, err := sel.parse(rd)
 	if err != nil {
@@ -51,10 +53,10 @@ func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Fr
 	switch {
 	case result.MixedCurrencies > 0:
 		return Frame{}, app.Invalid("currency", "the amounts have more than one currency in %d of the records; correct them, or exclude them with a filter", result.MixedCurrencies)
-	case len(result.Unrated) > 0:
+	case len(result.Unrated) > 0 && result.Frame.Len == 0:
 		return Frame{}, missingRate(result.Unrated[0], def.Conversion.Currency)
 	case len(currencies) <= 1:
-		return Frame{result.Frame, cmp.Or(currencies...)}, nil
+		return Frame{result.Frame, cmp.Or(currencies...), app.MissingRates(result.Unrated)}, nil
 	}
 	if sel.Currency = money.CompanyCurrency(rd.Schema()); sel.Currency == "" {
 		currencies[0] = cmp.Or(currencies[0], "none")

@@ -41,6 +41,7 @@ func (s *Service) Trends(ctx context.Context, c *app.Call, q api.TrendsQuery) (o
 	}
 	total, groups := in.groups()
 	out = api.Trends{By: q.By, Entity: in.entity, Currency: in.sales.Currency, Total: in.trend(total), Grew: []api.Trend{}, Shrank: []api.Trend{}}
+	out.MissingRates = in.sales.MissingRates
 	if first := int64(slices.Min(in.orderDays)); first > in.previous.first {
 		out.FirstOrder = crm.DateDays(first).String()
 	}

@@ -123,14 +123,10 @@ func cardsOf(rd *app.Reader, dashboard crm.RecordID, currency string) ([]card, e
 }
 
 // withCurrency makes a report convert its amounts to currency, or to the organization's if currency is "", so that the
-// cards of a dashboard can be compared. A report that names a currency keeps it. One that leads with a count is not
-// converted, because a missing rate would leave records out of the count.
+// cards of a dashboard can be compared. A report that names a currency, or is grouped by currency, is unchanged.
 func withCurrency(rd *app.Reader, r api.SavedReport, currency string) api.SavedReport {
 	def, err := parse(rd.Schema(), r.Query(), validationOptions(rd.App.Now()))
-	if err != nil || r.Currency != "" || !def.HasAmounts() {
-		return r
-	}
-	if first := def.Measures[0].Aggregate; first != nil && first.Fn.IsCount() {
+	if err != nil || r.Currency != "" || !def.HasAmounts() || def.GroupsByCurrency() {
 		return r
 	}
 	if currency = cmp.Or(currency, money.CompanyCurrency(rd.Schema())); def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates

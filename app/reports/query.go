@@ -24,7 +24,7 @@ type Input struct {
 	Sort     string `query:"sort" doc:"Columns to sort by"`
 	Limit    int    `query:"limit" minimum:"1" maximum:"10000" doc:"Maximum number of rows"`
 	Expand   string `query:"expand" enum:"*" doc:"Return links with the title of their target"`
-	Currency string `query:"currency" doc:"Convert all amounts to this currency, such as EUR; use own for the organization's currency"`
+	Currency string `query:"currency" doc:"Convert amounts to this currency: a code, own for the company's, or off. Default: own, if there are several"`
 	RateDate string `query:"rate_date" doc:"Path to the date whose exchange rate applies"`
 }
 
@@ -104,11 +104,7 @@ func appendMissingRates(dst []byte, unrated []report.Unrated) []byte {
 	if len(unrated) == 0 {
 		return dst
 	}
-	var out []api.MissingRate
-	for _, u := range unrated {
-		out = append(out, api.MissingRate{Currency: u.Currency, Records: u.Records, First: u.First.String(), Last: u.Last.String()})
-	}
-	list, err := json.Marshal(out)
+	list, err := json.Marshal(app.MissingRates(unrated))
 	if err != nil {
 		panic("reports: encode missing rates: " + err.Error())
 	}

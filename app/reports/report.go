@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -14,6 +15,9 @@ import (
 
 // MaxRows is the maximum number of rows in a report.
 const MaxRows = 10_000
+
+// noConversion, as the currency of a report, gives each currency its own rows.
+const noConversion = "off"
 
 // A computedReport is a report's definition together with its result.
 type computedReport struct {
@@ -30,7 +34,7 @@ func parse(schema *crm.Schema, q api.ReportQuery, opts report.Options) (*report.
 	switch {
 	case q.Entity == "":
 		return nil, app.Invalid("entity", "specify the entity to report on")
-	case q.RateDate != "" && q.Currency == "":
+	case q.RateDate != "" && (q.Currency == "" || q.Currency == noConversion):
 		return nil, app.Invalid("rate_date", "rate_date requires a currency to convert amounts to")
 	case q.Top < 0 || q.Top > MaxRows:
 		return nil, app.Invalid("top", "the number of rows per group must be between 1 and %d", MaxRows)
@@ -41,7 +45,7 @@ func parse(schema *crm.Schema, q api.ReportQuery, opts report.Options) (*report.
 	}
 	def, err := report.Compile(schema, e, report.Spec{Groups: q.Group, Measures: q.Measure, Filter: q.Filter, Period: q.Period,
 		Having: q.Having, Sort: q.Sort, Top: q.Top, Limit: cmp.Or(q.Limit, MaxRows)}, opts)
-	if err == nil && q.Currency != "" {
+	if err == nil && q.Currency != "" && q.Currency != noConversion {
 		err = def.Convert(schema, q.Currency, q.RateDate)
 	}
 	if err != nil {
@@ -63,7 +67,8 @@ func withParam(err error) error {
 	return err
 }
 
-// run computes a report from the records that the caller can see.
+// run computes a report from the records that the caller can see. By default, it converts amounts in several
+// currencies to the company's.
 func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (computedReport, error) {
 	calendar, err := rd.Calendar()
 	if err != nil {
@@ -73,7 +78,12 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 	if out.Def, err = parse(rd.Schema(), q, report.Options{Calendar: calendar, Now: s.app.Now(), Filter: app.FilterOptions(rd.Reader, calendar.Zone)}); err != nil {
 		return out, err
 	}
-	if out.Result, err = s.columnCache.Run(ctx, rd.Reader, out.Def); err != nil {
+	currencies, err := s.compute(ctx, rd, &out)
+	mixed := len(currencies) > 1 && q.Currency == "" && !out.Def.GroupsByCurrency()
+	if mixed && out.Def.Convert(rd.Schema(), report.OwnCurrency, "") == nil { // fails without a currency, or access to the rates
+		_, err = s.compute(ctx, rd, &out)
+	}
+	if err != nil {
 		return out, err
 	}
 	rd.RecordsScanned += out.Scanned
@@ -81,14 +91,22 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 	if q.Limit > 0 {
 		out.Omitted = 0 // rows beyond an explicit limit are not reported as omitted
 	}
-	previous := out.Def.Previous()
-	if previous == nil {
-		return out, nil
-	}
-	result, err := s.columnCache.Run(ctx, rd.Reader, previous)
-	if err != nil {
-		return out, err
-	}
-	out.PreviousTotals = result.Totals
 	return out, nil
+}
+
+// compute fills in the results of out.Def. It returns the currencies that it did not convert, in either period.
+func (s *Service) compute(ctx context.Context, rd *app.Reader, out *computedReport) (currencies []string, err error) {
+	if out.Result, err = s.columnCache.Run(ctx, rd.Reader, out.Def); err != nil {
+		return nil, err
+	}
+	currencies = slices.Clone(out.Currencies)
+	if previous := out.Def.Previous(); previous != nil {
+		result, err := s.columnCache.Run(ctx, rd.Reader, previous)
+		if err != nil {
+			return nil, err
+		}
+		out.PreviousTotals, currencies = result.Totals, append(currencies, result.Currencies...)
+	}
+	slices.Sort(currencies)
+	return slices.Compact(currencies), nil
 }

@@ -34,6 +34,8 @@ type CustomerAnalysis struct {
 	Outcomes  []BacktestGroup `json:"outcomes,omitempty" doc:"Details of the back-test: buyers by segment, or purchases by number of earlier repeat purchases"`
 	Note      string          `json:"note,omitempty" doc:"A warning, or the reason why there is no back-test"`
 	Items     []Customer      `json:"items" doc:"The customers with the highest revenue, or the highest predicted value"`
+
+MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }
 
 // A BacktestGroup compares the predicted and the actual total of a group of customers.
@@ -135,4 +137,6 @@ type CustomerScore struct {
 	Segment  *Segment  `json:"segment,omitempty"`
 	Backtest *Backtest `json:"backtest,omitempty"`
 	Error    string    `json:"error,omitempty" doc:"Why there is no result, such as a missing exchange rate"`
+
+MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }

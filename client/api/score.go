@@ -23,6 +23,8 @@ type Scores struct {
 	Evaluation ScoreEvaluation `json:"evaluation"`
 	Total      int             `json:"total" doc:"Number of open records"`
 	Items      []ScoredRecord  `json:"items"`
+
+	MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }
 
 // A ScoreEvaluation says how well a model predicts records that it was not fitted to.

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -19,6 +20,13 @@ type Conversion struct {
 
 // OwnCurrency can be passed to [Report.Convert] to select the organization's currency.
 const OwnCurrency = "own"
+
+// GroupsByCurrency reports whether a group is the currency of an amount or a record.
+func (r *Report) GroupsByCurrency() bool {
+	return slices.ContainsFunc(r.Groups, func(g Group) bool {
+		return g.Path != nil && (g.Path.Part == "currency" || g.Path.Field.Name == "currency")
+	})
+}
 
 // Convert makes the report convert all amounts to one currency. date is the path of the date field that
 // selects each record's exchange rate: a field of the record or of a linked one. It defaults to the entity's

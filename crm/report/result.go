@@ -33,6 +33,7 @@ type Result struct {
 	Scanned         int         // live records scanned, before filtering; it can depend on hidden records, so never show it to the caller
 	MixedCurrencies int         // matching records excluded because they have amounts in several currencies
 	Unsplit         bool        // all amounts have one currency, and its rows include records without an amount
+	Currencies      []string    // of the matching records, in no order; nil if the report converts them
 	Unrated         []Unrated   // matching records excluded because no exchange rate was found, by currency
 
 	// Identified lists the records that Rows identify by a group value, such as a name or an email address. It
@@ -46,7 +47,11 @@ func (r *Report) columns() []Column {
 		out = append(out, g.column())
 	}
 	if r.HasAmounts() {
-		out = append(out, Column{Name: "currency", Kind: crm.Text})
+		name := "currency"
+		if r.GroupsByCurrency() && slices.ContainsFunc(out, func(c Column) bool { return c.Name == name }) {
+			name = "amount_currency"
+		}
+		out = append(out, Column{Name: name, Kind: crm.Text})
 	}
 	for _, m := range r.Measures {
 		out = append(out, Column{Name: m.Name, Kind: m.Kind, Percent: m.IsPercent(), money: m.Money, source: m.source})
@@ -69,6 +74,11 @@ func (r *run) result() (*Result, error) {
 		a.finish(r.counts)
 	}
 	all := r.sortSlots(slots)
+	for _, row := range all {
+		if c := r.ts.currencies[row.currency()]; c != "" && !slices.Contains(out.Currencies, c) {
+			out.Currencies = append(out.Currencies, c)
+		}
+	}
 	if err := r.computeBases(all); err != nil {
 		return nil, err
 	}

@@ -60,12 +60,18 @@ func TestAmounts_ListsAndReportsCompareValues(t *testing.T) {
 		`amount != 100`: "bcde", `fee in [100, 1000]`: "ac", `amount > 0`: "abcd", `amount > "1 AUD"`: "d", `fee.currency == "EUR"`: "b",
 	} {
 		check("list of "+filter, list(filter, "name"), want)
-		check("report of "+filter, report(api.ReportQuery{Filter: filter}), want)
+		check("report of "+filter, report(api.ReportQuery{Filter: filter, Currency: "off"}), want)
 	}
 	for sign, want := range map[string]string{"": "abcde", "-": "cbade"} {
 		check(sign+"amount", list("", sign+"amount"), want)
 		check(sign+"fee", list("", sign+"fee"), want)
-		check(sign+"total", report(api.ReportQuery{Sort: sign + "total"}), want)
+		check(sign+"total", report(api.ReportQuery{Sort: sign + "total", Currency: "off"}), want)
+	}
+	for query, want := range map[string][]string{
+		"":                                   {`"rows":[["EUR",{"amount":"1600.00","currency":"EUR"}]]`, `"missing_rates":[{"currency":"AUD","records":1`},
+		"&group=amount.currency+as+currency": {`["AUD","AUD",{"amount":"7000.00"`},
+	} {
+		s.run(t, scenario{name: "total" + query, method: "GET", path: "/api/v1/reports?entity=opportunity&measure=sum(amount)" + query, status: 200, want: want})
 	}
 	check("having", report(api.ReportQuery{Having: "total > 400"}), "bc")
 	check("having, converted without dates", report(api.ReportQuery{Having: "total > 400", Currency: "JPY"}), "bc")

@@ -31,7 +31,7 @@ interface TotalsParams {
 // organization's currency. Records without a rate are counted, but left out of the sums.
 export function useTotals({ entity, filter, fields, group }: TotalsParams, enabled = true) {
   const params = { entity, filter, group, measure: measureOf(fields), expand: "*" } as const;
-  const report = useReport(params, enabled);
+  const report = useReport({ ...params, currency: "off" }, enabled);
   const exact = report.data && !report.isPlaceholderData ? groupsOf(report.data, fields) : undefined;
   const currency = useCompanyCurrency();
   const convert = currency !== "" && (exact?.grandTotal.sums.some((sums) => sums.length > 1) ?? false);

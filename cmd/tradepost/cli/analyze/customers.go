@@ -98,6 +98,7 @@ func writeSegmentation(w io.Writer, r api.Segmentation) {
 }
 
 func writeCustomers(w io.Writer, r api.CustomerAnalysis) {
+	writeMissingRates(w, r.MissingRates)
 	if len(r.Items) == 0 {
 		return
 	}

@@ -33,6 +33,7 @@ func forecastCommand(c *cli.Env) *cobra.Command {
 }
 
 func writeForecast(w io.Writer, r api.Forecast) {
+	writeMissingRates(w, r.MissingRates)
 	g := cli.NewGrid(r.Period, r.Measure, "80% interval", "95% interval")
 	g.RightAligned = []int{1, 2, 3}
 	format := func(x float64) string { return wholeAmount(x, "") }
@@ -108,6 +109,7 @@ func trendsCommand(c *cli.Env) *cobra.Command {
 }
 
 func writeTrends(w io.Writer, r api.Trends) {
+	writeMissingRates(w, r.MissingRates)
 	fmt.Fprintf(w, "Revenue from %s to %s, compared with %s to %s\n\n", r.Total.Current.From, r.Total.Current.To, r.Total.Previous.From, r.Total.Previous.To)
 	g := cli.NewGrid(r.By, "previous", "current", "change", "growth")
 	g.RightAligned, r.Total.Name = []int{1, 2, 3, 4}, "total"
@@ -130,4 +132,10 @@ func formatScaled(format string, factor float64, x *float64) string {
 		return "-"
 	}
 	return fmt.Sprintf(format, factor**x)
+}
+
+func writeMissingRates(w io.Writer, missing []api.MissingRate) {
+	for _, m := range missing {
+		fmt.Fprintf(w, "Excludes %s in %s: no exchange rate.\n", cli.FormatCount(m.Records, "record"), m.Currency)
+	}
 }

@@ -37,6 +37,7 @@ func scoreCommand(c *cli.Env) *cobra.Command {
 }
 
 func writeScores(w io.Writer, scores api.Scores) {
+	writeMissingRates(w, scores.MissingRates)
 	writeScoreEvaluation(w, scores.Evaluation)
 	fmt.Fprintf(w, "\nTop %d of %s:\n", len(scores.Items), cli.FormatCount(scores.Total, "open record"))
 	g := cli.NewGrid("id", "name", "score", "reasons (percentage points)")

@@ -83,7 +83,7 @@ func addReportFlags(c *cli.Env, cmd *cobra.Command, reportQuery *api.ReportQuery
 	f.IntVar(&reportQuery.Top, "top", 0, "keep this many values of the last group within the other groups, by --sort or the first measure")
 	f.StringVar(&reportQuery.Sort, "sort", "", "columns to sort by; prefix a column with - for descending order")
 	f.IntVar(&reportQuery.Limit, "limit", 0, "maximum number of rows (default: the node's limit)")
-	f.StringVar(&reportQuery.Currency, "currency", "", `convert amounts to this currency, such as EUR, or "own" for the company currency`)
+	f.StringVar(&reportQuery.Currency, "currency", "", `convert amounts to this currency, such as EUR, "own" for the company currency, or "off"`)
 	f.StringVar(&reportQuery.RateDate, "rate-date", "", "date field that selects the exchange rate, such as due_date (default: the first date field of the record or its document)")
 	c.CompleteFlagFromNode(cmd, "group", cli.CompleteFieldNames)
 }

@@ -4,7 +4,9 @@ import type { UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Problem, type WithRevision } from "../../api/client";
 import { serverText } from "../../api/errorText";
+import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { LeftOut } from "../../ui/FieldValue";
 import { EmptyState, RowsSkeleton } from "../../ui/Panel";
 import { AsOf } from "../../ui/report/AsOf";
 import classes from "./insights.module.css";
@@ -16,11 +18,21 @@ export function Analysis<T>(props: { query: UseQueryResult<WithRevision<T>>; chi
   if (!data) return <RowsSkeleton rows={6} />;
   return (
     <Stack gap="sm" className={classes.result} aria-busy={isPlaceholderData}>
+      <MissingRates of={data.data as WithMissingRates} />
       {props.children(data.data)}
       <AsOf rev={data.rev} asOf={data.asOf} />
     </Stack>
   );
 }
+
+type WithMissingRates = Pick<Api["Forecast"], "missing_rates">;
+
+const MissingRates = ({ of: { missing_rates: missing = [] } }: { of: WithMissingRates }) => (
+  <LeftOut
+    records={missing.reduce((n, m) => n + m.records, 0)}
+    currencies={[...new Set(missing.map((m) => m.currency))]}
+  />
+);
 
 // AnalysisError shows too little data, or a fit that did not converge, as an answer instead of a failure.
 export function AnalysisError({ error }: { error: Error }) {

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
+import { LeftOut } from "../../ui/FieldValue";
 import { describeSegment, modelLabel, segmentLabel } from "../../ui/filter/segments";
 import { formatDate } from "../../ui/format";
 import { Panel } from "../../ui/Panel";
@@ -24,6 +25,7 @@ export default function CustomerPanel({ id }: { id: string }) {
   return (
     <Panel title={i18n.t("Customer insights")}>
       <Stack gap="xs">
+        <LeftOut currencies={[...new Set(data.items.flatMap((i) => i.missing_rates ?? []).map((m) => m.currency))]} />
         {data.items.map(({ model, segment, customer, currency, horizon, as_of, backtest, error }) => (
           <div key={model}>
             <Text size="xs" c="dimmed">

@@ -168,7 +168,7 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
             value={report.currency ?? ""}
             onChange={(e) => {
               const text = e.currentTarget.value;
-              onChange({ currency: text === "own" ? text : text.toUpperCase() });
+              onChange({ currency: /^(own|off)$/i.test(text) ? text.toLowerCase() : text.toUpperCase() });
             }}
           />
         </Grid.Col>

@@ -22,6 +22,7 @@ import {
 export interface Shape {
   groups: Header[];
   currency?: Header;
+  convertedTo?: string;
   measures: Header[];
   rows: Row[];
   totals: unknown[]; // one per measure
@@ -79,12 +80,13 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
   const currencyOf = (row: unknown[]) => (firstMeasureIndex > groups.length ? String(row[groups.length] ?? "") : "");
   const amounts = moneyFieldsOf(measures, paths);
   const filterForCurrency = currencyFilter(
-    query.currency || result.unsplit ? [] : amounts,
+    result.currency || result.unsplit ? [] : amounts,
     result.rows.map(currencyOf),
     Boolean(query.having || query.limit),
   );
   const shape: Shape = {
     groups: headers,
+    convertedTo: result.currency,
     currency:
       firstMeasureIndex > groups.length
         ? { label: i18n.t("Currency"), field: syntheticField("currency", { name: "", kind: "text" }) }
@@ -132,7 +134,8 @@ export interface DrillDown {
 export function drillDownOf(shape: Shape, row: Row, measure?: Header): DrillDown {
   const condition = measure?.condition ?? "";
   if (!shape.computed) return { filter: allOf(row.filter, condition) };
-  const { entity, filter, period, currency, rate_date } = shape.query;
+  const { entity, filter, period, rate_date } = shape.query;
+  const currency = shape.convertedTo ?? "off";
   const groups = parseGroups(shape.query.group).map((g, i) => ({ ...g, name: `g${i}` }));
   const having = shape.groups.map((h, i) => equalsFilter(h.bucket ? "date" : h.field.kind, `g${i}`, row.groups[i]));
   if (row.filter !== row.groupFilter || row.currency) having.push(equalsFilter("text", "currency", row.currency));
