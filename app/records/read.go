@@ -299,7 +299,7 @@ func Tags(rd *app.Reader, in TagsInput) (out api.Items[api.TagCount], err error)
 	return out, err
 }
 
-// Sidebar returns the files and open review items of a record.
+// Sidebar returns the territory, files and open review items of a record.
 func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	_, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
 	if err != nil {
@@ -313,6 +313,22 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
+	territory, err := visibleTerritory(rd, rec)
+	if err != nil {
+		return api.RecordSidebar{}, err
+	}
 	reviews, err := ListReviews(rd, ReviewsInput{Entity: in.Entity, Record: rec.ID})
-	return api.RecordSidebar{Files: files, CanEdit: canEdit, Reviews: reviews.Items}, err
+	return api.RecordSidebar{Files: files, CanEdit: canEdit, Reviews: reviews.Items, Territory: territory}, err
+}
+
+// visibleTerritory returns the code of a record's territory, or "" if it is the same for the whole entity. It also
+// returns "" if the caller's role hides a territory field, which the code could reveal.
+func visibleTerritory(rd *app.Reader, rec *crm.Record) (string, error) {
+	for _, e := range rd.Schema().Entities {
+		hidden := !e.System && e.Field("territory") == nil && rd.FullSchema().EntityByID(e.ID).Field("territory") != nil
+		if hidden || e.ID == rec.Entity && e.Home != crm.HomeRoot {
+			return "", nil
+		}
+	}
+	return crm.CodeOfTerritory(rd.Reader, rec.Territory)
 }

@@ -5,4 +5,6 @@ type RecordSidebar struct {
 	Files   []Attachment `json:"files"`    // newest first
 	CanEdit bool         `json:"can_edit"` // the caller may edit the record
 	Reviews []ReviewItem `json:"reviews"`  // the first page of open items, newest first
+	// The code of the record's territory. It is empty if all records of the entity are in the same one.
+	Territory string `json:"territory,omitempty"`
 }

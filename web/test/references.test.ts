@@ -16,6 +16,9 @@ test("references are picked, follow a rename, and are listed before a delete", a
     .poll(() => cluster.list("m1", "account", `id == "${id}"`))
     .toMatchObject([{ territory: "sydney", price_book: "Resellers" }]);
 
+  await page.goto(`/app/contact/${await cluster.create("m1", "contact", { last_name: "Osprey", account: id })}`);
+  await page.getByText("Territory: Sydney").waitFor();
+
   await page.goto("/app/price_book");
   await page.getByRole("checkbox", { name: "Resellers" }).check();
   await page.getByRole("button", { name: "Delete…" }).click();

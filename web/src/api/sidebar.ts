@@ -20,7 +20,7 @@ export function useSidebar(entity: string, id: string): SidebarData & { error: E
   const { data = emptySidebar, error } = useQuery({
     queryKey: sidebarKey(entity, id),
     queryFn: ({ signal }) => get(`${entity}/${id}/sidebar`, {}, signal),
-    meta: { dependsOn: ["file"] },
+    meta: { dependsOn: ["file", entity] }, // the record may have moved to another territory
     refetchInterval: (query) => pollTransfers(query.state.data?.files),
   });
   return { ...data, error };

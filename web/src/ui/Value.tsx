@@ -54,7 +54,7 @@ export function Value({ field, value, links }: { field: Field; value: unknown; l
   }
 }
 
-const TerritoryName = ({ code }: { code: string }) => useLookup(territoryLookup).data?.[code] ?? code;
+export const TerritoryName = ({ code }: { code: string }) => useLookup(territoryLookup).data?.[code] ?? code;
 
 // textOf formats a field's value as text, or returns "" if it is empty.
 export function textOf(field: Field, value: unknown): string {

@@ -8,6 +8,7 @@ import { useCanCreate } from "../../api/currentUser";
 import { downloadFile } from "../../api/download";
 import { queryClient } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
+import { useSidebar } from "../../api/sidebar";
 import type { Entity, Item } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
 import { Avatar } from "../../ui/Avatar";
@@ -18,6 +19,7 @@ import { lazy } from "../../ui/lazy";
 import { statusField } from "../../ui/Rows";
 import { Star } from "../../ui/Star";
 import { useDownload } from "../../ui/useDownload";
+import { TerritoryName } from "../../ui/Value";
 import { ComposeButton } from "../email/ComposeButton";
 import { hasPdf, hasRecipient } from "../letters/entities";
 import { timelineEntities } from "./events";
@@ -57,6 +59,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
   const download = useDownload((format) =>
     downloadFile(`${entity.name}/${item.id}/${format}`, {}, `${title}.${format}`),
   );
+  const { territory } = useSidebar(entity.name, item.id);
   const following = follows.has(item.id);
   const fulfilled = entity.name === "order" && Boolean(item.shipment_status || item.invoice_status);
   const state = statusField(entity);
@@ -79,6 +82,11 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
               starred={favorites.has(item.id)}
               onToggle={() => setFavorite(item.id, !favorites.has(item.id))}
             />
+            {territory && (
+              <Text size="xs" c="dimmed">
+                {i18n.t("Territory")}: <TerritoryName code={territory} />
+              </Text>
+            )}
           </Group>
           <Group gap="0 0.5rem" className={css.titleRow}>
             <Title order={1}>{title}</Title>
