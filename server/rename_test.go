@@ -89,3 +89,24 @@ func TestReferences_RefuseUnknownNamesAndSurviveARename(t *testing.T) {
 		}
 	})
 }
+
+func TestReferences_WorkflowFollowsAUsersNewEmail(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n, _ := newPair(t)
+		user := n.mustCreate(t, "user", api.Fields{"name": "Ines", "email": "Ines@example.com", "roles": []string{"admin"}})
+		steps := map[string]string{"account": "{type: assign, to: [ines@example.com]}", "campaign": "{type: update, set: {owner: ines@example.com}}"}
+		for entity, step := range steps {
+			n.applyWorkflow(t, fmt.Sprintf("{name: %s, entity: %[1]s, trigger: {type: created}, steps: [%s]}", entity, step))
+		}
+		n.mustPatch(t, "user", user, api.Fields{"email": "reis@example.com"})
+		n.mustPatch(t, "user", user, api.Fields{"email": "costa@example.com"})
+		for entity := range steps {
+			id := n.mustCreate(t, entity, api.Fields{"name": "Osprey"})
+			passTime(10 * time.Second)
+			wantText(t, n.api, entity, id, "owner", user)
+		}
+		if got, err := n.api.Dependents(t.Context(), api.DependencyTarget{Entity: "user", Record: user}); strings.Count(fmt.Sprint(got), "workflow") != 2 {
+			t.Errorf("got the dependents %v, %v, want both workflows", got, err)
+		}
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -111,6 +112,11 @@ func (s Sources) load(rd *store.Reader) (out []stored, err error) {
 			d, err := describe(rd, r)
 			if err != nil {
 				return nil, err
+			}
+			for i, address := range d.Names[catalog.User] {
+				if d.Names[catalog.User][i], err = app.CurrentEmail(rd, address); err != nil {
+					return nil, err
+				}
 			}
 			d.Name = cmp.Or(d.Name, e.TitleOf(r))
 			out = append(out, stored{d, e, r, textOf(r)})

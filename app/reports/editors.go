@@ -33,6 +33,11 @@ func (sched schedule) checkEditors(rd *app.Reader, sources []*crm.Record) error 
 		edits := slices.DeleteFunc(contentEdits(all.Schema().EntityByID(r.Entity), r), func(s crm.Stamp) bool {
 			return s.Derived() || s.Rev <= created.Rev && s.HLC <= created.HLC
 		})
+		for i := range edits {
+			if edits[i].Actor, err = app.CurrentEmail(all, edits[i].Actor); err != nil {
+				return err
+			}
+		}
 		atBranch, err := sched.author.ChangedAtOtherBranch(all, r, edits)
 		if err != nil {
 			return err

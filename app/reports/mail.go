@@ -57,6 +57,14 @@ func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, bra
 		recipients: splitRecipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), lastRun: value("last_run"),
 		lastError: value("last_error").Str(), createdAt: r.Value(crm.FieldCreatedAt).Time()}
 	var err error
+	if out.author.Actor, err = app.CurrentEmail(rd.Reader, out.author.Actor); err != nil {
+		return out, err
+	}
+	for i, address := range out.recipients {
+		if out.recipients[i], err = app.CurrentEmail(rd.Reader, address); err != nil {
+			return out, err
+		}
+	}
 	if out.zone, err = app.TimeZone(value("time_zone").Str()); err != nil || value("time_zone").IsNull() {
 		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author.Actor})
 	}

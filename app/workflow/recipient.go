@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -73,7 +74,12 @@ func (r recipient) canRead(s scope, rec *crm.Record) (bool, error) {
 	return visible != nil, err
 }
 
+// userByEmail returns the user who has or had the address, or nil.
 func userByEmail(rd *store.Reader, address string) (*crm.Record, error) {
+	address, err := app.CurrentEmail(rd, address)
+	if err != nil {
+		return nil, err
+	}
 	e := rd.Schema().EntityByID(catalog.User)
 	id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(address))
 	if !ok {
@@ -127,6 +133,9 @@ func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipie
 		return usersWithRole(s, source.role, withHeadOffice)
 	case source.address != "":
 		user, err := userByEmail(s.rd, source.address)
+		if user != nil {
+			source.address = fieldValue(s.rd, user, "email").Str()
+		}
 		return []recipient{{source.address, user}}, err
 	}
 	p, r := source.path, s.record

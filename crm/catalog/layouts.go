@@ -88,7 +88,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	StageChange:     {list: "from_stage to_stage opportunity amount"},
 	Message:         {list: "body case from"},
 
-	User:            {list: "name email title team site roles active", card: "title email", header: "title email team site", hidden: "clock_changes session_generation credential_generation signature"},
+	User:            {list: "name email title team site roles active", card: "title email", header: "title email team site", hidden: "clock_changes session_generation credential_generation signature former_emails"},
 	MessageTemplate: {list: "name language entity subject owner", create: "name language entity subject body"},
 	Suppression:     {list: "email reason", create: "email reason"},
 	Pipeline:        {list: "name description"},

@@ -39,5 +39,6 @@ func user() *crm.Entity {
 			text(crm.UserSessionGeneration, "session_generation", "Session generation", setByDecision),
 			text(crm.UserCredentialGeneration, "credential_generation", "Credential generation", setByDecision),
 			text(90, "signature", "Email signature", maxBytes(4<<10)), // HTML
+			choices(120, "former_emails", "Former email addresses", indexed, setByDecision),
 		}}
 }

@@ -70,6 +70,7 @@ var steps = []func(*decide.Draft) error{
 	validateRates,
 	updateConsents,
 	followTemplateRenames,
+	recordFormerEmails,
 	assignOwners,
 	updateLetterheads,
 	snapshotIssued,

@@ -133,3 +133,15 @@ func TestSchedule_ChangedByAnother(t *testing.T) {
 	m.do(t, rui, "PATCH", "/api/v1/saved_report/"+report, `{"measure":"count, sum(annual_revenue)"}`, 200)
 	wantSent()
 }
+
+func TestSchedule_FollowsAUsersNewEmail(t *testing.T) {
+	m := newTwoTerritories(t)
+	_, schedule := m.schedule(testNodeID, anaEmail)
+	m.editAt(testNodeID, anaEmail, "patch", "report_schedule", schedule, api.Fields{"to": anaEmail})
+	m.do(t, "system", "PATCH", "/api/v1/user/"+m.ana, `{"email":"reis@example.com"}`, 200)
+	m.advance(24 * time.Hour)
+	must(t, m.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
+	if got := fmt.Sprint(m.sink.Next(t).To); !strings.Contains(got, "reis@example.com") {
+		t.Errorf("the report went to %s, want the new address", got)
+	}
+}

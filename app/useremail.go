@@ -1,0 +1,34 @@
+package app
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// CurrentEmail returns the present address of the user who used to have the given one. It returns address itself if a
+// user has it now, or unless exactly one user had it. It is for stored references, and never for authentication.
+func CurrentEmail(v crm.View, address string) (string, error) {
+	e := v.Schema().Entity("user")
+	if e == nil || e.Field("email") == nil || e.Field("former_emails") == nil || !strings.Contains(address, "@") {
+		return address, nil
+	}
+	email, former, folded := e.Field("email"), e.Field("former_emails"), crm.FoldCase(address)
+	if _, ok, err := v.Lookup(e, email, crm.EmailValue(address)); ok || err != nil {
+		return address, err
+	}
+	var found []string
+	for user, err := range v.Having(e, former, crm.ChoicesValue(folded)) {
+		if err != nil {
+			return address, err
+		}
+		if slices.Contains(user.Value(former.ID).Set(), folded) { // the index ignores accents
+			found = append(found, user.Value(email.ID).Str())
+		}
+	}
+	if len(found) != 1 {
+		return address, nil
+	}
+	return found[0], nil
+}
