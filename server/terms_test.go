@@ -57,6 +57,7 @@ func TestInvoice_IssuedOfflineKeepsItsDetailsAndNumber(t *testing.T) {
 			"tax_rate":     create(master, "tax_rate", api.Fields{"name": "Standard", "rate": "20", "is_default": true}),
 			"payment_term": create(master, "payment_term", api.Fields{"name": "Prompt", "days": 5, "is_default": true}),
 		}
+		contested := create(master, "invoice", api.Fields{"number": "X", "account": ids["account"], "invoice_date": "2026-01-01", "currency": "EUR"})
 		catchUp(t, branch)
 		master.stop()
 		waitConnected(t, branch, false)
@@ -64,6 +65,8 @@ func TestInvoice_IssuedOfflineKeepsItsDetailsAndNumber(t *testing.T) {
 		invoice := create(branch, "invoice", draft)
 		create(branch, "invoice_line", api.Fields{"invoice": invoice, "quantity": "1", "unit_price": "100 EUR"})
 		_, err := branch.api.Patch(ctx, "invoice", invoice, "", api.Fields{"status": "issued"}, 0)
+		must(t, err)
+		_, err = branch.api.Patch(ctx, "invoice", contested, "", api.Fields{"status": "issued"}, 0)
 		must(t, err)
 		branch.stop()
 
@@ -75,6 +78,9 @@ func TestInvoice_IssuedOfflineKeepsItsDetailsAndNumber(t *testing.T) {
 			must(t, err)
 		}
 		create(master, "invoice", draft)
+		other := create(master, "account", api.Fields{"name": "Other", "territory": "iberia"})
+		_, err = master.api.Patch(ctx, "invoice", contested, "", api.Fields{"account": other}, waitCommitted)
+		must(t, err)
 		setFormat("{0}")
 		create(master, "invoice", draft)
 		branch = startNode(t, branch.settings)
@@ -82,6 +88,7 @@ func TestInvoice_IssuedOfflineKeepsItsDetailsAndNumber(t *testing.T) {
 		must(t, err)
 		wantCount(t, master, "invoice", `number in ["F0500", "501"] && due_date == date("2026-01-10")`, 2)
 		wantCount(t, master, "invoice", `number == "F-LISBON-0500" && due_date == date("2026-01-06") && total == 120`, 1)
+		wantCount(t, master, "invoice", `number == "X" && snapshot.contains("Other")`, 1)
 		wantCount(t, master, "invoice", `snapshot.contains("Seller") && !snapshot.contains("Renamed")`, 1)
 	})
 }

@@ -52,6 +52,7 @@ var steps = []func(*decide.Draft) error{
 	checkPaymentTerms,
 	keepOneDefault,
 	updateDueDates,
+	deriveLineTaxes,
 	alignLineTaxes,
 	followConversions,
 	assignAccounts,

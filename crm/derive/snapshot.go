@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"math/big"
 	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/decimal"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -21,6 +23,7 @@ import (
 type Snapshot struct {
 	Language  string                       `json:"language,omitempty"` // a language tag, not validated
 	Country   string                       `json:"country,omitempty"`  // of the seller's site
+	Site      string                       `json:"site,omitempty"`     // the seller's
 	Texts     map[string]string            `json:"texts"`
 	Addresses map[string]crm.PostalAddress `json:"addresses"`
 }
@@ -104,12 +107,17 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 	links := &linkReader{schema: v.Schema(), load: records.Record}
 	doc := row{v.Schema().EntityByID(r.Entity), r}
 	user := links.first(v, "user", "email", crm.EmailValue(by.Actor))
+	invoice := links.follow(doc, "invoice") // a credit note has the seller and the exchange rate of its invoice
+	original, err := StoredSnapshot(invoice.e, invoice.r)
 	siteName := crm.TextValue(cmp.Or(user.get("site").Str(), links.follow(doc, "owner").get("site").Str(), by.Site))
+	if original != nil && err == nil { // printing reports an unreadable one
+		siteName = crm.TextValue(original.Site)
+	}
 	site := links.first(v, "site", "name", siteName)
 	letterhead := cmp.Or(links.first(v, "letterhead", "site", siteName), links.first(v, "letterhead", "is_default", crm.BoolValue(true)))
 	contact := links.follow(doc, "contact") // a credit note has no customer of its own, and prints that of its invoice
 
-	s := &Snapshot{Country: site.get("country").Str(), Texts: map[string]string{}, Addresses: map[string]crm.PostalAddress{}}
+	s := &Snapshot{Site: siteName.Str(), Country: site.get("country").Str(), Texts: map[string]string{}, Addresses: map[string]crm.PostalAddress{}}
 	s.Language = cmp.Or(contact.get("locale").Str(), site.get("language").Str(), user.get("locale").Str())
 	for _, source := range []row{letterhead, links.follow(doc, "account"), contact, links.follow(doc, "order")} {
 		for _, name := range printedFields[entity{source.e}.name()] {
@@ -132,7 +140,9 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 			s.addLine(links, row{e.Entity, l})
 		}
 	}
-	if letterhead.get("site").IsNull() { // a site with its own letterhead may pay tax in another currency
+	if invoice.r != nil {
+		s.reverseTax(doc, invoice, original)
+	} else if letterhead.get("site").IsNull() { // a site with its own letterhead may pay tax in another currency
 		links.err = cmp.Or(links.err, s.convertTax(v, doc))
 	}
 	return s, letterhead.r, links.err
@@ -148,10 +158,26 @@ func (s *Snapshot) addLine(links *linkReader, line row) {
 	}
 }
 
+// reverseTax adds a credit note's share of the converted tax that its invoice printed, if any.
+func (s *Snapshot) reverseTax(note, invoice row, original *Snapshot) {
+	part, whole := note.get("tax_amount"), invoice.get("tax_amount")
+	if original == nil || part.Int() == 0 || whole.Int() == 0 {
+		return
+	}
+	converted, err := invoice.e.Field("tax_amount").ParseText(original.Texts["invoice.tax_amount"])
+	if err != nil || converted.IsNull() {
+		return
+	}
+	share := new(big.Rat).Quo(part.Rat(), whole.Rat())
+	if n := decimal.HalfAway(new(big.Int).Mul(share.Num(), big.NewInt(converted.Int())), share.Denom()); n.IsInt64() {
+		s.put(note.e.Name+".tax_amount", crm.DecimalValue(n.Int64(), converted.Scale(), converted.Currency()))
+	}
+}
+
 // convertTax adds the tax of a document in a foreign currency in the company's currency, as EU Directive 2006/112/EC,
 // article 230, requires. It uses the rate of the document's date. Without a rate, the text is "".
 func (s *Snapshot) convertTax(v crm.View, doc row) error {
-	tax, date, company := doc.get("tax_amount"), doc.get(strings.TrimSuffix(doc.e.Name, "_note")+"_date"), money.CompanyCurrency(v.Schema())
+	tax, date, company := doc.get("tax_amount"), doc.get(doc.e.Name+"_date"), money.CompanyCurrency(v.Schema())
 	if tax.Int() == 0 || date.IsNull() || company == "" || tax.Currency() == company {
 		return nil
 	}
@@ -180,7 +206,8 @@ func (e entity) becomesFinal(was, now *crm.Record) bool {
 	return status == "issued" && e.value(was, "status").Str() != "issued"
 }
 
-// snapshotIssued stores a snapshot with each document that the mutation issues, unless a branch has supplied one.
+// snapshotIssued stores a snapshot with each document that the mutation issues, unless a branch has supplied one for the
+// same content.
 func snapshotIssued(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -191,7 +218,14 @@ func snapshotIssued(d *decide.Draft) error {
 		if err != nil {
 			return reject(d, e, now, err)
 		}
-		if f := e.Field("snapshot"); s == nil || !d.SetByOp(now, f) {
+		f := e.Field("snapshot")
+		keep := s != nil && d.SetByOp(now, f)
+		if keep {
+			if keep, err = e.authorSawContent(d, now); err != nil {
+				return err
+			}
+		}
+		if !keep {
 			if s, _, err = takeSnapshot(d.Before(), d, now, Seller{d.Mutation().Actor, d.Site()}); err != nil {
 				return err
 			}
@@ -199,6 +233,36 @@ func snapshotIssued(d *decide.Draft) error {
 		}
 	}
 	return nil
+}
+
+// snapshotInputs are the fields of a document and its lines on which a snapshot depends.
+var snapshotInputs = slices.Concat(documentInputs, lineInputs, strings.Fields("account contact order invoice_date payment_terms product tax_code description"))
+
+// authorSawContent reports whether no other site has changed a document or its lines concurrently. A merge does not count.
+func (e entity) authorSawContent(d *decide.Draft, doc *crm.Record) (bool, error) {
+	unseen := func(r *crm.Record) bool {
+		return r.Deleted && !d.Saw(r.Stamp) || slices.ContainsFunc(r.Cells, func(c crm.Cell) bool {
+			f := entityOf(d, r).FieldByID(c.Field)
+			return f != nil && slices.Contains(snapshotInputs, f.Name) && !c.Stamp.Derived() && !d.Saw(c.Stamp)
+		})
+	}
+	if line := e.entityNamed(d, e.Name+lineSuffix); line.isLine() {
+		child := crm.Child{Entity: line.Entity, Field: line.Field(line.Parent)}
+		for _, lines := range []iter.Seq2[*crm.Record, error]{d.Children(child, doc.ID), d.Deleted(child, doc.ID)} {
+			for l, err := range lines {
+				if err != nil || unseen(l) {
+					return false, err
+				}
+			}
+		}
+	}
+	return !unseen(doc), nil
+}
+
+// issuedWithoutTerms reports whether a branch has supplied a snapshot that has no payment terms.
+func (e entity) issuedWithoutTerms(r *crm.Record) bool {
+	s, _ := StoredSnapshot(e.Entity, r) // snapshotIssued refuses an unreadable one
+	return s != nil && s.Texts[e.Name+".payment_terms"] == ""
 }
 
 // snapshotImportedLines extends the snapshot of an imported document with the lines that a later import adds.

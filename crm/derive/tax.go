@@ -9,8 +9,8 @@ import (
 )
 
 // LineTax returns the values that complete the tax of a line that ops[i] creates or changes. A line that names a tax rate
-// gets its percentage. A new line, or one with a new product, that mentions neither gets 0% if the customer is exempt, or else
-// the product's rate, or else the default rate. A node adds the values to the op, so that the line keeps what its author saw.
+// gets its percentage. A new line, or one with a new product, that mentions neither gets the result of defaultTax.
+// A node adds the values to the op, so that the line keeps what its author saw.
 func LineTax(v crm.View, ops []crm.Op, i int) ([]crm.Input, error) {
 	op, s := &ops[i], v.Schema()
 	e := entity{s.EntityByID(op.Entity)}
@@ -34,15 +34,79 @@ func LineTax(v crm.View, ops []crm.Op, i int) ([]crm.Input, error) {
 	}
 	links := &linkReader{schema: s, load: recordsAfter(v, ops[:i+1])}
 	line := links.record(e.Entity, op.Record)
-	account := links.follow(links.billed(links.follow(line, e.Parent)), "account")
-	if !account.get("tax_exemption").IsNull() {
-		return []crm.Input{{Field: percent.ID, Value: crm.DecimalValue(0, 0, "")}, {Field: tax.ID}}, links.err
+	code, rate := defaultTax(links, line)
+	if rate.IsNull() && line.get("tax_code").IsNull() { // the empty code stops the masters from applying a newer default
+		return []crm.Input{{Field: tax.ID}}, links.err
 	}
-	rate := cmp.Or(tax.Setting(links.follow(line, "product").get("tax_code")), defaultSetting(s, "tax_rate"))
-	if rate == nil {
-		return nil, links.err
+	return []crm.Input{{Field: percent.ID, Value: rate}, {Field: tax.ID, Value: code}}, links.err
+}
+
+// defaultTax returns the tax_code and tax_rate for a line that has neither. They are those of the line that it invoices or credits,
+// or else 0% for an exempt customer, or else those of the product's rate or the default rate.
+func defaultTax(links *linkReader, line row) (code, percent crm.Value) {
+	if line.r == nil {
+		return code, percent
 	}
-	return []crm.Input{{Field: percent.ID, Value: percentOf(s, rate)}, {Field: tax.ID, Value: rate.Value()}}, links.err
+	if source := cmp.Or(links.follow(line, "order_line"), links.follow(line, "invoice_line")); source.r != nil {
+		return source.get("tax_code"), source.get("tax_rate")
+	}
+	if account := links.follow(links.billed(links.follow(line, line.e.Parent)), "account"); !account.get("tax_exemption").IsNull() {
+		return code, crm.DecimalValue(0, 0, "")
+	}
+	ofProduct := line.e.Field("tax_code").Setting(links.follow(line, "product").get("tax_code"))
+	if rate := cmp.Or(ofProduct, defaultSetting(links.schema, "tax_rate")); rate != nil {
+		return rate.Value(), percentOf(links.schema, rate)
+	}
+	return code, percent
+}
+
+// deriveLineTaxes gives a tax to the new lines for which a node added none, because their author may not set it. A conversion
+// does not copy such derived values, so its lines take them from their source here.
+func deriveLineTaxes(d *decide.Draft) error {
+	if len(d.Schema().Settings("tax_rate")) == 0 || crm.IsImportIntent(d.Mutation().Intent) {
+		return nil
+	}
+	links, quoted := &linkReader{schema: d.Schema(), load: d.Record}, quotedLines{}
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		if was != nil || !e.hasNamedTax() || e.Parent == "opportunity" || now.Cell(e.Field("tax_rate").ID) != nil {
+			continue
+		}
+		line, tax := row{e.Entity, now}, e.Field("tax_code")
+		source := cmp.Or(links.follow(line, "order_line"), links.follow(line, "invoice_line"), quoted.sourceOf(d, links, line))
+		code, percent := source.get("tax_code"), source.get("tax_rate")
+		hasCode := now.Cell(tax.ID) != nil
+		if !hasCode && slices.ContainsFunc(d.Mutation().Ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Ref() == now.Ref() }) {
+			code, percent = defaultTax(links, line)
+		}
+		if !hasCode {
+			d.Set(now, tax.ID, code)
+		}
+		if !hasCode || code.Equal(now.Value(tax.ID)) {
+			d.Set(now, e.Field("tax_rate").ID, percent)
+		}
+	}
+	return links.err
+}
+
+// quotedLines holds the lines of quotes, by order and by the ID that package sales gives their copy in that order.
+type quotedLines map[crm.RecordID]map[crm.RecordID]row
+
+func (q quotedLines) sourceOf(d *decide.Draft, links *linkReader, line row) row {
+	order := links.follow(line, "order")
+	quote := links.follow(order, "quote")
+	if quote.r == nil {
+		return row{}
+	}
+	if q[order.r.ID] == nil {
+		q[order.r.ID] = map[crm.RecordID]row{}
+		for l, err := range (entity{quote.e}).children(d, quote.r.ID, "quote_line") {
+			if links.err = cmp.Or(links.err, err); err == nil {
+				q[order.r.ID][order.r.ID.Derive(l.ID.String())] = row{entityOf(d, l).Entity, l}
+			}
+		}
+	}
+	return q[order.r.ID][line.r.ID]
 }
 
 func (e entity) hasNamedTax() bool {
@@ -67,11 +131,12 @@ func alignLineTaxes(d *decide.Draft) error {
 		}
 		tax, percent := e.Field("tax_code"), e.Field("tax_rate")
 		changed := func(f *crm.Field) bool { return was == nil || !was.Value(f.ID).Equal(now.Value(f.ID)) }
+		isFieldDefault := was == nil && e.hasEnteredValue(now, "tax_rate") && !d.SetByOp(now, percent)
 		switch named := percentOf(d.Schema(), tax.Setting(now.Value(tax.ID))); {
 		case named.IsNull() || crm.Compare(named, now.Value(percent.ID)) == 0:
-		case changed(tax) && (now.Value(percent.ID).IsNull() || !d.SetByOp(now, percent)):
+		case changed(tax) && (now.Value(percent.ID).IsNull() || was != nil && !d.SetByOp(now, percent) || isFieldDefault):
 			d.Set(now, percent.ID, named)
-		case changed(percent) && !d.SetByOp(now, tax):
+		case was != nil && changed(percent) && !d.SetByOp(now, tax):
 			d.Set(now, tax.ID, crm.Value{})
 		}
 	}

@@ -20,6 +20,14 @@ func updateDueDates(d *decide.Draft) error {
 			continue
 		}
 		due := e.value(now, "due_date")
+		if terms := e.Field("payment_terms"); terms != nil && e.becomesFinal(was, now) && e.issuedWithoutTerms(now) {
+			for _, f := range []*crm.Field{terms, e.Field("due_date")} { // the customer's copy has none of the newer defaults
+				if c := now.Cell(f.ID); c != nil && c.Stamp.Derived() && !d.SetByOp(now, f) {
+					d.Set(now, f.ID, crm.Value{})
+				}
+			}
+			continue
+		}
 		if f := e.Field("payment_terms"); was == nil && due.IsNull() && f != nil && now.Value(f.ID).IsNull() && !crm.IsImportIntent(d.Mutation().Intent) {
 			d.Set(now, f.ID, defaultTerms(d.Schema()))
 		}
@@ -35,7 +43,12 @@ func updateDueDates(d *decide.Draft) error {
 // dueDateFollowsTerms reports whether the invoice's due date came from its previous terms, rather than
 // from a user or a default rule.
 func (e entity) dueDateFollowsTerms(d *decide.Draft, was, now *crm.Record) bool {
-	return !e.hasEnteredValue(now, "due_date") && !d.SetByOp(now, e.Field("due_date")) && e.value(now, "due_date").Equal(e.dueDateByTerms(d, was))
+	if e.hasEnteredValue(now, "due_date") || d.SetByOp(now, e.Field("due_date")) {
+		return false
+	}
+	due, named := now.Cell(e.Field("due_date").ID), e.Field("payment_terms").Setting(row{e.Entity, was}.get("payment_terms"))
+	termsWereEdited := named != nil && named.Record.Stamp.Rev > due.Stamp.Rev
+	return termsWereEdited || due.Value.Equal(e.dueDateByTerms(d, was))
 }
 
 func (e entity) dueDateByTerms(d *decide.Draft, r *crm.Record) crm.Value {

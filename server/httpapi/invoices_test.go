@@ -129,6 +129,9 @@ func TestInvoice_LineTax(t *testing.T) {
 	m.create(t, "system", "invoice_line", newLine, invoice)
 	file := m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)
 	wantTexts(t, pdfPages(t, "exempt", []byte(file))[0], "|0% tax on ¥1,000", "Total|¥3,000", "Tax exemption|Reverse charge")
+	m.do(t, "system", "PATCH", line, `{"tax_code":"Standard"}`, 200)
+	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"tax_exemption":null}`, 200)
+	wantTexts(t, m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/warnings", "", 200), "line_tax")
 }
 
 func TestInvoice_InThePortal(t *testing.T) {
@@ -160,6 +163,13 @@ func TestInvoice_ShowsForeignTaxInTheCompanysCurrency(t *testing.T) {
 	m.create(t, "system", "exchange_rate", `{"currency":"JPY","valid_from":"2026-03-05","rate":"160"}`)
 	m.create(t, "system", "exchange_rate", `{"currency":"JPY","valid_from":"2026-03-06","rate":"100"}`)
 	wantTexts(t, pdfPages(t, "yen", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0], "Tax in EUR|€10.00")
+
+	// A user of a site with another letterhead credits it at a later rate.
+	m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"status":"issued"}`, 200)
+	note := m.create(t, "system", "credit_note", `{"invoice":%q,"credit_date":"2026-04-01"}`, invoice)
+	m.create(t, "system", "credit_note_line", `{"credit_note":%q,"quantity":"1","unit_price":"4000 JPY","tax_rate":"20"}`, note)
+	file := m.do(t, letterWriter, "GET", "/api/v1/credit_note/"+note+"/pdf", "", 200)
+	wantTexts(t, pdfPages(t, "credit", []byte(file))[0], "Seller Inc.", "Tax in EUR|€5.00")
 }
 
 // 10% of 0.05 rounds to 0.01, and so does 10% of both such lines.
@@ -173,4 +183,35 @@ func TestInvoice_SeparatesRatesWithTheSamePercentage(t *testing.T) {
 	wantTexts(t, pdfPages(t, "rates", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0],
 		"Exempt 0%|£40.00", "Exempt: 0% tax on £40.00|£0.00|Zero-rated: 0% tax on £30.00|£0.00",
 		"Goods: 10% tax on £0.05|£0.01|Services: 10% tax on £0.05|£0.00|Total tax|£0.01")
+}
+
+func TestInvoice_OfAUserWhoMayNotSetTaxKeepsTheQuotedRate(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	const ivo = "ivo@example.com"
+	m.create(t, "system", "permission", `{"role":"intern","entity":"*","read":"all","create":"all","edit":"all"}`)
+	for _, entity := range []string{"quote_line", "order_line", "invoice_line"} {
+		m.create(t, "system", "permission", `{"role":"intern","entity":%q,"read":"all","create":"all","fixed":["tax_code","tax_rate"]}`, entity)
+	}
+	m.create(t, "system", "user", `{"name":"Ivo","email":%q,"roles":["intern"],"site":"lisbon"}`, ivo)
+	rate := m.create(t, "system", "tax_rate", `{"name":"Standard","rate":"20","is_default":true}`)
+	id := m.create(t, ivo, "quote", `{"account":%q,"quote_date":"2026-03-05","currency":"EUR"}`, account)
+	m.create(t, ivo, "quote_line", `{"quote":%q,"quantity":"1","unit_price":"100 EUR"}`, id)
+	m.do(t, "system", "PATCH", "/api/v1/tax_rate/"+rate, `{"rate":"21"}`, 200)
+	for _, path := range []string{"/api/v1/quote/%s/order", "/api/v1/order/%s/invoice"} {
+		_, body := m.request(ivo, "POST", fmt.Sprintf(path, id), "{}")
+		var out struct{ Records []api.Record }
+		if err := json.Unmarshal([]byte(body), &out); err != nil || len(out.Records) == 0 {
+			t.Fatalf("%s: %s", path, body)
+		}
+		id = out.Records[0].ID
+	}
+	wantTexts(t, pdfPages(t, "quoted", []byte(m.do(t, ivo, "GET", "/api/v1/invoice/"+id+"/pdf?language=en", "", 200)))[0], "Standard: 20% tax on €100.00")
+}
+
+func TestInvoice_DraftFollowsEditedTerms(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	terms := m.create(t, "system", "payment_term", `{"name":"Trade","days":5,"is_default":true}`)
+	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-01","currency":"EUR"}`, account)
+	m.do(t, "system", "PATCH", "/api/v1/payment_term/"+terms, `{"days":9}`, 200)
+	wantTexts(t, m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"invoice_date":"2026-04-01"}`, 200), `"due_date":"2026-04-10"`)
 }

@@ -71,7 +71,9 @@ func (d *salesDocument) warnings(rd *app.Reader) (out []api.DocumentWarning) {
 	}
 	hasDueDate := !d.Value("due_date").IsNull() || d.Entity.Name == "order" && !derive.DueDateOfNew(rd.FullSchema(), terms, today).IsNull()
 	warn(!hasDueDate, "due_date", "the payment terms give no due date", d.Record, "payment_terms")
-	untaxed := slices.ContainsFunc(d.lines, func(l salesLine) bool { return l.Value("tax_rate").IsNull() && l.Value("amount").Int() != 0 })
+	untaxed := slices.ContainsFunc(d.lines, func(l salesLine) bool { // 0% needs a name or an exemption
+		return l.Value("tax_rate").Int() == 0 && l.taxName == "" && l.Value("amount").Int() != 0
+	})
 	warn(untaxed && !exempt, "line_tax", "a line has no tax rate", d.Record, "tax_amount")
 	untaxed = d.Value("freight").Int() != 0 && d.Value("freight_tax_rate").IsNull()
 	warn(untaxed && !exempt, "freight_tax", "the freight has no tax rate", d.Record, "freight_tax_rate")

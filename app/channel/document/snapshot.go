@@ -44,7 +44,7 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc merge.Record) 
 	}
 	withheld := map[string]bool{}
 	for _, link := range []string{"account", "contact", "order"} {
-		if withheld[link], err = isWithheld(rd, unrestricted, doc, link); err != nil {
+		if withheld[link], err = isWithheld(rd, unrestricted, doc, link, s.isStored); err != nil {
 			return s, err
 		}
 	}
@@ -68,8 +68,9 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc merge.Record) 
 }
 
 // isWithheld reports whether the record in a link field, which is named after its entity, is hidden from the caller or was
-// erased together with its name. A record that was only deleted stays on the document.
-func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc merge.Record, link string) (bool, error) {
+// erased together with its name. A record that was only deleted stays on the document. So does one of an issued document
+// that is now in another territory, because a branch no longer has it and must print the same.
+func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc merge.Record, link string, isIssued bool) (bool, error) {
 	e, id := rd.FullSchema().Entity(link), doc.Value(link).Link()
 	if id.IsZero() {
 		return link != doc.Entity.Name, nil
@@ -83,5 +84,5 @@ func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc merge.Record, li
 	}
 	visible, err := rd.FilterRecord(r)
 	disclose(rd, merge.Record{Entity: e, Data: visible})
-	return visible == nil, err
+	return visible == nil && (!isIssued || r.Territory == doc.Data.Territory), err
 }
