@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
 import { Anchor, Text, Title } from "@mantine/core";
+import { formatAddress } from "../ui/address";
 import { listPath, useFetch } from "./api";
 import { LineItems, PropertyTable, RecordList, RecordView } from "./components";
-import { formatAddress, formatDate, formatMoney, statusLabel } from "./format";
+import { formatDate, formatMoney, statusLabel } from "./format";
 import { linkProps } from "./navigation";
 import { Rating } from "./Rating";
 import type { Customer } from "./types";

@@ -30,11 +30,6 @@ export const formatDateTime = (value: unknown): string =>
 
 export type Address = Api["CrmPostalAddress"];
 
-export const formatAddress = (value: unknown): string => {
-  const a = (value ?? {}) as Address;
-  return [a.street, [a.postal_code, a.city].filter(Boolean).join(" "), a.state, a.country].filter(Boolean).join(", ");
-};
-
 // statusLabel returns the customer-facing label of a status.
 export function statusLabel(entity: "order" | "shipment" | "invoice" | "case", value: unknown): string {
   const texts: Record<string, string> = {

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Anchor } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
-import type { Address, Field, Money } from "../api/types";
+import type { Field, Money } from "../api/types";
+import { formatAddress } from "./address";
 import { formatDate, formatDateTime, numberFormat } from "./format";
 import { Logo } from "./Logo";
 import { Phone } from "./Phone";
@@ -74,12 +75,8 @@ export function textOf(field: Field, value: unknown): string {
       return (value as string[]).map((v) => optionLabel(field, v)).join(", ");
     case "choice":
       return optionLabel(field, String(value));
-    case "address": {
-      const a = value as Address;
-      return [a.street, [a.postal_code, a.city].filter(Boolean).join(" "), a.state, a.country]
-        .filter(Boolean)
-        .join(", ");
-    }
+    case "address":
+      return formatAddress(value);
     case "link":
       return typeof value === "object"
         ? (value as { title?: string }).title || i18n.t("Not available at this branch")
