@@ -20,6 +20,8 @@ export const serverText = (message: string): string => translators.get(i18n.loca
 
 // errorText is like serverText, but introduces a message that has no translation with a summary of its error code.
 export function errorText(code: string, detail: string): string {
+  const [, value] = /(".*") is taken by \w+ [\w-]{36}$/.exec(detail) ?? []; // the ID means nothing to a user
+  if (value) return i18n.t("Another record already has {value}. Enter a different value.", { value });
   if (!i18n.locale || i18n.locale === "en") return detail;
   if (code === "unreachable") return summaryOf("unavailable");
   const text = serverText(detail);
