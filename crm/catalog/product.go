@@ -38,7 +38,7 @@ func product() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("ProductId", "Product2Id", "Legacy ID"),
 			owner("Product owner", "Product manager"),
-			text(18, "code", "Code", required, unique, searchable, maxBytes(80), alias("ProductCode", "SKU", "Part number", "Item number", "Article number")),
+			text(18, "code", "Code", unique, searchable, maxBytes(80), alias("ProductCode", "SKU", "Part number", "Item number", "Article number")),
 			text(19, "name", "Name", required, indexed, searchable, maxBytes(255), alias("ProductName", "Product", "Item", "Article")),
 			choice(20, "family", "Family", indexed, alias("ProductFamily", "Product line", "Category", "CategoryName", "CategoryID", "Series")),
 			money(21, "unit_price", "Unit price", alias("List price", "Price", "sales_price", "MSRP")),

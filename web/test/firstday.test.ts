@@ -140,10 +140,10 @@ async function addTaxesAndProducts({ admin, company: { standard, reduced } }: Da
   await admin.screenshot("taxes");
 
   await nextStep(admin, "Add your products");
-  await admin.fill({ "label/Name": standard.product, "label/Code": "P1", "label/Unit price": standard.price });
+  await admin.fill({ "label/Name": standard.product, "label/Unit price": standard.price });
   await admin.press("Save and new");
   await admin.sees(admin.t("Saved: {title}", { title: standard.product }));
-  await admin.fill({ "label/Name": reduced.product, "label/Code": "P2", "label/Unit price": reduced.price });
+  await admin.fill({ "label/Name": reduced.product, "label/Unit price": reduced.price });
   await admin.choose(admin.field("label/Tax code"), reduced.tax);
   await admin.screenshot("product");
   await admin.press("Save");
@@ -361,7 +361,7 @@ test("a French company also sells in yen", async ({ browser }) => {
   await seller.follow("Home");
   await sell(day, abroad);
   const text = await invoice(day, abroad);
-  expectParts(text, ["Sakura Kogyo", "119 994 JPY 23 999 JPY", "35 520 JPY 1 954 JPY", "181 467 JPY"]);
+  expectParts(text, ["Sakura Kogyo", "119 994 ¥ 23 999 ¥", "35 520 ¥ 1 954 ¥", "181 467 ¥", "162,21 €"]);
   await pay(day, { "label/Amount": "101467" });
   await admin.screenshot("paid");
 

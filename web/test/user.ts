@@ -60,9 +60,9 @@ export class User {
     for (const [id, value] of Object.entries(values)) await this.field(id).fill(value);
   }
 
-  // choose opens a list, narrows it by typing, and clicks the option.
+  // choose focuses a list, narrows it by typing, and clicks the option.
   async choose(field: Locator, option: string) {
-    await this.click(field);
+    if (await field.evaluate((input) => input !== document.activeElement)) await this.click(field);
     await field.fill(option);
     await this.click(this.page.getByRole("option", { name: new RegExp(`^(\\w{1,2} )?${option}`, "i") }).first());
   }

@@ -17,6 +17,7 @@ import css from "../../ui/parts.module.css";
 import { childrenQuery, lineEntityOf } from "./document";
 import { LinesEditor } from "./Lines";
 import { cellValue, numericFields } from "./rows";
+import { addLine, focusCell } from "./Sheet";
 import { LineAlerts, Totals } from "./Totals";
 import { useLines } from "./useLines";
 
@@ -132,6 +133,15 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   useEffect(() => {
     if (copying) copyPrefill();
   }, [copying]);
+  // An opportunity provides the customer, so the user continues with the lines.
+  const focusLines = useEffectEvent(() => {
+    const [first] = editor.sheet.rows;
+    if (first) focusCell(first.key, "product");
+    else addLine(editor.sheet, lineEntity);
+  });
+  useEffect(() => {
+    if (source && !copying) queueMicrotask(() => focusLines()); // addLine cannot flush during an effect
+  }, [source, copying]);
 
   const save = async () => {
     const invalid = validateFields(allFields, typed);
