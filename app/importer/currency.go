@@ -31,7 +31,7 @@ func isCurrencyCode(s string) bool {
 
 // resolveCurrency returns the code for a symbol in the cell s. named is the currency that the row or the
 // user names, or "". It decides between the currencies that share a symbol.
-func resolveCurrency(symbol, named, s string) (string, error) {
+func (o cellOptions) resolveCurrency(symbol, named, s string) (string, error) {
 	if symbol == "" || strings.EqualFold(symbol, named) {
 		return named, nil
 	}
@@ -42,6 +42,8 @@ func resolveCurrency(symbol, named, s string) (string, error) {
 		return codes[0], nil
 	case len(codes) > 1 && named != "":
 		return "", cellError(s, "is not in %s, and %s stands for several currencies; replace it with a code such as %s", named, symbol, codes[0])
+	case slices.Contains(codes, o.companyCurrency):
+		return o.companyCurrency, nil
 	case len(codes) > 1:
 		return "", cellError(s, "can be in %s, %s or another currency; set the currency, as in --currency %[1]s", codes[0], codes[1])
 	case isCurrencyCode(symbol):
@@ -58,12 +60,12 @@ func (o cellOptions) currencyOf(n writtenNumber, s string) (currency string, err
 		if upper := strings.ToUpper(symbol); isCurrencyCode(upper) {
 			symbol = upper
 		}
-		if currency, err = resolveCurrency(symbol, currency, o.rowCurrency); err != nil {
+		if currency, err = o.resolveCurrency(symbol, currency, o.rowCurrency); err != nil {
 			return "", err
 		}
 	}
 	if n.before == "" || n.after == "" {
-		return resolveCurrency(n.before+n.after, currency, s)
+		return o.resolveCurrency(n.before+n.after, currency, s)
 	}
 	symbol, code := n.before, n.after // as in "$12 CAD"
 	if isCurrencyCode(symbol) {

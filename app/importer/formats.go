@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // readings is a set of ways to read a cell. Each cell of a column rules out the readings in which it is not
@@ -91,6 +92,8 @@ type cellOptions struct {
 	fileHash  string   // used to derive ids for rows without a key
 	specified readings // set by the user; a cell that contradicts them is invalid
 
+	companyCurrency string // decides what a symbol means if nothing else does
+
 	rowCurrency string   // the row's cell in the currency column
 	readings    readings // of the cell's column
 	typed       bool     // see fileRow.typed
@@ -99,6 +102,9 @@ type cellOptions struct {
 // forCell returns the options for a cell of a row.
 func (o cellOptions) forCell(m *mapping, row fileRow, column int) cellOptions {
 	o = o.forRow(m, row)
+	if m.schema != nil {
+		o.companyCurrency = money.CompanyCurrency(m.schema)
+	}
 	o.readings, o.typed = o.columns[column], row.isTyped(column)
 	return o
 }

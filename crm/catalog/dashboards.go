@@ -22,6 +22,12 @@ const (
 	unpaidInvoices    = `status == "issued" && payment_status != "settled"`
 )
 
+// Revenue excludes tax. There are two sums, because an imported document may have no tax amount.
+const (
+	netRevenue = "sum(total) - sum(tax_amount) as revenue, count"
+	netAndTax  = "sum(total) - sum(tax_amount) as revenue, sum(tax_amount), sum(total)"
+)
+
 // builtinDashboards are the dashboards of a new cluster.
 var builtinDashboards = []struct {
 	name    string
@@ -63,13 +69,15 @@ var builtinDashboards = []struct {
 		{"Leads by month", "lead", "created_at:month", "count", "", "created_at:last_12_months", "", "line", 2},
 		{"Opportunities by source", "opportunity", "lead_source", "count, sum(amount) as amount", "", "created_at:last_12_months", "-count", "bars", 2}}},
 	{"Management", []builtinReport{
-		{"Revenue this month", "order", "", "sum(total) as revenue, count", placedOrders, "order_date:this_month", "", "number", 1},
-		{"Revenue this year", "order", "", "sum(total) as revenue, count", placedOrders, "order_date:this_year", "", "number", 1},
+		{"Revenue this month", "order", "", netRevenue, placedOrders, "order_date:this_month", "", "number", 1},
+		{"Revenue this year", "order", "", netRevenue, placedOrders, "order_date:this_year", "", "number", 1},
 		{"Receivables", "invoice", "", "sum(balance) as open, count", unpaidInvoices, "", "", "number", 1},
 		{"Overdue receivables", "invoice", "", "sum(balance) as open, count", unpaidInvoices, "due_date:past", "", "number", 1},
-		{"Revenue by month", "order", "order_date:month", "sum(total) as revenue, count", placedOrders, "order_date:last_12_months", "", "line", 4},
-		{"Revenue by territory", "order", "account.territory", "sum(total) as revenue, count", placedOrders, "order_date:last_12_months", "-revenue", "bars", 2},
-		{"Revenue by industry", "order", "account.industry", "sum(total) as revenue, count", placedOrders, "order_date:last_12_months", "-revenue", "bars", 2}}},
+		{"Revenue by month", "order", "order_date:month", netRevenue, placedOrders, "order_date:last_12_months", "", "line", 4},
+		{"Invoiced by month", "invoice", "invoice_date:month", netAndTax, `status == "issued"`, "invoice_date:last_12_months", "", "table", 2},
+		{"Credited by month", "credit_note", "credit_date:month", netAndTax, `status == "issued"`, "credit_date:last_12_months", "", "table", 2},
+		{"Revenue by territory", "order", "account.territory", netRevenue, placedOrders, "order_date:last_12_months", "-revenue", "bars", 2},
+		{"Revenue by industry", "order", "account.industry", netRevenue, placedOrders, "order_date:last_12_months", "-revenue", "bars", 2}}},
 }
 
 // DashboardRequests returns one request per built-in dashboard, which creates the dashboard and its

@@ -46,6 +46,7 @@ func (e entity) totalFields() []string {
 // steps lists the derivations. Each one may depend on the results of those before it.
 var steps = []func(*decide.Draft) error{
 	assignCurrencies,
+	checkMinorUnits,
 	invariant.MarkImported,
 	inheritValues,
 	checkPayments,

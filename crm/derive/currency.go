@@ -150,6 +150,27 @@ func assignCurrencies(d *decide.Draft) error {
 	return nil
 }
 
+// checkMinorUnits refuses an entered amount that cannot be paid: a fraction in a currency without a minor unit, or a
+// payment with a fraction of the minor unit. Prices and costs, which are per unit, may be finer.
+func checkMinorUnits(d *decide.Draft) error {
+	for _, now := range d.Changes() {
+		for i := range now.Cells {
+			c := &now.Cells[i]
+			if c.Value.Currency() == "" || !d.IsOwn(c.Stamp) || money.IsInMinorUnits(c.Value) {
+				continue
+			}
+			e, digits := entityOf(d, now), money.MinorDigits(c.Value.Currency())
+			name := e.FieldByID(c.Field).Name
+			perUnit := e.isLine() || strings.Contains(name, "price") || strings.Contains(name, "cost")
+			if !perUnit && (digits == 0 || e.isPayment()) {
+				message := fmt.Sprintf("%s has %d decimal places; round the amount", c.Value.Currency(), digits)
+				return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: message})
+			}
+		}
+	}
+	return nil
+}
+
 // updateDocumentCurrencies sets the currency of each changed document for which no user has chosen one: to that of its
 // amounts, or else to the default.
 func updateDocumentCurrencies(d *decide.Draft) (err error) {

@@ -96,3 +96,13 @@ func TestCurrency_NewRateParksOfflineEdit(t *testing.T) {
 		}
 	}
 }
+
+func TestCurrency_MinorUnits(t *testing.T) {
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("edit account/acme currency=JPY credit_limit=100.00", "create product/p code=P name=P unit_price=0.5_JPY"))
+	for _, op := range []string{"edit account/acme credit_limit=100.5", "create payment/p account=acme payment_date=2026-01-05 amount=1.005_EUR"} {
+		if out := fx.do(op); !strings.Contains(out.Message, "round the amount") {
+			t.Errorf("%s: got %v %s", op, out.Kind, out.Message)
+		}
+	}
+}

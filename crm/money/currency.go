@@ -51,3 +51,6 @@ func MinorDigits(currency string) uint8 {
 	}
 	return 2
 }
+
+// IsInMinorUnits reports whether an amount is a whole number of its currency's minor units.
+func IsInMinorUnits(v crm.Value) bool { return trimZeros(v).Scale() <= MinorDigits(v.Currency()) }

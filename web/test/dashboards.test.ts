@@ -48,7 +48,17 @@ const unshipped = [is("status", "open", "confirmed"), not(is("shipment_status", 
 const placed = not(is("status", "draft", "cancelled"));
 const unpaid = [is("status", "issued"), not(is("payment_status", "settled"))];
 const amount = money("amount");
-const revenue = { entity: "order", value: money("total") };
+const net = (r: Item) => {
+  const [total, tax] = [money("total")(r), money("tax_amount")(r)];
+  return total && { ...total, amount: String(Number(total.amount) - Number(tax?.amount ?? 0)) };
+};
+const revenue = { entity: "order", value: net };
+const issuedByMonth = (entity: string, date: string) => ({
+  entity,
+  value: net,
+  where: [is("status", "issued"), lastYear(date)],
+  group: byMonth(date),
+});
 const weighted = (r: Item) =>
   r.amount
     ? { ...(r.amount as Money), amount: String((Number((r.amount as Money).amount) * Number(r.probability)) / 100) }
@@ -129,6 +139,8 @@ const definitions: Record<string, Definition> = {
   Receivables: { entity: "invoice", where: unpaid, value: money("balance") },
   "Overdue receivables": { entity: "invoice", where: [...unpaid, past("due_date")], value: money("balance") },
   "Revenue by month": { ...revenue, where: [placed, lastYear("order_date")], group: byMonth("order_date") },
+  "Invoiced by month": issuedByMonth("invoice", "invoice_date"),
+  "Credited by month": issuedByMonth("credit_note", "credit_date"),
   "Revenue by territory": { ...revenue, where: [placed, lastYear("order_date")], group: byAccount("territory") },
   "Revenue by industry": { ...revenue, where: [placed, lastYear("order_date")], group: byAccount("industry") },
 };
@@ -136,7 +148,7 @@ const definitions: Record<string, Definition> = {
 // expectedValues returns a card's first measure by group, with amounts in euros.
 function expectedValues({ entity, where, group, value, average }: Definition, records: Record<string, Item[]>) {
   const inEuros = (r: Item, { amount, currency }: Money) => {
-    const date = String(r.close_date ?? r.order_date ?? r.invoice_date);
+    const date = String(r.close_date ?? r.order_date ?? r.invoice_date ?? r.credit_date);
     const rates = records.exchange_rate?.filter((x) => x.currency === currency && String(x.valid_from) <= date) ?? [];
     const latest = rates.sort((a, b) => String(a.valid_from).localeCompare(String(b.valid_from))).at(-1);
     return Number(amount) / (currency === "EUR" ? 1 : Number(latest?.rate));

@@ -312,7 +312,7 @@ test("a British company gets from an empty directory to a paid invoice", { tags:
 
   await checkHome(day.seller, "£972");
   await checkReport(day.admin, "Won by month", "£971.97");
-  await checkReport(day.admin, "Revenue by month", "£1,133.06");
+  await checkReport(day.admin, "Revenue by month", "£971.97");
 });
 
 test("a French company also sells in yen", async ({ browser }) => {
@@ -367,7 +367,7 @@ test("a French company also sells in yen", async ({ browser }) => {
 
   await checkHome(admin, "1 944 €");
   await checkReport(admin, "Won by month", "1 943,93 €"); // 971.97 + 155,514 / 160
-  await checkReport(admin, "Revenue by month", "2 268,34 €"); // 1,134.17 + 181,467 / 160
+  await checkReport(admin, "Revenue by month", "1 943,93 €"); // without tax
   await checkReport(admin, "Receivables", "500,00 €"); // 80,000 / 160
 
   // A row's error is in French, and names the value.

@@ -112,10 +112,13 @@ test("sales: log a call, create a deal, win it and quote it", { tags: ["smoke"] 
   expect(await cluster.list("m1", "opportunity", `account == "${account}"`)).toMatchObject([
     { stage: "Closed Won", close_date: inDays(0) },
   ]);
+  const rates = await cluster.list("m1", "exchange_rate", `currency == "AUD" && valid_from <= date("${inDays(0)}")`);
+  const rate = rates.sort((a, b) => String(a.valid_from).localeCompare(String(b.valid_from))).at(-1)?.rate;
+  const euros = Math.round(Math.round(420_000 / Number(rate)) / 100);
   await user.goHome();
   await page
     .getByRole("link", { name: /^Won this month/ })
-    .getByText("A$4,200")
+    .getByText(new RegExp(`(€|EUR\\s)${euros.toLocaleString("en")}`))
     .waitFor();
 });
 

@@ -25,16 +25,20 @@ interface TotalsParams {
   filter: string;
   fields: Field[]; // the fields to sum
   group?: string;
+  alwaysConvert?: boolean; // also convert a single foreign currency, as a dashboard does
 }
 
 // useTotals counts and sums the records that match a filter. Amounts in several currencies are converted to the
 // organization's currency. Records without a rate are counted, but left out of the sums.
-export function useTotals({ entity, filter, fields, group }: TotalsParams, enabled = true) {
+export function useTotals({ entity, filter, fields, group, alwaysConvert }: TotalsParams, enabled = true) {
   const params = { entity, filter, group, measure: measureOf(fields), expand: "*" } as const;
   const report = useReport({ ...params, currency: "off" }, enabled);
   const exact = report.data && !report.isPlaceholderData ? groupsOf(report.data, fields) : undefined;
   const currency = useCompanyCurrency();
-  const convert = currency !== "" && (exact?.grandTotal.sums.some((sums) => sums.length > 1) ?? false);
+  const isForeign = (sum: Money | string) => typeof sum === "object" && sum.currency !== currency;
+  const convert =
+    currency !== "" &&
+    (exact?.grandTotal.sums.some((sums) => sums.length > 1 || (alwaysConvert && sums.some(isForeign))) ?? false);
   const { data: converted, isPlaceholderData, isFetching, error } = useReport({ ...params, currency }, convert);
   let totals: Totals | undefined = exact;
   if (convert && (isPlaceholderData || !converted)) totals = isFetching && !error ? undefined : exact;

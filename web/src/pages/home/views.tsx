@@ -37,7 +37,12 @@ function useView({ source, owner }: Props) {
     entity,
     preset,
     amount,
-    totalsParams: { entity: entity.name, filter: allOf(ownerFilter, preset.filter), fields: amount ? [amount] : [] },
+    totalsParams: {
+      alwaysConvert: true,
+      entity: entity.name,
+      filter: allOf(ownerFilter, preset.filter),
+      fields: amount ? [amount] : [],
+    },
     link: (more = "") => ({
       to: `/${entity.name}`,
       search: { view: preset.id, filter: [ownerFilter, more].filter(Boolean).join(" && ") || undefined } as never,

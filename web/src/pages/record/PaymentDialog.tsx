@@ -5,6 +5,7 @@ import { queryClient, useEntity } from "../../api/hooks";
 import { createOrUpdate, newID } from "../../api/records";
 import type { Item } from "../../api/types";
 import { type FieldErrors, serverErrors, validateFields } from "../../ui/form/errors";
+import { overpaymentCheck } from "../../ui/form/overpayment";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
@@ -21,6 +22,7 @@ export function PaymentDialog({ invoice, onClose }: { invoice: Item; onClose: ()
   const [id] = useState(newID);
   const [errors, setErrors] = useState<FieldErrors>({});
   const [saving, setSaving] = useState(false);
+  const [checkOverpayment] = useState(overpaymentCheck);
   if (!paymentEntity) return null;
   const inputs = Object.fromEntries(fields.map((f) => [f.name, typed[f.name] ?? toInputValue(f, defaults[f.name])]));
 
@@ -33,6 +35,11 @@ export function PaymentDialog({ invoice, onClose }: { invoice: Item; onClose: ()
     try {
       const filledFields = fields.filter((f) => !isEmpty(inputs[f.name] ?? null));
       const values = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, inputs[f.name] ?? null)]));
+      const warning = checkOverpayment(values.amount, invoice.balance);
+      if (warning) {
+        setErrors({ amount: warning });
+        return setSaving(false);
+      }
       await createOrUpdate(paymentEntity, id, { invoice: invoice.id, ...values });
       await queryClient.invalidateQueries({ queryKey: ["item", "invoice", invoice.id] });
       queryClient.invalidateQueries({ queryKey: ["list", "payment"] });

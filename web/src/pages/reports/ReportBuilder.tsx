@@ -162,7 +162,7 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
         <Grid.Col span={{ base: 6, xs: 4, lg: 2 }}>
           <TextInput
             label={i18n.t("Convert to currency")}
-            placeholder="EUR"
+            placeholder={i18n.t("Automatic")}
             maxLength={3}
             error={errorOf("currency") ?? errorOf("rate_date")}
             value={report.currency ?? ""}

@@ -18,6 +18,7 @@ import { groupsOf, inGroup, initialStage } from "../stages";
 import { titleOf } from "../title";
 import { FormContext } from "./context";
 import { type FieldErrors, serverErrors, validateFields } from "./errors";
+import { overpaymentCheck } from "./overpayment";
 import { PossibleDuplicates } from "./PossibleDuplicates";
 
 export interface NewRecordProps {
@@ -72,6 +73,7 @@ export function NewRecordForm({
   const form = useRef<HTMLFormElement>(null);
   const [errors, setErrors] = useState<FieldErrors>({});
   const [saving, setSaving] = useState(false);
+  const [checkOverpayment] = useState(overpaymentCheck);
   const [newRecordID] = useState(newID);
   const id = draft.etag || newRecordID; // a new record has no ETag, so its draft stores the record's ID there
   const { create, page = [] } = entity.effective_layout;
@@ -140,6 +142,12 @@ export function NewRecordForm({
     try {
       const filledFields = fields.filter((f) => !isEmpty(typed[f.name] ?? null));
       const values = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]));
+      const invoice = entity.name === "payment" && (typed.invoice as RecordRef | null);
+      const warning = invoice && checkOverpayment(values.amount, (await fetchItem("invoice", invoice.id)).balance);
+      if (warning) {
+        showErrors({ amount: warning });
+        return setSaving(false);
+      }
       const written = await createOrUpdate(entity, id, values);
       draft.drop();
       const createdID = written.record?.id ?? id; // the server derives some IDs from field values

@@ -44,6 +44,8 @@ const builtinNames = (): Record<string, string> => ({
   Receivables: i18n.t("Receivables"),
   "Overdue receivables": i18n.t("Overdue receivables"),
   "Revenue by month": i18n.t("Revenue by month"),
+  "Invoiced by month": i18n.t("Invoiced by month"),
+  "Credited by month": i18n.t("Credited by month"),
   "Revenue by territory": i18n.t("Revenue by territory"),
   "Revenue by industry": i18n.t("Revenue by industry"),
 });
