@@ -23,7 +23,7 @@ var spans = []span{
 	{"this_quarter", Quarter, 0, 1}, {"last_quarter", Quarter, -1, 0}, {"this_year", Year, 0, 1}, {"last_year", Year, -1, 0},
 	{"this_fiscal_quarter", FiscalQuarter, 0, 1}, {"last_fiscal_quarter", FiscalQuarter, -1, 0}, {"this_fiscal_year", FiscalYear, 0, 1}, {"last_fiscal_year", FiscalYear, -1, 0},
 	{"last_7_days", Day, -6, 1}, {"last_30_days", Day, -29, 1}, {"last_90_days", Day, -89, 1}, {"last_12_months", Month, -11, 1},
-	{"next_7_days", Day, 0, 7}, {"next_30_days", Day, 0, 30}, {"next_90_days", Day, 0, 90}, {"next_12_months", Month, 0, 12},
+	{"next_7_days", Day, 0, 8}, {"next_30_days", Day, 0, 31}, {"next_90_days", Day, 0, 91}, {"next_12_months", Month, 0, 12},
 }
 
 // past is the name of the period that covers all time until now.

@@ -70,7 +70,7 @@ const definitions: Record<string, Definition> = {
   "Won this month": { entity: "opportunity", where: [won, thisMonth("close_date")], value: amount },
   "Closing in the next 30 days": {
     entity: "opportunity",
-    where: [open, within("close_date", day(0), day(30))],
+    where: [open, within("close_date", day(0), day(31))],
     value: amount,
   },
   "Overdue opportunities": { entity: "opportunity", where: [open, past("close_date")] },
