@@ -35,6 +35,15 @@ func ConvertDocument(from, to string) func(context.Context, *app.Call, ConvertDo
 			if err != nil {
 				return err
 			}
+			if to == "order" && !next.More {
+				win, err := sales.WinOpportunity(rd.Reader, conv.From, conv.Today)
+				if err != nil {
+					return err
+				}
+				if rd.PrecheckOps(win) == nil { // ordering needs no permission for the opportunity
+					next.Ops = append(next.Ops, win...)
+				}
+			}
 			ed.Result.HasMoreEdits = next.More
 			ed.AddToResult(next.Created.Entity, next.Created.ID)
 			ed.AddToResult(rd.Schema().EntityByID(conv.From.Entity), conv.From.ID)

@@ -9,7 +9,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 func (c *converter) split(e Edit) (Edit, error) {
 	size := crm.EncodedSize(e.Ops...)
 	switch {
-	case size <= crm.MaxOpsBytes && len(e.Ops) <= crm.MaxOps:
+	case size <= crm.MaxOpsBytes && len(e.Ops) < crm.MaxOps: // leaves room for WinOpportunity
 		return e, nil
 	case c.sourceLineField != "":
 		return e, c.reject(crm.CodeTooLarge, "%d lines are too many for one %s: select about %d at a time", len(c.selections), c.Target, max(1, min(crm.MaxOpsBytes*len(c.selections)/size, crm.MaxOps-1)*9/10))

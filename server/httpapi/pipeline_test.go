@@ -32,3 +32,33 @@ func TestPipeline_TemplateShowsTheCurrentName(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestPipeline_OrderingAQuoteWinsItsOpenDeal(t *testing.T) {
+	s := newRBACServer(t)
+	account := s.create(t, "system", "account", `{"name":"Ovens Ltd"}`)
+	for stage, want := range map[string]string{
+		"Proposal":    `"stage":"Closed Won","amount":{"amount":"200.00","currency":"EUR"},"close_date":"2026-11-21"`,
+		"Closed Lost": `"stage":"Closed Lost","amount":{"amount":"900.00","currency":"EUR"},"close_date":null`,
+	} {
+		deal := s.create(t, "system", "opportunity", `{"name":"Ovens","account":%q,"stage":%q,"amount":"900.00 EUR"}`, account, stage)
+		quote := s.create(t, "system", "quote", `{"account":%q,"opportunity":%q,"quote_date":"2026-11-01","currency":"EUR"}`, account, deal)
+		s.create(t, "system", "quote_line", `{"quote":%q,"quantity":"2","unit_price":"100 EUR","tax_rate":"20"}`, quote)
+		if status, body := s.request("system", "POST", "/api/v1/quote/"+quote+"/order", `{}`); status >= 300 {
+			t.Fatal(body)
+		}
+		if got := s.do(t, "system", "GET", "/api/v1/opportunity/"+deal+"?fields=stage,amount,close_date", "", 200); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestPipeline_Next30DaysIncludeDay30(t *testing.T) {
+	s := newRBACServer(t)
+	for _, day := range []string{"2026-11-20", "2026-11-21", "2026-12-21", "2026-12-22"} {
+		s.create(t, "system", "opportunity", `{"name":"Ovens","close_date":%q}`, day)
+	}
+	got := s.do(t, "system", "GET", "/api/v1/reports?entity=opportunity&measure=count&period=close_date:next_30_days", "", 200)
+	if !strings.Contains(got, `"rows":[[2]]`) {
+		t.Errorf("got %s, want 2 opportunities", got)
+	}
+}

@@ -1,0 +1,34 @@
+package sales
+
+import "github.com/tradepost-crm/tradepost/crm"
+
+// WinOpportunity returns the op that wins the opportunity of an ordered quote: it gets its pipeline's first won stage,
+// today as its close date, and the quote's total without tax. There is no op unless v shows the opportunity, it is open,
+// and its pipeline has a won stage. The caller must set BaseVersion.
+func WinOpportunity(v crm.View, quote *crm.Record, today crm.Value) ([]crm.Op, error) {
+	quotes, e := v.Schema().EntityByID(quote.Entity), v.Schema().Entity("opportunity")
+	id := fieldValue(quotes, quote, "opportunity").Link()
+	if e == nil || id.IsZero() {
+		return nil, nil
+	}
+	deal, err := v.Record(e.ID, id)
+	if deal == nil || err != nil || deal.Deleted {
+		return nil, err
+	}
+	stage := e.Field("stage").Setting(fieldValue(e, deal, "stage"))
+	if stage == nil || stage.Result != crm.ResultOpen {
+		return nil, nil
+	}
+	won := e.Field("stage").Settings.In(stage.GroupKey).Find(func(s *crm.Setting) bool { return s.Result == crm.ResultWon })
+	if won == nil {
+		return nil, nil
+	}
+	values := inputs{}
+	values.set(e, "stage", won.Value())
+	values.set(e, "close_date", today)
+	net, ok := crm.Add(fieldValue(quotes, quote, "tax_amount").Negate(), fieldValue(quotes, quote, "total"))
+	if ok && quotes.Field("tax_amount") != nil { // a hidden tax is not zero
+		values.set(e, "amount", net)
+	}
+	return []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: id, Cells: values.sorted()}}, nil
+}
