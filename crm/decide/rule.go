@@ -1,21 +1,13 @@
 package decide
 
-import (
-	"fmt"
-
-	"github.com/tradepost-crm/tradepost/crm"
-)
+import "github.com/tradepost-crm/tradepost/crm"
 
 // Violation returns the error that aborts the mutation because the new state r violates the rule. If the
 // author's node knew the rule, the mutation is rejected. If the rule is newer, the whole mutation is
 // parked, and can be reapplied unchanged or corrected.
 func (t *Draft) Violation(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
 	authorSchema := t.d.env.Lineage.Clamp(crm.Version{Rev: t.d.m.Schema}, t.d.m.Timeline).Rev
-	rej := &rejection{reason: *why, rule: rule, authorSchema: authorSchema, record: r}
-	if rej.shouldPark() {
-		rej.reason.Message += fmt.Sprintf(" (rule %q has version %d; the edit was made under version %d and needs review)", rule.Name, rule.Version, authorSchema)
-	}
-	return rej
+	return &rejection{reason: *why, rule: rule, authorSchema: authorSchema, record: r}
 }
 
 // Park makes the error of [Draft.Violation] or [Draft.Refuse] park a branch's mutation instead of rejecting it. Use it

@@ -203,7 +203,7 @@ func TestBusiness_ParksEditOlderThanRule(t *testing.T) {
 	newVersion := fx.schema().Version
 	fx.schemaVersion = oldVersion
 	out := fx.patch("deal", "a", fields{"stage": "won"})
-	fx.wantFailure(out, "parked rule", fmt.Sprintf(`A deal that is won has an amount (rule "paid" has version %d; the edit was made under version %d and needs review)`, newVersion, oldVersion))
+	fx.wantFailure(out, "parked rule", "A deal that is won has an amount")
 	if out.Applied() {
 		t.Error("part of the parked mutation was applied")
 	}

@@ -2,13 +2,14 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
-import { useEntity } from "../../api/hooks";
+import { useEntity, useItem } from "../../api/hooks";
 import { useSiteName, useUserName } from "../../api/records";
 import { type Op, type ReviewAction, type ReviewItem, type Side, useResolveReviews } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDateTime } from "../../ui/format";
 import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
+import { inGroup } from "../../ui/stages";
 import { useValueText } from "../../ui/useValueText";
 import { actionLabel, describeReview, kindLabel, rejectedField } from "./labels";
 import { Remedies } from "./Remedies";
@@ -23,7 +24,16 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
     (item.kind === "rejected" || item.code === "invalid") && entity ? rejectedField(item, entity) : undefined;
   const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
   const [typed, setTyped] = useState<InputValue>();
-  const value = typed ?? (invalidField ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);
+  const record = useItem(item.entity ?? "", (invalidField?.within && item.title && item.record) || "").data;
+  const needsChoice = item.kind === "parked" && invalidField?.source !== undefined; // the submitted setting is gone
+  const value =
+    typed ?? (invalidField && !needsChoice ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);
+  const title =
+    item.title ||
+    entity?.title
+      .map((name) => submittedFields[name] ?? "")
+      .join(" ")
+      .trim();
   const actions = (item.actions ?? []).filter((action) => !item.remedies?.some((remedy) => remedy.action === action));
   const choices = actions.filter((action) => action !== "dismiss" || !actions.includes("keep_current")); // "dismiss" would do the same as "keep_current"
   const ids = [item, ...(applyToSimilar ? similar : [])].map((i) => i.id);
@@ -46,6 +56,9 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
           </Badge>
           <Timestamp at={item.created_at} />
         </Group>
+        {item.kind === "parked" && item.code !== "conflict" && (
+          <Text fw={600}>{[entity?.label, title, item.actor && userName(item.actor)].filter(Boolean).join(" · ")}</Text>
+        )}
         <Text>{description}</Text>
         {(item.kept || item.lost) && entity && (
           <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
@@ -61,7 +74,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
         {item.kind !== "duplicate" && item.ops?.map((op) => <SubmittedValues key={op.record + op.op} op={op} />)}
         {invalidField && actions.includes("apply") && (
           <Input
-            field={invalidField}
+            field={inGroup(invalidField, { ...record, ...submittedFields })}
             value={value}
             onChange={setTyped}
             error={typed === undefined ? "" : validateInput(invalidField, typed)}
@@ -101,7 +114,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
               size="xs"
               variant={choice === choices[0] && item.kind !== "duplicate" && !item.remedies ? "filled" : "default"}
               loading={resolve.isPending && resolve.variables.action === choice}
-              disabled={resolve.isPending}
+              disabled={resolve.isPending || (choice === "apply" && needsChoice && !value)}
               onClick={() => applyAction(choice)}
             >
               {actionLabel(choice, item.kind)}

@@ -16,6 +16,11 @@ export function describeReview(item: ReviewItem, entity?: Entity, name = (actor:
       title: item.title,
     });
   }
+  if (item.kind === "parked" && item.code === "invalid" && field)
+    return i18n.t(
+      "The value for {field} was no longer available when this edit synced, so it was not saved. Choose another.",
+      { field },
+    );
   if (item.code !== "conflict" || !field || !item.title || !item.kept?.actor || !item.lost?.actor)
     return serverText(item.message);
   const messageValues = { field, title: item.title, first: name(item.lost.actor), second: name(item.kept.actor) };
