@@ -39,6 +39,7 @@ func (fx *fixture) wantStage(want string) {
 func TestPipeline_OwnsItsStages(t *testing.T) {
 	fx := newPipelineFixture(t)
 	fx.wantStage("Fitting Visit open")
+	fx.want("opportunity/o", "forecast_category=Pipeline")
 	for edit, want := range map[string]string{
 		"edit opportunity/o stage=Negotiation": "one of: Fitted, Visit, Proposal, Dropped",
 		"edit opportunity/o stage=":            "must not be empty",

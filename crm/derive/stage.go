@@ -148,8 +148,8 @@ func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
 	return d.Create(change.Entity, d.NewID(now.ID, "stage"), cells...)
 }
 
-// closedCategories holds the forecast category of a closed stage that specifies none, by the stage's result.
-var closedCategories = map[string]string{crm.ResultWon: "Closed", crm.ResultLost: "Omitted"}
+// defaultCategories holds the forecast category of a stage that specifies none, by the stage's result.
+var defaultCategories = map[string]string{crm.ResultOpen: "Pipeline", crm.ResultWon: "Closed", crm.ResultLost: "Omitted"}
 
 // applyStageDefaults copies the result, probability and forecast category from the stage. Entered values are kept
 // while the opportunity is open.
@@ -158,7 +158,7 @@ func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record, stage *crm.Se
 	for _, name := range []string{"probability", "forecast_category"} {
 		v := entityOf(d, stage.Record).value(stage.Record, name)
 		if v.IsNull() && name == "forecast_category" {
-			v = crm.ChoiceValue(closedCategories[stage.Result])
+			v = crm.ChoiceValue(defaultCategories[stage.Result])
 		}
 		if !e.hasEnteredValue(r, name) || stage.Result != crm.ResultOpen && !v.IsNull() {
 			e.setIfValid(d, r, name, v)

@@ -27,6 +27,7 @@ import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
 import { mayFollow } from "../../ui/stages";
 import {
+  defaultCategories,
   hasDeals,
   losesName,
   moveAndDelete,
@@ -255,7 +256,7 @@ function PipelineEditor({
                       onChange={(result) =>
                         updateStage(s.id, {
                           result: result ?? "open",
-                          forecast_category: null,
+                          forecast_category: defaultCategories[result ?? "open"],
                           probability: result === "won" ? 100 : 0,
                         })
                       }

@@ -21,11 +21,13 @@ export const toDraft = (item: Item): StageDraft => ({
   result: String(item.result),
 });
 
+export const defaultCategories: Record<string, string> = { open: "Pipeline", won: "Closed", lost: "Omitted" };
+
 export const newStage = (name = "", result = "open", probability = 0): StageDraft => ({
   id: newID(),
   name,
   probability,
-  forecast_category: null,
+  forecast_category: defaultCategories[result] ?? null,
   result,
 });
 
