@@ -34,12 +34,12 @@ const (
 // A Setting is a record that is an option of choice fields, such as a stage. Those fields store its key, and accept and
 // show its name. See docs/internals/design/0059-references-by-name.md.
 type Setting struct {
-	ID          string   `json:"id"`
 	Name        string   `json:"name"`
 	FormerNames []string `json:"former_names,omitempty"`
 	Group       string   `json:"group,omitempty"`  // name of the setting that owns it, such as a stage's pipeline
 	Result      string   `json:"result,omitempty"` // of a stage: open, won or lost
 
+	ID       string  `json:"-"`
 	Key      string  `json:"-"` // its first name, made unique; never changes
 	GroupKey string  `json:"-"`
 	Record   *Record `json:"-"`

@@ -36,8 +36,8 @@ func (t Schema) Schema() (*crm.Schema, error) {
 		e.ID, e.Name, e.Fields = entity.ID, entity.Name, nil
 		for _, field := range entity.Fields {
 			f := field.Field
-			if f.Source != "" { // only a node can resolve names
-				f.Options, f.Settings = nil, nil
+			for _, s := range f.Settings { // the API has only names
+				s.Key, s.GroupKey = s.Name, s.Group
 			}
 			f.ID, f.Name = field.ID, field.Name
 			var ok bool

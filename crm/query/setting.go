@@ -28,7 +28,8 @@ func (n *Node) resolveSettings() {
 
 func (n *Node) hasKey(v crm.Value) bool {
 	isKey := func(key crm.Value) bool { return key.Str() == v.Str() }
-	return slices.ContainsFunc(n.keys, isKey) || n.Path.Field.AllowOther && slices.Contains(n.folded, crm.FoldText(v.Str()))
+	acceptsText := n.Path.Field.AllowOther || n.Path.Field.Settings == nil
+	return slices.ContainsFunc(n.keys, isKey) || acceptsText && slices.Contains(n.folded, crm.FoldText(v.Str()))
 }
 
 // appendSettingBound is appendBound for a field with a Source. Its index has keys, so it cannot serve a range of names.

@@ -26,10 +26,15 @@ export function initialStage(field: Field, values: Record<string, unknown>): Rec
   return { [within]: group, [field.name]: stage?.name ?? "" };
 }
 
-// exactCondition returns the condition for the stages that have a name now, if the name would also match others
-// that once had it.
-export function exactCondition({ settings }: Pick<Field, "settings">, name: unknown): string | undefined {
+// exactCondition returns the condition for the stages at path that have a name now, if the name would also match a
+// stage of another pipeline that once had it.
+export function exactCondition(
+  { settings, within }: Pick<Field, "settings" | "within">,
+  name: unknown,
+  path = "",
+): string | undefined {
   const isName = (text: string) => text.toLowerCase() === String(name).toLowerCase();
-  const ids = settings?.filter((s) => isName(s.name)).map((s) => s.id);
-  return ids?.length && settings?.some((s) => s.former_names?.some(isName)) ? `in ${JSON.stringify(ids)}` : undefined;
+  if (!within || !settings?.some((s) => s.former_names?.some(isName))) return undefined;
+  const groups = settings.filter((s) => isName(s.name)).map((s) => s.group);
+  return `== ${JSON.stringify(name)} && ${path.replace(/\w*$/, within)} in ${JSON.stringify(groups)}`;
 }

@@ -304,7 +304,7 @@ function groupFilter({ field, bucket, width }: Header, path: string, value: unkn
     const day = String(value);
     return `${path} >= ${literal(day)} && ${path} < ${literal(nextBucket(bucket, day))}`;
   }
-  const exact = exactCondition(field, value);
+  const exact = exactCondition(field, value, path);
   return exact ? `${path} ${exact}` : equalsFilter(field.kind, path, value);
 }
 
