@@ -43,6 +43,9 @@ test("an admin adds a pipeline, renames a stage, and removes one that has a deal
   await page.getByRole("combobox", { name: "Pipeline" }).selectOption("Fitting");
   await page.getByRole("region", { name: "Measured" }).getByText("Bakery ovens").waitFor();
   await page.getByRole("region", { name: "Negotiation" }).waitFor({ state: "detached" });
+  await page.getByRole("combobox", { name: "Pipeline" }).selectOption("Sales");
+  await page.goto(`/app/opportunity?board=stage&filter=${encodeURIComponent('name == "Bakery ovens"')}`);
+  await page.getByRole("region", { name: "Measured" }).getByText("Bakery ovens").waitFor();
 
   await page.goto("/app/admin/pipelines");
   await editor.getByRole("button", { name: "Delete" }).click();

@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
 import { ActionIcon, Alert, Button, Menu, NativeSelect, Skeleton } from "@mantine/core";
-import { useDisclosure, useMediaQuery } from "@mantine/hooks";
+import { useDisclosure, useLocalStorage, useMediaQuery } from "@mantine/hooks";
 import { Link, useParams } from "@tanstack/react-router";
 import { Suspense, useMemo } from "react";
 import { useCanImport, useSession } from "../../api/currentUser";
 import { useEntity, useSchema } from "../../api/hooks";
 import { useRows } from "../../api/lists";
+import { useTotals } from "../../api/totals";
 import type { Entity, Schema } from "../../api/types";
 import { Deferred } from "../../ui/Deferred";
 import { fieldsOf, pathsOf } from "../../ui/filter/paths";
@@ -82,9 +83,21 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
   const preset = presets.find((p) => p.id === params.view);
   const viewFilter = allOf(preset?.filter ?? "", params.filter);
   const pipelines = availableFields.some((f) => f.name === boardField?.within) ? groupsOf(boardField) : [];
+  const [lastPipeline, setLastPipeline] = useLocalStorage({
+    key: "board pipeline",
+    defaultValue: "",
+    getInitialValueInEffect: false,
+  });
+  const { totals } = useTotals(
+    { entity: entity.name, filter: viewFilter, fields: [], group: "pipeline" },
+    pipelines.length > 1,
+  );
+  const hasRecords = (name: string) => totals?.groups.some((g) => g.value === name) ?? true;
   const pipeline =
     pipelines.find((name) => name === params.pipeline) ??
     pipelines.find((name) => viewFilter.includes(inPipeline(name))) ??
+    pipelines.find((name) => name === lastPipeline && hasRecords(name)) ??
+    pipelines.find(hasRecords) ??
     pipelines[0] ??
     "";
   const filter = allOf(viewFilter, pipelines.length > 1 ? inPipeline(pipeline) : "", searchFilter(entity, params.q));
@@ -174,7 +187,10 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
             aria-label={i18n.t("Pipeline")}
             data={pipelines}
             value={pipeline}
-            onChange={(e) => updateParams({ pipeline: e.currentTarget.value })}
+            onChange={(e) => {
+              setLastPipeline(e.currentTarget.value);
+              updateParams({ pipeline: e.currentTarget.value });
+            }}
           />
         )}
         <QuickSearch text={params.q} onChange={(q) => updateParams({ q }, true)} />

@@ -9,7 +9,7 @@ export interface ListParams {
   fields: string; // comma-separated columns; "" uses those stored in this browser
   q: string; // quick search text
   board: string; // choice field for a board, or address field for a map; "" for a table
-  pipeline?: string; // the pipeline that a board of stages shows; the first by default
+  pipeline?: string; // the pipeline that a board of stages shows; by default one that has records
   group: string; // field to group the rows of a table by
 }
 
