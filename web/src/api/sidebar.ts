@@ -16,12 +16,16 @@ export const sidebarKey = (entity: string, id: string) => ["list", "review", "of
 export const pollTransfers = (files: Attachment[] = []) => files.some((file) => file.state !== "available") && 5000;
 
 // useSidebar returns empty lists while loading, so the page can render without waiting for it.
-export function useSidebar(entity: string, id: string): SidebarData & { error: Error | null } {
-  const { data = emptySidebar, error } = useQuery({
+export function useSidebar(entity: string, id: string): SidebarData & { error: Error | null; isPending: boolean } {
+  const {
+    data = emptySidebar,
+    error,
+    isPending,
+  } = useQuery({
     queryKey: sidebarKey(entity, id),
     queryFn: ({ signal }) => get(`${entity}/${id}/sidebar`, {}, signal),
     meta: { dependsOn: ["file", entity] }, // the record may have moved to another territory
     refetchInterval: (query) => pollTransfers(query.state.data?.files),
   });
-  return { ...data, error };
+  return { ...data, error, isPending };
 }

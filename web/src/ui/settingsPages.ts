@@ -125,9 +125,9 @@ export const settingsPages = (): SettingsPage[] => [
     to: "/admin/taxes",
     group: "general",
     icon: "document",
-    label: i18n.t("Taxes and payment terms"),
+    label: i18n.t("Taxes and terms"),
     description: i18n.t("Set your tax rates, and when invoices are due"),
-    keywords: i18n.t("tax rates, VAT, GST, sales tax, exemption, due date"),
+    keywords: i18n.t("tax rates, payment terms, VAT, GST, sales tax, exemption, due date"),
     privilege: "administer",
   },
   {

@@ -72,7 +72,7 @@ function useLockedDocument(entity: string, item: Item): Item | undefined {
 
 function RecordView({ entity: definition, item }: { entity: Entity; item: Item }) {
   const lockedDocument = useLockedDocument(definition.name, item);
-  const { reviews, error, can_edit: canEdit } = useSidebar(definition.name, item.id);
+  const { reviews, error, can_edit: canEdit, isPending } = useSidebar(definition.name, item.id);
   const editable = lockedDocument ? withLockedFields(definition, lockedDocument) : definition;
   const editing = useEditing(editable, item);
   const { typed } = editing.draft; // stays on screen when the permission to edit is revoked
@@ -115,7 +115,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
     <Stack gap="sm" onKeyDown={onKeyDown}>
       <RecordHeader
         {...{ entity, item, title, locked }}
-        onEdit={canEdit ? () => editing.begin() : undefined}
+        onEdit={canEdit && !isPending ? () => editing.begin() : undefined}
         status={<SaveStatus item={item} locked={locked} editing={editing} reviews={reviews} />}
         actions={
           <>

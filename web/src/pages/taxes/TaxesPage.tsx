@@ -22,7 +22,7 @@ export function TaxesPage() {
   if (!taxRates || !terms) return <RowsSkeleton />;
   return (
     <Stack maw={860} gap="sm">
-      <PageHeader title={i18n.t("Taxes and payment terms")} />
+      <PageHeader title={i18n.t("Taxes and terms")} />
       <HeadOfficeNotice reason="" />
       <SettingsPanel
         entity={taxRates}
@@ -153,7 +153,7 @@ function SettingForm({
     mutationFn: async () => {
       const values = Object.fromEntries(fields.map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]));
       if (item) await updateRecord(entity.name, item.id, etagOf(item), values);
-      else await createRecord(entity.name, { ...values, is_default: isFirst });
+      else await createRecord(entity.name, values);
     },
     onSuccess: () => {
       setTyped(initial());
