@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
@@ -80,6 +81,11 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			c.Disclose(personEntity.Name, person.ID)
 			out.To, out.OptedOut = []string{address}, channel.Get(rd, person, "has_opted_out_of_email").Bool()
 		}
+		if len(out.To) == 0 && document.Supports(e.Name) {
+			if err := addAccountRecipient(&out, reader, merge.Record{Entity: personEntity, Data: person}); err != nil {
+				return err
+			}
+		}
 		supportCase := r
 		if e.ID != catalog.Case {
 			if supportCase, err = rd.Record(catalog.Case, channel.Get(rd, r, "case").Link()); err != nil {
@@ -102,6 +108,10 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		}
 		if in.Template != "" {
 			if err := addTemplate(&out, reader, in.Template, r); err != nil {
+				return err
+			}
+		} else if e.ID == catalog.Invoice || e.ID == catalog.CreditNote {
+			if err := addCoverNote(&out, reader, app.Ref{Entity: e.Name, ID: r.ID}); err != nil {
 				return err
 			}
 		}

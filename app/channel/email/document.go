@@ -1,0 +1,45 @@
+package email
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/document"
+	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
+)
+
+// addAccountRecipient addresses a sales document whose addressee has no email address. It uses the address of the account,
+// or else that of the only contact who has one.
+func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee merge.Record) (err error) {
+	to := addressee
+	if to.Exists() && to.Entity.Name != "account" {
+		to, err = to.Linked(rd.Reader, "account")
+	}
+	if !to.Exists() || err != nil {
+		return err
+	}
+	if to.Text("email") == "" {
+		contacts, err := to.Children(rd.Reader, "contact")
+		if contacts = slices.DeleteFunc(contacts, func(c merge.Record) bool { return c.Text("email") == "" }); len(contacts) != 1 {
+			return err
+		}
+		to = contacts[0]
+	}
+	rd.DiscloseRefs(to.Data.Ref())
+	out.To, out.OptedOut = []string{to.Text("email")}, to.Value("has_opted_out_of_email").Bool()
+	return nil
+}
+
+// addCoverNote proposes the text for an invoice or a credit note, unless the caller cannot get its PDF.
+func addCoverNote(out *api.EmailDraft, rd *app.Reader, ref app.Ref) error {
+	subject, text, err := document.CoverNote(rd, ref)
+	if err == nil {
+		out.Subject, out.HTML = subject, mailhtml.FromText(text)
+	} else if crm.CodeOf(err) == crm.CodeForbidden {
+		return nil
+	}
+	return err
+}
