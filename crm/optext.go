@@ -44,7 +44,7 @@ func FormatOps(s *Schema, ops []Op) []OpJSON {
 		}
 		for i, c := range op.Cells {
 			if e != nil && e.FieldByID(c.Field) != nil && e.FieldByID(c.Field).Internal {
-				continue // derived again if the op is applied
+				continue // see InternalValues
 			}
 			if e != nil {
 				c.Value = e.FieldByID(c.Field).Display(c.Value)
@@ -169,4 +169,21 @@ func (e *Entity) parseFields(opJSON OpJSON) ([]Input, error) {
 		}
 	}
 	return out, nil
+}
+
+// InternalValues returns the texts that ops set in internal fields, as a JSON object by "record/field", or Null if there are none.
+func InternalValues(s *Schema, ops []Op) Value {
+	texts := map[string]string{}
+	for _, op := range ops {
+		for _, c := range op.Cells {
+			if e := s.EntityByID(op.Entity); e != nil && e.FieldByID(c.Field) != nil && e.FieldByID(c.Field).Internal {
+				texts[op.Record.String()+"/"+fieldName(e, c.Field)] = c.Value.Str()
+			}
+		}
+	}
+	b, _ := json.Marshal(texts) // a map of strings always encodes
+	if len(texts) == 0 || len(b) > 2*MaxMutation {
+		return Value{}
+	}
+	return TextValue(string(b))
 }

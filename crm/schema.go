@@ -115,6 +115,9 @@ type Field struct {
 	NumberFormat string `json:"number_format,omitempty"` // for a Series: see IsNumberFormat; "" is the series, a dash and six digits
 	NumberStart  int64  `json:"number_start,omitempty"`  // for a Series: the lowest counter that a new record gets
 
+	// AllowDeleted is for a field with a Source: it keeps a setting that was deleted before the edit synced, instead of parking it.
+	AllowDeleted bool `json:"allow_deleted,omitempty"`
+
 	// Internal marks a ReadOnly field that only callers with full access see. A node may add its value to an op.
 	Internal bool `json:"internal,omitempty"`
 

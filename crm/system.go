@@ -98,6 +98,8 @@ const (
 	ReviewInvariant FieldID = 37 // name of the invariant that a collision broke
 	ReviewRelated   FieldID = 38 // the other records of a collision, as "entity:id"
 	ReviewRemedies  FieldID = 39 // JSON: the Remedy list of a collision
+
+	ReviewInternal FieldID = 40 // JSON: the values of internal fields, which ReviewOps omits; see InternalValues
 )
 
 // Fields of a merge record.
@@ -254,5 +256,6 @@ func reviewEntity() *Entity {
 			field(ReviewResolution, "resolution", "Resolution", Text), field(ReviewRule, "rule", "Rule", Text),
 			field(ReviewRuleVersion, "rule_version", "Rule version", Integer), field(ReviewAuthorSchema, "known_version", "Author's schema version", Integer),
 			field(ReviewInvariant, "invariant", "Invariant", Text), field(ReviewRelated, "related", "Related records", Choices).with(indexed),
-			field(ReviewRemedies, "remedies", "Remedies", Text)}}
+			field(ReviewRemedies, "remedies", "Remedies", Text),
+			field(ReviewInternal, "internal", "Details at issue", Text).with(func(f *Field) { f.ReadOnly, f.Internal = true, true })}}
 }

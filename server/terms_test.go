@@ -2,8 +2,12 @@ package server
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/email"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
@@ -90,5 +94,57 @@ func TestInvoice_IssuedOfflineKeepsItsDetailsAndNumber(t *testing.T) {
 		wantCount(t, master, "invoice", `number == "F-LISBON-0500" && due_date == date("2026-01-06") && total == 120`, 1)
 		wantCount(t, master, "invoice", `number == "X" && snapshot.contains("Other")`, 1)
 		wantCount(t, master, "invoice", `snapshot.contains("Seller") && !snapshot.contains("Renamed")`, 1)
+	})
+}
+
+// While a branch issues two invoices offline, head office deletes the tax rate of one and moves the customer of the other away.
+func TestInvoice_KeepsItsDetailsThroughReview(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		ctx := t.Context()
+		create := func(n *testNode, entity string, fields api.Fields) string {
+			created, err := n.api.Create(ctx, entity, fields, 0)
+			must(t, err)
+			return created.Item.ID
+		}
+		rate := create(master, "tax_rate", api.Fields{"name": "Hotel", "rate": "4"}) // the first, and so the default
+		staying := create(master, "account", api.Fields{"name": "Acme", "territory": "iberia"})
+		moving := create(master, "account", api.Fields{"name": "Bolt", "territory": "iberia"})
+		create(master, "contact", api.Fields{"email": "ap@acme.example", "account": staying})
+		catchUp(t, branch)
+		master.stop()
+		waitConnected(t, branch, false)
+		invoice := create(branch, "invoice", api.Fields{"account": staying, "invoice_date": "2026-01-01", "currency": "EUR"})
+		line := create(branch, "invoice_line", api.Fields{"invoice": invoice, "quantity": "1", "unit_price": "100 EUR"})
+		_, err := branch.api.Patch(ctx, "invoice", invoice, "", api.Fields{"status": "issued"}, 0)
+		must(t, err)
+		create(branch, "invoice", api.Fields{"account": moving, "invoice_date": "2026-01-01", "total": "10 EUR", "status": "issued"})
+		branch.stop()
+
+		master = startNode(t, master.settings)
+		eventually(t, master.backend().Ready)
+		_, err = master.api.Delete(ctx, "tax_rate", rate, "", waitCommitted)
+		must(t, err)
+		_, err = master.api.Patch(ctx, "account", moving, "", api.Fields{"name": "Renamed", "territory": "headoffice"}, waitCommitted)
+		must(t, err)
+		branch = startNode(t, branch.settings)
+		_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Later"}, waitCommitted)
+		must(t, err)
+		if got, _, err := master.api.Get(ctx, "invoice_line", line, client.ReadOptions{}); err != nil || got.Text("tax_code") != "Hotel" {
+			t.Errorf("the line has the tax %q, %v", got.Text("tax_code"), err)
+		}
+		page, _, err := master.api.Page(ctx, "review", client.Query{Filter: `kind in ["rejected", "parked"]`})
+		if err != nil || len(page.Items) != 1 {
+			t.Fatalf("got %d refused edits and error %v, want only the invoice of the moved customer", len(page.Items), err)
+		}
+		_, err = master.api.Resolve(ctx, page.Items[0].ID, "apply", waitCommitted)
+		must(t, err)
+		wantCount(t, master, "invoice", `snapshot.contains("Bolt")`, 1)
+
+		call := &app.Call{App: app.New(master.appConfig()), Caller: app.Caller{Actor: "operator", Channel: app.API}, Consistency: app.Local}
+		draft, err := email.Compose(ctx, call, email.ComposeInput{Entity: "invoice", Record: invoice})
+		if err != nil || strings.Join(draft.To, ",") != "ap@acme.example" || !strings.Contains(draft.HTML, "€104.00. Payment is due by") {
+			t.Errorf("got the email %+v, %v", draft, err)
+		}
 	})
 }

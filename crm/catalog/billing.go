@@ -35,12 +35,14 @@ func paymentTerms(id crm.FieldID, opts ...fieldOption) *crm.Field {
 }
 
 // namedTax defines the field that names a taxRate.
-func namedTax() *crm.Field {
-	return setting(140, "tax_code", "Tax code", "tax_rate", alias("Tax name"))
+func namedTax(opts ...fieldOption) *crm.Field {
+	return setting(140, "tax_code", "Tax code", "tax_rate", append(opts, alias("Tax name"))...)
 }
 
 // snapshot defines the field that holds what an issued document prints from other records; see derive.Snapshot.
 func snapshot() *crm.Field { return text(141, "snapshot", "Details at issue", internal) }
+
+func allowDeleted(f *crm.Field) { f.AllowDeleted = true }
 
 func internal(f *crm.Field) { f.ReadOnly, f.Internal = true, true }
 

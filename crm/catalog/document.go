@@ -44,6 +44,6 @@ func documentLine(id crm.EntityID, docName, label string, parentLinkOpts ...fiel
 			text(24, "description", "Description", searchable, maxBytes(4000), alias("item_description", "Name", "Notes")),
 			percent(25, "tax_rate", "Tax rate (%)", scale(2), alias("vat", "VAT rate", "Tax %")),
 			money(26, "amount", "Amount", alias("Line total", "TotalPrice", "product_total_price")),
-			namedTax(),
+			namedTax(allowDeleted),
 		}}
 }

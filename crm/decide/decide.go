@@ -236,6 +236,7 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 	}
 	d.setField(item, crm.ReviewMessage, crm.TextValue(rej.Error()))
 	d.setField(item, crm.ReviewOps, d.reviewOpsValue(ops))
+	d.setField(item, crm.ReviewInternal, crm.InternalValues(d.Schema(), ops))
 	d.setField(item, crm.ReviewDependsOn, crm.LinkValue(rej.dependsOn))
 	if len(d.m.Ops) > 0 {
 		d.setSubject(item, d.firstOpOn(rej.record))

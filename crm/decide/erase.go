@@ -232,7 +232,8 @@ func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID, includeMerged bool
 func (x *eraser) eraseReview(item *crm.Record) {
 	item = x.edit(item)
 	item.Cells = slices.DeleteFunc(item.Cells, func(c crm.Cell) bool {
-		return slices.Contains([]crm.FieldID{crm.ReviewKept, crm.ReviewLost, crm.ReviewBase, crm.ReviewOps, crm.ReviewRemedies, crm.ReviewResolution}, c.Field)
+		return slices.Contains([]crm.FieldID{crm.ReviewKept, crm.ReviewLost, crm.ReviewBase, crm.ReviewOps, crm.ReviewInternal,
+			crm.ReviewRemedies, crm.ReviewResolution}, c.Field)
 	})
 	x.put(item, crm.ReviewMessage, crm.TextValue(crm.ErasedText))
 	if item.Value(crm.ReviewStatus).Str() == "open" {

@@ -37,6 +37,12 @@ func (d *decider) handleInvalidValue(i int, r *crm.Record, f *crm.Field, op *crm
 	if !ok || f == nil || f.ID < crm.FirstField || r.Entity.IsSystem() || !d.hasOutdatedSchema() && !mayHaveOutdatedSetting(d, f, in.Value) {
 		return cause
 	}
+	if f.AllowDeleted && in.Value.Kind() == crm.Choice && in.Value.Len() <= crm.MaxName && (op.Kind.MayCreate() || op.Kind == crm.OpPatch) {
+		if cur := r.Cell(f.ID); cur == nil || sawValue(d, cur, op) {
+			d.put(r, f.ID, in.Value)
+			return nil
+		}
+	}
 	e := d.Schema().EntityByID(r.Entity)
 	retryOp := crm.Op{Kind: op.Kind, Entity: op.Entity, Record: op.Record, BaseVersion: op.BaseVersion, Cells: []crm.Input{in}}
 	switch {

@@ -24,9 +24,13 @@ type Snapshot struct {
 	Language  string                       `json:"language,omitempty"` // a language tag, not validated
 	Country   string                       `json:"country,omitempty"`  // of the seller's site
 	Site      string                       `json:"site,omitempty"`     // the seller's
+	Basis     map[string]string            `json:"basis"`              // the basisFields of the document
 	Texts     map[string]string            `json:"texts"`
 	Addresses map[string]crm.PostalAddress `json:"addresses"`
 }
+
+// basisFields must have the same values for a snapshot to be used again.
+var basisFields = []string{"account", "contact", "invoice", "total"}
 
 // printedFields lists the fields that a Snapshot copies, by entity.
 var printedFields = map[string][]string{
@@ -118,6 +122,12 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 	contact := links.follow(doc, "contact") // a credit note has no customer of its own, and prints that of its invoice
 
 	s := &Snapshot{Site: siteName.Str(), Country: site.get("country").Str(), Texts: map[string]string{}, Addresses: map[string]crm.PostalAddress{}}
+	s.Basis = map[string]string{}
+	for _, name := range basisFields {
+		if v := doc.get(name); !v.IsNull() {
+			s.Basis[name] = v.String()
+		}
+	}
 	s.Language = cmp.Or(contact.get("locale").Str(), site.get("language").Str(), user.get("locale").Str())
 	for _, source := range []row{letterhead, links.follow(doc, "account"), contact, links.follow(doc, "order")} {
 		for _, name := range printedFields[entity{source.e}.name()] {
@@ -171,6 +181,7 @@ func (s *Snapshot) reverseTax(note, invoice row, original *Snapshot) {
 	share := new(big.Rat).Quo(part.Rat(), whole.Rat())
 	if n := decimal.HalfAway(new(big.Int).Mul(share.Num(), big.NewInt(converted.Int())), share.Denom()); n.IsInt64() {
 		s.put(note.e.Name+".tax_amount", crm.DecimalValue(n.Int64(), converted.Scale(), converted.Currency()))
+		s.Texts[note.e.Name+".tax_amount.rate"] = original.Texts["invoice.tax_amount.rate"]
 	}
 }
 
@@ -189,6 +200,8 @@ func (s *Snapshot) convertTax(v crm.View, doc row) error {
 	s.Texts[key] = ""
 	if converted, ok := converter.Value(tax); ok {
 		s.put(key, converted)
+		f, _, _ := converter.Factor(company, tax.Currency())
+		s.Texts[key+".rate"] = new(big.Rat).SetFrac(new(big.Int).SetUint64(f.Num), new(big.Int).SetUint64(max(f.Den, 1))).FloatString(6)
 	}
 	return nil
 }
@@ -226,13 +239,47 @@ func snapshotIssued(d *decide.Draft) error {
 			}
 		}
 		if !keep {
-			if s, _, err = takeSnapshot(d.Before(), d, now, Seller{d.Mutation().Actor, d.Site()}); err != nil {
+			if s, err = e.reviewedSnapshot(d, now); s == nil && err == nil {
+				s, _, err = takeSnapshot(d.Before(), d, now, Seller{d.Mutation().Actor, d.Site()})
+			}
+			if err != nil {
 				return err
 			}
 			d.Set(now, f.ID, s.Value())
 		}
 	}
 	return nil
+}
+
+// reviewedSnapshot returns the snapshot that a branch took of doc, if the mutation applies that branch's edit from the review queue
+// with the same customer and total. Otherwise it returns nil.
+func (e entity) reviewedSnapshot(d *decide.Draft, doc *crm.Record) (*Snapshot, error) {
+	for item := range d.Changes() {
+		if item == nil || item.Entity != crm.EntityReview || !slices.Contains([]string{"rejected", "parked"}, item.Value(crm.ReviewKind).Str()) {
+			continue
+		}
+		texts, s := map[string]string{}, new(Snapshot)
+		if json.Unmarshal([]byte(item.Value(crm.ReviewInternal).Str()), &texts) != nil ||
+			json.Unmarshal([]byte(texts[doc.ID.String()+"/snapshot"]), s) != nil { // the item has none for doc
+			continue
+		}
+		for _, name := range basisFields {
+			now := row{e.Entity, doc}.get(name)
+			if now.String() == s.Basis[name] {
+				continue
+			}
+			id, err := crm.ParseRecordID(s.Basis[name])
+			if err != nil || now.Kind() != crm.Link {
+				return nil, nil
+			}
+			survivor, err := crm.Survivor(d.Record, d.Schema().Entity(e.Field(name).Target).ID, id)
+			if err != nil || survivor == nil || survivor.ID != now.Link() {
+				return nil, err
+			}
+		}
+		return s, nil
+	}
+	return nil, nil
 }
 
 // snapshotInputs are the fields of a document and its lines on which a snapshot depends.

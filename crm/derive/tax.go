@@ -149,11 +149,16 @@ func defaultSetting(s *crm.Schema, entityName string) *crm.Setting {
 	return s.Settings(entityName).Find(isDefault)
 }
 
-// keepOneDefault clears the flag of the previous default when a tax rate or payment terms become the default.
+// keepOneDefault clears the flag of the previous default when a tax rate or payment terms become the default. The first tax
+// rate is the default unless it says otherwise.
 func keepOneDefault(d *decide.Draft) error {
 	var latest map[crm.EntityID]*crm.Record
-	for _, now := range d.Changes() {
+	for was, now := range d.Changes() {
 		e := entityOf(d, now)
+		isFirstRate := e.name() == "tax_rate" && was == nil && latest[e.ID] == nil && len(d.Schema().Settings(e.Name)) == 0
+		if isFirstRate && e.Field("is_default") != nil && (row{e.Entity, now}).get("is_default").IsNull() {
+			d.Set(now, e.Field("is_default").ID, crm.BoolValue(true))
+		}
 		if e.name() != "tax_rate" && e.name() != "payment_term" || now.Deleted || !(row{e.Entity, now}).get("is_default").Bool() {
 			continue
 		}

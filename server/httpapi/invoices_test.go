@@ -162,27 +162,27 @@ func TestInvoice_ShowsForeignTaxInTheCompanysCurrency(t *testing.T) {
 	wantTexts(t, m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/warnings", "", 200), "exchange_rate")
 	m.create(t, "system", "exchange_rate", `{"currency":"JPY","valid_from":"2026-03-05","rate":"160"}`)
 	m.create(t, "system", "exchange_rate", `{"currency":"JPY","valid_from":"2026-03-06","rate":"100"}`)
-	wantTexts(t, pdfPages(t, "yen", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0], "Tax in EUR|€10.00")
+	wantTexts(t, pdfPages(t, "yen", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0], "Tax in EUR|€10.00 (1 EUR = 160 JPY)")
 
 	// A user of a site with another letterhead credits it at a later rate.
 	m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"status":"issued"}`, 200)
 	note := m.create(t, "system", "credit_note", `{"invoice":%q,"credit_date":"2026-04-01"}`, invoice)
 	m.create(t, "system", "credit_note_line", `{"credit_note":%q,"quantity":"1","unit_price":"4000 JPY","tax_rate":"20"}`, note)
 	file := m.do(t, letterWriter, "GET", "/api/v1/credit_note/"+note+"/pdf", "", 200)
-	wantTexts(t, pdfPages(t, "credit", []byte(file))[0], "Seller Inc.", "Tax in EUR|€5.00")
+	wantTexts(t, pdfPages(t, "credit", []byte(file))[0], "Seller Inc.", "Tax in EUR|€5.00 (1 EUR = 160 JPY)")
 }
 
 // 10% of 0.05 rounds to 0.01, and so does 10% of both such lines.
 func TestInvoice_SeparatesRatesWithTheSamePercentage(t *testing.T) {
 	m, _, account, _ := newDocumentServer(t)
 	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"GBP"}`, account)
-	for _, l := range [][3]string{{"Zero-rated", "0", "30"}, {"Exempt", "0", "40"}, {"Goods", "10", "0.05"}, {"Services", "10", "0.05"}} {
+	for _, l := range [][3]string{{"Zero-rated", "0", "30"}, {"Exempt", "0", "40"}, {"VAT 10%", "10", "0.05"}, {"Services", "10", "0.05"}} {
 		m.create(t, "system", "tax_rate", `{"name":%q,"rate":%q}`, l[0], l[1])
 		m.create(t, "system", "invoice_line", `{"invoice":%q,"quantity":"1","tax_code":%q,"unit_price":%q}`, invoice, l[0], l[2])
 	}
 	wantTexts(t, pdfPages(t, "rates", []byte(m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/pdf", "", 200)))[0],
 		"Exempt 0%|£40.00", "Exempt: 0% tax on £40.00|£0.00|Zero-rated: 0% tax on £30.00|£0.00",
-		"Goods: 10% tax on £0.05|£0.01|Services: 10% tax on £0.05|£0.00|Total tax|£0.01")
+		"Services: 10% tax on £0.05|£0.01|VAT 10% on £0.05|£0.00|Total tax|£0.01")
 }
 
 func TestInvoice_OfAUserWhoMayNotSetTaxKeepsTheQuotedRate(t *testing.T) {

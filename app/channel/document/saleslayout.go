@@ -2,7 +2,10 @@ package document
 
 import (
 	"cmp"
+	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
@@ -68,10 +71,12 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 	}
 	if text := d.own.Texts[d.Entity.Name+".tax_amount"]; text != "" && d.isBill() {
 		converted, err := d.Entity.Field("tax_amount").ParseText(text)
-		if err != nil {
+		rate, rateErr := (&crm.Field{Kind: crm.Decimal}).ParseText(d.own.Texts[d.Entity.Name+".tax_amount.rate"])
+		if err = cmp.Or(err, rateErr); err != nil {
 			return nil, err
 		}
-		note(d.texts.Say("Tax in {currency}", "currency", converted.Currency()), d.locale.Money(converted))
+		text = fmt.Sprintf("%s (1 %s = %s %s)", d.locale.Money(converted), converted.Currency(), d.locale.Number(rate), d.Value("total").Currency())
+		note(d.texts.Say("Tax in {currency}", "currency", converted.Currency()), text)
 	}
 	if d.Entity.Name == "invoice" {
 		note(d.texts.Say("Bank details (use the invoice number as the reference)"), d.stationery.text("bank_details"))
@@ -155,17 +160,30 @@ func (d *salesDocument) sums() (rows [][2]string) {
 	}
 	taxes := d.taxes()
 	for _, t := range taxes {
-		values := []string{"rate", d.locale.Number(t.rate), "amount", d.locale.Money(t.net)}
-		label := say("{rate}% tax on {amount}", values...)
-		if d.Value("tax_included").Bool() {
-			label = say("Includes {rate}% tax on {amount}", values...)
-		}
-		rows = append(rows, [2]string{join(": ", t.name, label), d.locale.Money(t.amount)})
+		rows = append(rows, [2]string{d.taxLabel(t), d.locale.Money(t.amount)})
 	}
 	if len(taxes) != 1 && d.Value("tax_amount").Int() != 0 {
 		rows = append(rows, row(say("Total tax"), "tax_amount"))
 	}
 	return rows
+}
+
+var percentInName = regexp.MustCompile(`(\d+(?:[.,]\d+)?)\p{Zs}?%`)
+
+// taxLabel describes a tax. It does not repeat a percentage that the name has.
+func (d *salesDocument) taxLabel(t tax) string {
+	say, values := d.texts.Say, []string{"rate", d.locale.Number(t.rate), "amount", d.locale.Money(t.net), "tax", t.name}
+	m := percentInName.FindStringSubmatch(t.name)
+	inName := m != nil && strings.Replace(m[1], ",", ".", 1) == t.rate.Number()
+	switch included := d.Value("tax_included").Bool(); {
+	case inName && included:
+		return say("Includes {tax} on {amount}", values...)
+	case inName:
+		return say("{tax} on {amount}", values...)
+	case included:
+		return join(": ", t.name, say("Includes {rate}% tax on {amount}", values...))
+	}
+	return join(": ", t.name, say("{rate}% tax on {amount}", values...))
 }
 
 // taxCell returns a line's percentage, with the name of its rate if another line has that percentage under another name.
