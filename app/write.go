@@ -265,6 +265,7 @@ func (a *App) encrypt(rd *store.Reader, req *crm.Request) (err error) {
 		return nil
 	}
 	encryptor := a.cfg.Keys.Encryptor(rd, a.cfg.Site)
+	encryptor.AtMaster = a.cfg.Master
 	if err := encryptor.CheckGuards(req.Guards); err != nil {
 		return err
 	}

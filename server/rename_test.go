@@ -23,6 +23,8 @@ func wantText(t *testing.T, cl *client.Client, entity, id, field, want string) {
 func TestTerritory_IsAlwaysShown(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
+		_, err := master.api.ChangeSite(t.Context(), master.id.Site, api.SiteChange{Grant: []string{"iberia"}}, 0) // not a default
+		must(t, err)
 		for _, entity := range []string{"account", "lead"} {
 			name := map[string]string{"account": "name", "lead": "last_name"}[entity]
 			local, err := branch.api.Create(t.Context(), entity, api.Fields{name: "Osprey"}, client.Wait(30*time.Second))

@@ -319,7 +319,7 @@ type change struct {
 
 // changes returns the draft's values that differ from the record, sorted by field. If c is nil, it returns
 // all non-null values. An existing record keeps its historical values, such as created_at, and an empty cell
-// does not clear a calculated value.
+// does not clear a calculated value or the territory.
 func (d *draft) changes(c *existingRecord) ([]change, error) {
 	out := make([]change, 0, len(d.values)+len(d.address))
 	add := func(f *crm.Field, newValue crm.Value) {
@@ -328,7 +328,7 @@ func (d *draft) changes(c *existingRecord) ([]change, error) {
 		}
 	}
 	for f, newValue := range d.values {
-		if c == nil || !f.Historical && !(newValue.IsNull() && c.isCalculated(f)) {
+		if c == nil || !f.Historical && !(newValue.IsNull() && (c.isCalculated(f) || f.Name == "territory" && f.Lookup != "")) {
 			add(f, newValue)
 		}
 	}

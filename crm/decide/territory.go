@@ -81,7 +81,7 @@ func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 		return d.env.Home, nil
 	}
 	name, err := d.handlingSite(r)
-	if name == "" || err != nil {
+	if name == "" || strings.EqualFold(name, d.env.Site) || err != nil {
 		return d.env.Home, err
 	}
 	site, err := crm.SiteByName(d, name)

@@ -15,6 +15,8 @@ type Encryptor struct {
 	Now  time.Time
 	Site string   // the node's site; its home territory is the default for new records
 	View crm.View // unfiltered view of the node's data
+
+	AtMaster bool // whether the node is a master
 }
 
 // EncryptOps returns ops with the plaintext of every encrypted field replaced by ciphertext. Other ops are
@@ -184,7 +186,7 @@ func (enc Encryptor) predictTerritory(ops []crm.Op, op crm.Op, r *crm.Record, de
 }
 
 // homeTerritory returns the territory of a new record that has neither a parent nor an explicit territory.
-// This is the home territory of the node's site, otherwise the site's first territory, otherwise
+// This is the home territory of the node's site, otherwise a branch's first territory, otherwise
 // crm.HeadOffice.
 func (enc Encryptor) homeTerritory() (crm.TerritoryID, error) {
 	e := enc.View.Schema().EntityByID(crm.EntitySite)
@@ -196,7 +198,11 @@ func (enc Encryptor) homeTerritory() (crm.TerritoryID, error) {
 	if err != nil || site == nil {
 		return crm.HeadOffice, err
 	}
-	for _, code := range slices.Concat([]string{site.Value(crm.SiteHome).Str()}, site.Value(crm.SiteTerritories).Set()) {
+	codes := []string{site.Value(crm.SiteHome).Str()}
+	if !enc.AtMaster {
+		codes = append(codes, site.Value(crm.SiteTerritories).Set()...)
+	}
+	for _, code := range codes {
 		if t, ok, err := enc.View.TerritoryByCode(code); ok && code != "" || err != nil {
 			return t, err
 		}

@@ -8,6 +8,7 @@ import { useReport } from "../../api/lists";
 import { useSites, useTerritories } from "../../api/sites";
 import { useUsers } from "../../api/users";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { TerritoryName } from "../../ui/Value";
 import { MoveCustomers } from "./MoveCustomers";
 import { SiteCard } from "./SiteCard";
 
@@ -28,9 +29,13 @@ export function TerritoriesPage() {
   const customerCount = useCustomerCount();
   const currentSite = useStatus().data?.site;
   const isStoredHere = (code: string) =>
-    isMaster || sites.data?.find((s) => s.name === currentSite)?.territories.includes(code) !== false;
+    isMaster || code === "shared" || sites.data?.find((s) => s.name === currentSite)?.territories.includes(code) !== false;
   const error = territories.error ?? sites.error;
   const assignable = (territories.data ?? []).filter((t) => t.code !== "headoffice" && t.code !== "shared");
+  // The built-in territories are listed while they have customers or there is no other.
+  const listed = (territories.data ?? []).filter(
+    (t) => assignable.includes(t) || customerCount(t.code) > 0 || (t.code === "headoffice" && assignable.length === 0),
+  );
   return (
     <Stack maw={960}>
       <Title order={1}>{i18n.t("Territories")}</Title>
@@ -53,10 +58,10 @@ export function TerritoriesPage() {
           </Table.Tr>
         </Table.Thead>
         <Table.Tbody>
-          {assignable.map((t) => (
+          {listed.map((t) => (
             <Table.Tr key={t.id}>
               <Table.Th scope="row" style={{ overflowWrap: "anywhere" }}>
-                {t.name}
+                <TerritoryName code={t.code} />
                 <Text size="sm" c="dimmed" fw={400}>
                   {t.code}
                 </Text>
@@ -66,7 +71,7 @@ export function TerritoriesPage() {
               </Table.Td>
               <Table.Td>
                 {(sites.data ?? [])
-                  .filter((s) => s.territories.includes(t.code))
+                  .filter((s) => t.code === "shared" || s.territories.includes(t.code))
                   .map((s) => s.name)
                   .join(", ") || i18n.t("Head office only")}
               </Table.Td>
