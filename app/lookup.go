@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -60,6 +61,11 @@ func ResolveLookup(rd *store.Reader, f *crm.Field, v crm.Value) (crm.Value, erro
 			return v, err
 		}
 		return r.Value(key.ID), nil
+	}
+	if f.Lookup == crm.LookupTemplate {
+		if current, err := derive.CurrentTemplateName(rd, v); !current.Equal(v) || err != nil {
+			return current, err
+		}
 	}
 	var keys []string
 	for r, err := range rd.Scan(target) {

@@ -112,3 +112,41 @@ func TestReferences_WorkflowFollowsAUsersNewEmail(t *testing.T) {
 		}
 	})
 }
+
+func TestReferences_TemplateRenameMeetsOfflineEdits(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		template := func(name, language string) string {
+			return master.mustCreate(t, "message_template", api.Fields{"name": name, "language": language, "body": "Hi"})
+		}
+		welcome, promo := template("Welcome", "en"), template("Promo", "fr")
+		_, err := master.api.Patch(t.Context(), "message_template", promo, "", api.Fields{"name": "welcome"}, 0)
+		wantCode(t, err, crm.CodeInvalid)
+		passTime(10 * time.Second)
+		master.stop()
+		campaign, err := branch.api.Create(t.Context(), "campaign", api.Fields{"name": "News", "template": "Welcome"}, 0)
+		must(t, err)
+		_, err = branch.api.Patch(t.Context(), "message_template", promo, "", api.Fields{"name": "Sale"}, 0)
+		must(t, err)
+		branch.stop()
+		master = startNode(t, master.settings)
+		eventually(t, master.app.Ready)
+		master.mustPatch(t, "message_template", welcome, api.Fields{"name": "Hello"})
+		unseen := template("Promo", "es")
+		startNode(t, branch.settings)
+		passTime(time.Minute)
+		wantText(t, master.api, "campaign", campaign.Item.ID, "template", "Hello")
+		wantText(t, master.api, "message_template", unseen, "name", "Sale")
+		late := master.mustCreate(t, "campaign", api.Fields{"name": "Late", "template": "Promo"})
+		wantText(t, master.api, "campaign", late, "template", "Sale")
+	})
+}
+
+func TestReferences_PriorityLevelIsRenamedWithItsLevel(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n, _ := newPair(t)
+		urgent := n.mustCreate(t, "service_level", api.Fields{"code": "gold/urgent"})
+		n.mustPatch(t, "service_level", n.mustCreate(t, "service_level", api.Fields{"code": "gold"}), api.Fields{"code": "premium"})
+		wantText(t, n.api, "service_level", urgent, "code", "premium/urgent")
+	})
+}

@@ -6,5 +6,5 @@ import "github.com/tradepost-crm/tradepost/app"
 
 // Validators returns the validators of this package, for [app.Config].
 func Validators() []app.Validator {
-	return []app.Validator{validateFeedback, validateViews, normalizeTimeZones, app.NormalizePhones, app.ValidateBirthDates}
+	return []app.Validator{validateFeedback, validateViews, renamePriorityLevels, normalizeTimeZones, app.NormalizePhones, app.ValidateBirthDates}
 }

@@ -136,7 +136,8 @@ func (dr *Draft) Set(r *crm.Record, f crm.FieldID, v crm.Value) {
 	if c == nil && v.IsNull() || c != nil && c.Stamp.Derived() && c.Value.Equal(v) {
 		return
 	}
-	dr.d.edit(r).SetCell(crm.Cell{Field: f, Value: v, Stamp: crm.Stamp{Rev: dr.d.env.Rev, HLC: dr.d.env.HLC}})
+	stamp := crm.Stamp{Rev: dr.d.env.Rev, HLC: dr.d.env.HLC}
+	dr.d.edit(r).SetCell(crm.Cell{Field: f, Value: v, Stamp: stamp, Elems: crm.ElemStamps(v, stamp)})
 }
 
 // Enter stores v as if the mutation's author had entered it. Unlike a derived value, it is not overwritten

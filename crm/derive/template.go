@@ -1,45 +1,84 @@
 package derive
 
 import (
+	"slices"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// followTemplateRenames updates the campaigns, mailboxes and other records that name a template, once its last
-// translation is renamed.
+// CurrentTemplateName returns the name of the template that has or last had the given one, or else name itself.
+func CurrentTemplateName(v crm.View, name crm.Value) (crm.Value, error) {
+	e, current := v.Schema().LookupTarget(crm.LookupTemplate)
+	if e == nil || e.Field("former_names") == nil || name.IsNull() {
+		return name, nil
+	}
+	for _, err := range v.Having(e, current, name) {
+		return name, err
+	}
+	for t, err := range v.Having(e, e.Field("former_names"), crm.ChoicesValue(name.Str())) {
+		if err != nil {
+			return name, err
+		}
+		return t.Value(current.ID), nil
+	}
+	return name, nil
+}
+
+// followTemplateRenames applies the new name of a template to its translations and to the records that name it. That
+// includes translations that the author had not seen, and references that were made before the rename reached a branch.
 func followTemplateRenames(d *decide.Draft) error {
-	e, name := d.Schema().LookupTarget(crm.LookupTemplate)
-	if e == nil {
+	templates, name := d.Schema().LookupTarget(crm.LookupTemplate)
+	if templates == nil || templates.Field("former_names") == nil {
 		return nil
 	}
 	for was, now := range d.Changes() {
-		if now.Entity != e.ID || was == nil || was.Deleted || now.Deleted || was.Value(name.ID).Equal(now.Value(name.ID)) {
-			continue
+		var err error
+		switch {
+		case now.Deleted:
+		case now.Entity != templates.ID:
+			err = updateTemplateReferences(d, now)
+		case was != nil && !was.Deleted && d.SetByOp(now, name) && !was.Value(name.ID).Equal(now.Value(name.ID)):
+			err = renameTemplate(d, templates, name, was.Value(name.ID), now.Value(name.ID))
 		}
-		from, to := was.Value(name.ID), now.Value(name.ID)
-		inUse := false
-		for t, err := range d.Having(e, name, from) {
-			if err == nil {
-				t, err = d.Record(e.ID, t.ID) // as the mutation leaves it
-			}
-			if err != nil {
-				return err
-			}
-			inUse = inUse || !t.Deleted && !t.Value(name.ID).Equal(to)
-		}
-		if !inUse {
-			if err := replaceTemplateName(d, from, to); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func replaceTemplateName(d *decide.Draft, from, to crm.Value) error {
+func updateTemplateReferences(d *decide.Draft, r *crm.Record) error {
+	for _, f := range entityOf(d, r).Fields {
+		if f.Lookup != crm.LookupTemplate || !d.SetByOp(r, f) || d.AtMaster() {
+			continue
+		}
+		current, err := CurrentTemplateName(d.Before(), r.Value(f.ID))
+		if err != nil {
+			return err
+		}
+		if !current.Equal(r.Value(f.ID)) {
+			d.Set(r, f.ID, current)
+		}
+	}
+	return nil
+}
+
+func renameTemplate(d *decide.Draft, templates *crm.Entity, name *crm.Field, from, to crm.Value) error {
+	former := templates.Field("former_names")
+	otherNames := func(t *crm.Record) []string {
+		isFrom := func(s string) bool { return crm.FoldText(s) == crm.FoldText(from.Str()) }
+		return slices.DeleteFunc(slices.Clone(t.Value(former.ID).Set()), isFrom)
+	}
+	for t, err := range d.Having(templates, former, crm.ChoicesValue(from.Str())) { // a former name has one meaning
+		if err != nil {
+			return err
+		}
+		d.Set(t, former.ID, crm.ChoicesValue(otherNames(t)...))
+	}
 	for _, e := range d.Schema().Entities {
 		for _, f := range e.Fields {
-			if f.Lookup != crm.LookupTemplate || !f.Indexed {
+			if f != name && (f.Lookup != crm.LookupTemplate || !f.Indexed) {
 				continue
 			}
 			for r, err := range d.Having(e, f, from) {
@@ -48,6 +87,12 @@ func replaceTemplateName(d *decide.Draft, from, to crm.Value) error {
 				}
 				if !d.SetByOp(r, f) {
 					d.Set(r, f.ID, to)
+				}
+				if f != name {
+					continue
+				}
+				if names := crm.ChoicesValue(append(otherNames(r), from.Str())...); former.Check(names) == nil {
+					d.Set(r, former.ID, names)
 				}
 			}
 		}

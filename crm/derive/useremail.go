@@ -20,7 +20,7 @@ func recordFormerEmails(d *decide.Draft) error {
 		old := crm.FoldCase(was.Value(email.ID).Str())
 		addresses := crm.ChoicesValue(append([]string{old}, now.Value(former.ID).Set()...)...)
 		if old != crm.FoldCase(now.Value(email.ID).Str()) && former.Check(addresses) == nil { // a full list must not block the change
-			d.Enter(now, former.ID, addresses)
+			d.Set(now, former.ID, addresses)
 		}
 	}
 	return nil

@@ -39,6 +39,7 @@ func TestSchema_EveryLabelIsInTheApp(t *testing.T) {
 			}
 		}
 	}
+	delete(ids, "choice/north") // the fixture's team, which is not built in
 	for id := range ids {
 		if !strings.Contains(string(list), strconv.Quote(id)) {
 			t.Errorf("%s is missing from the web app's list of labels to translate", id)

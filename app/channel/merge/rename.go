@@ -10,7 +10,7 @@ import (
 )
 
 // RenameTranslations is an app.Validator that extends the renaming of a template to its other translations. The actor
-// needs permission to edit all of them.
+// needs permission to edit all of them. It refuses the name of another template.
 func RenameTranslations(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	e, name := rd.Schema().LookupTarget(crm.LookupTemplate)
 	if e == nil {
@@ -31,6 +31,14 @@ func RenameTranslations(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		newName := op.Draft().Value(name.ID)
 		if old == nil || old.Deleted || old.Value(name.ID).Equal(newName) {
 			continue
+		}
+		for other, err := range rd.Having(e, name, newName) {
+			if err != nil {
+				return err
+			}
+			if name.EqualityKey(other.Value(name.ID)) != name.EqualityKey(old.Value(name.ID)) {
+				return app.Invalid("name", "the name %q is already in use; choose another", app.Truncate(newName.Str()))
+			}
 		}
 		for t, err := range rd.Having(e, name, old.Value(name.ID)) {
 			if err != nil {

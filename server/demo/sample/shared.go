@@ -23,6 +23,10 @@ func (c *Company) Shared() []crm.Request {
 	return append(teams, pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(ops, 1)))...)
 }
 
+func teamKey(name string) string {
+	return (&crm.Setting{ID: sharedID(catalog.Team, name).String(), Name: name}).KeyWithID()
+}
+
 func (c *Company) teamOps() (ops []crm.Op) {
 	var names []string
 	for _, b := range c.branches {
@@ -53,7 +57,7 @@ func (c *Company) userOps() []crm.Op {
 		add := func(u User, title, department, role string, manager User) {
 			serial++
 			ops = append(ops, create(catalog.User, u.ID, link("owner", manager.ID), cell{"email", crm.EmailValue(u.Email)}, text("name", u.Name),
-				text("site", b.Name), text("title", title), text("department", department), choice("team", b.City+" "+department), cell{"roles", crm.ChoicesValue(role)},
+				text("site", b.Name), text("title", title), text("department", department), choice("team", teamKey(b.City+" "+department)), cell{"roles", crm.ChoicesValue(role)},
 				text("time_zone", b.country.zone), b.clockChanges(), phone("phone", b.country.phone, serial)))
 		}
 		add(b.manager, "Branch manager", "Sales", "manager", User{})

@@ -156,6 +156,9 @@ export function optionsOf(field: Field, current: unknown): { value: string; labe
   const all = (field.options ?? []).map((o) => ({ value: o.value, label: o.label ?? o.value }));
   const resultOf = (name: unknown) => field.settings?.find((s) => s.name === name)?.result;
   if (field.settings) return all.filter((o) => mayFollow(resultOf(current), resultOf(o.value)));
+  // A level such as gold/urgent applies through gold.
+  if (field.source === "service_level")
+    return all.filter((o) => o.value === current || !/\/(low|normal|high|urgent)$/i.test(o.value));
   if (!field.moves || !current) return all;
   return all.filter(
     (o) => o.value === current || field.moves?.some(([from, to]) => from === current && to === o.value),
