@@ -486,3 +486,14 @@ func TestDocumentConversion_DoesNotDivideAmounts(t *testing.T) {
 	fx.wantError(fx.convert("order/o", "invoice/x", sales.DocumentConversion{}, "4=1"), crm.CodeInvalid, "select its full quantity")
 	fx.must(fx.convert("order/o", "shipment/x", sales.DocumentConversion{}, "4=1"))
 }
+
+func TestDocumentConversion_NumbersLinesWithoutANumber(t *testing.T) {
+	fx := newFixture(t)
+	fx.create("quote/q", "account=acme", "quote_date=2026-02-01")
+	fx.create("quote_line/1", "quote=q", "quantity=7", "unit_price=1 EUR")
+	fx.create("quote_line/2", "quote=q", "line_number=2", "quantity=5", "unit_price=1 EUR")
+	fx.must(fx.convert("quote/q", "order/o", sales.DocumentConversion{}))
+	if got := fx.lines("order/o"); got != "2=5 3=7" {
+		t.Errorf("got order lines %s, want 2=5 3=7", got)
+	}
+}

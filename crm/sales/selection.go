@@ -30,6 +30,7 @@ func (c *converter) selectLines() error {
 	slices.SortFunc(lines, func(a, b *crm.Record) int {
 		return cmp.Or(crm.Compare(number(a), number(b)), strings.Compare(string(a.ID[:]), string(b.ID[:])))
 	})
+	lines = c.numberLines(lines)
 	c.lineCount, c.coversAll, c.isLast = len(lines), true, true
 	unmatched := slices.Clone(c.Portions)
 	for _, l := range lines {
@@ -63,6 +64,27 @@ func (c *converter) selectLines() error {
 		return c.reject(crm.CodeNotFound, "there is no line %q, or the number is ambiguous; specify the line ID", unmatched[0].Line)
 	}
 	return nil
+}
+
+// numberLines puts the lines without a number last, as documents show them, and returns copies of them with the next
+// numbers. The new lines have derived IDs, so only a number keeps their order. lines must be sorted by number.
+func (c *converter) numberLines(lines []*crm.Record) []*crm.Record {
+	f := c.sourceLine.Field("line_number")
+	if f == nil {
+		return lines
+	}
+	out, last := slices.DeleteFunc(slices.Clone(lines), func(l *crm.Record) bool { return l.Value(f.ID).IsNull() }), int64(0)
+	if len(out) > 0 {
+		last = out[len(out)-1].Value(f.ID).Int()
+	}
+	for _, l := range lines {
+		if l.Value(f.ID).IsNull() {
+			l, last = l.Clone(), last+1
+			l.SetCell(crm.Cell{Field: f.ID, Value: crm.IntegerValue(last), Stamp: l.Stamp})
+			out = append(out, l)
+		}
+	}
+	return out
 }
 
 // checkQuantity returns an error if the requested quantity of a line is not available.
