@@ -87,6 +87,7 @@ func (f *finder) lastChange(rec *crm.Record) (ev event, ok bool) {
 		field := e.FieldByID(c.Field)
 		switch {
 		case c.Field < crm.FirstField || field == nil || field.Retired || !f.byOther(c.Stamp):
+		case e.Name == "activity" && strings.HasPrefix(field.Name, "delivery"): // a failure has its own notification
 		case ok && sameEdit(c.Stamp, last):
 			ev.fields = append(ev.fields, field.Name)
 		case !ok || c.Stamp.HLC > last.HLC:
