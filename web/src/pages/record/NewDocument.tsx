@@ -86,6 +86,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     items: noItems,
     draft: linesDraft,
     documentOps: valid && !saving ? [createOp] : undefined,
+    canPreview: valid && !saving,
   });
 
   // copyFromAccount copies the addresses, payment terms, currency and price book of an account into the

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Accordion, Alert, Group, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
-import { useSchema } from "../../api/hooks";
+import { useItem, useSchema } from "../../api/hooks";
 import type { Section } from "../../api/overview";
 import type { Entity, Field, Item, RecordRef } from "../../api/types";
 import { NewButton } from "../../ui/form/NewButton";
@@ -87,6 +87,12 @@ function RelatedList({ entity, field, id, title }: Relation & { id: string; titl
     queryFn: ({ signal }) =>
       fetchPage(entity.name, { filter: `${field.name} == "${id}"`, limit: 20, expand: "*" }, signal),
   });
+  const parent = useItem(field.target ?? "", id).data;
+  // A new record is for the same customer as the one that it is added to.
+  const customer = entity.fields
+    .filter((f) => ["account", "contact"].includes(f.name) && !f.read_only && parent?.[f.name])
+    .map((f) => [f.name, parent?.[f.name]]);
+  const prefill = { ...Object.fromEntries(customer), [field.name]: { id, title } };
   if (list.error) return <Alert color="red">{list.error.message}</Alert>;
   if (!list.data) return <RowsSkeleton rows={1} />;
   return (
@@ -105,7 +111,7 @@ function RelatedList({ entity, field, id, title }: Relation & { id: string; titl
             </ViewAllLink>
           )}
         </Text>
-        <NewButton entity={entity.name} prefill={{ [field.name]: { id, title } }} size="compact-sm" variant="subtle" />
+        <NewButton entity={entity.name} prefill={prefill} size="compact-sm" variant="subtle" />
       </Group>
     </>
   );

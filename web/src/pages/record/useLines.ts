@@ -33,6 +33,7 @@ interface Options {
   items: Item[];
   draft: DraftState;
   documentOps?: Op[];
+  canPreview?: boolean; // false while a new document is incomplete
 }
 
 const noOps: Op[] = [];
@@ -48,6 +49,7 @@ export function useLines({
   items,
   draft,
   documentOps = noOps,
+  canPreview = true,
 }: Options): LinesState {
   const [errors, setErrors] = useState<RowErrors>({});
   const sheet = sheetOf(items, draft, currency);
@@ -58,12 +60,14 @@ export function useLines({
   );
   const validOps = ops.filter((_, i) => !invalidRowKeys.has(rowKeys[i] ?? ""));
   const hasOps = documentOps.length + validOps.length > 0;
-  const preview = useMutationPreview(hasOps ? [...documentOps, ...validOps] : undefined);
+  const preview = useMutationPreview(canPreview && hasOps ? [...documentOps, ...validOps] : undefined);
 
   // Confirming an order reserves stock and credit. Preview the confirmation to warn about a shortfall early.
   const confirmOp: Op = { op: "patch", entity: "order", record: id, fields: { status: "confirmed" } };
   const canConfirm = document.name === "order" && ["draft", "open"].includes(status) && items.length + ops.length > 0;
-  const confirmationPreview = useMutationPreview(canConfirm ? [...documentOps, ...validOps, confirmOp] : undefined);
+  const confirmationPreview = useMutationPreview(
+    canPreview && canConfirm ? [...documentOps, ...validOps, confirmOp] : undefined,
+  );
   const orderAwaitingApproval = [...confirmationPreview.records, ...preview.records].find(
     (r) => r.id === id && r.approval === "waiting",
   );

@@ -29,7 +29,9 @@ export function TerritoriesPage() {
   const customerCount = useCustomerCount();
   const currentSite = useStatus().data?.site;
   const isStoredHere = (code: string) =>
-    isMaster || code === "shared" || sites.data?.find((s) => s.name === currentSite)?.territories.includes(code) !== false;
+    isMaster ||
+    code === "shared" ||
+    sites.data?.find((s) => s.name === currentSite)?.territories.includes(code) !== false;
   const error = territories.error ?? sites.error;
   const assignable = (territories.data ?? []).filter((t) => t.code !== "headoffice" && t.code !== "shared");
   // The built-in territories are listed while they have customers or there is no other.
