@@ -89,7 +89,7 @@ func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, 
 	receipt, err := a.cfg.Node.Commit(ctx, req)
 	receipt.Intent, receipt.Result = req.Intent, req.Result
 	if err = cmp.Or(RejectionError(req.Intent, receipt.Outcome), err); err != nil {
-		return receipt, a.auditFailure(c, schema, req, err)
+		return receipt, a.auditFailure(c, schema, req, nameKeyHolder(ctx, a, c, err))
 	}
 	return receipt, nil
 }

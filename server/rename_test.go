@@ -150,3 +150,17 @@ func TestReferences_PriorityLevelIsRenamedWithItsLevel(t *testing.T) {
 		wantText(t, n.api, "service_level", urgent, "code", "premium/urgent")
 	})
 }
+
+func TestReferences_DuplicateKeyNamesTheRecord(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		master.mustCreate(t, "product", api.Fields{"code": "N1", "name": "Net"})
+		passTime(10 * time.Second)
+		for _, n := range []*testNode{master, branch} {
+			_, err := n.api.Create(t.Context(), "product", api.Fields{"code": "N1", "name": "Rope"}, 0)
+			if !strings.Contains(fmt.Sprint(err), `product "Net"`) {
+				t.Errorf("%s: got %v, want the name of the other product", n.id.Role, err)
+			}
+		}
+	})
+}
