@@ -10,7 +10,7 @@ var reservedNames = []string{
 	"mass-updates", "raft", "recovery", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "updates", "views", "wan",
 	"calls", "channel-refusals", "phone-lines", "web-forms",
 	"job-queue", "webhooks", "workflows", "workflow-runs", "workflow-templates",
-	"emails", "mailboxes",
+	"emails", "mailboxes", "mail-server", "company-settings",
 	"analytics", "insights",
 }
 
