@@ -92,6 +92,41 @@ func findAsWritten(rd *store.Reader, e *crm.Entity, f *crm.Field, values []crm.V
 	return nil
 }
 
+// findByOtherNames calls fn with each live record of e that is also known by a wanted name: a user by the first name, and
+// any other record by the name of one that was merged into it.
+func findByOtherNames(rd *store.Reader, e *crm.Entity, wanted func(crm.Value) bool, fn func(*crm.Record, crm.Value)) error {
+	if e.Name == "user" {
+		return findAll(rd, e, nil, func(user *crm.Record) {
+			if first, _, _ := strings.Cut(e.TitleOf(user), " "); wanted(crm.TextValue(first)) {
+				fn(user, crm.TextValue(first))
+			}
+		})
+	}
+	merges := rd.Schema().EntityByID(crm.EntityMerge)
+	if merges == nil {
+		return nil
+	}
+	for merge, err := range rd.Scan(merges) {
+		if err != nil {
+			return err
+		}
+		name := merge.Value(crm.MergeTitle)
+		if merge.Value(crm.MergeEntity).Str() != e.Name || merge.Value(crm.MergeStatus).Str() != crm.StatusMerged || !wanted(name) {
+			continue
+		}
+		id, err := crm.ParseRecordID(merge.Value(crm.MergeRecord).Str())
+		if err != nil {
+			return err
+		}
+		if survivor, err := rd.Survivor(e.ID, id); err != nil {
+			return err
+		} else if survivor != nil && !survivor.Deleted {
+			fn(survivor, name)
+		}
+	}
+	return nil
+}
+
 // bestCandidates returns the ids of the candidates whose value is spelled like v. If there are none, or the
 // field declares that case is irrelevant, it returns all.
 func bestCandidates(f *crm.Field, v crm.Value, candidates []candidate) (ids []crm.RecordID) {

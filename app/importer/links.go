@@ -81,7 +81,16 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 			add(survivor, l.value)
 		}
 	}
-	return nil
+	missing := map[linkKey]bool{}
+	for _, l := range list {
+		if lookupField == nameField(e) && !r.hasTarget(l) {
+			missing[l.key()] = true
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return findByOtherNames(rd, e, func(v crm.Value) bool { return missing[linkKeyOf(lookupField, v)] }, add)
 }
 
 func addCandidate(list []candidate, c candidate) []candidate {

@@ -95,16 +95,17 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 	if err := m.checkDistinctTargets(); err != nil {
 		return nil, err
 	}
+	if err := m.chooseLinkKeys(); err != nil {
+		return nil, err
+	}
+	m.addFallbacks()
+	m.addCompanyDetails()
 	if len(m.unmapped) > 0 && !spec.IgnoreUnmapped && !m.isVObject && m.preset == nil {
 		return nil, m.unmappedError()
 	}
 	if m.key == nil && spec.Mode == api.ImportUpdate {
 		return nil, usageError("--key", "an update needs a key to identify each record; map a column to external_id or pass --key")
 	}
-	if err := m.chooseLinkKeys(); err != nil {
-		return nil, err
-	}
-	m.addFallbacks()
 	return m, nil
 }
 

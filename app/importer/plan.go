@@ -152,6 +152,11 @@ func (m *mapping) eachColumn(yield func(i int, path string)) {
 			yield(i, path)
 		}
 	}
+	for _, link := range m.links {
+		for lm := range link.fallback.lookups() {
+			(&mapping{pathPrefix: lm.mapping.pathPrefix, targets: lm.details()}).eachColumn(yield)
+		}
+	}
 	for _, i := range m.keyFrom {
 		yield(i, m.key.Name)
 	}

@@ -221,9 +221,10 @@ type PreviewRow struct {
 
 // A PreviewLink is a record that an import creates because a row links to it.
 type PreviewLink struct {
-	Entity string     `json:"entity"`
-	Title  string     `json:"title"`
-	Owner  *RecordRef `json:"owner,omitempty"`
+	Entity  string     `json:"entity"`
+	Title   string     `json:"title"`
+	Owner   *RecordRef `json:"owner,omitempty"`
+	Details []string   `json:"details,omitempty"` // the other cells that it gets
 }
 
 // An InvalidRow is a row that failed, or would fail.

@@ -41,3 +41,29 @@ Wren,,,,,
 		t.Errorf("a column of an export must not create accounts: %+v", got)
 	}
 }
+
+func TestImportCompaniesWithPeople(t *testing.T) {
+	d := newTestNode(t)
+	importCounting(t, d, api.JobCounts{Created: 3}, "user", "name,email\nConor Daly,c@example.com\nJon Ek,j@example.com\nJon Oak,o@example.com\n")
+	const old, kept = "019b76da-a801-7329-adab-29a127995651", "019b76da-a801-7329-adab-29a127995652"
+	importCounting(t, d, api.JobCounts{Created: 2}, "account", "id,name\n"+old+",Euro\n"+kept+",Euro Foods\n", "--key", "id")
+	mustRun(t, d, "duplicate", "merge", "account", old, kept, "--yes")
+	const file = `Company,Last Name,Owner,Address,Town,Eircode,VAT No,Company Phone
+Deli,Murphy,Conor,12 Main St,Cork,T12 X2Y3,IE6388047V,+353 21 427 1234
+Deli,Walsh,,,,,,
+Euro,Berg,,1 Quay,Cobh,,IE1234567T,
+Deli,Twice,Jon,,,,,
+`
+	preview := tradepost(t, d, "", "import", "contact", tempCSV(t, file), "--dry-run").stdout
+	for _, want := range []string{"account Deli, IE6388047V", "T12 X2Y3 (owner: Conor Daly)", `more than one user has the name "Jon"`} {
+		if !strings.Contains(preview, want) {
+			t.Errorf("the dry run does not show %q:\n%s", want, preview)
+		}
+	}
+	importCounting(t, d, api.JobCounts{Created: 3, Linked: 1, Failed: 1}, "contact", file)
+	wantExportedRows(t, d, "account", "name", `vat_number == "IE6388047V" && phone != null && billing_address.postal_code == "T12 X2Y3"`, "Deli")
+	wantExportedRows(t, d, "contact", "last_name", `account.name == "Euro Foods" && account.vat_number == null && mailing_address.city == "Cobh"`, "Berg")
+
+	importCounting(t, d, api.JobCounts{Created: 1, Linked: 1}, "contact", "Company,Name,Street,City,Company City\nMill,Al Roe,2 Home Rd,Bray,Naas\n")
+	wantExportedRows(t, d, "account", "name", `billing_address.city == "Naas" && billing_address.street == null`, "Mill")
+}

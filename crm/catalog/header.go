@@ -97,6 +97,7 @@ var partSuffixes = []struct {
 	{"city", City}, {"town", City}, {"locality", City}, {"ville", City}, {"ort", City},
 	{"stateregion", State}, {"stateprovince", State}, {"state", State}, {"province", State}, {"region", State}, {"county", State},
 	{"postalcode", PostalCode}, {"zipcode", PostalCode}, {"postcode", PostalCode}, {"zip", PostalCode}, {"plz", PostalCode},
+	{"eircode", PostalCode}, {"pincode", PostalCode}, {"postleitzahl", PostalCode},
 	{"countryregion", Country}, {"countrycode", Country}, {"country", Country}, {"pays", Country},
 }
 

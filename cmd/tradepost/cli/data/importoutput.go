@@ -129,7 +129,7 @@ func writePreview(w io.Writer, rows []api.PreviewRow) {
 	for _, row := range rows {
 		var created []string
 		for _, l := range row.Creates {
-			created = append(created, fmt.Sprintf("%s %s (owner: %s)", l.Entity, l.Title, name(l.Owner)))
+			created = append(created, fmt.Sprintf("%s %s (owner: %s)", l.Entity, strings.Join(append([]string{l.Title}, l.Details...), ", "), name(l.Owner)))
 		}
 		g.Add(row.Line, row.Outcome, name(row.Owner), strings.Join(created, ", "))
 	}

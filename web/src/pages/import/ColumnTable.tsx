@@ -3,7 +3,7 @@ import { Badge, Select, Table, Text } from "@mantine/core";
 import type { ImportColumn, PreviewRow } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
 import classes from "./import.module.css";
-import { type ImportSettings, joinedColumns, mappedPathOf, mappingTargetsOf } from "./settings";
+import { type ImportSettings, joinedColumns, linkedPathLabel, mappedPathOf, mappingTargetsOf } from "./settings";
 
 interface Props {
   schema: Schema;
@@ -21,7 +21,9 @@ export function ColumnTable({ schema, entity, setup, columns, rows, duplicates, 
   const fieldOptions = (path: string) => [
     { value: "", label: i18n.t("Do not import") },
     ...targets,
-    ...(path && !targets.some((t) => t.value === path) ? [{ value: path, label: path }] : []),
+    ...(path && !targets.some((t) => t.value === path)
+      ? [{ value: path, label: linkedPathLabel(schema, entity, path) }]
+      : []),
   ];
   const sampleValues = (i: number, first = "") =>
     [...new Set([first, ...rows.map((r) => r.cells[i]?.trim() ?? "")].filter(Boolean))].slice(0, 3).join(" · ");

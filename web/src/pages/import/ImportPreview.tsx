@@ -18,8 +18,8 @@ export function ImportPreview({ schema, entity, rows }: { schema: Schema; entity
   const newRecords = (row: PreviewRow) =>
     (row.creates ?? [])
       .filter((link) => link === links.find((l) => l.entity === link.entity && l.title === link.title)) // created once
-      .map(({ entity: name, title, owner }) => {
-        const record = `${schema.entities.find((e) => e.name === name)?.label ?? name}: ${title}`;
+      .map(({ entity: name, title, owner, details }) => {
+        const record = `${schema.entities.find((e) => e.name === name)?.label ?? name}: ${[title, ...(details ?? [])].join(" · ")}`;
         return owner?.title ? i18n.t("{record} (owner: {owner})", { record, owner: owner.title }) : record;
       })
       .join(", ");

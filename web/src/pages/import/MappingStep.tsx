@@ -34,6 +34,12 @@ const commonEntities = ["account", "contact", "lead", "opportunity", "product"];
 // MappingStep asks for the target entity and the column mapping, and previews the result.
 export function MappingStep({ job, schema, entity, setup, onChange, onChecked }: Props) {
   const analysis = useFileAnalysis(job.id, entity?.name ?? "", setup.encoding, setup.delimiter, entity !== undefined);
+  const maySuggest = (!entity || entity.name === "account") && schema.entities.some((e) => e.name === "contact");
+  const asContacts = useImportPreview(job.id, { entity: "contact", ignore_unmapped: true }, maySuggest).data?.profile;
+  const suggestContacts =
+    maySuggest &&
+    asContacts?.creates_links &&
+    asContacts.columns.some((c) => c.paths?.some((p) => p.endsWith("last_name")));
   const entityOptions = schema.entities
     .filter((e) => !e.system)
     .map((e) => ({ value: e.name, label: pluralOf(e) }))
@@ -60,11 +66,22 @@ export function MappingStep({ job, schema, entity, setup, onChange, onChecked }:
           {entityOptions
             .filter(({ value }) => commonEntities.includes(value))
             .map(({ value, label }) => (
-              <Button key={value} variant="default" onClick={() => onChange(value, emptySettings)}>
+              <Button
+                key={value}
+                variant={suggestContacts && value === "contact" ? "filled" : "default"}
+                onClick={() => onChange(value, emptySettings)}
+              >
                 {label}
               </Button>
             ))}
         </Group>
+      )}
+      {suggestContacts && (
+        <Text size="sm">
+          {i18n.t(
+            "This file has people and their companies. Import it as contacts, and the missing accounts are created too.",
+          )}
+        </Text>
       )}
       {analysis.error && (
         <Alert color="red" title={i18n.t("The file cannot be imported into the selected object")}>

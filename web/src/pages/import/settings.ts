@@ -120,6 +120,14 @@ export function mappingTargetsOf(schema: Schema, entity: Entity): MappingTarget[
   return [...fullName, ...writableFields.flatMap((field) => fieldTargets(schema, field)), ...currency];
 }
 
+// linkedPathLabel names a field of a linked record, such as account.vat_number. It returns any other path unchanged.
+export function linkedPathLabel(schema: Schema, entity: Entity, path: string): string {
+  const link = fieldOf(entity, rootFieldOf(path));
+  const linked = schema.entities.find((e) => e.name === link?.target);
+  const target = linked && mappingTargetsOf(schema, linked).find((t) => `${link?.name}.${t.value}` === path);
+  return target ? `${link?.label}: ${target.label}` : path;
+}
+
 function fieldTargets(schema: Schema, field: Field): MappingTarget[] {
   if (field.kind === "address") {
     return Object.entries(addressPartLabels()).map(([part, label]) => ({
