@@ -74,6 +74,7 @@ test("an administrator invites a user, who sets a password", async ({ cluster, b
   await dialog.getByLabel(/^Email/).fill("eva@example.com");
   await dialog.getByLabel("Name").fill("Eva Novak");
   await dialog.getByLabel("Roles").click();
+  await page.keyboard.press("Backspace"); // removes the default role
   await page.getByRole("option", { name: "service" }).click();
   await page.keyboard.press("Escape");
   await dialog.getByLabel("Send by email").uncheck();

@@ -35,7 +35,6 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await page.getByText("This file cannot be used as a logo").waitFor();
   await upload(image);
   await page.getByRole("img", { name: "Logo" }).waitFor();
-  await choose(page, "Currency", "GBP");
   await choose(page, "Time zone", "Europe/London");
   await page.getByLabel("Street").fill("1 Quay Street");
   await checkPage(page, "company");
@@ -50,8 +49,6 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await click(page, "Add another user");
   await dialog.getByLabel("Email").nth(1).fill("tom@example.com");
   await dialog.getByLabel("Full name").nth(1).fill("Tom Reed");
-  await choose(page, "Roles", "sales");
-  await page.keyboard.press("Escape");
   await click(page, "Create invitation links");
   const invitation = await dialog.getByLabel("Link for tom@example.com").inputValue();
   await dialog.getByLabel("Email").fill("priya@example.com");

@@ -88,7 +88,7 @@ async function completeWizard({ admin, company }: Day, link: string) {
   await admin.fill({ "Company name": company.name, ...company.details });
   await admin.upload("Upload logo", "logo.png", "image/png", logo);
   await admin.page.getByRole("img", { name: "Logo" }).waitFor();
-  await admin.choose(admin.field("Currency"), company.currency);
+  expect(await admin.field("Currency").inputValue()).toContain(company.currency);
   await admin.screenshot("wizard");
   await admin.press("Finish setup");
   await admin.sees(admin.t("{done} of {total} done", { done: 0, total: 6 }));
@@ -103,7 +103,6 @@ async function inviteByEmail({ admin, seller, company, smtp }: Day) {
   await admin.screenshot("mail");
 
   await nextStep(admin, "Invite your colleagues");
-  await admin.choose(admin.field("Roles"), "sales");
   await admin.fill({ Email: "tom@example.com", "Full name": "Tom Reed" });
   await admin.screenshot("invite");
   await admin.press("Send invitations");

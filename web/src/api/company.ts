@@ -6,9 +6,9 @@ import { fetchAll } from "./users";
 export const letterheadQuery = queryOptions({
   queryKey: ["list", "letterhead", "default"],
   queryFn: async ({ signal }) =>
-    (await fetchAll("letterhead", { fields: "name,site,logo,address,tax_number,bank_details" }, signal)).find(
-      (item) => !item.site,
-    ) ?? null,
+    (
+      await fetchAll("letterhead", { fields: "name,site,logo,address,tax_number,registration,bank_details" }, signal)
+    ).find((item) => !item.site) ?? null,
 });
 
 // hasRecords reports whether at least count records match a filter.

@@ -13,6 +13,7 @@ import {
   TextInput,
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
+import countryToCurrency from "country-to-currency";
 import { useMemo, useState } from "react";
 import { get, Problem } from "../../api/client";
 import type { Api } from "../../api/types";
@@ -39,7 +40,10 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
   // A draft keeps the record versions that the user saw, so that a concurrent change is detected.
   const [draft, setDraft] = useState<{ base: Company; values: Settings }>();
   const initial = { base: company, values: isSetup ? suggest(company.settings) : company.settings };
-  const { base, values } = draft ?? initial;
+  const { base, values: entered } = draft ?? initial;
+  // During setup, the currency follows the country until the user chooses one.
+  const localCurrency = isSetup && (countryToCurrency as Record<string, string>)[entered.country];
+  const values = { ...entered, currency: entered.currency || localCurrency || "" };
   const set = (name: keyof Settings) => (value: string | null) =>
     setDraft((old = initial) => ({ ...old, values: { ...old.values, [name]: value ?? "" } }));
   const [dependents, setDependents] = useState<Api["Dependent"][]>(); // set while a new currency awaits confirmation
@@ -109,6 +113,7 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
                 <TextInput {...text("postal_code")} label={i18n.t("Postal code")} />
                 <TextInput {...text("state")} label={i18n.t("State or region")} />
                 <TextInput {...text("tax_number")} label={i18n.t("VAT or tax number")} />
+                <TextInput {...text("registration")} label={i18n.t("Registration number")} />
                 <Textarea {...text("bank_details")} rows={2} label={i18n.t("Bank details")} />
               </SimpleGrid>
             </Fieldset>

@@ -28,6 +28,10 @@ type Input = Api["MailServerInput"];
 
 const isLoopback = (address = "") => /^(https?:\/\/)?(localhost|127\.[\d.]+|\[::1\])([:/]|$)/i.test(address);
 
+// sentenceOf omits the code and the name of the setting, because the form highlights its input.
+const sentenceOf = (error: Error) =>
+  (error instanceof Problem ? error.text : error.message).replace(/^./, (first) => first.toUpperCase());
+
 // MailServerPage sets up the SMTP server through which the company sends email.
 export function MailServerPage() {
   const { data, error } = useQuery({
@@ -168,7 +172,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
               />
             </SimpleGrid>
           </details>
-          <ErrorAlert error={save.error} />
+          {save.error && <Alert color="red">{sentenceOf(save.error)}</Alert>}
           <Group>
             <Button type="submit" loading={save.isPending}>
               {i18n.t("Save and send test email")}

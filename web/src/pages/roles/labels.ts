@@ -60,3 +60,16 @@ export function roleDescription(role: string): string {
       return i18n.t("Custom role");
   }
 }
+
+// roleLabel translates the name of a default role.
+export const roleLabel = (role: string): string =>
+  ({
+    admin: i18n.t("Administrator"),
+    manager: i18n.t("Manager"),
+    sales: i18n.t("Sales"),
+    service: i18n.t("Service"),
+    billing: i18n.t("Billing"),
+    shipping: i18n.t("Shipping"),
+    auditor: i18n.t("Auditor"),
+    data_protection: i18n.t("Data protection"),
+  })[role] ?? role;
