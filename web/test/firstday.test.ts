@@ -178,7 +178,7 @@ async function setUp(browser: Browser, company: Company): Promise<Day> {
   return day;
 }
 
-// sell takes a deal from the seller's home page to an order.
+// sell takes a deal from the seller's home page to an order, which wins it.
 async function sell({ seller, company }: Day, sale: Sale) {
   await seller.press("New opportunity");
   await seller.fill({ "label/Name": sale.name, "label/Amount": sale.net });
@@ -190,9 +190,6 @@ async function sell({ seller, company }: Day, sale: Sale) {
   await seller.screenshot(`${sale.name}-new`);
   await seller.press("Save");
   await seller.sees(company.stages.added);
-  await seller.press("Mark as won");
-  await seller.sees(seller.t("Reopen"));
-  await seller.sees(company.stages.won);
   await seller.screenshot(`${sale.name}-deal`);
 
   await seller.follow("Create quote");
@@ -273,8 +270,9 @@ async function checkHome(user: User, won: string) {
 async function checkReport(user: User, name: string, total: string) {
   await user.page.goto("/app/reports");
   await user.follow(name);
-  if (name.endsWith("by month")) await user.click(user.page.getByText(user.t("Show data")));
-  await user.sees(total, user.page.getByRole("main"));
+  const result = user.page.getByRole("region", { name: user.t("Result") });
+  await user.click(result.getByText(user.t("Table"), { exact: true }));
+  await user.sees(total, result);
   await user.screenshot(name);
 }
 
@@ -310,8 +308,10 @@ test("a British company gets from an empty directory to a paid invoice", { tags:
   checkClicks(day);
 
   await checkHome(day.seller, "£972");
+  await day.seller.click(day.seller.page.getByRole("link", { name: "Won this month" }));
+  await day.seller.sees(british.stages.won, day.seller.page.getByRole("row", { name: sale.name }));
   await checkReport(day.admin, "Won by month", "£971.97");
-  await checkReport(day.admin, "Revenue by month", "£971.97");
+  await checkReport(day.admin, "Invoiced by month", "£971.97 £161.09 £1,133.06");
 });
 
 test("a French company also sells in yen", async ({ browser }) => {
@@ -367,6 +367,7 @@ test("a French company also sells in yen", async ({ browser }) => {
   await checkHome(admin, "1 944 €");
   await checkReport(admin, "Won by month", "1 943,93 €"); // 971.97 + 155,514 / 160
   await checkReport(admin, "Revenue by month", "1 943,93 €"); // without tax
+  await checkReport(admin, "Invoiced by month", "2 268,34 €"); // 1,134.17 + 181,467 / 160
   await checkReport(admin, "Receivables", "500,00 €"); // 80,000 / 160
 
   // A row's error is in French, and names the value.
