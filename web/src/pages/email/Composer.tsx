@@ -42,8 +42,6 @@ interface Props {
   onClose: () => void;
 }
 
-const coverNote = () => `<p>${i18n.t("Please find the document attached.")}</p>`;
-
 // Composer writes an email about a record. Closing it keeps the text in the browser.
 export function Composer({ target, onClose }: Props) {
   const proposal = useQuery(proposalQuery(target));
@@ -71,7 +69,7 @@ function useValues({ entity, record }: EmailTarget, proposal: EmailDraft) {
     cc: proposal.cc ?? [],
     bcc: proposal.bcc ?? [],
     subject: proposal.subject || (number ? `${label} ${number}` : ""),
-    html: proposal.html || (hasPdf(entity) ? coverNote() : ""),
+    html: proposal.html ?? "",
     attach_pdf: hasPdf(entity),
     signed: true,
     missing: proposal.missing ?? [],
@@ -92,7 +90,7 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
   const [showCopies, setShowCopies] = useState(email.cc.length + email.bcc.length > 0);
   const [submitted, setSubmitted] = useState(false);
   const [startsInBody] = useState(email.subject !== "");
-  const [templateHtml, setTemplateHtml] = useState(coverNote);
+  const [templateHtml, setTemplateHtml] = useState(hasPdf(entity) ? proposal.html : "");
   const senders = useQuery(mailboxesQuery).data?.flatMap((m) => (m.can_send ? [m.address] : [])) ?? [];
   const offlineNotice = useOfflineNotice();
 
