@@ -87,7 +87,8 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 // Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
+	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
+		Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
 		Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
 

@@ -129,7 +129,8 @@ func withCurrency(rd *app.Reader, r api.SavedReport, currency string) api.SavedR
 	if err != nil || r.Currency != "" || !def.HasAmounts() || def.GroupsByCurrency() {
 		return r
 	}
-	if currency = cmp.Or(currency, money.CompanyCurrency(rd.Schema())); def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates
+	currency = cmp.Or(currency, money.CompanyCurrency(rd.Schema()))
+	if def.Convert(rd.Schema(), currency, "") == nil { // fails without a currency, or access to the rates
 		r.Currency = currency
 	}
 	return r

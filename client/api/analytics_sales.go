@@ -24,7 +24,7 @@ type Forecast struct {
 	Tested   *ForecastTest    `json:"tested,omitempty" doc:"Details of the back-test; absent for a saved model"`
 	Note     string           `json:"note,omitempty" doc:"Why there is no back-test"`
 
-MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
+	MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }
 
 // Smoothing holds the parameters of exponential smoothing.
@@ -123,7 +123,7 @@ type Trends struct {
 	Omitted    int     `json:"omitted" doc:"Number of changed groups beyond the limit"`
 	FirstOrder string  `json:"first_order,omitempty" doc:"Date of the first order, if the previous period begins before it and may be incomplete"`
 
-MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
+	MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }
 
 // A Trend is the revenue of a group in two periods.

@@ -35,7 +35,7 @@ type CustomerAnalysis struct {
 	Note      string          `json:"note,omitempty" doc:"A warning, or the reason why there is no back-test"`
 	Items     []Customer      `json:"items" doc:"The customers with the highest revenue, or the highest predicted value"`
 
-MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
+	MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }
 
 // A BacktestGroup compares the predicted and the actual total of a group of customers.
@@ -138,5 +138,5 @@ type CustomerScore struct {
 	Backtest *Backtest `json:"backtest,omitempty"`
 	Error    string    `json:"error,omitempty" doc:"Why there is no result, such as a missing exchange rate"`
 
-MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
+	MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }

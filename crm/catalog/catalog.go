@@ -90,7 +90,8 @@ const (
 func Entities() []*crm.Entity {
 	return []*crm.Entity{
 		user(), team(), priceBook(), taxRate(), paymentTerm(),
-		queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(), campaign(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
+		queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(),
+		campaign(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
 		allocation(), creditLimit(),
 		quote(), quoteLine(), order(), orderLine(), shipment(), shipmentLine(),
 		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),

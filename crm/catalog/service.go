@@ -20,7 +20,8 @@ func calendar() *crm.Entity {
 // code: an urgent case of an account with the service level "gold" uses the first of "gold/urgent",
 // "gold", "urgent" and "standard" that exists.
 func serviceLevel() *crm.Entity {
-	return asSetting(&crm.Entity{ID: ServiceLevel, Name: "service_level", Label: "Service level", Plural: "Service levels", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"code"},
+	return asSetting(&crm.Entity{ID: ServiceLevel, Name: "service_level", Label: "Service level",
+		Plural: "Service levels", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"code"},
 		Fields: []*crm.Field{
 			externalID("SlaProcessId", "EntitlementId", "Legacy ID"),
 			owner("Service level owner"),

@@ -52,7 +52,8 @@ func (e entity) isChildOf(name string) bool {
 
 // requiredKinds gives the kind that Derive requires of each field. Unlisted fields must be numeric.
 var requiredKinds = map[string]crm.Kind{"currency": crm.Text, "tax_included": crm.Bool, "status": crm.Choice, "payment_status": crm.Choice,
-	"pipeline": crm.Choice, "stage": crm.Choice, "forecast_category": crm.Choice, "result": crm.Choice, "name": crm.Text, "from_stage": crm.Choice, "to_stage": crm.Choice,
+	"pipeline": crm.Choice, "stage": crm.Choice, "forecast_category": crm.Choice, "result": crm.Choice,
+	"name": crm.Text, "from_stage": crm.Choice, "to_stage": crm.Choice,
 	"kind": crm.Choice, "sentiment": crm.Choice, "converted_at": crm.Instant,
 	"book": crm.Choice, "base": crm.Text, "valid_from": crm.Date, "valid_until": crm.Date,
 	"priority": crm.Choice, "service_level": crm.Choice, "code": crm.Text, "hours": crm.Text, "holidays": crm.Text, "clock_changes": crm.Text, "time_zone": crm.Text,

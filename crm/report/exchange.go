@@ -47,7 +47,9 @@ const (
 )
 
 func (r *run) newConversion(def *Conversion) *conversion {
-	c := &conversion{Conversion: def, targetCode: noCode, unratedByCurrency: map[uint16]*Unrated{}, factors: make([]money.Factor, noConversion+1), codes: make([]uint32, blockSize), factorIndex: make([]int32, blockSize)}
+	c := &conversion{Conversion: def, targetCode: noCode, unratedByCurrency: map[uint16]*Unrated{},
+		factors: make([]money.Factor, noConversion+1), codes: make([]uint32, blockSize),
+		factorIndex: make([]int32, blockSize)}
 	if code, ok := r.ts.currencyCodes[def.Currency]; ok {
 		c.targetCode = code
 	}
@@ -81,7 +83,8 @@ func (ts *Tables) exchangeRates(def *Conversion) *money.Rates {
 	base, currency, from, rate := rateColumn(0), rateColumn(1), rateColumn(2), rateColumn(3)
 	rates := money.NewRates(func(yield func(money.Rate) bool) {
 		for row, live := range t.live {
-			if live && !yield(money.Rate{Base: base.value(uint32(row)).Str(), Currency: currency.value(uint32(row)).Str(), From: from.ints[row], Rate: rate.value(uint32(row))}) {
+			if live && !yield(money.Rate{Base: base.value(uint32(row)).Str(), Currency: currency.value(uint32(row)).Str(),
+				From: from.ints[row], Rate: rate.value(uint32(row))}) {
 				return
 			}
 		}

@@ -47,7 +47,8 @@ func (ts *Tables) table(e *crm.Entity) *table {
 	}
 	t := ts.tables[id]
 	if t == nil {
-		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[money.Rates]), rows: map[crm.RecordID]uint32{}, ids: make([]crm.RecordID, 1), live: make([]bool, 1)}
+		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[money.Rates]), rows: map[crm.RecordID]uint32{},
+			ids: make([]crm.RecordID, 1), live: make([]bool, 1)}
 		ts.tables[id] = t
 	}
 	return t

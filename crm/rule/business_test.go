@@ -361,7 +361,8 @@ func BenchmarkBusiness_TenRules(b *testing.B) {
 				{"validation", "amount", `amount == null || amount >= 0`}, {"validation", "close_date", `stage != "Closed Won" || close_date != null`},
 				{"required", "lost_reason", `stage == "Closed Lost"`}, {"move", "stage", `was.stage != "Closed Lost" || stage == "Qualification"`},
 				{"validation", "probability", `probability == null || probability >= 0 && probability <= 100`}, {"computed", "next_step", `stage == "Prospecting" ? "call" : "write"`},
-				{"required", "amount", `stage in ["Closed Won", "Negotiation"]`}, {"validation", "close_date", `engage_date == null || close_date == null || close_date >= engage_date`},
+				{"required", "amount", `stage in ["Closed Won", "Negotiation"]`},
+				{"validation", "close_date", `engage_date == null || close_date == null || close_date >= engage_date`},
 				{"default", "type", `"New"`}, {"validation", "name", `size(name) >= 3`},
 			}[:rules] {
 				fx.wantAccepted(fx.create("rule", fmt.Sprint("r", i), fields{"name": fmt.Sprint(i), "entity": "opportunity", "kind": r[0], "field": r[1], "expression": r[2]}))

@@ -45,7 +45,9 @@ func newTwoTerritories(t *testing.T) *twoTerritories {
 	m.addMasters()
 	m.restart(func(c *setup) {
 		c.Core.Self = testNodeID
-		c.Core.Mail.Provider = &mail.Sender{Settings: mail.Settings{Server: m.sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+		c.Core.Mail.Provider = &mail.Sender{Settings: mail.Settings{Server: m.sink.Addr,
+			From: "Acme <service@example.com>", Plain: true},
+			AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	})
 	m.editAt(testNodeID, "system", "create", "territory", "", api.Fields{"code": "osl", "name": "Oslo"})
 	m.ana = m.create(t, "system", "user", `{"name":"Ana","email":%q,"roles":["admin"],"site":"lisbon"}`, anaEmail)

@@ -196,7 +196,9 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 	number := fmt.Sprint(7_100_000 + n)
 	v := &markedField{entity: e, field: f, value: word, marker: word}
 	fixedValues := map[string]any{"payment_term.days": 30,
-		"exchange_rate.base": "EUR", "exchange_rate.currency": "USD", "share.entity": "account", "share.record": m.ids["account"].String(), "dismissed_duplicate.entity": "account", "dismissed_duplicate.record": m.ids["account"].String(), "dismissed_duplicate.other": m.ids["account"].String(),
+		"exchange_rate.base": "EUR", "exchange_rate.currency": "USD", "share.entity": "account",
+		"share.record": m.ids["account"].String(), "dismissed_duplicate.entity": "account",
+		"dismissed_duplicate.record": m.ids["account"].String(), "dismissed_duplicate.other": m.ids["account"].String(),
 		"account.territory": "lis", "lead.territory": "lis", "calendar.hours": "mon-fri 09:00-17:00", "saved_view.entity": "account", "saved_report.entity": "account", "favorite.entity": "account", "file.entity": "account", "file.record": m.ids["account"].String(), "mass_update.entity": "account",
 		"favorite.record": m.ids["account"].String(), "favorite.user": "system", "follow.entity": "account", "follow.record": m.ids["account"].String(), "follow.user": "system", "user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
 	if value, ok := fixedValues[e.Name+"."+f.Name]; ok {

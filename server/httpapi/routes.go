@@ -23,7 +23,8 @@ import (
 // routes returns all routes of the API.
 func (s *Server) routes() []route {
 	return slices.Concat(s.recordRoutes(), s.salesRoutes(), campaignRoutes(), s.documentRoutes(), s.reportRoutes(), s.analyticsRoutes(), s.jobRoutes(), s.webhookRoutes(), s.workflowRoutes(), s.emailRoutes(), s.accountRoutes(), s.privacyRoutes(),
-		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes(), s.phoneRoutes(), s.webFormRoutes(), s.companyRoutes())
+		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes(),
+		s.phoneRoutes(), s.webFormRoutes(), s.companyRoutes())
 }
 
 // recordRoutes returns the routes that apply to every entity. In a summary, {entity} stands for the

@@ -120,7 +120,8 @@ func (a *accountGenerator) addStageHistory(id crm.RecordID, stage string, create
 	for i, to := range path[1:] {
 		stayed := end.Sub(created) / time.Duration(total) * time.Duration(path[i].duration)
 		at = at.Add(stayed)
-		a.add(catalog.StageChange, id.Derive(to.name), at, link("opportunity", id), choice("from_stage", path[i].name), choice("to_stage", to.name), integer("stayed_seconds", int(stayed.Seconds())))
+		a.add(catalog.StageChange, id.Derive(to.name), at, link("opportunity", id), choice("from_stage", path[i].name),
+			choice("to_stage", to.name), integer("stayed_seconds", int(stayed.Seconds())))
 	}
 }
 

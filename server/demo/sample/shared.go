@@ -57,7 +57,8 @@ func (c *Company) userOps() []crm.Op {
 		add := func(u User, title, department, role string, manager User) {
 			serial++
 			ops = append(ops, create(catalog.User, u.ID, link("owner", manager.ID), cell{"email", crm.EmailValue(u.Email)}, text("name", u.Name),
-				text("site", b.Name), text("title", title), text("department", department), choice("team", teamKey(b.City+" "+department)), cell{"roles", crm.ChoicesValue(role)},
+				text("site", b.Name), text("title", title), text("department", department),
+				choice("team", teamKey(b.City+" "+department)), cell{"roles", crm.ChoicesValue(role)},
 				text("time_zone", b.country.zone), b.clockChanges(), phone("phone", b.country.phone, serial)))
 		}
 		add(b.manager, "Branch manager", "Sales", "manager", User{})
