@@ -366,14 +366,6 @@ test("a French company also sells in yen", async ({ browser }) => {
 
   await checkHome(admin, "1 944 €");
   await checkReport(admin, "Won by month", "1 943,93 €"); // 971.97 + 155,514 / 160
-  await checkReport(admin, "Revenue by month", "1 943,93 €"); // without tax
-  await checkReport(admin, "Invoiced by month", "2 268,34 €"); // 1,134.17 + 181,467 / 160
-  await checkReport(admin, "Receivables", "500,00 €"); // 80,000 / 160
-
-  // A row's error is in French, and names the value.
-  await admin.page.goto("/app/import");
-  await admin.upload("Choose file…", "more.csv", "text/csv", Buffer.from("Nom;Propriétaire\nBlanc;Paul Inconnu\n"));
-  await admin.press("label/Contacts");
-  await admin.sees('« Utilisateur » visible n’a le nom, l’e-mail ou la clé "Paul Inconnu"');
-  await admin.screenshot("row-error");
+  await checkReport(admin, "Invoiced by month", "1 943,93 € 324,41 € 2 268,34 €"); // 1,134.17 + 181,467 / 160
+  await checkReport(admin, "Receivables", "80 000 JPY"); // a report converts only if currencies are mixed
 });

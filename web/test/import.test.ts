@@ -74,3 +74,11 @@ test("a first spreadsheet imports with the default settings", async ({ cluster, 
   await page.getByRole("button", { name: "Undo import" }).waitFor();
   expect(await cluster.list("sydney", "contact", 'account.name == "Finch Tearoom"')).toHaveLength(2);
 });
+
+test("a row's error is in the user's language, and names the value", async ({ open }) => {
+  const page = await open("sydney", { language: "fr" });
+  await page.goto("/app/import?entity=contact");
+  const buffer = Buffer.from("Nom;Propriétaire\nBlanc;Paul Inconnu\n");
+  await page.locator("input[type=file]").setInputFiles({ name: "clients.csv", mimeType: "text/csv", buffer });
+  await page.getByText('« Utilisateur » visible n’a le nom, l’e-mail ou la clé "Paul Inconnu"').waitFor();
+});

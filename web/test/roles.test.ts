@@ -318,11 +318,12 @@ test("sales: views, chips, totals, groups, the preview and the board agree with 
   await preview.getByRole("heading", { name: "Sand" }).waitFor();
   expect(await axeViolations(page)).toEqual([]);
 
-  await page.goto(`/app/opportunity?view=mine&filter=${encodeURIComponent('stage == "Prospecting" && amount > 150')}`);
+  // A bare number is in euros, the company's currency, so A$100.50 is below it.
+  await page.goto(`/app/opportunity?view=mine&filter=${encodeURIComponent('stage == "Prospecting" && amount > 100')}`);
   await footer.getByText("A$200.00").waitFor();
   await page
     .getByRole("listitem")
-    .filter({ hasText: "Amount is greater than 150" })
+    .filter({ hasText: "Amount is greater than 100" })
     .getByRole("button", { name: "Remove condition" })
     .click();
   await footer.getByText("A$300.50").waitFor();
