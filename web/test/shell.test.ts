@@ -69,7 +69,7 @@ test("markup is shown as text, the back button keeps a draft, and a 10 MB paste 
 test("a French user sees errors, with their codes, and the sign-in pages in French", async ({ open }) => {
   const page = await open("sydney", { language: "fr" });
   await page.goto(`/app/account/${crypto.randomUUID()}`);
-  await page.getByText(/n’existe pas ou a été supprimé.*\(not_found\)/).waitFor();
+  await page.getByText(/« Compte » est introuvable.*\(not_found\)/).waitFor();
   await page.context().setExtraHTTPHeaders({ "Accept-Language": "en" }); // the app's language takes precedence
   await page.goto("/signin/account");
   await page.getByText("Session actuelle, ouverte le").waitFor();
