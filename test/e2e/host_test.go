@@ -77,6 +77,10 @@ func TestHost_KilledDuringCommands(t *testing.T) {
 	killDuring("move out acme --sync 127.0.0.1:7400 --dir "+dir, "tmp/*.tar.gz")
 	killDuring("move in acme --dir "+dir, "tmp/*/node/master.db")
 	verifyAndEdit("acme")
+	acme, err := h.OrgClient("acme")
+	check(err)
+	_, err = acme.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
+	check(err)
 	check(org("suspend acme"))
 	for format, want := range map[string]string{"table": `acme +suspended .* 1 of 100`, "json": `(?s)"schema_version": 1.*"suspended"`} {
 		if check(org("list -o " + format)); !regexp.MustCompile(want).MatchString(output) {
