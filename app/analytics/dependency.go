@@ -33,7 +33,7 @@ func (sel Selection) checkNames(schema *crm.Schema) error {
 	if err != nil {
 		return err
 	}
-	for _, text := range sel.Paths {
+	for _, text := range sel.paths() {
 		if _, err := query.ParsePath(schema, e, text); err != nil {
 			return err
 		}

@@ -58,7 +58,7 @@ func completeForecastQuery(q api.ForecastQuery) (api.ForecastQuery, error) {
 func forecastSelection(q api.ForecastQuery, asOf time.Time) Selection {
 	sel := Selection{Entity: "order", Paths: []string{"order_date"}, Filter: q.Filter, Where: PlacedOrders("", asOf)}
 	if q.Measure == "revenue" {
-		sel.Paths, sel.Currency, sel.RateDate = append(sel.Paths, "total"), q.Currency, "order_date"
+		sel.Revenue, sel.Currency, sel.RateDate = true, q.Currency, "order_date"
 	}
 	return sel
 }

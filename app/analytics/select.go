@@ -3,6 +3,8 @@ package analytics
 import (
 	"cmp"
 	"context"
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -15,11 +17,12 @@ import (
 
 // A Selection describes the input of an analysis.
 type Selection struct {
-	Entity string
-	Paths  []string // such as "account.industry"
-	Filter string   // the caller's condition; may be ""
-	Where  string   // the condition that the analysis adds; may be ""
-	IDs    bool     // also copy the record IDs
+	Entity  string
+	Paths   []string // such as "account.industry"
+	Filter  string   // the caller's condition; may be ""
+	Where   string   // the condition that the analysis adds; may be ""
+	IDs     bool     // also copy the record IDs
+	Revenue bool     // add a last column with each document's total less its tax
 
 	// Currency is the currency to convert amounts to, or "own" for the organization's. With "", amounts that are
 	// all in one currency stay in it, and others are converted to the organization's.
@@ -49,6 +52,9 @@ func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Fr
 		return Frame{}, err
 	}
 	rd.RecordsScanned += result.Scanned
+	if sel.Revenue {
+		subtractTax(result.Frame)
+	}
 	currencies := result.Frame.Currencies
 	switch {
 	case result.MixedCurrencies > 0:
@@ -65,6 +71,26 @@ func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Fr
 	return s.Select(ctx, rd, sel)
 }
 
+// paths returns every path that the selection reads.
+func (sel Selection) paths() []string {
+	if sel.Revenue {
+		return append(slices.Clip(sel.Paths), "total", "tax_amount")
+	}
+	return sel.Paths
+}
+
+// subtractTax replaces the last two columns, total and tax, with their difference.
+func subtractTax(f *report.Frame) {
+	last := len(f.Columns) - 1
+	totals := f.Columns[last-1].Numbers
+	for row, tax := range f.Columns[last].Numbers {
+		if tax != 0 {
+			totals[row] = math.Round((totals[row]-tax)*1e6) / 1e6 // equal net amounts must be equal floats
+		}
+	}
+	f.Columns = f.Columns[:last]
+}
+
 func missingRate(u report.Unrated, target string) error {
 	if u.Currency == "" {
 		return app.Invalid("currency", "cannot convert %d of the records to %s, because their amounts have no currency; set it, or exclude them with a filter", u.Records, target)
@@ -78,8 +104,8 @@ func (sel Selection) parse(rd *app.Reader) (*report.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	paths := make([]*query.Path, len(sel.Paths))
-	for i, text := range sel.Paths {
+	paths := make([]*query.Path, len(sel.paths()))
+	for i, text := range sel.paths() {
 		if paths[i], err = query.ParsePath(rd.Schema(), e, text); err != nil {
 			return nil, err
 		}

@@ -78,7 +78,7 @@ type trendsInput struct {
 }
 
 func (s *Service) readTrends(ctx context.Context, rd *app.Reader, q api.TrendsQuery) (trendsInput, error) {
-	in, group, amount := trendsInput{TrendsQuery: q, entity: "order"}, q.By, "total"
+	in, group := trendsInput{TrendsQuery: q, entity: "order"}, q.By
 	asOf, _, err := pastAsOf(rd, q.AsOf)
 	if err != nil {
 		return in, err
@@ -91,7 +91,7 @@ func (s *Service) readTrends(ctx context.Context, rd *app.Reader, q api.TrendsQu
 		in.previous = ending(asOf.AddDate(-1, 0, 0))
 	}
 	if path, ok := map[string]string{"product": "product", "family": "product.family"}[q.By]; ok {
-		in.entity, in.prefix, group, amount = "order_line", "order.", path, "amount"
+		in.entity, in.prefix, group = "order_line", "order.", path
 	} else if q.By == "segment" {
 		group = "account"
 		if in.members, err = s.Membership(ctx, rd, api.CustomerQuery{Model: q.Model, AsOf: q.AsOf}); err != nil {
@@ -99,9 +99,12 @@ func (s *Service) readTrends(ctx context.Context, rd *app.Reader, q api.TrendsQu
 		}
 	}
 	date := in.prefix + "order_date"
-	in.sales, err = s.Select(ctx, rd, Selection{Entity: in.entity, Paths: []string{group, date, amount}, Filter: q.Filter, Currency: q.Currency, RateDate: date,
-		Where: "(" + in.previous.placedOrders(in.prefix) + " || " + in.current.placedOrders(in.prefix) + ")"})
-	if err != nil {
+	sel := Selection{Entity: in.entity, Paths: []string{group, date}, Filter: q.Filter, Currency: q.Currency, RateDate: date,
+		Where: "(" + in.previous.placedOrders(in.prefix) + " || " + in.current.placedOrders(in.prefix) + ")"}
+	if sel.Revenue = in.entity == "order"; !sel.Revenue {
+		sel.Paths = append(sel.Paths, "amount")
+	}
+	if in.sales, err = s.Select(ctx, rd, sel); err != nil {
 		return in, err
 	}
 	orders, err := s.Select(ctx, rd, Selection{Entity: "order", Paths: []string{"order_date"}, Where: PlacedOrders("", asOf)})

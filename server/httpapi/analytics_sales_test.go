@@ -76,6 +76,23 @@ func (s salesAnalysisTest) wantDrillDown(entity string, periods ...api.SalesPeri
 	}
 }
 
+func TestInsights_RevenueExcludesTax(t *testing.T) {
+	s := newSalesAnalysisTest(t)
+	for month := range 12 {
+		s.add("order", `{"account":%q,"order_date":%q,"status":"open","total":"120 EUR","tax_amount":"20 EUR"}`,
+			s.acme, noon.AddDate(0, -month, 0).Format(time.DateOnly))
+	}
+	s.order(s.acme, noon.Format(time.DateOnly), "open", 7) // without a tax amount
+	var forecast api.Forecast
+	if s.get("analytics/forecast", &forecast); forecast.History[0].Value != 100 || forecast.Partial.Value != 107 {
+		t.Errorf("history %+v, partial %+v", forecast.History, forecast.Partial)
+	}
+	var trends api.Trends
+	if s.get("analytics/trends?by=account&days=20", &trends); trends.Total.Current.Value != 107 {
+		t.Errorf("got %+v, want 107 in the current period", trends.Total)
+	}
+}
+
 func TestForecast_UsesCompletePeriodsOfVisibleOrders(t *testing.T) {
 	s := newSalesAnalysisTest(t)
 	s.wantErrors(map[string]string{"forecast": "at least 8 complete months", "trends": "insufficient_data"})

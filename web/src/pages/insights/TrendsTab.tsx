@@ -80,7 +80,7 @@ function Totals({ trends }: { trends: Trends }) {
   return (
     <Panel
       title={i18n.t("Revenue")}
-      note={trends.entity === "order" ? i18n.t("Sum of order totals") : i18n.t("Sum of line amounts")}
+      note={trends.entity === "order" ? i18n.t("Sum of order totals without tax") : i18n.t("Sum of line amounts")}
     >
       <Figures
         items={[
