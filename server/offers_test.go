@@ -497,10 +497,19 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 	}
 	// attempt offers a copy, confirms every item, and reports whether the master's records changed.
 	attempt := func(c lostdata.Copy) (changed bool) {
-		rev := func() crm.Rev {
-			f, err := d.hq.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
-			must(t, err)
-			return f.Rev
+		rev := func() (latest crm.Rev) {
+			d.read(d.hq, func(r *store.Reader) error {
+				for rec, err := range r.Recent(false, nil) {
+					if err != nil {
+						return err
+					}
+					if rec.Entity != crm.EntityNode { // the masters update these in the background
+						latest = max(latest, rec.Stamp.Rev)
+					}
+				}
+				return nil
+			})
+			return latest
 		}
 		must(t, offerSender{d.lisbon.Node}.send(ctx, []lostdata.Copy{c}))
 		list, before := d.list(), rev()
