@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -170,12 +171,12 @@ func isSetLater(later []crm.Op, op crm.Op, f crm.FieldID) bool {
 	return false
 }
 
-// schema returns the newest schema; fields are only ever added.
+// schema returns the newest schema, with the stages that define an opportunity's transitions. Fields are only ever added.
 func (h *History) schema() *crm.Schema {
 	t := h.NewestTimeline()
 	s := newMemView()
 	for _, k := range t.Keys() {
-		if r := t.State(k, t.Head()); r != nil && isMetadata(k.Entity) {
+		if r := t.State(k, t.Head()); r != nil && (isMetadata(k.Entity) || k.Entity == catalog.Stage || k.Entity == catalog.Pipeline) {
 			s.put(r)
 		}
 	}
