@@ -425,7 +425,8 @@ func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 		n++
 		nameOf := func(entity string, i int) string { return fmt.Sprintf("%s/%d.%d", entity, n, i) }
 		currency := rapid.SampledFrom([]string{" EUR", " JPY", " KWD"}).Draw(t, "currency")
-		fx.create(nameOf("order", 0), "account=acme", "order_date=2026-02-01", "status=confirmed", "freight="+decimal(t, "freight", 0, 999, 2)+currency,
+		freight := decimal(t, "freight", 0, 999, map[string]uint8{" EUR": 2, " JPY": 0, " KWD": 3}[currency])
+		fx.create(nameOf("order", 0), "account=acme", "order_date=2026-02-01", "status=confirmed", "freight="+freight+currency,
 			"freight_tax_rate=23", "discount="+decimal(t, "discount", 0, 90, 0), fmt.Sprint("tax_included=", rapid.Bool().Draw(t, "included")))
 		lines := rapid.IntRange(1, 4).Draw(t, "lines")
 		for i := 1; i <= lines; i++ {
