@@ -81,7 +81,7 @@ func TestDocumentPDF(t *testing.T) {
 	if len(pages) != 2 || strings.Count(pages[0]+pages[1], "Long description") != 60 {
 		t.Fatalf("want all lines on two pages, got %q", pages)
 	}
-	wantTexts(t, pages[0], "Seller Lda", "PT123", "Acme|Zoé Roy|5 rue Neuve|69001 Lyon|France", "5 mars 2026", "Facture", "(brouillon)", "Montant|Иванов", "CRC Lisboa 77|1 / 2")
+	wantTexts(t, pages[0], "Seller Lda", "PT123", "Acme|Zoé Roy|5 rue Neuve|69001 Lyon|France", "5 mars 2026", "Facture", "(brouillon)", "Montant|Иванов", "immatriculation CRC Lisboa 77|1 / 2")
 	wantTexts(t, pages[1], "Quantité", "End", "|200,00 €", "|-20,00 €", "90,00 €|4,95 €", "95,00 €|19,00 €", "Total|208,95 €", "PT50 0002")
 
 	m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"tax_included":true,"status":"issued"}`, 200)

@@ -66,6 +66,9 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 			f.add(f.body, lines)
 		}
 	}
+	if d.Entity.Name == "credit_note" {
+		note(d.texts.Say("Reason"), d.Text("reason"))
+	}
 	if d.Value("tax_amount").Int() == 0 || slices.ContainsFunc(d.lines, func(l salesLine) bool { return l.Value("tax_rate").Int() == 0 }) {
 		note(d.texts.Say("Tax exemption"), d.buyer.Texts["account.tax_exemption"])
 	}

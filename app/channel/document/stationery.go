@@ -102,11 +102,15 @@ type flow struct {
 func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, details [][2]string) *flow {
 	f := &flow{typesetter: t, page: &page{size: s.size}, body: column{x: leftMargin, width: s.size.Wd - leftMargin - rightMargin}}
 	f.pages = []*page{f.page}
-	f.footer = f.lines(smallStyle, f.body.width-20, strings.Join(strings.Fields(join(" · ", s.text("name"), s.text("registration"), s.text("footer"))), " "))
+	texts, registration := web.AppTexts(l.Language()), s.text("registration")
+	if registration != "" {
+		registration = texts.Say("Registration number") + " " + registration
+	}
+	f.footer = f.lines(smallStyle, f.body.width-20, strings.Join(strings.Fields(join(" · ", s.text("name"), registration, s.text("footer"))), " "))
 	f.bottom = s.size.Ht - bottomMargin - max(heightOf(f.footer), smallStyle.lineHeight()) - gap
 
 	left, right := column{x: leftMargin, width: windowWidth}, column{x: s.size.Wd - rightMargin - windowWidth, width: windowWidth}
-	top := max(s.windowTop, s.putLetterhead(f, web.AppTexts(l.Language()), left, right))
+	top := max(s.windowTop, s.putLetterhead(f, texts, left, right))
 
 	window, beside := left, right
 	if s.windowRight {
