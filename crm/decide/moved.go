@@ -165,13 +165,25 @@ func groupTerritoryRejection(d *decider, item *crm.Record) (notice *crm.Record, 
 }
 
 // explainMove sets the item's message, which names the edited record and says who can apply the edit. The name
-// comes from the edit itself, because the author's site is no longer allowed to read the record.
+// comes from what the author's node entered, because its site is no longer allowed to read the record.
 func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 	op := &d.m.Ops[0]
 	e := d.Schema().EntityByID(op.Entity)
 	r, err := rootRecord(d, root)
 	if e == nil || r == nil || err != nil || item.Value(crm.ReviewMessage).Str() == erasedMessage {
 		return err
+	}
+	stored, err := d.Record(op.Entity, op.Record)
+	if err != nil {
+		return err
+	}
+	known := op.Draft()
+	if stored != nil {
+		for _, c := range stored.Cells {
+			if c.Stamp.Node == d.m.Node && known.Cell(c.Field) == nil {
+				known.SetCell(c)
+			}
+		}
 	}
 	moved, who := "its "+d.Schema().EntityByID(r.Entity).Name, "head office"
 	if op.Ref() == r.Ref() {
@@ -181,7 +193,7 @@ func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 		who = "head office or a site that holds " + moved
 	}
 	d.setField(item, crm.ReviewMessage, crm.TextValue(fmt.Sprintf("%s %s was not saved, because %s is not in the territories of the site where the edit was made; %s can apply the edit",
-		e.Label, cmp.Or(crm.Clip(e.TitleOf(op.Draft())), op.Record.String()), moved, who)))
+		e.Label, cmp.Or(crm.Clip(e.TitleOf(known)), op.Record.String()), moved, who)))
 	return nil
 }
 

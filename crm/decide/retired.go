@@ -63,6 +63,8 @@ func (d *decider) handleInvalidValue(i int, r *crm.Record, f *crm.Field, op *crm
 	message := fmt.Sprintf("The definition of %s changed before this edit synced, so the value needs review: %s", f.Label, rej.reason.Message)
 	if f.Within != "" && op.Kind == crm.OpCreate {
 		message = fmt.Sprintf("The stage %q was deleted before this record synced; it is in the first open stage until you choose another", f.Display(in.Value))
+	} else if f.Within != "" && !in.Value.IsNull() && f.Setting(in.Value) == nil {
+		message = fmt.Sprintf("The stage %q was deleted before this edit synced, so the record was not moved to it; choose another", f.Display(in.Value))
 	}
 	d.completeReview(n, rej.reason.Code, message, crm.Value{}, crm.Value{})
 	d.setField(n, crm.ReviewOps, d.reviewOpsValue([]crm.Op{retryOp}))
