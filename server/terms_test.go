@@ -93,7 +93,7 @@ func TestInvoice_IssuedOfflineKeepsItsDetailsAndNumber(t *testing.T) {
 		wantCount(t, master, "invoice", `number in ["F0500", "501"] && due_date == date("2026-01-10")`, 2)
 		wantCount(t, master, "invoice", `number == "F-LISBON-0500" && due_date == date("2026-01-06") && total == 120`, 1)
 		wantCount(t, master, "invoice", `number == "X" && snapshot.contains("Other")`, 1)
-		wantCount(t, master, "invoice", `snapshot.contains("Seller") && !snapshot.contains("Renamed")`, 1)
+		wantCount(t, master, "invoice", `snapshot.contains("Seller") && !snapshot.contains("Renamed")`, 2)
 	})
 }
 

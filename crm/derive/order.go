@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // An orderChange is an order whose reservations must be recomputed.
@@ -40,6 +41,19 @@ func (x *quotaTracker) markBillingChanged(order crm.RecordID) {
 	}
 }
 
+// setAuthorSite sets the site of r to the one where the edit was made, even if head office applies it from the review queue.
+// A branch always uses its own site, because it must not draw on another's allocations.
+func (e entity) setAuthorSite(d *decide.Draft, r *crm.Record) error {
+	site, links := d.Site(), &linkReader{schema: d.Schema()}
+	if item := reviewedEdit(d); item != nil && d.AtMaster() {
+		if node := links.first(d.Before(), "node", "number", item.Value(crm.ReviewNode)); node.r != nil {
+			site = node.get("site").Str()
+		}
+	}
+	e.setIfValid(d, r, "site", crm.TextValue(site))
+	return links.err
+}
+
 // collectOrder adds an order whose status, total or account changed. Only head office can set the approval
 // status.
 func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
@@ -49,7 +63,9 @@ func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
 		before = was
 	}
 	if e.value(now, "site").IsNull() && was == nil {
-		e.setIfValid(x.Draft, now, "site", crm.TextValue(x.Site()))
+		if err := e.setAuthorSite(x.Draft, now); err != nil {
+			return err
+		}
 	}
 	approvalChanged := !e.value(now, "approval").Equal(e.value(before, "approval")) && x.setByMutation(e, now, "approval")
 	switch {

@@ -41,7 +41,9 @@ func (x *quotaTracker) changedReturnLines(returnEntity, lineEntity entity) (line
 				continue
 			}
 			if returnEntity.value(now, "status").Str() == "received" && (was == nil || returnEntity.value(was, "status").Str() != "received") {
-				returnEntity.setIfValid(x.Draft, now, "site", crm.TextValue(x.Site()))
+				if err := returnEntity.setAuthorSite(x.Draft, now); err != nil {
+					return nil, err
+				}
 			}
 			for l, err := range returnEntity.children(x.Draft, now.ID, lineEntity.Name) {
 				if err != nil {

@@ -24,13 +24,14 @@ type Snapshot struct {
 	Language  string                       `json:"language,omitempty"` // a language tag, not validated
 	Country   string                       `json:"country,omitempty"`  // of the seller's site
 	Site      string                       `json:"site,omitempty"`     // the seller's
-	Basis     map[string]string            `json:"basis"`              // the basisFields of the document
+	Basis     map[string]string            `json:"basis"`              // IDs of the source records, by link field or ProductKey
+	Content   map[string]string            `json:"content,omitempty"`  // see hashContent
 	Texts     map[string]string            `json:"texts"`
 	Addresses map[string]crm.PostalAddress `json:"addresses"`
 }
 
-// basisFields must have the same values for a snapshot to be used again.
-var basisFields = []string{"account", "contact", "invoice", "total"}
+// basisFields link a document to the sources of its snapshot. Each is named after its target.
+var basisFields = []string{"account", "contact", "invoice", "order"}
 
 // printedFields lists the fields that a Snapshot copies, by entity.
 var printedFields = map[string][]string{
@@ -142,14 +143,21 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 	if f := doc.e.Field("payment_terms"); f != nil {
 		s.put(doc.e.Name+".payment_terms", f.Display(r.Value(f.ID)))
 	}
+	content := []row{doc}
 	if e := (entity{v.Schema().Entity(doc.e.Name + lineSuffix)}); e.isLine() {
 		for l, err := range records.Children(crm.Child{Entity: e.Entity, Field: e.Field(e.Parent)}, r.ID) {
 			if err != nil {
 				return nil, nil, err
 			}
-			s.addLine(links, row{e.Entity, l})
+			line := row{e.Entity, l}
+			s.addLine(links, line)
+			if product := line.get("product"); !product.IsNull() && line.get("description").IsNull() {
+				s.Basis[ProductKey(l.ID)] = product.String()
+			}
+			content = append(content, line)
 		}
 	}
+	s.Content = hashContent(content)
 	if invoice.r != nil {
 		s.reverseTax(doc, invoice, original)
 	} else if letterhead.get("site").IsNull() { // a site with its own letterhead may pay tax in another currency
@@ -217,93 +225,6 @@ func (e entity) becomesFinal(was, now *crm.Record) bool {
 		return status == "issued" || status == "void"
 	}
 	return status == "issued" && e.value(was, "status").Str() != "issued"
-}
-
-// snapshotIssued stores a snapshot with each document that the mutation issues, unless a branch has supplied one for the
-// same content.
-func snapshotIssued(d *decide.Draft) error {
-	for was, now := range d.Changes() {
-		e := entityOf(d, now)
-		if !e.takesSnapshot() || !e.becomesFinal(was, now) {
-			continue
-		}
-		s, err := StoredSnapshot(e.Entity, now)
-		if err != nil {
-			return reject(d, e, now, err)
-		}
-		f := e.Field("snapshot")
-		keep := s != nil && d.SetByOp(now, f)
-		if keep {
-			if keep, err = e.authorSawContent(d, now); err != nil {
-				return err
-			}
-		}
-		if !keep {
-			if s, err = e.reviewedSnapshot(d, now); s == nil && err == nil {
-				s, _, err = takeSnapshot(d.Before(), d, now, Seller{d.Mutation().Actor, d.Site()})
-			}
-			if err != nil {
-				return err
-			}
-			d.Set(now, f.ID, s.Value())
-		}
-	}
-	return nil
-}
-
-// reviewedSnapshot returns the snapshot that a branch took of doc, if the mutation applies that branch's edit from the review queue
-// with the same customer and total. Otherwise it returns nil.
-func (e entity) reviewedSnapshot(d *decide.Draft, doc *crm.Record) (*Snapshot, error) {
-	for item := range d.Changes() {
-		if item == nil || item.Entity != crm.EntityReview || !slices.Contains([]string{"rejected", "parked"}, item.Value(crm.ReviewKind).Str()) {
-			continue
-		}
-		texts, s := map[string]string{}, new(Snapshot)
-		if json.Unmarshal([]byte(item.Value(crm.ReviewInternal).Str()), &texts) != nil ||
-			json.Unmarshal([]byte(texts[doc.ID.String()+"/snapshot"]), s) != nil { // the item has none for doc
-			continue
-		}
-		for _, name := range basisFields {
-			now := row{e.Entity, doc}.get(name)
-			if now.String() == s.Basis[name] {
-				continue
-			}
-			id, err := crm.ParseRecordID(s.Basis[name])
-			if err != nil || now.Kind() != crm.Link {
-				return nil, nil
-			}
-			survivor, err := crm.Survivor(d.Record, d.Schema().Entity(e.Field(name).Target).ID, id)
-			if err != nil || survivor == nil || survivor.ID != now.Link() {
-				return nil, err
-			}
-		}
-		return s, nil
-	}
-	return nil, nil
-}
-
-// snapshotInputs are the fields of a document and its lines on which a snapshot depends.
-var snapshotInputs = slices.Concat(documentInputs, lineInputs, strings.Fields("account contact order invoice_date payment_terms product tax_code description"))
-
-// authorSawContent reports whether no other site has changed a document or its lines concurrently. A merge does not count.
-func (e entity) authorSawContent(d *decide.Draft, doc *crm.Record) (bool, error) {
-	unseen := func(r *crm.Record) bool {
-		return r.Deleted && !d.Saw(r.Stamp) || slices.ContainsFunc(r.Cells, func(c crm.Cell) bool {
-			f := entityOf(d, r).FieldByID(c.Field)
-			return f != nil && slices.Contains(snapshotInputs, f.Name) && !c.Stamp.Derived() && !d.Saw(c.Stamp)
-		})
-	}
-	if line := e.entityNamed(d, e.Name+lineSuffix); line.isLine() {
-		child := crm.Child{Entity: line.Entity, Field: line.Field(line.Parent)}
-		for _, lines := range []iter.Seq2[*crm.Record, error]{d.Children(child, doc.ID), d.Deleted(child, doc.ID)} {
-			for l, err := range lines {
-				if err != nil || unseen(l) {
-					return false, err
-				}
-			}
-		}
-	}
-	return !unseen(doc), nil
 }
 
 // issuedWithoutTerms reports whether a branch has supplied a snapshot that has no payment terms.

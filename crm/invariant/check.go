@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
@@ -201,13 +202,27 @@ func (c *checker) report(inv *invariant, subject record, worse, others []breach)
 	remaining := listedBy(item, subject, others)
 	switch {
 	case len(worse) > 0:
-		return c.Collide(inv.collision(subject, append(worse, remaining...)))
+		collision := inv.collision(subject, append(worse, remaining...))
+		if labels := c.unseenLabels(worse[0]); labels != nil {
+			collision.Message += ". Changed: " + strings.Join(labels, ", ")
+		}
+		return c.Collide(collision)
 	case len(remaining) > 0:
 		c.UpdateCollision(item, inv.collision(subject, remaining))
 	case item != nil:
 		return c.closeRepaired(item, inv, subject)
 	}
 	return nil
+}
+
+// unseenLabels returns the distinct labels of the edits that the mutation's author had not seen.
+func (c *checker) unseenLabels(b breach) (out []string) {
+	for i, label := range b.labels {
+		if s := b.sides[1][i]; !s.Derived() && !c.Saw(s) && !slices.Contains(out, label) {
+			out = append(out, label)
+		}
+	}
+	return out
 }
 
 // closeRepaired closes the review item of a repaired invariant. If the item also stood for a breach of a covered

@@ -210,12 +210,21 @@ func issuedContent(s *state, doc record) []breach {
 	if !isIssued(doc) {
 		return nil
 	}
-	edits := doc.stamps(contentFields...)
-	for _, line := range s.lines(doc) {
-		edits = append(edits, line.stamps(contentFields...)...)
+	var edits []crm.Stamp
+	var labels []string
+	for _, r := range slices.Concat([]record{doc}, s.lines(doc)) {
+		for _, name := range contentFields {
+			for _, stamp := range r.stamps(name) {
+				label := r.field(name).Label
+				if r.e != doc.e && slices.Contains(r.stamps("created_at"), stamp) {
+					label = r.e.Plural
+				}
+				edits, labels = append(edits, stamp), append(labels, label)
+			}
+		}
 	}
 	for _, line := range s.deleted(doc, doc.e.Name+"_line") {
-		edits = append(edits, line.Stamp)
+		edits, labels = append(edits, line.Stamp), append(labels, line.e.Plural)
 	}
-	return []breach{{record: doc, sides: [2][]crm.Stamp{doc.stamps("status"), edits}, remedies: reversals(doc)}}
+	return []breach{{record: doc, sides: [2][]crm.Stamp{doc.stamps("status"), edits}, labels: labels, remedies: reversals(doc)}}
 }

@@ -46,6 +46,7 @@ type breach struct {
 	// if the mutation's stamp is in forbidden.
 	sides     [2][]crm.Stamp
 	forbidden []crm.Stamp
+	labels    []string // if not nil, what each edit in sides[1] changed
 }
 
 // fromTwoNodes reports whether the two sides have edits that different nodes accepted.

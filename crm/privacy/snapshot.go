@@ -14,6 +14,7 @@ func (p *Person) redactedSnapshot(i Item) crm.Value {
 	if s == nil || err != nil { // an unreadable snapshot cannot be searched, so all of it is removed
 		return crm.Value{}
 	}
+	before := s.Value()
 	s.Omit(func(entity, _ string) bool {
 		link := i.Entity.Field(entity)
 		return link != nil && slices.ContainsFunc(p.Items, func(x Item) bool {
@@ -25,6 +26,9 @@ func (p *Person) redactedSnapshot(i Item) crm.Value {
 	}
 	for key, address := range s.Addresses {
 		s.Addresses[key] = p.identifiers.redact(crm.AddressValue(address)).Address()
+	}
+	if !s.Value().Equal(before) {
+		s.Content = nil // a checksum could confirm a guess of an erased value
 	}
 	return s.Value()
 }

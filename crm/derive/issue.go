@@ -1,0 +1,256 @@
+package derive
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"maps"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/decimal"
+)
+
+// hashedFields are the content of a document and its lines, except for links, which a merge changes.
+var hashedFields = slices.Concat(documentInputs, lineInputs, strings.Fields(`number invoice_date credit_date due_date
+	billing_address shipping_address payment_terms purchase_order description reason tax_amount total line_number tax_code`))
+
+// hashContent returns a checksum for each of the hashedFields that has a value in any row. The order of rows does not matter.
+func hashContent(rows []row) map[string]string {
+	sums, out := map[string]uint32{}, map[string]string{}
+	for _, r := range rows {
+		for _, f := range r.e.Fields {
+			v := r.r.Value(f.ID)
+			if v.IsNull() || !slices.Contains(hashedFields, f.Name) {
+				continue
+			}
+			text := (&crm.Field{Kind: f.Kind, Source: f.Source}).Display(v).String() // a setting may be renamed or deleted
+			if v.Kind() == crm.Decimal {
+				text = v.Rat().String() + v.Currency()
+			}
+			hash := sha256.Sum256([]byte(r.r.ID.String() + text))
+			sums[f.Name] += binary.BigEndian.Uint32(hash[:])
+		}
+	}
+	for name, sum := range sums {
+		out[name] = strconv.FormatUint(uint64(sum), 36)
+	}
+	return out
+}
+
+// snapshotIssued stores a snapshot with each document that the mutation issues.
+func snapshotIssued(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		if e := entityOf(d, now); e.takesSnapshot() && e.becomesFinal(was, now) {
+			if err := e.storeSnapshot(d, was, now); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// storeSnapshot prefers the snapshot that a branch took, which is in the edit or in the review item that the edit applies.
+// It refuses to issue a draft that differs from the branch's, unless package invariant reports that as a collision.
+func (e entity) storeSnapshot(d *decide.Draft, was, now *crm.Record) error {
+	printed, err := StoredSnapshot(e.Entity, now)
+	if err != nil {
+		return reject(d, e, now, err)
+	}
+	f := e.Field("snapshot")
+	supplied := printed != nil && d.SetByOp(now, f)
+	if !supplied {
+		printed = reviewedSnapshot(d, now)
+	} else if was == nil || d.AtMaster() || d.Optimistic() { // only the masters compare, and only a branch's draft
+		return nil
+	}
+	current, _, err := takeSnapshot(d.Before(), d, now, Seller{d.Mutation().Actor, d.Site()})
+	if err != nil {
+		return err
+	}
+	if printed == nil || printed.Texts == nil || printed.Addresses == nil {
+		d.Set(now, f.ID, current.Value())
+		return nil
+	}
+	changed, err := printed.differences(d, current)
+	if err != nil || supplied && len(changed) == 0 {
+		return err
+	}
+	if was != nil {
+		if err := e.checkDifferences(d, now, changed); err != nil {
+			return err
+		}
+	}
+	printed.update(row{e.Entity, now}, current, changed)
+	d.Set(now, f.ID, printed.Value())
+	return nil
+}
+
+// reviewedSnapshot returns the snapshot that a branch took of doc, if the mutation applies that branch's edit from the review
+// queue. Otherwise it returns nil.
+func reviewedSnapshot(d *decide.Draft, doc *crm.Record) *Snapshot {
+	item, texts, s := reviewedEdit(d), map[string]string{}, new(Snapshot)
+	if item == nil || json.Unmarshal([]byte(item.Value(crm.ReviewInternal).Str()), &texts) != nil ||
+		json.Unmarshal([]byte(texts[doc.ID.String()+"/snapshot"]), s) != nil { // the item has none for doc
+		return nil
+	}
+	return s
+}
+
+// reviewedEdit returns the review item of the rejected or parked edit that the mutation applies, or nil.
+func reviewedEdit(d *decide.Draft) *crm.Record {
+	for item := range d.Changes() {
+		if item != nil && item.Entity == crm.EntityReview && slices.Contains([]string{"rejected", "parked"}, item.Value(crm.ReviewKind).Str()) {
+			return item
+		}
+	}
+	return nil
+}
+
+// differences returns the keys of Content and Basis that have another value in current. A merge does not count.
+func (s *Snapshot) differences(d *decide.Draft, current *Snapshot) ([]string, error) {
+	keys := differingKeys(s.Content, current.Content)
+	for _, key := range differingKeys(s.Basis, current.Basis) {
+		target := d.Schema().Entity(keyHead(key))
+		if id, err := crm.ParseRecordID(s.Basis[key]); err == nil && target != nil {
+			survivor, err := crm.Survivor(d.Record, target.ID, id)
+			if err != nil {
+				return nil, err
+			}
+			if survivor != nil && survivor.ID.String() == current.Basis[key] {
+				continue
+			}
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+func differingKeys(a, b map[string]string) []string {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(keys)
+	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return a[key] == b[key] })
+}
+
+// keyHead returns the part of a snapshot's key before the first dot.
+func keyHead(key string) string {
+	head, _, _ := strings.Cut(key, ".")
+	return head
+}
+
+// checkDifferences refuses the mutation unless concurrent edits explain all the keys from Snapshot.differences.
+func (e entity) checkDifferences(d *decide.Draft, doc *crm.Record, keys []string) error {
+	explained, err := e.changedElsewhere(d, doc)
+	if err != nil || !slices.ContainsFunc(keys, func(key string) bool { return !explained[keyHead(key)] }) {
+		return err
+	}
+	var labels []string
+	for _, key := range keys {
+		f := e.Field(keyHead(key))
+		if line := e.entityNamed(d, e.Name+lineSuffix); f == nil && line.isLine() {
+			f = line.Field(keyHead(key))
+		}
+		if f != nil && !slices.Contains(labels, f.Label) {
+			labels = append(labels, f.Label)
+		}
+	}
+	const format = "%s differs from the copy that the branch issued (%s); apply the earlier review items for it or correct the draft, then apply this item"
+	message := fmt.Sprintf(format, cmp.Or(e.TitleOf(doc), e.Label), strings.Join(labels, ", "))
+	return d.Refuse(&crm.Error{Code: crm.CodeInvariant, Item: e.Name, Message: message})
+}
+
+// changedElsewhere returns the names of the fields of a document and its lines that concurrent edits of its content may have
+// changed, directly or by derivation.
+func (e entity) changedElsewhere(d *decide.Draft, doc *crm.Record) (map[string]bool, error) {
+	records := []*crm.Record{doc}
+	if line := e.entityNamed(d, e.Name+lineSuffix); line.isLine() {
+		child := crm.Child{Entity: line.Entity, Field: line.Field(line.Parent)}
+		for _, lines := range []iter.Seq2[*crm.Record, error]{d.Children(child, doc.ID), d.Deleted(child, doc.ID)} {
+			for l, err := range lines {
+				if err != nil {
+					return nil, err
+				}
+				records = append(records, l)
+			}
+		}
+	}
+	content, names, edited := slices.Concat(hashedFields, basisFields, []string{"product"}), map[string]bool{}, false
+	for _, r := range records {
+		for _, c := range r.Cells {
+			stamp := c.Stamp
+			if r.Deleted {
+				stamp = r.Stamp
+			}
+			if f := entityOf(d, r).FieldByID(c.Field); f != nil && slices.Contains(content, f.Name) && !d.Saw(stamp) {
+				names[f.Name], edited = true, edited || !stamp.Derived()
+			}
+		}
+	}
+	if !edited {
+		return nil, nil
+	}
+	names["product"] = names["product"] || names["description"] // a description is printed instead of the product
+	return names, nil
+}
+
+// update takes from current only what depends on the keys from Snapshot.differences.
+func (s *Snapshot) update(doc row, current *Snapshot, keys []string) {
+	changed := func(key string) bool { return slices.Contains(keys, key) }
+	tax := doc.e.Name + ".tax_amount"
+	staleTax := changed("currency") || changed("invoice_date")
+	if !staleTax && changed("tax_amount") {
+		staleTax = doc.e.Name != "invoice" || !s.reconvertTax(doc)
+	}
+	stale := func(key string) bool {
+		switch source := keyHead(key); {
+		case strings.HasPrefix(key, tax):
+			return staleTax
+		case source == doc.e.Name:
+			return changed("payment_terms")
+		case source == "tax_rate":
+			return s.Texts[key] == ""
+		default:
+			return changed(key) || changed(source)
+		}
+	}
+	replaceKeys(s.Texts, current.Texts, stale)
+	replaceKeys(s.Addresses, current.Addresses, stale)
+	if changed("contact") {
+		s.Language = current.Language
+	}
+	s.Basis, s.Content = current.Basis, current.Content
+}
+
+func replaceKeys[V any](dst, src map[string]V, matches func(string) bool) {
+	maps.DeleteFunc(dst, func(key string, _ V) bool { return matches(key) })
+	for key, v := range src {
+		if matches(key) {
+			dst[key] = v
+		}
+	}
+}
+
+// reconvertTax converts the tax of doc at the rate that s prints. It reports false if there is no rate or no tax.
+func (s *Snapshot) reconvertTax(doc row) bool {
+	key, tax := doc.e.Name+".tax_amount", doc.get("tax_amount")
+	number := &crm.Field{Kind: crm.Decimal}
+	rate, err := number.ParseText(s.Texts[key+".rate"])
+	if err != nil || rate.Int() <= 0 || tax.Int() == 0 {
+		return false
+	}
+	old, err := doc.e.Field("tax_amount").ParseText(s.Texts[key])
+	amount := new(big.Rat).Quo(tax.Rat(), rate.Rat())
+	n := decimal.HalfAway(new(big.Int).Mul(amount.Num(), decimal.Pow10(int(old.Scale()))), amount.Denom())
+	if err != nil || !n.IsInt64() {
+		return false
+	}
+	s.put(key, crm.DecimalValue(n.Int64(), old.Scale(), old.Currency()))
+	return true
+}
