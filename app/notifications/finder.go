@@ -78,6 +78,11 @@ func (f *finder) linkedTo(entity, link string, ids []crm.RecordID, timeField str
 	return out, nil
 }
 
+// isSetBySending reports whether the server sets a field of an activity when it sends the message.
+func isSetBySending(field string) bool {
+	return strings.HasPrefix(field, "delivery") || field == "message_id" || field == "sender"
+}
+
 // lastChange returns the latest edit by someone else that still determines a visible field of the record. The event lists
 // no fields if that edit created the record.
 func (f *finder) lastChange(rec *crm.Record) (ev event, ok bool) {
@@ -87,7 +92,7 @@ func (f *finder) lastChange(rec *crm.Record) (ev event, ok bool) {
 		field := e.FieldByID(c.Field)
 		switch {
 		case c.Field < crm.FirstField || field == nil || field.Retired || !f.byOther(c.Stamp):
-		case e.Name == "activity" && strings.HasPrefix(field.Name, "delivery"): // a failure has its own notification
+		case e.Name == "activity" && isSetBySending(field.Name): // a failure has its own notification
 		case ok && sameEdit(c.Stamp, last):
 			ev.fields = append(ev.fields, field.Name)
 		case !ok || c.Stamp.HLC > last.HLC:
