@@ -2,7 +2,7 @@ package document
 
 import "github.com/tradepost-crm/tradepost/app"
 
-// CoverNote returns the subject and the plain text of an email that carries an invoice or a credit note, in the document's
+// CoverNote returns the subject and the plain text of an email that carries a sales document, in the document's
 // language. The error has crm.CodeForbidden if the caller cannot see all of its amounts.
 func CoverNote(rd *app.Reader, ref app.Ref) (subject, text string, err error) {
 	d, err := readSales(rd, ref, "")
@@ -14,5 +14,15 @@ func CoverNote(rd *app.Reader, ref app.Ref) (subject, text string, err error) {
 	if due := d.Value("due_date"); !due.IsNull() && d.Value("balance").Int() > 0 {
 		body += " " + say("Payment is due by {date}.", "date", d.locale.Date(due.Time()))
 	}
-	return d.name(), join("\n\n", say("Hello,"), body), nil
+	to, err := d.Addressee(rd.Reader)
+	if err != nil {
+		return "", "", err
+	}
+	greeting := say("Hello,")
+	if to.Exists() && to.Entity.Name == "contact" && to.Title() != "" {
+		disclose(rd, to)
+		greeting = say("Hello {name},", "name", to.Title())
+	}
+	company := d.stationery.text("name")
+	return join(" – ", d.name(), company), join("\n\n", greeting, body, join("\n", say("Kind regards,"), company)), nil
 }

@@ -110,7 +110,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			if err := addTemplate(&out, reader, in.Template, r); err != nil {
 				return err
 			}
-		} else if e.ID == catalog.Invoice || e.ID == catalog.CreditNote {
+		} else if document.Supports(e.Name) {
 			if err := addCoverNote(&out, reader, app.Ref{Entity: e.Name, ID: r.ID}); err != nil {
 				return err
 			}

@@ -33,7 +33,7 @@ func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee merge.Re
 	return nil
 }
 
-// addCoverNote proposes the text for an invoice or a credit note, unless the caller cannot get its PDF.
+// addCoverNote proposes the text for a sales document, unless the caller cannot get its PDF.
 func addCoverNote(out *api.EmailDraft, rd *app.Reader, ref app.Ref) error {
 	subject, text, err := document.CoverNote(rd, ref)
 	if err == nil {
