@@ -30,12 +30,17 @@ export function RichTextEditor({ label, value, onChange, mergeFields, minHeight,
   const editor = useEditor({
     extensions,
     content,
-    autofocus: autoFocus && "start",
     injectCSS: false,
     enablePasteRules: ["link"], // pasted asterisks and underscores stay as they are
     shouldRerenderOnTransaction: true,
     editorProps: {
-      attributes: { class: css.text ?? "", role: "textbox", "aria-label": label, "aria-multiline": "true" },
+      attributes: {
+        class: css.text ?? "",
+        role: "textbox",
+        "aria-label": label,
+        "aria-multiline": "true",
+        ...(autoFocus && { "data-autofocus": "" }),
+      },
       handleKeyDown: (_, e) => e.key === "Enter" && (e.ctrlKey || e.metaKey), // submits the form, so it adds no line
       handlePaste(view, { clipboardData }) {
         const html = clipboardData?.getData("text/html");
@@ -55,6 +60,10 @@ export function RichTextEditor({ label, value, onChange, mergeFields, minHeight,
     shown.current = value;
     editor.commands.setContent(toContent(value), { emitUpdate: false });
   }, [editor, value]);
+  // The editor's own autofocus option can run before the editor is in the document.
+  useEffect(() => {
+    if (autoFocus && !editor.isDestroyed) editor.commands.focus("start");
+  }, [editor, autoFocus]);
   useEffect(() => editor.setEditable(!disabled, false), [editor, disabled]);
   return (
     <div className={css.editor} style={{ "--min-height": `${minHeight}px` } as CSSProperties}>

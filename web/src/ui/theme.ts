@@ -5,6 +5,15 @@ export type Density = "compact" | "comfortable";
 
 const fontFamily = '"Inter Variable", system-ui, sans-serif';
 
+// markInitialFocus makes a dialog that names no control to focus start in its first field, instead of on Close. It
+// leaves a field with a dropdown alone, because the dropdown would cover the form.
+function markInitialFocus(dialog: HTMLElement | null) {
+  if (!dialog || dialog.querySelector("[data-autofocus]")) return;
+  const first = dialog.querySelector(":is(input, select, textarea):enabled:not([type=hidden], [type=file])");
+  const target = dialog.querySelector(":focus") ?? (first?.hasAttribute("aria-haspopup") ? null : first);
+  target?.setAttribute("data-autofocus", "");
+}
+
 const base: MantineThemeOverride = {
   primaryColor: "cyan",
   colors: {
@@ -47,6 +56,7 @@ const base: MantineThemeOverride = {
   components: {
     Skeleton: { defaultProps: { role: "status" } }, // an accessible name requires a role
     Modal: { defaultProps: { overlayProps: { backgroundOpacity: 0.35 } } },
+    ModalContent: { defaultProps: { ref: markInitialFocus } },
     ModalHeader: { defaultProps: { component: "div" } }, // a header element would be a second banner landmark
     DrawerHeader: { defaultProps: { component: "div" } },
     CloseButton: { defaultProps: () => ({ "aria-label": i18n.t("Close") }) },

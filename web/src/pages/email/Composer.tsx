@@ -198,6 +198,7 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
         <TextInput
           label={i18n.t("Subject")}
           autoFocus={!startsInBody}
+          data-autofocus={!startsInBody || undefined}
           value={email.subject}
           onChange={(e) => change({ subject: e.currentTarget.value })}
           error={required(email.subject.trim())}
