@@ -22,6 +22,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { Logo } from "../../ui/Logo";
 import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
+import { useUnsavedWarning } from "../../ui/unsavedChanges";
 import { logoTypes, readLogo } from "./logo";
 import { countryOptions, currencyOptions, including, languageOptions } from "./options";
 import { type Company, type Settings, saveCompany } from "./settings";
@@ -59,6 +60,7 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
         setDependents((await get("schema/dependents", { entity: "exchange_rate", field: "base" })).items);
       }),
   });
+  useUnsavedWarning(!isSetup && draft !== undefined && !submit.isPending);
   const countries = useMemo(countryOptions, []);
   const currencies = useMemo(currencyOptions, []);
   const text = (name: keyof Settings) => ({

@@ -23,6 +23,7 @@ import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Row, Rows } from "../../ui/Rows";
+import { useUnsavedWarning } from "../../ui/unsavedChanges";
 
 type Input = Api["MailServerInput"];
 
@@ -74,6 +75,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
   const save = useMutation({
     mutationFn: () => callApi("PUT", "mail-server", { body: { ...values, test_to: address } }).then(reload),
   });
+  useUnsavedWarning(draft !== undefined && !save.isPending);
   const input = (name: Exclude<keyof Input, "branches">) => ({
     value: values[name] ?? "",
     onChange: (e: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) =>

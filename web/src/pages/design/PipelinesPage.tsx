@@ -26,6 +26,7 @@ import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
 import { mayFollow } from "../../ui/stages";
+import { useUnsavedWarning } from "../../ui/unsavedChanges";
 import {
   defaultCategories,
   hasDeals,
@@ -144,6 +145,7 @@ function PipelineEditor({
   const [starters] = useState(starterStages);
   const drafts = edited ?? (stages.length > 0 ? stages.map(toDraft) : starters);
   const name = editedName ?? String(pipeline.name);
+  useUnsavedWarning(edited !== undefined || name !== pipeline.name);
   const removal = (item: Item, candidates: RemovalProps["candidates"]) => (
     <Removal
       key={item.id}

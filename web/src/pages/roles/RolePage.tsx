@@ -9,6 +9,7 @@ import { mutate, type Op } from "../../api/records";
 import { useUsers } from "../../api/users";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { pluralOf } from "../../ui/labels";
+import { useUnsavedWarning } from "../../ui/unsavedChanges";
 import { followsParent, isForPerUserEntity, updatePermission } from "./childPermissions";
 import { computeEffects } from "./effects";
 import { ImpactPreview } from "./ImpactPreview";
@@ -62,6 +63,7 @@ function RoleForm(props: { role: string; permissions: Permission[]; saved: Permi
     mutationFn: () => mutate("role.edit", ops),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "permission"] }),
   });
+  useUnsavedWarning(ops.length > 0 && !save.isPending);
   const mfaRequired = draft.some((p) => p.requireMfa);
   const nameOf = (entity: string) => {
     const found = entities.find((e) => e.name === entity);

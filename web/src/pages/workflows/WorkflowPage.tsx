@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Group, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link, useBlocker, useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { Suspense, useState } from "react";
 import { Problem } from "../../api/client";
 import { useEntity, useSchema } from "../../api/hooks";
@@ -12,6 +12,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { lazy } from "../../ui/lazy";
 import { PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
+import { confirmDiscard, useUnsavedWarning } from "../../ui/unsavedChanges";
 import { MasterOnly } from "../jobs/MasterOnly";
 import { EnabledSwitch } from "./EnabledSwitch";
 import { Flow } from "./Flow";
@@ -74,8 +75,6 @@ function NewWorkflow() {
   return <Editor key={search.template} initial={template ? localizeTemplate(template) : blank} />;
 }
 
-const confirmDiscard = () => window.confirm(i18n.t("Discard your unsaved changes to this workflow?"));
-
 function Editor({ saved, initial }: { saved?: Workflow; initial: Definition }) {
   const version = saved?.version ?? 0;
   const [draft, setDraft] = useState<{ definition: Definition; baseVersion: number }>();
@@ -87,7 +86,7 @@ function Editor({ saved, initial }: { saved?: Workflow; initial: Definition }) {
   const entity = useEntity(definition.entity);
   const userName = useUserName();
   const navigate = useNavigate();
-  useBlocker({ disabled: !draft, shouldBlockFn: () => !confirmDiscard() });
+  useUnsavedWarning(Boolean(draft));
 
   const edit = (next?: Definition) => {
     setDraft(next && { definition: next, baseVersion });
