@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Group, Paper, SegmentedControl, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { Link, useParams } from "@tanstack/react-router";
-import { useMemo } from "react";
+import { useMemo, useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { type ChartType, type SavedReport, useReportResult, useSavedReports } from "../../api/reports";
 import type { Schema } from "../../api/types";
@@ -25,7 +25,7 @@ const newReport: SavedReport = {
   chart: "bars",
 };
 
-// ReportPage shows the report builder with live results.
+// ReportPage shows a report's live result. The builder of a saved report opens on request.
 export function ReportPage() {
   const { id = "" } = useParams({ strict: false });
   const schema = useSchema().data;
@@ -52,24 +52,36 @@ function Report({ schema, saved }: { schema: Schema; saved: SavedReport }) {
   );
   const [query] = useDebouncedValue(definition, 250);
   const result = useReportResult(query);
+  const [editing, setEditing] = useState(saved.id === "" || changed);
+  const showBuilder = editing || result.isError; // the builder shows the error
   const name = saved.name ? displayName(saved) : i18n.t("New report");
   return (
     <Stack gap="md">
       <Group justify="space-between">
         <Title order={1}>{name}</Title>
         <Group gap="xs">
+          {!showBuilder && (
+            <Button variant="default" onClick={() => setEditing(true)}>
+              {i18n.t("Edit")}
+            </Button>
+          )}
           <ReportExportMenu path="reports/file" query={{ ...definition, title: name }} name={name} />
           {saved.id && <Schedules target={{ kind: "report", id: saved.id }} />}
           <SaveMenu schema={schema} saved={saved} draft={draft} changed={changed} />
         </Group>
       </Group>
-      <ReportBuilder
-        schema={schema}
-        report={draft}
-        entityLocked={saved.id !== ""}
-        error={result.error}
-        onChange={updateDraft}
-      />
+      {showBuilder && (
+        <ReportBuilder
+          schema={schema}
+          report={draft}
+          entityLocked={saved.id !== ""}
+          error={result.error}
+          onChange={(patch) => {
+            setEditing(true);
+            updateDraft(patch);
+          }}
+        />
+      )}
       <Paper withBorder p="md" component="section" aria-label={i18n.t("Result")}>
         <Stack gap="sm">
           <SegmentedControl
