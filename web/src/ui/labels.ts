@@ -37,7 +37,9 @@ function localizeEntity(e: Entity): Entity {
       label:
         translations[f.label] ?? findTranslation(`label/${e.name}/${f.label}`) ?? translateOrKeep("label", f.label),
       options: f.options?.map((o) => {
-        const text = o.label ?? o.value;
+        // The stored value "delivered" only means that the quote was sent.
+        const text =
+          e.name === "quote" && f.name === "status" && o.label === "Delivered" ? "Sent" : (o.label ?? o.value);
         return { ...o, label: translations[text] ?? translateOrKeep("choice", text) };
       }),
     })),
