@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import type { Browser } from "playwright-core";
+import type { Browser, Locator } from "playwright-core";
 import { expect, onTestFailed, onTestFinished } from "vitest";
 import { newPageAt, test } from "./browser";
 import { password, startEmptyInstall } from "./cluster";
@@ -78,6 +78,9 @@ interface Sale {
 }
 
 const nextStep = (admin: User, title: string) => admin.press("Next: {step}", { step: admin.t(title) });
+
+const expectFocus = (control: Locator) =>
+  expect.poll(() => control.evaluate((element) => element === document.activeElement)).toBe(true);
 
 async function completeWizard({ admin, company }: Day, link: string) {
   await admin.open(link);
@@ -216,14 +219,17 @@ async function invoice({ admin, company, smtp }: Day, sale: Sale): Promise<strin
   await admin.sees(admin.t("The customer’s billing address is incomplete."));
   await admin.fill(sale.address);
   await admin.screenshot(`${sale.name}-issue`);
-  await admin.press("Create {what}", { what: admin.t("label/Invoice") });
+  await admin.sees(admin.t("An issued document cannot be changed."));
+  await admin.press("Issue invoice");
   await admin.sees(admin.t("Record payment…"));
   await admin.press("Send email");
-  await admin.page.getByRole("textbox", { name: admin.t("Message") }).waitFor();
+  await expectFocus(admin.page.getByRole("textbox", { name: admin.t("Message") }));
   await admin.screenshot(`${sale.name}-email`);
   await admin.press("Send");
 
   const email = await smtp.emailTo(sale.email);
+  expect(email.subject).toContain(company.name);
+  expectParts(email.text ?? "", [sale.contact, company.name]);
   expect(email.attachments.map((file) => file.mimeType)).toEqual(["application/pdf"]);
   const input = Buffer.from(email.attachments[0]?.content as ArrayBuffer);
   if (process.env.SCREENSHOTS) writeFileSync(`${process.env.SCREENSHOTS}/firstday-${sale.name}.pdf`, input);
@@ -249,9 +255,57 @@ function expectParts(text: string, parts: string[]) {
 // pay records a payment for the invoice on the page, by default of its balance.
 async function pay({ admin }: Day, values: Record<string, string> = {}) {
   await admin.press("Record payment…");
+  await expectFocus(admin.field("label/Amount"));
   await admin.fill(values);
   await admin.press("Save payment");
   await admin.page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+// creditAndRefund credits one drill of the paid invoice on the page, and pays it back.
+async function creditAndRefund({ admin, company: { standard, reduced } }: Day) {
+  const quantity = (what: string) => admin.field("Quantity: {what}", { what });
+  const quantities = () => Promise.all([standard, reduced].map(({ product }) => quantity(product).inputValue()));
+  await admin.press("Create credit note…");
+  expect(await quantities()).toEqual(["3", "12"]);
+  await quantity(standard.product).fill("1,5");
+  await admin.press("Issue credit note");
+  await admin.sees("Enter a number, such as 1265.50.");
+  await quantity(standard.product).fill("1");
+  await quantity(reduced.product).fill("");
+  await admin.screenshot("credit");
+  await admin.press("Issue credit note");
+  await admin.page.waitForURL("**/app/credit_note/*");
+  await admin.page.goBack();
+  await admin.sees("Refund due");
+  await admin.press("Record refund…");
+  expect(await admin.field("label/Amount").inputValue()).toBe("299.99");
+  await admin.screenshot("refund");
+  await admin.press("Save refund");
+  await admin.sees("Balance £0.00", admin.page.getByLabel("Key figures"));
+  await admin.press("Create credit note…");
+  expect(await quantities()).toEqual(["2", "12"]);
+  await admin.press("Cancel");
+}
+
+async function checkQuote({ admin }: Day, sale: Sale) {
+  await admin.page.goto("/app/quote");
+  await admin.click(admin.page.getByRole("row").locator("a[href^='/app/quote/']").first());
+  await admin.press("Send email");
+  await admin.sees(`Hello ${sale.contact}, Please find attached: Quote`);
+  await admin.press("Discard");
+  await admin.click(admin.page.getByRole("button", { name: "Edit Total" }));
+  await admin.fill({ "label/Total": "100" });
+  await admin.press("Save");
+  await admin.sees("This value is calculated");
+  await admin.screenshot("calculated");
+}
+
+async function checkUnsavedWarning({ admin }: Day) {
+  await admin.page.goto("/app/admin/pipelines");
+  const stage = admin.field("Name of stage {n}", { n: 1 });
+  await stage.fill("Unsaved");
+  await Promise.all([admin.page.waitForEvent("dialog").then((d) => d.dismiss()), admin.follow("Back to app")]);
+  expect(await stage.inputValue()).toBe("Unsaved");
 }
 
 function checkClicks({ admin, seller, company }: Day) {
@@ -264,6 +318,7 @@ async function checkHome(user: User, won: string) {
   await user.follow("Home");
   await user.sees(won, user.page.getByRole("link", { name: user.t("Won this month") }));
   await user.sees(user.t("No open opportunities."));
+  expect(await user.page.getByText(user.t("label/Message ID")).count()).toBe(0);
   await user.screenshot("home");
 }
 
@@ -274,6 +329,9 @@ async function checkReport(user: User, name: string, total: string) {
   await user.click(result.getByText(user.t("Table"), { exact: true }));
   await user.sees(total, result);
   await user.screenshot(name);
+  expect(await user.field("Filter expression").count()).toBe(0);
+  await user.press("Edit");
+  await user.field("Filter expression").waitFor();
 }
 
 // dueDate returns the day 30 days from now at the company, as an invoice prints it.
@@ -306,12 +364,15 @@ test("a British company gets from an empty directory to a paid invoice", { tags:
   await day.admin.sees("Balance £0.00", day.admin.page.getByLabel("Key figures"));
   await day.admin.screenshot("paid");
   checkClicks(day);
+  await creditAndRefund(day);
 
   await checkHome(day.seller, "£972");
   await day.seller.click(day.seller.page.getByRole("link", { name: "Won this month" }));
   await day.seller.sees(british.stages.won, day.seller.page.getByRole("row", { name: sale.name }));
   await checkReport(day.admin, "Won by month", "£971.97");
   await checkReport(day.admin, "Invoiced by month", "£971.97 £161.09 £1,133.06");
+  await checkQuote(day, sale);
+  await checkUnsavedWarning(day);
 });
 
 test("a French company also sells in yen", async ({ browser }) => {

@@ -61,7 +61,7 @@ test("taxes and numbers are set up, and a missing address is entered while issui
   await address.getByLabel("Street").fill("10 High St");
   await address.getByLabel("City").fill("Leeds");
   await checkPage("warnings");
-  await dialog.getByRole("button", { name: "Create invoice" }).click();
+  await dialog.getByRole("button", { name: "Issue invoice" }).click();
   await page.waitForURL("**/app/invoice/*");
   const text = await downloadedText(page, page.getByRole("link", { name: "Print" }));
   for (const part of ["Invoice HT/0042", "10 High St", "Net 30", "Reduced: 5% tax on £100.00", "£225.00"])

@@ -94,7 +94,7 @@ test("a quote entered by keyboard is ordered, shipped, invoiced and paid", { tag
   }
 
   await page.getByRole("button", { name: "Create invoice…" }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Create invoice" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Issue invoice" }).click();
   await page.waitForURL("**/app/invoice/*");
   const invoice = idFromUrl(page);
   await page.getByRole("button", { name: "Record payment…" }).click();

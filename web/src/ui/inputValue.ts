@@ -42,7 +42,11 @@ export function toInputValue(field: Field, value: unknown): InputValue {
 }
 
 const linkTo = (id: string) => ({ id, title: id });
-const localizeDecimal = (number: string) => number.replace(".", decimalSeparator());
+export const localizeDecimal = (number: string) => number.replace(".", decimalSeparator());
+
+// invalidNumberMessage asks for a number, with an example in the user's format.
+export const invalidNumberMessage = () =>
+  i18n.t("Enter a number, such as {example}.", { example: localizeDecimal("1265.50") });
 
 // toDateTimeLocal formats a time for a DateInput.
 export function toDateTimeLocal(time: Date): string {
@@ -113,7 +117,7 @@ export function validateInput(field: Field, input: InputValue): string {
     case "decimal": {
       const money = field.money ? (input as Money) : undefined;
       if (parseNumber(money ? money.amount : text) === undefined) {
-        return i18n.t("Enter a number, such as {example}.", { example: localizeDecimal("1265.50") });
+        return invalidNumberMessage();
       }
       const percent = field.percent ? Number(parseNumber(text)) : 0;
       if (percent < 0 || percent > 100) return i18n.t("Enter a number from 0 to 100.");

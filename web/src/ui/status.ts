@@ -1,4 +1,4 @@
-import type { Item } from "../api/types";
+import type { Item, Money } from "../api/types";
 import { isoDate } from "./dates";
 import { isDateOnly } from "./format";
 
@@ -13,6 +13,10 @@ export const unpaidInvoices = 'status == "issued" && payment_status != "settled"
 const isOneOf = (value: unknown, ...options: string[]) => options.includes(String(value));
 
 export const isOpenDeal = (o: Item) => o.result === "open";
+
+// isRefundDue reports whether a record is an invoice for which the customer has paid more than they owe.
+export const isRefundDue = (entity: string, item: Item) =>
+  entity === "invoice" && item.status !== "draft" && Number((item.balance as Money | undefined)?.amount) < 0;
 
 // The due dates, by entity and field, and whether a record still has to meet them.
 const deadlines: Record<string, (item: Item) => boolean> = {

@@ -31,6 +31,7 @@ const actionLabels: Record<Action, () => string> = {
   return: () => i18n.t("Create return…"),
   issue: () => i18n.t("Mark as issued"),
   pay: () => i18n.t("Record payment…"),
+  refund: () => i18n.t("Record refund…"),
   credit: () => i18n.t("Create credit note…"),
   markShipped: () => i18n.t("Mark as shipped"),
   markDelivered: () => i18n.t("Mark as delivered"),
@@ -51,6 +52,7 @@ const createdBy: Partial<Record<Action, string>> = {
   invoice: "invoice",
   return: "return_order",
   pay: "payment",
+  refund: "payment",
   credit: "credit_note",
 };
 
@@ -151,7 +153,9 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
       )}
       <RelatedDocuments document={document} item={item} />
       {dialog === "issue" && <IssueDialog entity={document.name} item={item} onClose={() => setDialog(undefined)} />}
-      {dialog === "pay" && <PaymentDialog invoice={item} onClose={() => setDialog(undefined)} />}
+      {(dialog === "pay" || dialog === "refund") && (
+        <PaymentDialog invoice={item} refund={dialog === "refund"} onClose={() => setDialog(undefined)} />
+      )}
       {(dialog === "ship" || dialog === "invoice" || dialog === "credit" || dialog === "return") && (
         <QuantitiesDialog
           document={document.name}
@@ -171,7 +175,10 @@ const amountOf = (value: unknown) => Number((value as { amount?: string } | unde
 const relatedByEntity: Record<string, Record<string, (item: Item) => boolean>> = {
   quote: { order: (q) => q.status === "closed_accepted" },
   order: { shipment: (o) => Boolean(o.shipment_status), invoice: (o) => Boolean(o.invoice_status) },
-  invoice: { payment: (i) => amountOf(i.paid) !== 0, credit_note: (i) => amountOf(i.credited) !== 0 },
+  invoice: {
+    payment: (i) => amountOf(i.paid) !== 0 || amountOf(i.credited) !== 0,
+    credit_note: (i) => amountOf(i.credited) !== 0,
+  },
 };
 
 // RelatedDocuments links to the documents before and after this one.

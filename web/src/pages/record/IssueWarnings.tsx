@@ -105,7 +105,7 @@ export function IssueDialog({ entity, item, onClose }: { entity: string; item: I
   if (warnings.isLoading) return <Loader size="xs" />;
   return (
     <ActionDialog title={String(item.number ?? "")} label={i18n.t("Mark as issued")} action={issue} onClose={onClose}>
-      {warnings.items.length === 0 && <Text size="sm">{i18n.t("An issued document cannot be changed.")}</Text>}
+      <Text size="sm">{i18n.t("An issued document cannot be changed.")}</Text>
       <IssueWarnings {...warnings} />
     </ActionDialog>
   );

@@ -1,13 +1,24 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, Group, Modal, Stack, Table, Text, TextInput } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, Loader, Modal, Stack, Table, Text, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
-import { callApi } from "../../api/client";
+import { callApi, fetchPage } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
 import type { Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Input } from "../../ui/Input";
-import { type InputValue, isEmpty, parseNumber, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
+import {
+  type InputValue,
+  invalidNumberMessage,
+  isEmpty,
+  localizeDecimal,
+  parseNumber,
+  toApiValue,
+  toDateTimeLocal,
+  toInputValue,
+} from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
 import { IssueWarnings, useIssueWarnings } from "./IssueWarnings";
 import type { Action } from "./steps";
@@ -18,35 +29,61 @@ type QuantityAction = Extract<Action, "ship" | "invoice" | "credit" | "return">;
 interface ActionSpec {
   creates: string;
   title: () => string;
+  submitLabel: () => string;
   promptFields: string[]; // fields to prompt for on the new document
-  remaining: (line: Item) => number | undefined; // the line's default quantity; undefined if only the server can compute it
+  remaining: (line: Item, creditLines: Item[]) => number; // the line's default quantity
 }
 
 const toNumber = (value: unknown) => Number(value ?? 0);
-const nonNegativeDifference = (a: unknown, b: unknown) => Math.max(0, Number((toNumber(a) - toNumber(b)).toFixed(9)));
+
+// remainder returns what is left of a line's quantity, which is negative for returned goods.
+function remainder(line: Item, used: unknown): number {
+  const rest = Number((toNumber(line.quantity) - toNumber(used)).toFixed(9));
+  return rest * toNumber(line.quantity) > 0 ? rest : 0;
+}
+
+const creditedQuantity = (line: Item, creditLines: Item[]) =>
+  creditLines
+    .filter((c) => (c.invoice_line as { id: string } | undefined)?.id === line.id)
+    .reduce((sum, c) => sum + toNumber(c.quantity), 0);
+
+// useCreditLines fetches the lines of an invoice's credit notes, except void ones.
+function useCreditLines(invoice: string, enabled: boolean) {
+  const filter = `credit_note.invoice == "${invoice}" && credit_note.status != "void"`;
+  return useQuery({
+    queryKey: ["list", "credit_note_line", "invoice", invoice],
+    queryFn: ({ signal }) => fetchPage("credit_note_line", { filter, limit: 1000, expand: "*" }, signal),
+    gcTime: 0, // never start from outdated quantities
+    enabled,
+  });
+}
 
 const specs: Record<QuantityAction, ActionSpec> = {
   ship: {
     creates: "shipment",
     title: () => i18n.t("Items to ship"),
+    submitLabel: () => i18n.t("Create shipment"),
     promptFields: ["carrier", "tracking_number", "packages"],
-    remaining: (line) => nonNegativeDifference(line.quantity, line.shipped),
+    remaining: (line) => Math.max(0, remainder(line, line.shipped)),
   },
   invoice: {
     creates: "invoice",
     title: () => i18n.t("Items to invoice"),
+    submitLabel: () => i18n.t("Issue invoice"),
     promptFields: ["due_date"],
-    remaining: (line) => nonNegativeDifference(line.quantity, line.invoiced),
+    remaining: (line) => remainder(line, line.invoiced),
   },
   credit: {
     creates: "credit_note",
     title: () => i18n.t("Items to credit"),
+    submitLabel: () => i18n.t("Issue credit note"),
     promptFields: ["reason", "description"],
-    remaining: () => undefined,
+    remaining: (line, creditLines) => remainder(line, creditedQuantity(line, creditLines)),
   },
   return: {
     creates: "return_order",
     title: () => i18n.t("Items to return"),
+    submitLabel: () => i18n.t("Create return"),
     promptFields: ["reason", "tracking_number"],
     remaining: () => 0,
   },
@@ -63,15 +100,17 @@ interface Props {
 const titleOfLine = (line: Item) =>
   String(line.description ?? (line.product as { title?: string } | undefined)?.title ?? line.line_number);
 
-// QuantitiesDialog asks how much of each line goes into the next document. An empty cell means the
-// remaining quantity.
+// QuantitiesDialog asks how much of each line goes into the next document. An empty cell means none.
 export function QuantitiesDialog({ document, item, lines, action, onClose }: Props) {
   const spec = specs[action];
   const targetEntity = useEntity(spec.creates);
   const navigate = useNavigate();
   const eligibleLines = lines.filter((line) => action !== "return" || line.product);
   const [quantities, setQuantities] = useState<Record<string, string>>({}); // by line ID; only those that the user edited
-  const quantityOf = (line: Item) => quantities[line.id] ?? String(spec.remaining(line) ?? "");
+  const credits = useCreditLines(item.id, action === "credit");
+  const defaultOf = (line: Item) =>
+    credits.error ? "" : localizeDecimal(String(spec.remaining(line, credits.data?.items ?? [])));
+  const quantityOf = (line: Item) => quantities[line.id] ?? defaultOf(line);
   const [typed, setTyped] = useState<Record<string, InputValue>>({});
   const [shippedOnly, setShippedOnly] = useState(false);
   const [id] = useState(newID);
@@ -79,6 +118,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
   const [errorMessage, setErrorMessage] = useState("");
   const warnings = useIssueWarnings(document, item.id, action === "invoice");
   if (!targetEntity) return null;
+  if (credits.isLoading) return <Loader size="xs" />;
   const fields = fieldsNamed(targetEntity, spec.promptFields);
 
   const save = async (event: FormEvent) => {
@@ -86,10 +126,10 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
     const invalidLine = eligibleLines.find(
       (line) => quantityOf(line).trim() && parseNumber(quantityOf(line)) === undefined,
     );
-    if (invalidLine) return setErrorMessage(i18n.t("{what}: enter a number.", { what: titleOfLine(invalidLine) }));
+    if (invalidLine) return setErrorMessage(`${titleOfLine(invalidLine)}: ${invalidNumberMessage()}`);
     const lineQuantities = eligibleLines
-      .map((line): [Item, string | null] => [line, parseNumber(quantityOf(line)) ?? null])
-      .filter(([, n]) => n === null || Number(n) > 0);
+      .map((line): [Item, string] => [line, parseNumber(quantityOf(line)) ?? "0"])
+      .filter(([, n]) => (action === "return" ? Number(n) > 0 : Number(n) !== 0));
     if (lineQuantities.length === 0) return setErrorMessage(i18n.t("Enter a quantity for at least one line."));
     const filledFields = fields.filter((f) => !isEmpty(typed[f.name] ?? null));
     const extraFields = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]));
@@ -150,7 +190,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
                         size="xs"
                         inputMode="decimal"
                         aria-label={i18n.t("Quantity: {what}", { what: titleOfLine(line) })}
-                        placeholder={i18n.t("all")}
+                        placeholder="0"
                         data-autofocus={i === 0 || undefined}
                         value={quantityOf(line)}
                         onChange={(e) => setQuantities({ ...quantities, [line.id]: e.currentTarget.value })}
@@ -177,6 +217,10 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
             <Text size="xs">{i18n.t("Leave the due date empty to use the payment terms.")}</Text>
           )}
           <IssueWarnings {...warnings} />
+          {(action === "invoice" || action === "credit") && (
+            <Text size="sm">{i18n.t("An issued document cannot be changed.")}</Text>
+          )}
+          <ErrorAlert error={credits.error} />
           {errorMessage && (
             <Alert color="red" role="alert">
               {errorMessage}
@@ -187,7 +231,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
               {i18n.t("Cancel")}
             </Button>
             <Button type="submit" loading={saving} disabled={warnings.isLoading}>
-              {i18n.t("Create {what}", { what: targetEntity.label })}
+              {spec.submitLabel()}
             </Button>
           </Group>
         </Stack>
@@ -200,16 +244,16 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
 function returnOps(
   id: string,
   order: Item,
-  lineQuantities: [Item, string | null][],
+  lineQuantities: [Item, string][],
   extraFields: Record<string, unknown>,
 ): Op[] {
-  const line = ([orderLine, quantity]: [Item, string | null]): Op => ({
+  const line = ([orderLine, quantity]: [Item, string]): Op => ({
     op: "create",
     entity: "return_order_line",
     fields: {
       return_order: id,
       product: (orderLine.product as { id: string }).id,
-      quantity: quantity ?? orderLine.quantity,
+      quantity,
       description: titleOfLine(orderLine),
     },
   });

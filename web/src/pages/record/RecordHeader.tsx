@@ -18,6 +18,8 @@ import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { statusField } from "../../ui/Rows";
 import { Star } from "../../ui/Star";
+import { isRefundDue } from "../../ui/status";
+import { Tag } from "../../ui/Tag";
 import { useDownload } from "../../ui/useDownload";
 import { TerritoryName } from "../../ui/Value";
 import { ComposeButton } from "../email/ComposeButton";
@@ -92,6 +94,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
           <Group gap="0 0.5rem" className={css.titleRow}>
             <Title order={1}>{title}</Title>
             {state && <FieldValue field={state} item={item} />}
+            {isRefundDue(entity.name, item) && <Tag color="orange">{i18n.t("Refund due")}</Tag>}
           </Group>
         </div>
         <Group gap="xs" maw="100%" className={css.mainActions}>

@@ -11,6 +11,12 @@ test.each([
   ["order", { status: "shipped", shipment_status: "all", invoice_status: "all" }, ["return"]],
   ["invoice", { status: "issued", payment_status: "open" }, ["pay", "print", "credit"]],
   ["invoice", { status: "issued", payment_status: "settled" }, ["print", "credit"]],
+  [
+    "invoice",
+    { status: "issued", payment_status: "settled", balance: { amount: "-5" } },
+    ["refund", "print", "credit"],
+  ],
+  ["invoice", { status: "void", balance: { amount: "-5" } }, ["refund", "print"]],
   ["order", { status: "cancelled" }, []],
 ])("%s %o offers the actions %o", (entity, item, actions) => {
   expect(stepsOf(entity, item as never).actions).toEqual(actions);

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { Item } from "../../api/types";
 import type { Step } from "../../ui/StepBar";
+import { isRefundDue } from "../../ui/status";
 
 export type Action =
   | "send"
@@ -11,6 +12,7 @@ export type Action =
   | "return"
   | "issue"
   | "pay"
+  | "refund"
   | "credit"
   | "markDelivered"
   | "markShipped"
@@ -36,7 +38,8 @@ export function stepsOf(entity: string, item: Item, invoices?: Item[]): { steps:
     state: typeof state === "string" ? state : state ? "done" : "open",
   });
   const draftStep = step(i18n.t("Draft"), true);
-  if (status === "void") return { steps: [draftStep, step(i18n.t("Voided"), true)], actions: ["print"] };
+  const refund: Action[] = isRefundDue(entity, item) ? ["refund"] : [];
+  if (status === "void") return { steps: [draftStep, step(i18n.t("Voided"), true)], actions: [...refund, "print"] };
   switch (entity) {
     case "quote": {
       const closed = status.startsWith("closed");
@@ -88,8 +91,8 @@ export function stepsOf(entity: string, item: Item, invoices?: Item[]): { steps:
       return {
         steps: [draftStep, step(i18n.t("Issued"), issued), step(i18n.t("Paid"), issued && paid)],
         actions: issued
-          ? paid === true
-            ? ["print", "credit"]
+          ? paid === true || refund.length > 0
+            ? [...refund, "print", "credit"]
             : ["pay", "print", "credit"]
           : status === "draft"
             ? ["issue", "print"]

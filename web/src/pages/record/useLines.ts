@@ -6,6 +6,7 @@ import type { Op } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
 import type { DraftState } from "../../ui/draft";
 import { serverErrors } from "../../ui/form/errors";
+import { invalidNumberMessage } from "../../ui/inputValue";
 import { hasForeignPrice, invalidFields, opsOf, type Row, type Sheet, sheetOf } from "./rows";
 import { columnsOf } from "./Sheet";
 
@@ -123,4 +124,4 @@ const errorMessage = (row: Row, name: string): string =>
     ? i18n.t("This field is required.")
     : name === "discount" || name === "tax_rate"
       ? i18n.t("Enter a number from 0 to 100.")
-      : i18n.t("Enter a number.");
+      : invalidNumberMessage();
