@@ -15,7 +15,7 @@ function comparable(value: unknown) {
 }
 
 // calculatedErrors returns an error for each entered API value that the server replaced with the calculated one.
-export function calculatedErrors(entered: Fields, before: Item, after?: Item): FieldErrors {
+export function calculatedErrors(entered: Fields, before: Item, after?: Item | null): FieldErrors {
   const replaced = Object.keys(entered).filter((name) => {
     const saved = comparable(after?.[name]);
     return after && calculable.has(name) && saved === comparable(before[name]) && saved !== comparable(entered[name]);
