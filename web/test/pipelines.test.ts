@@ -23,7 +23,7 @@ test("an admin adds a pipeline, renames a stage, and removes one that has a deal
     .poll(() => page.getByRole("option").allTextContents())
     .toEqual(["Site visit", "Closed Won", "Closed Lost"]);
   await page.keyboard.press("Tab");
-  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByRole("button", { name: "Save", exact: true }).click();
   await page.getByRole("list", { name: "Stage" }).getByText("Site visit").waitFor();
 
   await page.goto("/app/admin/pipelines");

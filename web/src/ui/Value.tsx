@@ -57,6 +57,14 @@ export function Value({ field, value, links }: { field: Field; value: unknown; l
 
 export const TerritoryName = ({ code }: { code: string }) => useLookup(territoryLookup).data?.[code] ?? code;
 
+// useShownText returns the text that Value shows.
+export function useShownText(field: Field, value: unknown): string {
+  const text = textOf(field, value);
+  const isTerritory = field.lookup === territoryLookup && text !== "";
+  const names = useLookup(territoryLookup, isTerritory).data;
+  return (isTerritory && names?.[text]) || text;
+}
+
 // textOf formats a field's value as text, or returns "" if it is empty.
 export function textOf(field: Field, value: unknown): string {
   if (value === undefined || value === null || value === "") return "";

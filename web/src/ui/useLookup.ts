@@ -5,11 +5,12 @@ import { fetchAll } from "../api/users";
 export const territoryLookup = "territory.code";
 
 // useLookup returns the labels of the keys that a lookup such as "site.name" can have.
-export function useLookup(lookup: string) {
+export function useLookup(lookup: string, enabled = true) {
   const [entity = "", key = ""] = lookup.split(".");
   const label = lookup === territoryLookup ? "name" : key;
   const fields = [...new Set([key, label])].join();
   return useQuery({
+    enabled,
     queryKey: ["list", entity, "lookup", key],
     queryFn: ({ signal }) => fetchAll(entity, { fields, sort: label }, signal),
     select: (items): Record<string, string> => ({

@@ -10,7 +10,7 @@ import { Input } from "../../ui/Input";
 import { isMultiline, toInputValue, validateInput } from "../../ui/inputValue";
 import { SyncIndicator } from "../../ui/SyncIndicator";
 import { inGroup } from "../../ui/stages";
-import { textOf, Value } from "../../ui/Value";
+import { useShownText, Value } from "../../ui/Value";
 import { ConflictAlert } from "./ConflictAlert";
 import { EncryptedValue } from "./EncryptedValue";
 import { type Editing, editButtonID, hasConflict, isEditable } from "./editing";
@@ -31,6 +31,7 @@ const hyperlinkKinds = new Set<Field["kind"]>(["email", "phone", "url", "link"])
 
 export function FieldRow({ field, item, editing, reviews, justSaved, pending, first }: Props) {
   const value = item[field.name];
+  const text = useShownText(field, value);
   const widthClass = isMultiline(field) || reviews.length > 0 ? css.wide : undefined;
   if (editing.isOpen(field)) {
     return (
@@ -65,7 +66,7 @@ export function FieldRow({ field, item, editing, reviews, justSaved, pending, fi
           <UnstyledButton
             id={editButtonID(field.name)}
             className={css.edit}
-            aria-label={`${editLabel}${hyperlinkKinds.has(field.kind) ? "" : `: ${textOf(field, value)}`}`}
+            aria-label={`${editLabel}${hyperlinkKinds.has(field.kind) ? "" : `: ${text}`}`}
             onClick={() => editing.begin(field)}
           >
             {hyperlinkKinds.has(field.kind) || field.kind === "encrypted" || (value ?? "") === "" ? null : content}
