@@ -10,10 +10,10 @@ func (t *Draft) Violation(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
 	return &rejection{reason: *why, rule: rule, authorSchema: authorSchema, record: r}
 }
 
-// Park makes the error of [Draft.Violation] or [Draft.Refuse] park a branch's mutation instead of rejecting it. Use it
+// Park makes the error of [Draft.Violation] park a branch's mutation instead of rejecting it. Use it
 // if the cause is a change that the author may not have seen.
 func (t *Draft) Park(refusal error) error {
-	if rej, ok := asRejection(refusal); ok {
+	if rej, ok := asRejection(refusal); ok && rej.rule != nil { // [crm.Outcome.Applied] relies on the code
 		rej.parked = !t.AtMaster()
 	}
 	return refusal

@@ -302,9 +302,6 @@ func updateDocument(d *decide.Draft, item *recomputeItem) error {
 		if _, prevErr := item.e.totals(item.e.previousState(d, r, line, lines)); prevErr != nil {
 			return nil // already invalid before this mutation: keep the values until it is fixed
 		}
-		if item.e.enteredCurrency(r) != "" && !d.Saw(r.Cell(item.e.Field("currency").ID).Stamp) {
-			return d.Park(reject(d, item.e, r, err))
-		}
 		return reject(d, item.e, r, err)
 	}
 	for i, l := range lines {

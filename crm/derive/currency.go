@@ -237,7 +237,7 @@ func (e entity) convertDocument(d *decide.Draft, doc *crm.Record) error {
 	for _, r := range records {
 		converted, failure := entityOf(d, r).convertAmounts(r, rates, to, date, func(c *crm.Cell) bool { return d.IsOwn(c.Stamp) })
 		if failure != nil {
-			return d.Park(d.Refuse(failure))
+			return d.Refuse(failure)
 		}
 		for _, in := range converted {
 			d.Enter(r, in.Field, in.Value)

@@ -59,8 +59,8 @@ func TestCurrency_ChangeWhileOffline(t *testing.T) {
 	fx.site, fx.versioned = "lisbon", true
 	fx.mustAccept(fx.decide(2, seen, ops...))
 	fx.want("order/o", "freight=800_JPY", "subtotal=16165_JPY")
-	if out := fx.doAs(3, seen, "create order_line/3 order=o quantity=1 unit_price=2_EUR"); out.Kind != crm.Parked {
-		t.Errorf("a price in the old currency: got %v %s, want parked", out.Kind, out.Message)
+	if out := fx.doAs(3, seen, "create order_line/3 order=o quantity=1 unit_price=2_EUR"); out.Applied() {
+		t.Errorf("a price in the old currency: got %v %s, want it reported as not applied", out.Kind, out.Message)
 	}
 }
 
