@@ -1,6 +1,10 @@
 package catalog
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // quote is an offer to a customer.
 func quote() *crm.Entity {
@@ -29,6 +33,7 @@ func quoteStatus(f *crm.Field) {
 	open := []string{"draft", "negotiation", "delivered", "on_hold", "confirmed"}
 	closed := []string{"closed_accepted", "closed_lost", "closed_dead"}
 	options(append(open, closed...)...)(f)
+	f.Options[slices.Index(open, "delivered")].Label = "Sent"
 	for _, from := range open {
 		for _, to := range open {
 			if from != to {

@@ -37,9 +37,7 @@ function localizeEntity(e: Entity): Entity {
       label:
         translations[f.label] ?? findTranslation(`label/${e.name}/${f.label}`) ?? translateOrKeep("label", f.label),
       options: f.options?.map((o) => {
-        // The stored value "delivered" only means that the quote was sent.
-        const text =
-          e.name === "quote" && f.name === "status" && o.label === "Delivered" ? "Sent" : (o.label ?? o.value);
+        const text = o.label ?? o.value;
         return { ...o, label: translations[text] ?? translateOrKeep("choice", text) };
       }),
     })),
