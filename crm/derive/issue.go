@@ -18,8 +18,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 )
 
-// hashedFields are the content of a document and its lines, except for links, which a merge changes.
-var hashedFields = slices.Concat(documentInputs, lineInputs, strings.Fields(`number invoice_date credit_date due_date
+// hashedFields are the content of a document and its lines, except for links, which a merge changes, and the number,
+// which a branch assigns after it takes the snapshot.
+var hashedFields = slices.Concat(documentInputs, lineInputs, strings.Fields(`invoice_date credit_date due_date
 	billing_address shipping_address payment_terms purchase_order description reason tax_amount total line_number tax_code`))
 
 // hashContent returns a checksum for each of the hashedFields that has a value in any row. The order of rows does not matter.
