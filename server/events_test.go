@@ -62,7 +62,11 @@ func (n *testNode) mustPatch(t *testing.T, entity, id string, fields api.Fields)
 
 // userWithRole creates a user at the site lisbon, and returns the user's ID and client.
 func (n *testNode) userWithRole(t *testing.T, role string) (string, *client.Client) {
-	id := n.mustCreate(t, "user", api.Fields{"name": role, "email": role + "@example.com", "roles": []string{role}, "site": "lisbon"})
+	return n.userAtSite(t, role, "lisbon")
+}
+
+func (n *testNode) userAtSite(t *testing.T, role, site string) (string, *client.Client) {
+	id := n.mustCreate(t, "user", api.Fields{"name": role, "email": role + "@example.com", "roles": []string{role}, "site": site})
 	token, err := n.api.CreateUserToken(t.Context(), "user", id)
 	must(t, err)
 	return id, &client.Client{BaseURL: n.api.BaseURL, Token: token.Token}

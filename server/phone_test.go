@@ -181,8 +181,8 @@ func TestPhone_DialsThroughTheProvider(t *testing.T) {
 		}
 	}))
 	defer provider.Close()
-	_, agent := w.userWithRole(t, "sales")
-	_, other := w.userWithRole(t, "service")
+	_, agent := w.userAtSite(t, "sales", w.id.Site)
+	_, other := w.userAtSite(t, "service", w.id.Site)
 	line, err := w.api.Phone().SaveLine(ctx, api.PhoneLine{Name: "sales", Agents: []string{"sales@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic", DialURL: provider.URL}})
 	must(t, err)
 	w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "phone": "030 901820", "do_not_call": true})
@@ -213,7 +213,7 @@ func TestPhone_ConcurrentEventsAtSeveralMasters(t *testing.T) {
 	}
 	inVirtualTime(t, func(t *testing.T) {
 		nodes := newMasterTrio(t).nodes
-		nodes[0].userWithRole(t, "sales")
+		nodes[0].userAtSite(t, "sales", nodes[0].id.Site)
 		eventually(t, nodes[0].keys.CheckCanEncrypt)
 		line, err := nodes[0].api.Phone().SaveLine(t.Context(), api.PhoneLine{Name: "sales", Agents: []string{"sales@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
 		must(t, err)

@@ -145,6 +145,8 @@ func newInputFixture(t *testing.T) *inputFixture {
 			t.Fatalf("the master has no keys: %v", err)
 		}
 	}
+	_, err = b.staff.AddSite(t.Context(), api.NewSite{Name: "other"}, 0)
+	must(t, err)
 	b.schema, err = b.staff.Schema(t.Context())
 	must(t, err)
 
@@ -201,6 +203,7 @@ var validFieldValues = map[string]inputRow{
 	"web_form":        {"form_fields": "last_name"},
 	"saved_view":      {"entity": "account"},
 	"saved_report":    {"entity": "account", "measure": "count"},
+	"tax_rate":        {"rate": "20"},
 	"exchange_rate":   {"base": "EUR", "currency": "USD"},
 	"report_schedule": {"report": "@saved_report", "to": "ana@example.com"},
 }
@@ -338,7 +341,7 @@ func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badV
 		invalid("no such day", "2026-02-30")
 		invalid("year out of range", "0999-01-01")
 	case crm.Choice, crm.Choices:
-		if len(f.Options) > 0 {
+		if len(f.Options) > 0 && !f.AllowOther {
 			invalid("unknown choice", "no such choice")
 		} else {
 			invalid("control character in a choice", "a\x01b")
@@ -364,7 +367,7 @@ func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badV
 		b.t.Errorf("%s.%s: no bad values are known for the kind %s", e.Name, f.Name, f.Kind)
 	}
 	switch {
-	case f.Required && f.Default == "" && f.Series == "", f.Name == "last_name": // a valid row has no other name
+	case f.Required && f.Default == "" && f.Series == "", e.Name == "lead" && f.Name == "last_name": // its valid row has no email
 		invalidInValidRecord("required value missing", "", crm.CodeRequired, "")
 	case f.Required && len(f.Moves) > 0:
 		invalidInValidRecord("status cleared", "", crm.CodeTransition, "update")
@@ -375,7 +378,8 @@ func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badV
 		invalidInValidRecord("duplicate value", "", crm.CodeDuplicateKey, "update")
 	}
 	if f.Immutable && f.Kind == crm.Text && f.Required {
-		invalidInValidRecord("immutable field", cmp.Or(map[string]string{"entity": "contact", "base": "GBP", "currency": "GBP"}[f.Name], "other"), crm.CodeReadOnly, "update")
+		others := map[string]string{"entity": "contact", "base": "GBP", "currency": "GBP"}
+		invalidInValidRecord("immutable field", cmp.Or(others[f.Name], "other"), crm.CodeReadOnly, "update")
 	}
 	for _, bad := range slices.Concat(semanticBadValues[f.Name], semanticBadValues[e.Name+"."+f.Name]) {
 		invalidInValidRecord(bad.fault, bad.text, bad.want, bad.onlyOp)

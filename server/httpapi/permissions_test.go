@@ -441,7 +441,11 @@ func (m *permissionMatrix) checkField(role string, v *markedField, canRead bool)
 		request("report", "/api/v1/reports", url.Values{"entity": {e.Name}, "group": {f.Name}}, v.marker)
 	}
 	if f.Kind == crm.Decimal || f.Kind == crm.Integer {
-		request("sum", "/api/v1/reports", url.Values{"entity": {e.Name}, "measure": {"sum(" + f.Name + ")"}}, v.marker)
+		sum := url.Values{"entity": {e.Name}, "measure": {"sum(" + f.Name + ")"}}
+		if e.OptionSource { // the built-in settings have values too
+			sum.Set("group", "name")
+		}
+		request("sum", "/api/v1/reports", sum, v.marker)
 	}
 	if f.Kind == crm.Choices {
 		request("tags", "/api/v1/tags", url.Values{"entity": {e.Name}, "field": {f.Name}}, v.marker)
