@@ -312,6 +312,18 @@ func (m *permissionMatrix) inSchema(role string, v *markedField) bool {
 	return read != "" && read != "none" && isFieldVisible(m.permissions[role][v.entity.Name], v.field.Name)
 }
 
+// isVisibleOption reports whether v names a setting that is an option of a field in the schema of a staff role.
+func (m *permissionMatrix) isVisibleOption(role string, v *markedField) bool {
+	if m.portal != nil || v.field.Name != "name" && v.field.Name != "code" {
+		return false
+	}
+	return slices.ContainsFunc(m.schema.Entities, func(e *crm.Entity) bool {
+		return slices.ContainsFunc(e.Fields, func(f *crm.Field) bool {
+			return f.Source == v.entity.Name && m.inSchema(role, &markedField{entity: e, field: f})
+		})
+	})
+}
+
 // isFieldVisible reports whether the permission makes the field visible.
 func isFieldVisible(permission crm.Op, field string) bool {
 	allowlist := valueIn(permission, crm.PermissionVisibleFields).Set()
@@ -365,7 +377,7 @@ func (m *permissionMatrix) probe(role, channel, method, path, body string) (int,
 		if m.portal != nil && v.entity.Name == "payment" && v.field.Name == "amount" { // the invoice shows the amount paid
 			continue
 		}
-		if !m.isAllowed(role, v, crm.PermissionRead) {
+		if !m.isAllowed(role, v, crm.PermissionRead) && (channel != "schema" || !m.isVisibleOption(role, v)) {
 			m.compare(role, channel, v, true, false)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
 // routes returns all routes of the API.
@@ -203,15 +204,18 @@ func cachedBySchema[T any](build func(*crm.Schema) any) func(*app.Reader, app.No
 	}
 	var last atomic.Pointer[document]
 	return func(rd *app.Reader, _ app.None) (app.JSON[T], error) {
-		d := last.Load()
-		if d == nil || d.schema != rd.Schema() {
-			body, err := json.Marshal(build(rd.Schema()))
+		d, schema := last.Load(), rd.Schema()
+		if access.IsCustomer(rd.Caller.Actor) { // the options would reveal the terms that other customers get
+			schema = schema.WithSettings(nil)
+		}
+		if d == nil || d.schema != schema {
+			body, err := json.Marshal(build(schema))
 			if err != nil {
 				return nil, err
 			}
 			hash := fnv.New64a()
 			hash.Write(body)
-			d = &document{rd.Schema(), body, "s" + strconv.FormatUint(hash.Sum64(), 36)}
+			d = &document{schema, body, "s" + strconv.FormatUint(hash.Sum64(), 36)}
 			last.Store(d)
 		}
 		if !rd.Restricted() { // restricted users get no ETag: they see different parts of the same schema version
