@@ -1,7 +1,7 @@
 import { gapDetector } from "./changes";
 import { errorText, loadErrorTexts } from "./errorText";
 import { startAttempt } from "./idempotency";
-import { isUnattended, markSignedIn, reauthenticate } from "./reauth";
+import { isUnattended, markSignedIn, reauthenticator } from "./reauth";
 import { roamingSite } from "./roaming";
 import type { Method, Result } from "./routes";
 import { dropRefusedTimeZone, timeZoneHeaders } from "./timeZone";
@@ -53,6 +53,7 @@ export async function callApi<M extends Method, Path extends string>(
   const isBlob = options.body instanceof Blob; // file content; any other body is JSON
   const url = apiUrl(path, options.params);
   const attempt = startAttempt(method, url, options.etag, options.body);
+  const reauthenticate = reauthenticator();
   let response: Response;
   let text: string;
   try {

@@ -1,5 +1,5 @@
 import { parseProblem } from "./client";
-import { reauthenticate } from "./reauth";
+import { reauthenticator } from "./reauth";
 import { timeZoneHeaders } from "./timeZone";
 
 // downloadFile saves the response to a GET request as a file.
@@ -9,6 +9,7 @@ export async function downloadFile(path: string, params: Record<string, string>,
 
 // fetchBlob returns the body of a GET response, prompting the user to reauthenticate if necessary.
 export async function fetchBlob(path: string, params: Record<string, string> = {}): Promise<Blob> {
+  const reauthenticate = reauthenticator();
   const response = await fetch(`/api/v1/${path}?${new URLSearchParams(params)}`, {
     credentials: "same-origin",
     headers: timeZoneHeaders(),

@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { callApi, get, Problem } from "./client";
 import { queryClient } from "./hooks";
 import { startAttempt } from "./idempotency";
-import { reauthenticate } from "./reauth";
+import { reauthenticator } from "./reauth";
 import type { Api } from "./types";
 
 // An ImportSpec configures an import. Its properties match the flags of `tradepost import`.
@@ -53,6 +53,7 @@ export async function uploadImportFile(
   onProgress: (fraction: number) => void,
   signal: AbortSignal,
 ): Promise<Job> {
+  const reauthenticate = reauthenticator();
   const uploadAttempt = startAttempt("POST", "jobs", name, file.size);
   const response = await new Promise<{ status: number; text: string }>((resolve, reject) => {
     const request = new XMLHttpRequest();

@@ -12,6 +12,7 @@ interface Prompt {
 
 let currentPrompt: Prompt | undefined;
 let signedIn = false;
+let authentications = 0;
 const listeners = new Set<() => void>();
 
 function setPrompt(next: Prompt | undefined) {
@@ -40,9 +41,16 @@ export function markSignedIn() {
   signedIn = true;
 }
 
+// reauthenticator returns reauthenticate for a request that is about to be sent. If the user authenticates while the
+// request is in flight, its refusal is outdated, and the function resolves to true without another prompt.
+export function reauthenticator(): typeof reauthenticate {
+  const before = authentications;
+  return async (reason) => authentications !== before || reauthenticate(reason);
+}
+
 // reauthenticate prompts the user in a dialog and resolves to whether authentication succeeded. A visitor
 // who never had a session is redirected to the sign-in page.
-export function reauthenticate(reason: ReauthReason): Promise<boolean> {
+function reauthenticate(reason: ReauthReason): Promise<boolean> {
   if (!signedIn && reason === "ended") {
     window.location.assign(`/signin?next=${encodeURIComponent(window.location.pathname + window.location.search)}`);
     return new Promise(() => {});
@@ -51,6 +59,7 @@ export function reauthenticate(reason: ReauthReason): Promise<boolean> {
   let finish: Prompt["finish"] = () => {};
   const result = new Promise<boolean>((resolve) => {
     finish = (succeeded) => {
+      if (succeeded) authentications++;
       setPrompt(undefined);
       resolve(succeeded);
     };
@@ -59,11 +68,10 @@ export function reauthenticate(reason: ReauthReason): Promise<boolean> {
   return result;
 }
 
+export const getReauthPrompt = () => currentPrompt;
+
 export const useReauthPrompt = () =>
-  useSyncExternalStore(
-    (listener) => {
-      listeners.add(listener);
-      return () => listeners.delete(listener);
-    },
-    () => currentPrompt,
-  );
+  useSyncExternalStore((listener) => {
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  }, getReauthPrompt);
