@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Box, Group, Popover, Stack, Table, Text, UnstyledButton, VisuallyHidden } from "@mantine/core";
 import { useStatus } from "../api/hooks";
 import type { Status } from "../api/types";
+import { numberLocale } from "../ui/format";
 import { formatRelativeTime } from "../ui/relativeTime";
 import classes from "./shell.module.css";
 import { formatTrafficToday, progressRows } from "./syncProgress";
@@ -70,7 +71,7 @@ export function SiteBadge() {
 function SyncDetails({ status: s }: { status: Status }) {
   const detailRows: [string, string | undefined][] = [
     ...progressRows(s.sync),
-    [i18n.t("Pending changes"), pendingChanges(s).toLocaleString(i18n.locale)],
+    [i18n.t("Pending changes"), pendingChanges(s).toLocaleString(numberLocale())],
     [i18n.t("Oldest pending change"), s.outbox?.oldest && formatRelativeTime(s.outbox.oldest)],
     [i18n.t("Last synced"), s.as_of && formatRelativeTime(s.as_of)],
     [

@@ -7,6 +7,7 @@ import { useEntity } from "../api/hooks";
 import type { Api } from "../api/types";
 import { ErrorAlert } from "./ErrorAlert";
 import { ActionDialog } from "./form/ActionDialog";
+import { numberLocale } from "./format";
 
 type Dependent = Api["Dependent"];
 
@@ -34,7 +35,7 @@ function DependentItem({ item }: { item: Dependent }) {
   if (item.records) {
     const field = entity?.fields.find((f) => f.name === item.name)?.label ?? item.name;
     return (
-      <List.Item>{`${entity?.plural ?? item.label} (${field}): ${item.records.toLocaleString(i18n.locale)}`}</List.Item>
+      <List.Item>{`${entity?.plural ?? item.label} (${field}): ${item.records.toLocaleString(numberLocale())}`}</List.Item>
     );
   }
   const labelsOutsideSchema: Record<string, string> = {

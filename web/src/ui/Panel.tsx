@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Skeleton, Title } from "@mantine/core";
 import type { ReactNode } from "react";
 import { IconTile } from "./Avatar";
+import { numberLocale } from "./format";
 import type { IconName } from "./Icon";
 import css from "./parts.module.css";
 
@@ -73,7 +74,7 @@ export function Tab(props: { active: boolean; onClick: () => void; count?: numbe
       onClick={props.onClick}
     >
       {props.children}
-      {props.count !== undefined && <span className={css.muted}> {props.count.toLocaleString(i18n.locale)}</span>}
+      {props.count !== undefined && <span className={css.muted}> {props.count.toLocaleString(numberLocale())}</span>}
     </button>
   );
 }

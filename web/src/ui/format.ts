@@ -11,9 +11,23 @@ function cached<T>(kind: string, options: object, make: () => T): T {
   return formatter;
 }
 
-// numberFormat returns a formatter for the current language.
+const separatorOf = (locale: string) => (1.5).toLocaleString(locale).charAt(1);
+
+// numberLocale returns the locale in which numbers are shown and typed: the app's language, unless the user's region
+// has the other decimal separator. Otherwise 1.850 from a Dutch user of the English app would mean 1.85.
+export const numberLocale = () =>
+  cached("number locale", {}, () => {
+    const language = i18n.locale || "en";
+    const regional = new Intl.Locale(regionalLocale(), { numberingSystem: "latn" });
+    const candidates = [language, new Intl.Locale(language, { region: regional.maximize().region }).toString()];
+    return candidates.find((l) => separatorOf(l) === separatorOf(regional.toString())) ?? regional.toString();
+  });
+
+export const decimalSeparator = () => separatorOf(numberLocale());
+
+// numberFormat returns a formatter for numberLocale.
 export const numberFormat = (options: Intl.NumberFormatOptions = {}) =>
-  cached("number", options, () => new Intl.NumberFormat(i18n.locale, options));
+  cached("number", options, () => new Intl.NumberFormat(numberLocale(), options));
 
 let userLocale = "";
 
@@ -31,7 +45,7 @@ function parseLocale(tag: string): Intl.Locale[] {
   }
 }
 
-// regionalLocale returns the locale whose conventions dates follow: the user's, or else the browser's for the app's
+// regionalLocale returns the locale whose conventions dates and numbers follow: the user's, or else the browser's for the app's
 // language. In English, which also serves those whose language is missing, the browser's first locale applies.
 export function regionalLocale(): Intl.Locale {
   const browser = (globalThis.navigator?.languages ?? []).flatMap(parseLocale);

@@ -1,12 +1,11 @@
 import { i18n } from "@lingui/core";
 import type { Address, Field, Money } from "../api/types";
 import { invalidDateMessage, isIsoDate } from "./dateText";
+import { decimalSeparator } from "./format";
 import { mayFollow } from "./stages";
 
 // An InputValue is the raw state of a field's input: a string, or a structured value for some field kinds.
 export type InputValue = string | boolean | string[] | Money | Address | { id: string; title: string } | null;
-
-const decimalSeparator = () => (1.5).toLocaleString(i18n.locale).replace(/\d/g, "").slice(0, 1) || ".";
 
 // toInputValue converts an API value to its input form in the current locale.
 export function toInputValue(field: Field, value: unknown): InputValue {

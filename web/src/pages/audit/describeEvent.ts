@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { AuditEvent } from "../../api/audit";
 import type { Entity } from "../../api/types";
+import { numberLocale } from "../../ui/format";
 
 // describeEvent returns a phrase for an audit event, to be shown after the actor's name.
 export function describeEvent(event: AuditEvent, entities: Entity[]): string {
@@ -8,7 +9,7 @@ export function describeEvent(event: AuditEvent, entities: Entity[]): string {
   const n = event.count ?? 0;
   const names = event.records?.map((r) => r.title).join(", ");
   const entityPlural = entity?.plural ?? i18n.t("records");
-  const subject = names || (n > 0 ? `${entityPlural} (${n.toLocaleString(i18n.locale)})` : entityPlural);
+  const subject = names || (n > 0 ? `${entityPlural} (${n.toLocaleString(numberLocale())})` : entityPlural);
   const [prefix = "", verb = ""] = event.action.split(".");
   switch (event.kind) {
     case "read":

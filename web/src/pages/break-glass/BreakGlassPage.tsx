@@ -7,7 +7,7 @@ import { useHasPrivilege, useSession } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
-import { formatDateTime } from "../../ui/format";
+import { formatDateTime, numberLocale } from "../../ui/format";
 import { RequestForm } from "./RequestForm";
 
 const useBreakGlassRequests = () =>
@@ -168,8 +168,8 @@ function ReadVolumes() {
                 <Table.Th scope="row" style={{ overflowWrap: "anywhere" }}>
                   {userNameOf(volume.actor)}
                 </Table.Th>
-                <Table.Td ta="right">{volume.viewed.toLocaleString(i18n.locale)}</Table.Td>
-                <Table.Td ta="right">{(volume.exported ?? 0).toLocaleString(i18n.locale)}</Table.Td>
+                <Table.Td ta="right">{volume.viewed.toLocaleString(numberLocale())}</Table.Td>
+                <Table.Td ta="right">{(volume.exported ?? 0).toLocaleString(numberLocale())}</Table.Td>
                 <Table.Td>
                   {labels[volume.state]}{" "}
                   {(volume.state === "step_up" || volume.state === "block") && (

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Table } from "@mantine/core";
 import { Fragment } from "react";
 import type { FleetNode } from "../../api/fleet";
-import { formatDate } from "../../ui/format";
+import { formatDate, numberLocale } from "../../ui/format";
 import { formatSize } from "../../ui/size";
 import css from "./fleet.module.css";
 import { formatAge, upstreamOf } from "./health";
@@ -19,7 +19,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
     [i18n.t("Node"), String(n.node)],
     [i18n.t("Last report"), n.last_report_seconds === undefined ? undefined : formatAge(n.last_report_seconds)],
     [i18n.t("Upstream node"), upstream && `${upstream.site}, ${upstream.city ?? ""}`],
-    [i18n.t("Records"), health.records?.toLocaleString(i18n.locale)],
+    [i18n.t("Records"), health.records?.toLocaleString(numberLocale())],
     [
       i18n.t("Disk"),
       health.disk_free !== undefined

@@ -6,6 +6,7 @@ import { type FleetNode, useFleet } from "../../api/fleet";
 import { useStatus } from "../../api/hooks";
 import { formatTrafficToday, progressRows } from "../../shell/syncProgress";
 import { pendingChanges } from "../../shell/syncStatus";
+import { numberLocale } from "../../ui/format";
 import { lazy } from "../../ui/lazy";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { locateCity } from "./cities";
@@ -165,7 +166,7 @@ function PendingChanges({ node }: { node: FleetNode }) {
   const { pending = 0, oldest_pending: oldest } = node.health ?? {};
   return (
     <>
-      {pending.toLocaleString(i18n.locale)}
+      {pending.toLocaleString(numberLocale())}
       {oldest && pending > 0 && <Text size="xs">{i18n.t("Oldest: {time}", { time: formatRelativeTime(oldest) })}</Text>}
     </>
   );

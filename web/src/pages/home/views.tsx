@@ -9,6 +9,7 @@ import { amountField, useTotals } from "../../api/totals";
 import type { Money } from "../../api/types";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
+import { numberLocale } from "../../ui/format";
 import { iconOf } from "../../ui/Icon";
 import { choiceLabel, fieldsNamed } from "../../ui/labels";
 import { EmptyState, Panel, RowsSkeleton } from "../../ui/Panel";
@@ -72,7 +73,7 @@ export function Tile(props: Props) {
           ) : amounts.length > 0 ? (
             <Sum amounts={amounts} totals={totals} />
           ) : (
-            count.toLocaleString(i18n.locale)
+            count.toLocaleString(numberLocale())
           )}
         </b>
         <small>
@@ -173,7 +174,7 @@ export function Pipeline({ owner }: { owner?: string }) {
               className={classes.stage}
             >
               <span>
-                {choiceLabel(stage, String(group.value))} <small>{group.count.toLocaleString(i18n.locale)}</small>
+                {choiceLabel(stage, String(group.value))} <small>{group.count.toLocaleString(numberLocale())}</small>
               </span>
               <i
                 style={{

@@ -5,6 +5,7 @@ import { Link } from "@tanstack/react-router";
 import { useSchema } from "../../api/hooks";
 import { deleteJob, isActive, type Job, totalRows, useJobs } from "../../api/imports";
 import { useUserName } from "../../api/records";
+import { numberLocale } from "../../ui/format";
 import { pluralOf } from "../../ui/labels";
 import { formatRelativeTime } from "../../ui/relativeTime";
 
@@ -51,7 +52,7 @@ export function ImportHistory() {
                   <JobStatus job={job} />
                 </Table.Td>
                 <Table.Td ta="end">
-                  {(totalRows(job.counts) || job.profile?.rows || 0).toLocaleString(i18n.locale)}
+                  {(totalRows(job.counts) || job.profile?.rows || 0).toLocaleString(numberLocale())}
                 </Table.Td>
                 <Table.Td>
                   {userName(job.actor)}, {formatRelativeTime(job.created_at)}

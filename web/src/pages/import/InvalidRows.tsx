@@ -3,6 +3,7 @@ import { Autocomplete, Checkbox, Stack, Text, TextInput, Title } from "@mantine/
 import { useState } from "react";
 import type { CellCorrection, ImportColumn, InvalidRow } from "../../api/imports";
 import type { Entity } from "../../api/types";
+import { numberLocale } from "../../ui/format";
 import classes from "./import.module.css";
 import { importText } from "./settings";
 
@@ -45,7 +46,7 @@ export function InvalidRows({ entity, columns, header, rows, count, edits, onEdi
         {count > rows.length &&
           i18n.t("Showing the first {n} of {count} rows.", {
             n: rows.length,
-            count: count.toLocaleString(i18n.locale),
+            count: count.toLocaleString(numberLocale()),
           })}
       </Text>
       {rows.map((row) => {

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Progress, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type Job, runJobAction, totalRows } from "../../api/imports";
+import { numberLocale } from "../../ui/format";
 
 // JobProgress shows the progress of a running job.
 export function JobProgress({ job }: { job: Job }) {
@@ -25,8 +26,8 @@ export function JobProgress({ job }: { job: Job }) {
       <Group justify="space-between">
         <Text size="sm">
           {i18n.t("{done} of {total}", {
-            done: done.toLocaleString(i18n.locale),
-            total: total.toLocaleString(i18n.locale),
+            done: done.toLocaleString(numberLocale()),
+            total: total.toLocaleString(numberLocale()),
           })}
         </Text>
         <Button variant="default" size="xs" loading={cancel.isPending} onClick={() => cancel.mutate()}>

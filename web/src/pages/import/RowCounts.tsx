@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Group, Paper, Text } from "@mantine/core";
 import type { JobCounts } from "../../api/imports";
+import { numberLocale } from "../../ui/format";
 
 // RowCounts shows the number of rows per outcome, for an import or a dry run.
 export function RowCounts({ counts: n }: { counts: JobCounts }) {
@@ -21,7 +22,7 @@ export function RowCounts({ counts: n }: { counts: JobCounts }) {
         .map(([label, count]) => (
           <Paper component="li" withBorder px="md" py="xs" key={label}>
             <Text size="xl" fw={650}>
-              {count.toLocaleString(i18n.locale)}
+              {count.toLocaleString(numberLocale())}
             </Text>
             <Text size="sm">{label}</Text>
           </Paper>

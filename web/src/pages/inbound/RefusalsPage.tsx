@@ -5,6 +5,7 @@ import { get } from "../../api/client";
 import { polled } from "../../api/queue";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { RelativeDate } from "../../ui/FieldValue";
+import { numberLocale } from "../../ui/format";
 import { EmptyState, PageHeader, RowsSkeleton } from "../../ui/Panel";
 
 // RefusalsPage lists the input that this node's channels have refused.
@@ -50,7 +51,7 @@ export function RefusalsPage() {
                     {r.code} · <RelativeDate value={r.last} />
                   </Text>
                 </Table.Td>
-                <Table.Td ta="right">{r.count.toLocaleString(i18n.locale)}</Table.Td>
+                <Table.Td ta="right">{r.count.toLocaleString(numberLocale())}</Table.Td>
               </Table.Tr>
             ))}
           </Table.Tbody>

@@ -7,6 +7,7 @@ import type { Totals } from "../../api/totals";
 import type { Entity, Field, Item } from "../../api/types";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf, quoted } from "../../ui/filter/text";
+import { numberLocale } from "../../ui/format";
 import { choiceLabel } from "../../ui/labels";
 import { ChoiceTag, Tag } from "../../ui/Tag";
 import { BoardCard } from "./BoardCard";
@@ -66,7 +67,7 @@ export function BoardColumn({
       <header className={classes.laneHead}>
         <h2>
           {value ? <ChoiceTag field={groupField} value={value} /> : <Tag>{name}</Tag>}{" "}
-          <small>{totals && count.toLocaleString(i18n.locale)}</small>
+          <small>{totals && count.toLocaleString(numberLocale())}</small>
         </h2>
         <Sum amounts={sum?.sums[0]} totals={totals} />
       </header>

@@ -6,6 +6,7 @@ import { type GroupTotals, isAdditive, type Totals, useTotals } from "../../api/
 import type { Entity, Field } from "../../api/types";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
+import { numberLocale } from "../../ui/format";
 import { Icon } from "../../ui/Icon";
 import { exactCondition } from "../../ui/stages";
 import { ChoiceTag } from "../../ui/Tag";
@@ -122,7 +123,7 @@ function GroupRows({
             ) : (
               <span>{name || i18n.t("(empty)")}</span>
             )}
-            <small>{group.count.toLocaleString(i18n.locale)}</small>
+            <small>{group.count.toLocaleString(numberLocale())}</small>
           </button>
         </td>
         {fields.slice(1).map((f) => (

@@ -4,7 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
 import { queryClient } from "../../api/hooks";
 import { type ErasureOutcome, erasePerson, type PersonMatch } from "../../api/privacy";
-import { formatDate } from "../../ui/format";
+import { formatDate, numberLocale } from "../../ui/format";
 
 // ErasureForm previews the outcome for each record, then erases the person's data on all nodes.
 export function ErasureForm({ people, onClose }: { people: PersonMatch[]; onClose: () => void }) {
@@ -113,7 +113,7 @@ function OutcomeList({ title, outcomes }: { title: string; outcomes: ErasureOutc
   return (
     <div>
       <Text fw={600}>
-        {title} ({outcomes.length.toLocaleString(i18n.locale)})
+        {title} ({outcomes.length.toLocaleString(numberLocale())})
       </Text>
       <List size="sm">
         {outcomes.slice(0, 10).map((record) => (

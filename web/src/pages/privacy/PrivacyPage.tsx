@@ -19,7 +19,7 @@ import { useState } from "react";
 import { saveBlob } from "../../api/download";
 import { useSchema } from "../../api/hooks";
 import { exportPerson, findPeople, type PersonMatch, useErasures, useRetention } from "../../api/privacy";
-import { formatDate } from "../../ui/format";
+import { formatDate, numberLocale } from "../../ui/format";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { toCsv } from "./csv";
 import { ErasureForm } from "./Erase";
@@ -204,7 +204,7 @@ function RetentionRules() {
                     {schema.data?.entities.find((e) => e.name === ruleStatus.entity)?.plural ?? ruleStatus.entity}
                   </Text>
                 </Table.Th>
-                <Table.Td ta="right">{ruleStatus.count.toLocaleString(i18n.locale)}</Table.Td>
+                <Table.Td ta="right">{ruleStatus.count.toLocaleString(numberLocale())}</Table.Td>
                 <Table.Td>
                   {actionLabels[ruleStatus.action] ?? ruleStatus.action},{" "}
                   {ruleStatus.active ? i18n.t("active") : i18n.t("inactive (preview only)")}

@@ -6,6 +6,7 @@ import { useItem, useSchema } from "../../api/hooks";
 import type { Section } from "../../api/overview";
 import type { Entity, Field, Item, RecordRef } from "../../api/types";
 import { NewButton } from "../../ui/form/NewButton";
+import { numberLocale } from "../../ui/format";
 import { Panel, RowsSkeleton } from "../../ui/Panel";
 import { RecordRow, Rows } from "../../ui/Rows";
 import css from "./record.module.css";
@@ -134,7 +135,7 @@ export function RelatedPanel({ label, entity, linkField, parent, section, noteOf
   return (
     <Panel
       title={label}
-      note={count.toLocaleString(i18n.locale)}
+      note={count.toLocaleString(numberLocale())}
       actions={
         <NewButton entity={entity} prefill={{ [linkField]: parent }} size="compact-sm" variant="subtle" me={-8} />
       }

@@ -1,6 +1,6 @@
-import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
 import { fetchAll } from "../../api/users";
+import { numberLocale } from "../../ui/format";
 
 // useSettings lists the tax rates or the payment terms.
 export const useSettings = (entity: string) =>
@@ -10,7 +10,7 @@ export const useSettings = (entity: string) =>
   });
 
 export const formatRate = (percent: unknown): string =>
-  Number(String(percent).replace(",", ".")).toLocaleString(i18n.locale, {
+  Number(String(percent).replace(",", ".")).toLocaleString(numberLocale(), {
     style: "unit",
     unit: "percent",
     maximumFractionDigits: 6,

@@ -7,6 +7,7 @@ import { queryClient, useStatus } from "../../api/hooks";
 import { useReport } from "../../api/lists";
 import { useSites, useTerritories } from "../../api/sites";
 import { useUsers } from "../../api/users";
+import { numberLocale } from "../../ui/format";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { TerritoryName } from "../../ui/Value";
 import { MoveCustomers } from "./MoveCustomers";
@@ -69,7 +70,9 @@ export function TerritoriesPage() {
                 </Text>
               </Table.Th>
               <Table.Td ta="right">
-                {isStoredHere(t.code) ? customerCount(t.code).toLocaleString(i18n.locale) : i18n.t("Not stored here")}
+                {isStoredHere(t.code)
+                  ? customerCount(t.code).toLocaleString(numberLocale())
+                  : i18n.t("Not stored here")}
               </Table.Td>
               <Table.Td>
                 {(sites.data ?? [])

@@ -9,6 +9,7 @@ import { updateRecord } from "../../api/records";
 import type { Entity } from "../../api/types";
 import { type User, useUsers } from "../../api/users";
 import { RecordDependents } from "../../ui/Dependents";
+import { numberLocale } from "../../ui/format";
 import { pluralOf } from "../../ui/labels";
 
 const ownableEntities = ["account", "contact", "lead", "opportunity", "quote", "order", "case", "activity"];
@@ -86,7 +87,7 @@ export function DeactivationForm({ user }: { user: User }) {
           <List size="sm">
             {owned.data?.map(({ entity, count }) => (
               <List.Item key={entity.name}>
-                {pluralOf(entity)}: {count.toLocaleString(i18n.locale)}
+                {pluralOf(entity)}: {count.toLocaleString(numberLocale())}
               </List.Item>
             ))}
           </List>

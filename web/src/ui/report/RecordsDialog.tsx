@@ -6,6 +6,7 @@ import { fetchPage } from "../../api/client";
 import { useSchema } from "../../api/hooks";
 import { type ReportParams, useReportResult } from "../../api/reports";
 import { ErrorAlert } from "../ErrorAlert";
+import { numberLocale } from "../format";
 import { pluralOf } from "../labels";
 import { RecordLink } from "../RecordLink";
 import { titleOf } from "../title";
@@ -39,9 +40,9 @@ export function RecordsDialog({ lookup, onClose }: { lookup: ReportParams; onClo
         {result.data && (
           <Group justify="space-between" mt="xs">
             <Text size="sm" c="dimmed">
-              {i18n.t("Count")}: {(rows.length + omitted).toLocaleString(i18n.locale)}
+              {i18n.t("Count")}: {(rows.length + omitted).toLocaleString(numberLocale())}
               {omitted > 0 &&
-                `. ${i18n.t("Rows not shown but included in the total")}: ${omitted.toLocaleString(i18n.locale)}`}
+                `. ${i18n.t("Rows not shown but included in the total")}: ${omitted.toLocaleString(numberLocale())}`}
             </Text>
             <Pagination
               size="sm"

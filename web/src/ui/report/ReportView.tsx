@@ -4,6 +4,7 @@ import { useNavigate } from "@tanstack/react-router";
 import { Suspense, useMemo, useState } from "react";
 import { useSchema } from "../../api/hooks";
 import type { ChartType, ReportParams, ReportResult } from "../../api/reports";
+import { numberLocale } from "../format";
 import { lazy } from "../lazy";
 import { EmptyState } from "../Panel";
 import { BigNumber } from "./BigNumber";
@@ -103,12 +104,14 @@ function ExclusionNotes({ result, statedCurrency }: { result: ReportResult; stat
     [i18n.t("Rows not shown but included in the total"), result.omitted],
     [i18n.t("Records excluded because of mixed currencies"), result.mixed],
   ];
-  const warnings = counts.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(i18n.locale)}.`] : []));
+  const warnings = counts.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(numberLocale())}.`] : []));
   if (result.linked_sums) {
     warnings.push(`${i18n.t("A linked record counts once for every record that links to it")}: ${result.linked_sums}.`);
   }
   if (missingRates.length > 0) {
-    const list = missingRates.map((m) => `${m.records.toLocaleString(i18n.locale)} (${m.currency || "–"})`).join(", ");
+    const list = missingRates
+      .map((m) => `${m.records.toLocaleString(numberLocale())} (${m.currency || "–"})`)
+      .join(", ");
     warnings.push(`${i18n.t("Records excluded because of a missing exchange rate")}: ${list}.`);
   }
   return (

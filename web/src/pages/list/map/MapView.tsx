@@ -5,6 +5,7 @@ import { useRecords } from "../../../api/lists";
 import type { Entity, Field } from "../../../api/types";
 import { LeftOut } from "../../../ui/FieldValue";
 import { allOf, quoted } from "../../../ui/filter/text";
+import { numberLocale } from "../../../ui/format";
 import { lazy } from "../../../ui/lazy";
 import { titleFieldNames } from "../../../ui/title";
 import { textOf } from "../../../ui/Value";
@@ -56,8 +57,8 @@ export default function MapView({ entity, field, filter }: Props) {
         {(noCity > 0 || unknownCity > 0) && (
           <Text size="sm" title={unrecognized.map((p) => p.city).join(", ")}>
             {i18n.t("Not on the map: {noCity} without a city, {unknownCity} with an unrecognized city.", {
-              noCity: noCity.toLocaleString(i18n.locale),
-              unknownCity: unknownCity.toLocaleString(i18n.locale),
+              noCity: noCity.toLocaleString(numberLocale()),
+              unknownCity: unknownCity.toLocaleString(numberLocale()),
             })}
           </Text>
         )}
@@ -86,7 +87,7 @@ export default function MapView({ entity, field, filter }: Props) {
                         {p.city}
                         {p.country && `, ${p.country}`}
                       </span>
-                      <span>{measureField ? formatSums(measureField, p) : p.count.toLocaleString(i18n.locale)}</span>
+                      <span>{measureField ? formatSums(measureField, p) : p.count.toLocaleString(numberLocale())}</span>
                     </UnstyledButton>
                   </li>
                 ))}

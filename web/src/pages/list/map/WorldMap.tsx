@@ -4,6 +4,7 @@ import { geoNaturalEarth1, geoPath } from "d3-geo";
 import { type KeyboardEvent, type PointerEvent, useEffect, useRef, useState } from "react";
 import { feature } from "topojson-client";
 import type { GeometryCollection, Topology } from "topojson-specification";
+import { numberLocale } from "../../../ui/format";
 import classes from "./map.module.css";
 import type { Place } from "./places";
 
@@ -127,7 +128,7 @@ export function WorldMap({ places, selected, onSelect }: Props) {
               data-chosen={place === selected || undefined}
               onClick={() => onSelect(place)}
             >
-              <title>{`${place.city}: ${place.count.toLocaleString(i18n.locale)}`}</title>
+              <title>{`${place.city}: ${place.count.toLocaleString(numberLocale())}`}</title>
             </circle>
           );
         })}
