@@ -156,5 +156,5 @@ func DeletedWithParent(rd *store.Reader, e *crm.Entity, rec *crm.Record) (bool, 
 		return false, nil
 	}
 	parent, err := rd.Record(rd.Schema().Entity(f.Target).ID, rec.Value(f.ID).Link())
-	return parent != nil && parent.Deleted && parent.Stamp == rec.Stamp, err
+	return parent != nil && parent.Deleted && rec.DeletedWith(parent), err
 }

@@ -147,6 +147,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			return err
 		}
 		req.Actor, req.Ops = c.Actor, slices.Clone(req.Ops)
+		if c.Actor == ClusterActor && req.Intent == crm.IntentRedact { // no check may prevent an erasure
+			return nil
+		}
 		now := a.cfg.Now()
 		if crm.IsImportIntent(req.Intent) && c.Channel != Job {
 			return Invalid("intent", "%q is reserved for imports; use another name", req.Intent)

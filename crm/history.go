@@ -138,7 +138,7 @@ func History(current *Record, past []*Record) []Step {
 		h.steps = append(h.steps, Step{Kind: StepDeleted, Stamp: at})
 	}
 	for f, c := range h.cellsAfterStep {
-		h.addChangeStep(f, Value{}, c.Stamp.Rev > oldestKnownRev)
+		h.addChangeStep(f, Value{}, c.Stamp.Rev > max(oldestKnownRev, current.CleanedRev(f)))
 	}
 	if h.createdAt != nil {
 		h.steps = append(h.steps, Step{Kind: StepCreated, Stamp: h.createdAt.Stamp})

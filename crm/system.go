@@ -213,9 +213,9 @@ func systemEntities() []*Entity {
 			field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
 		pluginEntity(), phoneLineEntity(), modelEntity(),
-		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
+		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), campaignClaimEntity(),
-	}, slices.Concat(workflowEntities(), mailboxEntities(), mailServerEntities())...)
+	}, slices.Concat(erasureEntities(), workflowEntities(), mailboxEntities(), mailServerEntities())...)
 }
 
 func ruleEntity() *Entity {

@@ -6,27 +6,58 @@ import (
 	"strings"
 )
 
-// Fields of an erasure record. The record is replicated to every branch, so it must hold no personal data.
+// Fields of an erasure record. The record is replicated to every branch, so it must hold no personal data. Records are
+// listed as "entity:id".
 const (
-	ErasureRecords      FieldID = 16 // records to erase, as "entity:id"
+	ErasureRecords      FieldID = 16 // records to erase
 	ErasureReason       FieldID = 17
 	ErasureRequestedAt  FieldID = 18
-	ErasureHolds        FieldID = 19 // retention holds (what, why and until when), written by package privacy
-	ErasureNameRetained FieldID = 20 // records that keep only the name and address for sales documents, as "entity:id"
-	ErasureHistoryOnly  FieldID = 21 // records that keep their current values but lose their history, as "entity:id"
-	ErasureDue          FieldID = 22 // date on which the last retention hold ends
+	ErasureNameRetained FieldID = 20 // records that keep only the name and address for sales documents
+	ErasureCleaned      FieldID = 21 // records from which earlier edits removed mentions; see IntentRedact
 	ErasureAcknowledged FieldID = 23 // numbers of the nodes that have applied the erasure
-	ErasureAnonymized   FieldID = 24 // records kept for reporting, without personal data, as "entity:id"
+	ErasureAnonymized   FieldID = 24 // records kept for reporting, without personal data
+	ErasurePartOf       FieldID = 26 // the request that this erasure carries out a part of
 )
 
-func erasureEntity() *Entity {
-	return &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
+// Fields of the erasure record that stands for a person's request. It erases nothing itself. The masters update all
+// but the first after each search.
+const (
+	ErasurePerson     FieldID = 25 // the person's own records
+	ErasureFindings   FieldID = 19 // what remains and why, written by package privacy
+	ErasureDue        FieldID = 22 // date on which the last retention hold ends
+	ErasureSearching  FieldID = 27 // another search follows when all branches have acknowledged the request
+	ErasureSearchedAt FieldID = 28
+)
+
+// EntityErasureSearch holds a person's identifiers for as long as their erasure has to search for them. Only masters
+// have it.
+const EntityErasureSearch EntityID = 97
+
+// ErasureSearchIdentifiers is the only field of [EntityErasureSearch]: encrypted JSON.
+const ErasureSearchIdentifiers FieldID = 16
+
+func erasureEntities() []*Entity {
+	erasure := &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
 		Fields: []*Field{
-			field(ErasureRecords, "records", "Records", Choices).with(indexed), field(ErasureReason, "reason", "Reason", Text).with(maxBytes(500)),
-			field(ErasureRequestedAt, "requested_at", "Requested", Instant).with(required).with(indexed), field(ErasureHolds, "holds", "Retention holds", Text),
-			field(ErasureNameRetained, "named", "Records with name retained", Choices).with(indexed), field(ErasureHistoryOnly, "cleaned", "Records with history erased", Choices),
-			field(ErasureDue, "due", "Retention end date", Date).with(indexed), field(ErasureAcknowledged, "acknowledged", "Acknowledged by", Choices),
-			field(ErasureAnonymized, "emptied", "Anonymized records", Choices).with(indexed)}}
+			field(ErasureRecords, "records", "Records", Choices).with(indexed),
+			field(ErasureReason, "reason", "Reason", Text).with(maxBytes(500)),
+			field(ErasureRequestedAt, "requested_at", "Requested", Instant).with(required).with(indexed),
+			field(ErasureFindings, "findings", "Remaining data", Text),
+			field(ErasureNameRetained, "named", "Records with name retained", Choices).with(indexed),
+			field(ErasureCleaned, "cleaned", "Records with mentions removed", Choices),
+			field(ErasureDue, "due", "Retention end date", Date).with(indexed),
+			field(ErasureAcknowledged, "acknowledged", "Acknowledged by", Choices),
+			field(ErasureAnonymized, "emptied", "Anonymized records", Choices).with(indexed),
+			field(ErasurePerson, "person", "Person", Choices).with(indexed),
+			field(ErasurePartOf, "part_of", "Part of", Text).with(indexed),
+			field(ErasureSearching, "searching", "Final search pending", Bool).with(indexed),
+			field(ErasureSearchedAt, "searched_at", "Last searched", Instant),
+		}}
+	search := queueEntity(EntityErasureSearch, "erasure_search", "Erasure search", nil,
+		field(ErasureSearchIdentifiers, "identifiers", "Identifiers", Encrypted).with(maxBytes(MaxText)))
+	search.Plural, search.Title = "Erasure searches", []string{"created_at"}
+	return []*Entity{erasure, search}
 }
 
 // SubjectRef returns the "entity:id" reference that an erasure uses for a record.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -64,6 +65,52 @@ func testRestoreErasesAgain(t *testing.T) {
 	}
 	if recorded, err := datadir.ReadErased(s); err != nil || strings.Join(recorded, " ") != "contact:"+contactIDs[0] {
 		t.Errorf("erased list: got %v, %v", recorded, err)
+	}
+}
+
+// The masters finish an erasure when its retention hold ends. They still know the email address, which only the invoice has.
+func TestErasure_FinishesAfterItsHold(t *testing.T) {
+	inVirtualTime(t, testErasureFinishesAfterItsHold)
+}
+
+func testErasureFinishesAfterItsHold(t *testing.T) {
+	s, _ := newStoppedMaster(t)
+	m, ctx := startNode(t, s), t.Context()
+	eventually(t, m.app.Env().Keys.CheckCanEncrypt)
+	create := func(entity string, fields api.Fields) string {
+		created, err := m.api.Create(ctx, entity, fields, client.Wait(10*time.Second))
+		must(t, err)
+		return created.Item.ID
+	}
+	account := create("account", api.Fields{"name": "Acme"})
+	contact := create("contact", api.Fields{"first_name": "Ann", "last_name": "Torvik", "email": "at@x.example", "account": account})
+	invoice := create("invoice", api.Fields{"account": account, "contact": contact, "currency": "EUR", "description": "For at@x.example, Ms Torvik",
+		"invoice_date": time.Now().AddDate(-10, 0, 20).Format(time.DateOnly)})
+	request := api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Ann Torvik asked"}
+	if _, err := m.api.ErasePerson(ctx, request); err == nil {
+		t.Error("a reason with the person's name was accepted")
+	}
+	request.Reason = "asked"
+	result, err := m.api.ErasePerson(ctx, request)
+	must(t, err)
+	wantReceipt := func(want string) {
+		t.Helper()
+		receipt, err := m.api.ErasureReceipt(ctx, result.Erasures[0])
+		if err != nil || receipt.Complete || !strings.Contains(receipt.Text(), want) {
+			t.Errorf("got %v and the receipt\n%s\nwant it incomplete, with %q", err, receipt.Text(), want)
+		}
+	}
+	wantReceipt("retained until " + result.Due + ": invoice:" + invoice)
+
+	m.stop()
+	env := testEnv
+	env.Now = func() time.Time { return time.Now().AddDate(0, 0, 35) }
+	m = startNodeWithEnv(t, s, env)
+	m.awaitJob(t, "erasure", api.QueuedDone)
+	wantReceipt("not erased: invoice:" + invoice + ", only part of a name")
+	got := string(crm.AppendRecord(crm.AppendRecord(nil, m.record(t, "invoice", invoice)), m.record(t, "contact", contact)))
+	if !strings.Contains(got, "For (erased), Ms Torvik") || strings.Contains(got, "Ann") {
+		t.Errorf("got %q, want only the uncertain match left", got)
 	}
 }
 

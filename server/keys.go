@@ -13,9 +13,8 @@ import (
 	"sync"
 	"time"
 
-	appprivacy "github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
@@ -223,7 +222,7 @@ func (k *keySync) keysLost(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	report, err := appprivacy.VerifyEncrypted(ctx, n.master.Read, nil)
+	report, err := privacy.VerifyEncrypted(ctx, n.master.Read, nil)
 	if k.lost = len(lineage.Forks) > 0 || report.Unreadable() > 0; k.lost {
 		n.log().Error("the field encryption keys are missing, so encrypted fields cannot be read or written; stop this master and run `tradepost operator key import`")
 	}
@@ -280,7 +279,9 @@ func (k *keySync) applyErasures(ctx context.Context) error {
 				return err
 			}
 			erased = append(erased, r.Schema().KeysToDestroy(rec)...)
-			persons = append(persons, privacy.ErasedPersons(r.Schema(), rec)...)
+			if person := rec.Value(crm.ErasurePerson).Set(); len(person) > 0 {
+				persons = append(persons, strings.Join(person, ","))
+			}
 		}
 		return nil
 	})

@@ -231,7 +231,8 @@ func (n *Node) open() error {
 		n.workflows.App = n.app
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{App: n.app, Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
 		n.queue.MaxRunning = n.env.Quota.Jobs
-		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(n.master.LastEditTime), campaign.Task(), n.analytics.FitTask())
+		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(),
+			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(n.master.LastEditTime), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
 		n.registry.MustRegister(n.queue.Metrics())
 	}

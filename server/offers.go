@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"reflect"
+	"strings"
 	"sync"
 	"time"
 
@@ -188,5 +189,11 @@ func (s *offerStore) copies() map[crm.NodeID][]lostdata.Copy {
 }
 
 func (n *Node) dataRecovery() *records.Recovery {
-	return &records.Recovery{Offers: n.offers.copies, Erased: func() ([]string, error) { return datadir.ReadErased(n.settings) }}
+	return &records.Recovery{Offers: n.offers.copies, Erased: func() (subjects []string, err error) {
+		persons, err := datadir.ReadErased(n.settings)
+		for _, person := range persons {
+			subjects = append(subjects, strings.Split(person, ",")...)
+		}
+		return subjects, err
+	}}
 }

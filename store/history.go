@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"iter"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -38,15 +39,41 @@ func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
 	case r.Entity.BelongsToQueue(): // its frequent changes would displace the history of business records
 		return nil
 	case old.Stamp.Rev >= r.Stamp.Rev, // old is from another timeline
-		r.ErasureRev() > old.Stamp.Rev:
+		r.ErasureRev() > old.Stamp.Rev && (r.Erased() || r.Entity == crm.EntityReview):
 		return tx.eraseHistory(k, old.Stamp.Rev)
 	}
+	if err := putHistory(tx, historyKey(r.Stamp.Rev, k), old.PartsReplacedBy(r)); err != nil || r.ErasureRev() <= old.Stamp.Rev {
+		return err
+	}
+	return eraseFieldHistory(tx, k, r, old.Stamp.Rev)
+}
+
+func putHistory(tx *Tx, key []byte, replaced *crm.Record) error {
 	b := tx.history()
 	b.FillPercent = sequentialFillPercent
-	key := historyKey(r.Stamp.Rev, k)
-	v := fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize, 128), old.PartsReplacedBy(r)))
+	v := fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize, 128), replaced))
 	tx.historyGrowth += len(key) + len(v)
 	return tx.f.wrapError("write history", b.Put(key, v))
+}
+
+// eraseFieldHistory removes the fields that were cleaned after a revision from r's history.
+func eraseFieldHistory(tx *Tx, k RecordKey, r *crm.Record, since crm.Rev) error {
+	isCleaned := func(c crm.Cell) bool { return r.CleanedRev(c.Field) > since }
+	rev := r.Stamp.Rev
+	for previous, err := range tx.History(r) {
+		if err != nil {
+			return tx.eraseHistoryByScan(map[RecordKey]bool{k: true})
+		}
+		if key := historyKey(rev, k); slices.ContainsFunc(previous.Cells, isCleaned) {
+			tx.historyGrowth -= len(key) + len(tx.history().Get(key))
+			previous.Cells = slices.DeleteFunc(previous.Cells, isCleaned)
+			if err := putHistory(tx, key, previous); err != nil {
+				return err
+			}
+		}
+		rev = previous.Stamp.Rev
+	}
+	return nil
 }
 
 // eraseHistory deletes the record's history up to rev.

@@ -20,7 +20,7 @@ const (
 var exemptIntents = []string{
 	"undo", "mass.undo", // they also revert what hooks did, unlike the undo of an import
 	"review.apply", "recovery.confirm", // they repeat an edit that already has the output of the hooks
-	"person.erase", "person.clean", "retention", // a plug-in must not prevent an erasure or copy its data
+	"person.erase", "retention", // a plug-in must not prevent an erasure or copy its data
 }
 
 func isExempt(c app.Caller, intent string) bool {

@@ -1,10 +1,9 @@
 package privacy
 
 import (
-	"context"
+	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -13,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/phone"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // requireErasePermission returns an error unless the user has permission to erase persons, regardless of
@@ -30,8 +30,22 @@ func MayErase(rd *app.Reader) (bool, error) {
 	return rd.May(access.Create, &crm.Record{Entity: crm.EntityErasure, Territory: crm.Shared})
 }
 
-func recordsOf(rd *app.Reader) privacy.Records {
-	return privacy.Records{View: rd.Reader, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan, Rates: rd.Rates}
+func recordsOf(rd *store.Reader) privacy.Records {
+	wholeHistory := func(r *crm.Record) (all []*crm.Record, err error) {
+		for { // a Reader returns a limited number of changes at a time
+			more, err := rd.History(r)
+			if err != nil || len(more) == 0 || len(all) > 0 && more[0].Stamp.Rev >= r.Stamp.Rev {
+				return all, err
+			}
+			all, r = append(all, more...), more[len(more)-1]
+		}
+	}
+	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: wholeHistory, Scan: rd.Scan, Rates: rd.Rates}
+}
+
+// requireOfficer returns an error unless the user may export and erase personal data now.
+func requireOfficer(rd *app.Reader) error {
+	return cmp.Or(requireErasePermission(rd), rd.RequireRecentLogin(rd.App.Now()))
 }
 
 func personSummary(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Person {
@@ -58,9 +72,9 @@ func FindPerson(rd *app.Reader, in FindPersonInput) (api.PersonList, error) {
 	if err != nil {
 		return out, err
 	}
-	found, err := privacy.Find(recordsOf(rd), in.Text)
+	found, err := privacy.Find(recordsOf(rd.Reader), in.Text)
 	if number := phone.Normalize(in.Text, phone.Region(country)); len(found) == 0 && err == nil && number != in.Text {
-		found, err = privacy.Find(recordsOf(rd), number) // a trunk or exit prefix may have prevented a match
+		found, err = privacy.Find(recordsOf(rd.Reader), number) // a trunk or exit prefix may have prevented a match
 	}
 	for _, rec := range found {
 		out.Items = append(out.Items, personSummary(rd, rd.Schema().EntityByID(rec.Entity), rec))
@@ -69,9 +83,8 @@ func FindPerson(rd *app.Reader, in FindPersonInput) (api.PersonList, error) {
 	return out, err
 }
 
-// collectPerson collects all records about the contacts and leads in names, each given as "entity:id" or
-// "entity/id".
-func collectPerson(rd *app.Reader, names []string) (*privacy.Person, error) {
+// identify returns the person whose contacts and leads are in names, each given as "entity:id" or "entity/id".
+func identify(rd *store.Reader, names []string) (*privacy.Person, error) {
 	var subjects []*crm.Record
 	for _, name := range names {
 		e, id, err := rd.Schema().ParseSubject(strings.Replace(strings.TrimSpace(name), "/", ":", 1))
@@ -89,7 +102,7 @@ func collectPerson(rd *app.Reader, names []string) (*privacy.Person, error) {
 			subjects = append(subjects, rec)
 		}
 	}
-	return privacy.CollectPersonData(recordsOf(rd), subjects...)
+	return privacy.Identify(recordsOf(rd), subjects...)
 }
 
 // ExportInput is the input of Export.
@@ -99,24 +112,30 @@ type ExportInput struct {
 
 // Export returns all records about a person, and who has read them at this node.
 func Export(rd *app.Reader, in ExportInput) (out privacy.Export, err error) {
-	if err := requireErasePermission(rd); err != nil {
+	if err := requireOfficer(rd); err != nil {
 		return out, err
 	}
-	if err := rd.RequireRecentLogin(rd.App.Now()); err != nil {
-		return out, err
-	}
-	person, err := collectPerson(rd, strings.Split(in.Records, ","))
+	all, err := rd.As(app.ClusterActor, access.Read, rd.App.Now()) // people whom the caller cannot see are masked too
 	if err != nil {
 		return out, err
 	}
-	if out, err = person.Export(rd.App.Now().UTC(), nodeName(rd)); err != nil {
+	person, err := identify(all, strings.Split(in.Records, ","))
+	if err != nil {
 		return out, err
 	}
-	for _, i := range person.Items {
-		rd.Disclose(i.Entity.Name, i.Record.ID)
+	data, err := person.Search(recordsOf(all), privacy.SearchOptions{})
+	if err != nil {
+		return out, err
+	}
+	if out, err = data.Export(rd.Reader); err != nil {
+		return out, err
+	}
+	out.At, out.Node = rd.App.Now().UTC(), nodeName(rd)
+	for _, r := range out.Records {
+		rd.DiscloseIDString(r.Entity, r.ID)
 	}
 	rd.RecordsScanned += len(out.Records)
-	err = addAccesses(rd.App.Env().Audit, &out, person)
+	err = addAccesses(rd.App.Env().Audit, &out, data)
 	return out, err
 }
 
@@ -131,12 +150,12 @@ func nodeName(rd *app.Reader) string {
 }
 
 // addAccesses adds to the export the users who have read the person's records on this node.
-func addAccesses(log *audit.Log, out *privacy.Export, p *privacy.Person) error {
+func addAccesses(log *audit.Log, out *privacy.Export, d *privacy.Data) error {
 	if log == nil {
 		return nil
 	}
 	isPersonal := map[audit.Record]bool{}
-	for _, i := range p.Items {
+	for _, i := range d.Items {
 		r := audit.Record{Entity: i.Entity.Name, ID: i.Record.ID}
 		isPersonal[r] = isPersonal[r] || i.Relation == privacy.Self || i.Relation == privacy.Related
 	}
@@ -149,123 +168,6 @@ func addAccesses(log *audit.Log, out *privacy.Export, p *privacy.Person) error {
 		}
 	}
 	return nil
-}
-
-// Erase erases a person on all nodes. With Preview it only reports what would be erased. It runs on a
-// master, which has all records. The error has crm.CodeGuard if the person has open cases, open orders or
-// unpaid invoices and Force is not set.
-func Erase(ctx context.Context, c *app.Call, in api.ErasureRequest) (out api.ErasureResult, err error) {
-	if !in.Preview && strings.TrimSpace(in.Reason) == "" {
-		return out, &crm.Error{Code: crm.CodeRequired, Item: "reason", Message: "a reason is required; do not include the person's name, because the reason appears on the receipt"}
-	}
-	if !in.Preview && !c.App.Env().Master {
-		return out, app.NotSupported("erasure", "a master, which has all records")
-	}
-	receipts, err := c.Replay(ctx)
-	if err != nil || c.Replayed {
-		return api.ErasureResult{Records: []api.ErasureOutcome{}, Blockers: []api.ErasureOutcome{}, PossibleMatches: []api.Person{}, Erasures: erasuresIn(c, receipts)}, err
-	}
-	var edits []crm.Request
-	err = c.Read(ctx, func(rd *app.Reader) (err error) {
-		out, edits, err = planErasure(rd, in)
-		return err
-	})
-	if err != nil {
-		return out, err
-	}
-	if !in.Preview && len(edits) == 0 {
-		return out, &crm.Error{Code: crm.CodeGuard, Op: "erase", Item: out.Blockers[0].Entity + " " + out.Blockers[0].Title, Message: out.Blockers[0].Reason + "; close it first, or set force and give a reason. A preview lists all blockers"}
-	}
-	out.Erasures = append(erasuresIn(c, receipts), out.Erasures...)
-	c.ErasurePlanned = true
-	for i, req := range edits {
-		req.Result.HasMoreEdits = i+1 < len(edits)
-		if req.Actor == app.ClusterActor { // only the cluster may remove mentions from an issued document
-			_, err = c.App.TrustedNode(c.Channel).Commit(ctx, req)
-		} else {
-			_, err = c.Commit(ctx, req)
-		}
-		if err != nil {
-			return out, err
-		}
-	}
-	return out, nil
-}
-
-// erasuresIn returns the IDs of the erasure records that the edits with these receipts created.
-func erasuresIn(c *app.Call, receipts []crm.Receipt) []string {
-	ids := []string{}
-	for _, receipt := range receipts {
-		for _, ref := range receipt.Result.Records {
-			if ref.Entity == crm.EntityErasure {
-				ids = append(ids, c.Disclose("erasure", ref.ID))
-			}
-		}
-	}
-	return ids
-}
-
-// planErasure returns the result of an erasure and the edits that carry it out. There are no edits for a
-// preview, or if something blocks the erasure.
-func planErasure(rd *app.Reader, in api.ErasureRequest) (out api.ErasureResult, edits []crm.Request, err error) {
-	now := rd.App.Now()
-	if err := requireErasePermission(rd); err != nil {
-		return out, nil, err
-	}
-	if err := rd.RequireRecentLogin(now); err != nil {
-		return out, nil, err
-	}
-	all, err := rd.As(app.ClusterActor, access.Read, now) // records that the caller cannot see are erased too
-	if err != nil {
-		return out, nil, err
-	}
-	rd = &app.Reader{Reader: all, Call: rd.Call}
-	person, err := collectPerson(rd, in.Records)
-	if err != nil {
-		return out, nil, err
-	}
-	rules, _, err := privacy.Rules(recordsOf(rd))
-	if err != nil {
-		return out, nil, err
-	}
-	plan, err := privacy.PlanErasure(person, privacy.KeepRules(rules), now)
-	if err != nil {
-		return out, nil, err
-	}
-	out = erasureResult(rd, plan)
-	if in.Preview || len(plan.Blockers) > 0 && !in.Force {
-		return out, nil, nil
-	}
-	edits, err = plan.Requests(rd.Actor, in.Reason, now, rd.Version, func() crm.RecordID {
-		id := rd.App.NewID()
-		out.Erasures = append(out.Erasures, id.String())
-		return id
-	})
-	return out, edits, err
-}
-
-func erasureResult(rd *app.Reader, plan *privacy.Plan) api.ErasureResult {
-	out := api.ErasureResult{Records: []api.ErasureOutcome{}, Blockers: []api.ErasureOutcome{}, PossibleMatches: []api.Person{}, Erasures: []string{}}
-	outcomeOf := func(s privacy.Step) api.ErasureOutcome {
-		f := api.ErasureOutcome{ID: rd.Disclose(s.Entity.Name, s.Record.ID), Entity: s.Entity.Name, Title: s.Entity.TitleOf(s.Record), Part: string(s.Relation), Outcome: string(s.Outcome), Reason: s.Reason}
-		if !s.Until.IsZero() {
-			f.Until = s.Until.Format(time.DateOnly)
-		}
-		return f
-	}
-	for _, s := range plan.Steps {
-		out.Records = append(out.Records, outcomeOf(s))
-	}
-	for _, s := range plan.Blockers {
-		out.Blockers = append(out.Blockers, outcomeOf(s))
-	}
-	for _, i := range plan.Person.PossibleDuplicates {
-		out.PossibleMatches = append(out.PossibleMatches, personSummary(rd, i.Entity, i.Record))
-	}
-	if !plan.RetainedUntil.IsZero() {
-		out.Due = plan.RetainedUntil.Format(time.DateOnly)
-	}
-	return out
 }
 
 // ReceiptInput is the input of the use case that Receipt returns.
@@ -288,14 +190,10 @@ func Receipt(sign func(text string) ([]byte, error)) func(*app.Reader, ReceiptIn
 			return out, err
 		}
 		rd.DiscloseRefs(erasure.Ref())
-		var nodes []*crm.Record
-		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
-			if err != nil {
-				return out, err
-			}
-			nodes = append(nodes, rec)
+		if whole := erasure.Value(crm.ErasurePartOf).Str(); whole != "" {
+			return out, app.Invalid("id", "this is a part of erasure %s; ask for the receipt of that one", whole)
 		}
-		if out.Receipt, err = privacy.ReceiptOf(erasure, nodes, rd.App.Now().UTC()); err != nil || sign == nil {
+		if out.Receipt, err = privacy.ReceiptOf(recordsOf(rd.Reader), erasure, rd.App.Now().UTC()); err != nil || sign == nil {
 			return out, err
 		}
 		signed, err := sign(out.Text())
@@ -312,7 +210,7 @@ func PreviewRetention(rd *app.Reader, _ app.None) (out api.RetentionPreview, err
 	if err := requireErasePermission(rd); err != nil {
 		return out, err
 	}
-	all := recordsOf(rd)
+	all := recordsOf(rd.Reader)
 	rules, invalidRules, err := privacy.Rules(all)
 	if err != nil {
 		return out, err

@@ -3,7 +3,6 @@ package privacy
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -21,7 +20,7 @@ const (
 	retentionBatchSize = 250
 )
 
-// RetentionTask applies the retention rules, and erases records whose hold has ended.
+// RetentionTask applies the retention rules.
 func RetentionTask() queue.Task {
 	return queue.Task{Kind: "retention", Interval: retentionInterval, Serial: true, NewScanner: func() queue.Scanner { return scanRetention }, Run: applyRetention}
 }
@@ -39,25 +38,19 @@ func applyRetention(ctx context.Context, a *queue.Attempt) error {
 		return err
 	}
 	return queue.RunBatches(ctx, a, edits, 1, func(edit []crm.Request) error {
-		if err == nil { // the edits of one erasure depend on each other
-			_, err = a.Call.Commit(ctx, edit[0])
-		}
+		_, err := a.Call.Commit(ctx, edit[0])
 		return err
 	})
 }
 
-func allRecords(rd *store.Reader) privacy.Records {
-	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan, Rates: rd.Rates}
-}
-
-// PlanRetention returns the edits that are due: one batch for each retention rule, and the erasures of each hold that has
-// ended. A rule erases only the records that its author is allowed to erase.
+// PlanRetention returns the edits that are due: one batch for each retention rule.
+// A rule erases only the records that its author is allowed to erase.
 func PlanRetention(ctx context.Context, a *app.App, consistency crm.Consistency) ([]crm.Request, error) {
 	var edits []crm.Request
 	now, log := a.Now(), a.Env().Logger
 	_, err := a.TrustedNode(app.System).Read(ctx, consistency, func(rd *store.Reader) error {
 		edits = nil
-		records := allRecords(rd)
+		records := recordsOf(rd)
 		rules, invalidRules, err := privacy.Rules(records)
 		if err != nil {
 			return err
@@ -86,38 +79,7 @@ func PlanRetention(ctx context.Context, a *app.App, consistency crm.Consistency)
 				edits = append(edits, due.Request(now, a.NewID()))
 			}
 		}
-		expired, err := privacy.EraseExpired(records, privacy.KeepRules(rules), now, rd.Version, a.NewID)
-		edits = append(edits, expired...)
-		return err
+		return nil
 	})
 	return edits, err
-}
-
-// EraseAgain repeats erasures after a restore. persons lists the erased persons as "entity:id". EraseAgain
-// erases those that the restored master still has, and returns their number. node comes from
-// [app.App.TrustedNode] and must be the leader.
-func EraseAgain(ctx context.Context, node app.Node, persons []string, clock func() time.Time, rand io.Reader) (erased int, err error) {
-	for _, subject := range persons {
-		var edits []crm.Request
-		now := clock()
-		_, err := node.Read(ctx, crm.Consistency{Level: crm.Leader}, func(rd *store.Reader) error {
-			records := allRecords(rd)
-			rules, _, err := privacy.Rules(records)
-			if err != nil {
-				return err
-			}
-			edits, err = privacy.Reerase(records, subject, privacy.KeepRules(rules), now, rd.Version, func() crm.RecordID { return crm.NewRecordID(now, rand) })
-			return err
-		})
-		if err != nil {
-			return erased, err
-		}
-		for _, req := range edits {
-			if _, err := node.Commit(ctx, req); err != nil {
-				return erased, err
-			}
-		}
-		erased += min(1, len(edits))
-	}
-	return erased, nil
 }

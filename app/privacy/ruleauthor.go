@@ -18,7 +18,7 @@ var ruleFields = []string{"entity", "condition", "counted_from", "months", "acti
 // erasableBy returns the records of rd, with Scan limited to those that the rule's author can read. The
 // author is the last editor of one of ruleFields. The error has crm.CodeForbidden if the rule must not run.
 func erasableBy(rd *store.Reader, rule privacy.Rule) (privacy.Records, error) {
-	records, e := allRecords(rd), rd.Schema().EntityByID(rule.Record.Entity)
+	records, e := recordsOf(rd), rd.Schema().EntityByID(rule.Record.Entity)
 	author, edits := authorOfRule(e, rule.Record)
 	if changed, err := author.ChangedAtOtherBranch(rd, rule.Record, edits); changed || err != nil {
 		return records, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rule.Name, Message: "a branch wrote part of this rule; review it and create it again"}))

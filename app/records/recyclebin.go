@@ -125,7 +125,7 @@ func countDeletedWith(rd *app.Reader, e *crm.Entity, rec *crm.Record, top crm.Re
 			if err != nil {
 				return n, err
 			}
-			if child.Stamp != rec.Stamp || child.Ref() == top {
+			if !child.DeletedWith(rec) || child.Ref() == top {
 				continue
 			}
 			descendants, err := countDeletedWith(rd, c.Entity, child, top)

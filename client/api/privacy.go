@@ -28,17 +28,33 @@ type ErasureRequest struct {
 	Reason  string   `json:"reason,omitempty"`
 	Preview bool     `json:"preview,omitempty"` // report what would be done, and change nothing
 	Force   bool     `json:"force,omitempty"`   // erase even if the person has open cases, open orders or unpaid invoices
+	Select  []string `json:"select,omitempty"`  // IDs of the uncertain matches in the preview that do refer to the person
 }
 
 // An ErasureOutcome says what an erasure does to one record.
 type ErasureOutcome struct {
-	ID      string `json:"id"`
-	Entity  string `json:"entity"`
-	Title   string `json:"title"`
-	Part    string `json:"part"`
-	Outcome string `json:"outcome" enum:"erased,named,cleaned,kept"`
-	Reason  string `json:"reason,omitempty"`
-	Until   string `json:"until,omitempty"` // the date until which the record is retained
+	ID      string         `json:"id"`
+	Entity  string         `json:"entity"`
+	Title   string         `json:"title"`
+	Part    string         `json:"part"`
+	Outcome string         `json:"outcome" enum:"erased,named,cleaned,kept,unchanged"`
+	Reason  string         `json:"reason,omitempty"`
+	Until   string         `json:"until,omitempty"` // the date until which the record is retained
+	Matches []ErasureMatch `json:"matches,omitempty"`
+}
+
+// An ErasureMatch is a place in a record that refers to the person, or may. Its texts are empty if the caller may not read
+// the field.
+type ErasureMatch struct {
+	ID      string `json:"id,omitempty"`      // selects an uncertain match; equal matches in a record have the same ID
+	Field   string `json:"field,omitempty"`   // empty if the match concerns the whole record, which selecting it erases
+	Earlier bool   `json:"earlier,omitempty"` // it is in the field's history
+	Before  string `json:"before,omitempty"`
+	Text    string `json:"text,omitempty"`
+	After   string `json:"after,omitempty"`
+	Removed bool   `json:"removed"` // the erasure removes it
+	// Why the match is not removed by default; empty if it is.
+	Code privacy.Reason `json:"code,omitempty" enum:"shared,partial,ambiguous,linked,file,unsearchable,others_field,setting,retained"`
 }
 
 // An ErasureResult says what an erasure did or, in a preview, would do.
@@ -47,7 +63,7 @@ type ErasureResult struct {
 	Blockers        []ErasureOutcome `json:"blockers"`         // open cases, open orders and unpaid invoices, which block the erasure unless it is forced
 	PossibleMatches []Person         `json:"possible_matches"` // records that may be the same person and are not erased
 	Due             string           `json:"due,omitempty"`
-	Erasures        []string         `json:"erasures"` // erasure ids for requesting receipts; empty in a preview
+	Erasures        []string         `json:"erasures"` // the ID for requesting the receipt; empty in a preview
 }
 
 // An ErasureReceipt is the receipt for an erasure, with a copy signed by the node.

@@ -88,7 +88,7 @@ func TestPrivacyLifecycle(t *testing.T) {
 
 	receipt, ca := filepath.Join(dir, "receipt.txt"), filepath.Join(dir, "ca.crt")
 	text := mustRun(t, d, "privacy", "receipt", result.Item.Erasures[0])
-	wantContains(t, text, "node 1 (lisbon, replica): erasure not yet confirmed", "retained until 2036-01-05", "asked by letter", "state: pending at 1 nodes")
+	wantContains(t, text, "node 1 (lisbon, replica): erasure not yet confirmed", "retained until 2036-01-05", "asked by letter", "state: pending at 1 of")
 	must(t, os.WriteFile(receipt, []byte(text), 0o600))
 	wantContains(t, mustRun(t, nil, "privacy", "receipt", "--verify", receipt, "--ca", ca), "signed by spiffe://shop/", "pending")
 	must(t, os.WriteFile(receipt, []byte(strings.Replace(text, "erasure not yet confirmed", "erasure confirmed", 1)), 0o600))

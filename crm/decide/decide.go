@@ -132,6 +132,9 @@ func (d *decider) run() error {
 	if len(d.m.Ops) == 0 {
 		return reject(crm.CodeInvalid, "ops", "the mutation changes nothing")
 	}
+	if d.m.Intent == crm.IntentRedact && byCluster(d) {
+		return redact(d)
+	}
 	if err := checkOpIDs(d.m.Ops); err != nil {
 		return err
 	}

@@ -170,7 +170,7 @@ func (x *structureCheck) addDeletedParent(deleted, r *crm.Record) error {
 		return err
 	}
 	top := len(chain) - 1
-	for top > 0 && x.Schema().EntityByID(chain[top].Entity).Owned && chain[top-1].Stamp == deleted.Stamp {
+	for top > 0 && x.Schema().EntityByID(chain[top].Entity).Owned && chain[top-1].DeletedWith(deleted) {
 		top--
 	}
 	subject := chain[top]

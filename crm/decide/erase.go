@@ -1,22 +1,62 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// checkErasureOp keeps erasure records trustworthy as evidence. Only a master may create one. After that,
-// the only allowed change is a node adding its own acknowledgment, which no user can do for it.
+// checkErasureOp keeps erasure records trustworthy as evidence. Only a master may create one. After that, each node
+// adds its own acknowledgment, and the masters record the results of their searches. No user can do either.
 func (d *decider) checkErasureOp(e *crm.Entity, op *crm.Op) error {
 	isAck := func(c crm.Input) bool { return c.Field == crm.ErasureAcknowledged }
+	isFixed := func(c crm.Input) bool {
+		return !slices.Contains([]crm.FieldID{crm.ErasureFindings, crm.ErasureDue, crm.ErasureSearching, crm.ErasureSearchedAt}, c.Field)
+	}
 	switch expectedAck := crm.ErasureAckRequest(d.m.Node, []crm.RecordID{op.Record}); {
 	case op.Kind == crm.OpCreate && d.env.AtMaster && !slices.ContainsFunc(op.Cells, isAck):
+		return nil
+	case op.Kind == crm.OpPatch && byCluster(d) && !slices.ContainsFunc(op.Cells, isFixed):
 		return nil
 	case op.Kind == crm.OpSetAdd && d.m.Actor == expectedAck.Actor && len(op.Cells) == 1 && isAck(op.Cells[0]) && op.Cells[0].Value.Equal(expectedAck.Ops[0].Cells[0].Value):
 		return nil
 	}
 	return reject(crm.CodeForbidden, e.Name, "an erasure is evidence and cannot be edited: an authorized user creates it at a master, and each node adds only its own acknowledgment")
+}
+
+// byCluster reports whether the masters themselves made the mutation.
+func byCluster(d *decider) bool { return d.m.Actor == "cluster" && d.env.AtMaster }
+
+// redact applies a mutation with [crm.IntentRedact]. No rule can block it, and it reaches immutable fields and deleted
+// records. Each value keeps its stamp, and so its author. It skips a record that has changed since it was read, which
+// the erasure's next search finds again.
+func redact(d *decider) error {
+	for _, op := range d.m.Ops {
+		r, err := d.Record(op.Entity, op.Record)
+		if err != nil {
+			return err
+		}
+		if r == nil || r.Stamp.Rev != op.BaseVersion.Rev {
+			continue
+		}
+		last := r.Stamp
+		if r = d.edit(r); r.Deleted { // a restore needs to know which edit deleted it
+			r.Stamp, r.Stamp.Rev = last, d.env.Rev
+		}
+		for _, in := range op.Cells {
+			if c := r.Cell(in.Field); c != nil {
+				if c.Value.Kind() == crm.Choices { // the op lists what to remove, because a set can be larger than an edit
+					isRemoved := func(elem string) bool { return slices.Contains(in.Value.Set(), elem) }
+					in.Value = crm.ChoicesValue(slices.DeleteFunc(slices.Clone(c.Value.Set()), isRemoved)...)
+				}
+				r.SetCell(c.WithValue(in.Value, c.Stamp))
+			}
+			r.MarkCleaned(in.Field, d.stamp)
+		}
+		d.dropHistory(r, cmp.Or(r.Value(crm.FieldErasureStatus).Str(), crm.StatusCleaned))
+	}
+	return d.checkSizes()
 }
 
 // erase carries out the erasures that the mutation created. It runs after all rules, so that no rule can
@@ -53,13 +93,13 @@ func (x *eraser) eraseAll(erasure *crm.Record) error {
 	for _, step := range []struct {
 		field crm.FieldID
 		apply func(*crm.Entity, *crm.Record) error
-	}{{crm.ErasureRecords, x.remove}, {crm.ErasureNameRetained, x.keepNameOnly}, {crm.ErasureHistoryOnly, x.eraseHistoryOnly}, {crm.ErasureAnonymized, x.anonymizeIfLive}} {
+	}{{crm.ErasureRecords, x.remove}, {crm.ErasureNameRetained, x.keepNameOnly}, {crm.ErasureAnonymized, x.anonymizeIfLive}} {
 		for _, subjectRef := range erasure.Value(step.field).Set() {
 			e, id, err := x.Schema().ParseSubject(subjectRef)
 			if err != nil {
 				return reject(crm.CodeOf(err), "erasure", "%v", err)
 			}
-			if e.System {
+			if e.System && e.ID != crm.EntityReview && e.ID != crm.EntityErasureSearch {
 				return reject(crm.CodeForbidden, e.Name, "system records cannot be erased")
 			}
 			r, err := x.record(e.ID, id)
@@ -67,7 +107,7 @@ func (x *eraser) eraseAll(erasure *crm.Record) error {
 				err = step.apply(e, r)
 			}
 			if err == nil {
-				err = x.eraseRelated(e, id, step.field != crm.ErasureHistoryOnly)
+				err = x.eraseRelated(e, id)
 			}
 			if err != nil {
 				return err
@@ -83,6 +123,10 @@ func (x *eraser) eraseAll(erasure *crm.Record) error {
 // remove permanently deletes a record. If other records link to it, as orders do to a customer, it is
 // anonymized instead, so that totals and reports do not change.
 func (x *eraser) remove(e *crm.Entity, r *crm.Record) error {
+	if e.ID == crm.EntityReview {
+		x.eraseReview(r)
+		return nil
+	}
 	if !r.Deleted {
 		referenced, err := x.isReferenced(e, r)
 		if err != nil {
@@ -107,13 +151,6 @@ func (x *eraser) keepNameOnly(e *crm.Entity, r *crm.Record) error {
 func (x *eraser) anonymizeIfLive(e *crm.Entity, r *crm.Record) error {
 	if !r.Deleted {
 		x.anonymize(e, x.edit(r), false)
-	}
-	return nil
-}
-
-func (x *eraser) eraseHistoryOnly(_ *crm.Entity, r *crm.Record) error {
-	if !r.Erased() {
-		x.dropHistory(x.edit(r), crm.StatusCleaned)
 	}
 	return nil
 }
@@ -176,8 +213,8 @@ func isNonPersonal(f *crm.Field) bool {
 }
 
 // eraseRelated removes a record's values from review items and merge records, and from the tombstones of
-// records merged into it. If includeMerged is true, those merged records are added to the erasure.
-func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID, includeMerged bool) error {
+// records merged into it. Those merged records are added to the erasure.
+func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID) error {
 	reviews, merge := x.Schema().EntityByID(crm.EntityReview), x.Schema().EntityByID(crm.EntityMerge)
 	for item, err := range crm.ReviewsAbout(x.View, e.Ref(id)) {
 		if err != nil {
@@ -217,10 +254,10 @@ func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID, includeMerged bool
 				old.Cells = nil
 				x.dropHistory(old, crm.StatusErased)
 			}
-			if includeMerged && m.Value(crm.MergeStatus).Str() == crm.StatusMerged {
+			if m.Value(crm.MergeStatus).Str() == crm.StatusMerged {
 				x.merged = append(x.merged, crm.SubjectRef(e, mergedID))
 			}
-			if err := x.eraseRelated(e, mergedID, includeMerged); err != nil {
+			if err := x.eraseRelated(e, mergedID); err != nil {
 				return err
 			}
 		}

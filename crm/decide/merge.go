@@ -344,7 +344,7 @@ func (d *decider) restore(e *crm.Entity, r *crm.Record) error {
 	if !r.Deleted {
 		return nil
 	}
-	deleteStamp := r.Stamp
+	tombstone := *r
 	r = d.edit(r)
 	r.Deleted, r.Entered = false, d.env.Rev
 	markRestored(d, r)
@@ -358,7 +358,7 @@ func (d *decider) restore(e *crm.Entity, r *crm.Record) error {
 	if err := d.redirectAllLinks(e, r); err != nil {
 		return err
 	}
-	return d.cascade(e, r, d.View.Deleted, func(child *crm.Record) bool { return child.Deleted && child.Stamp == deleteStamp }, false)
+	return d.cascade(e, r, d.View.Deleted, func(child *crm.Record) bool { return child.Deleted && child.DeletedWith(&tombstone) }, false)
 }
 
 // scheduleUniqueChecks schedules uniqueness checks for a restored record, because its values may have been

@@ -77,7 +77,7 @@ func (x *structureCheck) isRepaired(item *crm.Record) (bool, error) {
 			if deleted = r; invariant == "" { // the subject's own concurrent changes are still deleted
 				return false, nil
 			}
-		case r.Deleted && deleted != nil && (r.Merged() || r.Stamp == deleted.Stamp):
+		case r.Deleted && deleted != nil && (r.Merged() || r.DeletedWith(deleted)):
 			return false, nil
 		case !r.Deleted:
 			if ok, err := x.hasSoundLinks(e, r, deleted); !ok || err != nil {

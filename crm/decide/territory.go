@@ -70,14 +70,14 @@ func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) (e
 // A prefix and the name of a phone line or web form make up the actor of its edits.
 const (
 	phoneActorPrefix = "phone:"
-	formActorPrefix  = "form:"
+	FormActorPrefix  = "form:"
 )
 
 // defaultTerritory returns the home territory of the author's site. A master receives calls and form submissions on
 // behalf of all sites, so these go to the home territory of the site that handles them, if it has one.
 func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 	// The actor identifies such an edit, because any caller can choose an intent.
-	if !d.env.AtMaster || !strings.HasPrefix(d.m.Actor, phoneActorPrefix) && !strings.HasPrefix(d.m.Actor, formActorPrefix) {
+	if !d.env.AtMaster || !strings.HasPrefix(d.m.Actor, phoneActorPrefix) && !strings.HasPrefix(d.m.Actor, FormActorPrefix) {
 		return d.env.Home, nil
 	}
 	name, err := d.handlingSite(r)

@@ -155,11 +155,11 @@ func isCertain(a, b features) bool {
 			return false
 		}
 	}
-	return !a.isPerson || strings.Contains(a.name, " ") && slices.ContainsFunc(a.emails, func(s string) bool { return slices.Contains(b.emails, s) && emailContainsName(s, a.name) })
+	return !a.isPerson || strings.Contains(a.name, " ") && slices.ContainsFunc(a.emails, func(s string) bool { return slices.Contains(b.emails, s) && EmailContainsName(s, a.name) })
 }
 
-// emailContainsName reports whether an email address contains a word of the person's name.
-func emailContainsName(email, personName string) bool {
+// EmailContainsName reports whether an email address contains a word of the person's name.
+func EmailContainsName(email, personName string) bool {
 	local, _, _ := strings.Cut(email, "@")
 	return slices.ContainsFunc(strings.Fields(personName), func(w string) bool { return len(w) > 2 && strings.Contains(local, w) })
 }

@@ -83,8 +83,7 @@ func MarkImported(d *decide.Draft) error {
 }
 
 // checkIssued aborts the mutation if the change of one record alters a document that was issued or void
-// before the mutation. The cluster's own edits are exempt: it re-encrypts values, and removes the mentions
-// of an erased person from documents whose retention period has ended.
+// before the mutation. The cluster's own edits are exempt: it re-encrypts values.
 func (c *checker) checkIssued(was, now record) error {
 	name, ok := billingDocumentOf(now.e)
 	if !ok || c.AtMaster() && c.Mutation().Actor == "cluster" {

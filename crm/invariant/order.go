@@ -120,7 +120,7 @@ func deletedAfterFulfillment(s *state, order record) (out []breach) {
 			out = append(out, breach{record: doc, detail: deleted.ID.String(), others: []record{deleted}, remedies: append(deleted.remedy("restore", crm.OpRestore), reversals(doc)...)})
 		}
 	}
-	deletedWithOrder := func(r record) bool { return order.Deleted && r.Stamp == order.Stamp }
+	deletedWithOrder := func(r record) bool { return order.Deleted && r.DeletedWith(order.Record) }
 	if order.Deleted {
 		owned := func(entity string) []record {
 			return slices.Concat(s.children(order, entity), filter(s.deleted(order, entity), deletedWithOrder))

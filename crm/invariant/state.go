@@ -40,7 +40,7 @@ func (s *state) withRestored(order record) *state { return &state{s.reader, orde
 // restore marks the tombstone r as live if withRestored applies to it.
 func (s *state) restore(r record) record {
 	if order := s.restored; order.exists() && r.exists() && r.Deleted && !r.Merged() && !r.Erased() {
-		r.restored = r.e.Name == "order_line" || order.Deleted && r.Stamp == order.Stamp
+		r.restored = r.e.Name == "order_line" || order.Deleted && r.DeletedWith(order.Record)
 	}
 	return r
 }

@@ -1,14 +1,14 @@
-// Package privacy handles data subject access and erasure requests.
+// Package privacy handles data subject access and erasure requests, and retention rules.
 //
-// A person is a contact or a lead, together with all related records. [Find] looks a person up by email
-// address, phone number, name or ID. [CollectPersonData] collects the related records.
-// [PlanErasure] determines what an
-// erasure removes and what it retains, why and until when. [Plan.Requests] turns that plan into edits.
-// Package crm does the rest when the masters commit those edits and each node applies them.
+// [Find] looks up contacts and leads, and [Identify] turns them into a [Person]. [Person.Search] returns the records
+// that the person owns and the mentions of them in other records. [Data.Export] discloses that result, and [PlanErasure]
+// says what an erasure removes from it, and what remains and why.
 //
 //	found, err := privacy.Find(records, "anna@example.com")
-//	person, err := privacy.CollectPersonData(records, found...)
-//	plan, err := privacy.PlanErasure(person, rules, today)
+//	person, err := privacy.Identify(records, found...)
+//	data, err := person.Search(records, privacy.SearchOptions{})
+//	plan, err := privacy.PlanErasure(data, today)
 //
-// The package is a pure function of the records: it has no I/O, clock or goroutines of its own.
+// The package is a pure function of the records: it has no I/O, clock or goroutines of its own. See
+// docs/internals/design/0062-erasure.md.
 package privacy

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
 // An Export is the response to a data subject access request.
@@ -17,6 +19,7 @@ type Export struct {
 	Node       string           `json:"node"` // the responding node, whose audit log is the source of AccessedBy
 	Records    []ExportedRecord `json:"records"`
 	AccessedBy []AccessSummary  `json:"accessed_by"`
+	Withheld   int              `json:"withheld,omitempty"` // number of records left out because the caller may not read them
 }
 
 // An ExportedRecord is one record in human-readable form.
@@ -49,57 +52,145 @@ type AccessSummary struct {
 	Last   time.Time `json:"last"`
 }
 
-// Export returns all data about the person. For records about someone else, it includes only the fields
-// that mention the person.
-func (p *Person) Export(at time.Time, node string) (Export, error) {
-	out := Export{At: at, Node: node, Records: []ExportedRecord{}, AccessedBy: []AccessSummary{}}
-	for _, i := range p.Items {
-		record := ExportedRecord{ID: i.Record.ID.String(), Entity: i.Entity.Name, Kind: i.Entity.Label, Part: i.Relation, Deleted: i.Record.Deleted,
-			CreatedAt: i.Record.Value(crm.FieldCreatedAt).Time(), Source: i.Record.Value(crm.FieldCreatedBy).Str(), Fields: []ExportedField{}}
-		if i.Relation != Mention {
-			record.Title = i.Entity.TitleOf(i.Record)
-		}
-		if err := p.appendFields(&record.Fields, i, i.Record); err != nil {
-			return out, err
-		}
-		history, err := p.view.History(i.Record)
+// maskedText stands for another person in an export.
+const maskedText = "(third party)"
+
+// A Viewer is what the caller may see. A store.Reader implements it.
+type Viewer interface {
+	Schema() *crm.Schema
+	FilterRecord(*crm.Record) (*crm.Record, error) // nil if the record is hidden
+}
+
+// Export returns the person's own records, and the passages of other records that certainly mention them. It masks the
+// names and contact details of other people.
+func (d *Data) Export(caller Viewer) (Export, error) {
+	out := Export{Records: []ExportedRecord{}, AccessedBy: []AccessSummary{}}
+	for _, i := range d.Items {
+		r, err := caller.FilterRecord(i.Record.Clone())
 		if err != nil {
 			return out, err
 		}
-		for _, previous := range history {
-			if err := p.appendFields(&record.PreviousValues, i, previous); err != nil {
+		record, err := d.exportRecord(i, cmp.Or(caller.Schema().EntityByID(i.Entity.ID), i.Entity), caller)
+		switch {
+		case err != nil:
+			return out, err
+		case len(record.Fields)+len(record.PreviousValues) == 0:
+		case r == nil || caller.Schema().EntityByID(r.Entity) == nil:
+			out.Withheld++
+		default:
+			out.Records = append(out.Records, record)
+		}
+	}
+	return out, d.maskOthers(out.Records)
+}
+
+// exportRecord returns the values of an item. e has the fields that the caller may see.
+func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (ExportedRecord, error) {
+	out := ExportedRecord{ID: i.Record.ID.String(), Entity: e.Name, Kind: e.Label, Part: i.Relation, Deleted: i.Record.Deleted,
+		CreatedAt: i.value("created_at").Time(), Source: i.text("created_by"), Fields: []ExportedField{}}
+	add := func(f *crm.Field, text string, earlier bool) {
+		list, field := &out.Fields, ExportedField{f.Name, f.Label, text}
+		if earlier {
+			list = &out.PreviousValues
+		}
+		if text != "" && !slices.Contains(*list, field) {
+			*list = append(*list, field)
+		}
+	}
+	isWhole := (i.isOwn() || i.isCustomer) && !e.System
+	for _, m := range i.Matches {
+		if m.Reason == "" && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
+			add(m.Field, m.Sentence(), m.Earlier)
+		}
+	}
+	printed, err := d.printedDetails(i, caller.Schema())
+	if err != nil {
+		return out, err
+	}
+	out.Fields = append(out.Fields, printed...)
+	if i.Relation == Document && e.Field("number") != nil {
+		add(e.Field("number"), i.text("number"), false)
+	}
+	if !isWhole {
+		return out, nil
+	}
+	out.Title = e.TitleOf(i.Record)
+	history, err := d.view.History(i.Record)
+	for age, state := range append([]*crm.Record{i.Record}, history...) {
+		for _, f := range e.Fields {
+			text, err := d.display(Row{e, state}, f, caller)
+			if err != nil {
 				return out, err
 			}
+			add(f, text, age > 0)
 		}
-		out.Records = append(out.Records, record)
+	}
+	return out, err
+}
+
+// printedDetails returns what an issued document copied from the person's records, as far as the schema has those fields.
+func (d *Data) printedDetails(i *Item, s *crm.Schema) (out []ExportedField, err error) {
+	snapshot, err := derive.StoredSnapshot(i.Entity, i.Record)
+	if snapshot == nil {
+		return nil, err
+	}
+	for _, e := range s.Entities {
+		if !d.person.has(i.link(d.view, e.Name)) {
+			continue
+		}
+		for _, f := range e.Fields {
+			key := e.Name + "." + f.Name
+			if text := cmp.Or(snapshot.Texts[key], crm.AddressValue(snapshot.Addresses[key]).String()); text != "" {
+				out = append(out, ExportedField{key, f.Label, text})
+			}
+		}
 	}
 	return out, nil
 }
 
-// appendFields appends the values of a record that may be disclosed to the person.
-func (p *Person) appendFields(to *[]ExportedField, i Item, r *crm.Record) error {
-	fields := i.Entity.Fields
-	if i.Relation == Mention {
-		fields = p.identifiers.matchingFields(i.Entity, r)
+// display returns a value of one of the person's records as text.
+func (d *Data) display(r Row, f *crm.Field, caller Viewer) (string, error) {
+	v := f.Display(r.Record.Value(f.ID))
+	if v.IsNull() || f.Internal {
+		return "", nil
 	}
-	for _, f := range fields {
-		v := f.Display(r.Value(f.ID))
-		if v.IsNull() {
-			continue
-		}
-		display := v.String()
-		if target := p.Schema.Entity(f.Target); f.Kind == crm.Link && target != nil {
-			linked, err := p.view.Record(target.ID, v.Link())
-			if err != nil {
-				return err
-			}
-			if linked != nil {
-				display = cmp.Or(target.TitleOf(linked), display)
-			}
-		}
-		*to = append(*to, ExportedField{f.Name, f.Label, display})
+	linked, err := d.view.load(r.link(d.view, f.Name))
+	if linked.Record == nil {
+		return v.String(), err
 	}
-	return nil
+	if linked.Entity.IsPerson() && !d.person.has(linked.Record.Ref()) {
+		return maskedText, nil
+	}
+	shown, err := caller.FilterRecord(linked.Record.Clone())
+	if shown == nil {
+		return v.String(), err
+	}
+	return cmp.Or(linked.Entity.TitleOf(shown), v.String()), err
+}
+
+func (d *Data) maskOthers(records []ExportedRecord) error {
+	var texts []*string
+	for i := range records {
+		texts = append(texts, &records[i].Title)
+		for _, list := range [][]ExportedField{records[i].Fields, records[i].PreviousValues} {
+			for j := range list {
+				texts = append(texts, &list[j].Value)
+			}
+		}
+	}
+	masker := mention.NewMasker(d.person.Matcher)
+	for _, text := range texts {
+		masker.AddText(*text)
+	}
+	err := d.person.forEachOther(d.view, func(r Row, ids []mention.Identifier) {
+		if r.Entity.IsPerson() {
+			masker.AddOthers(ids)
+		}
+	})
+	for _, text := range texts {
+		*text = masker.Mask(*text, maskedText)
+	}
+	return err
 }
 
 // AddAccess counts one audit event in the AccessedBy entry for its actor and action.

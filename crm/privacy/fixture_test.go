@@ -1,6 +1,7 @@
 package privacy_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -18,9 +19,10 @@ import (
 // A testMaster is a master's store, in which the tests create customers.
 type testMaster struct {
 	testing.TB
-	db  *store.DB
-	seq crm.Seq
-	now time.Time
+	db    *store.DB
+	seq   crm.Seq
+	now   time.Time
+	actor string
 }
 
 func newTestMaster(tb testing.TB) *testMaster {
@@ -30,7 +32,7 @@ func newTestMaster(tb testing.TB) *testMaster {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { db.Close() })
-	tm := &testMaster{TB: tb, db: db, now: time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)}
+	tm := &testMaster{TB: tb, db: db, actor: "ana", now: time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)}
 	for _, req := range append(catalog.Requests("setup"), catalog.PrivacyRequest("setup")) {
 		tm.commit(req)
 	}
@@ -72,7 +74,7 @@ func (tm *testMaster) commit(req crm.Request) {
 func idOf(name string) crm.RecordID { return crm.RecordID{}.Derive(name) }
 
 // create creates records from text such as "contact/anna first_name=Anna account=acme". A ~ stands for a
-// space.
+// space. It updates a record that exists, and deletes it if there are no values.
 func (tm *testMaster) create(texts ...string) {
 	tm.Helper()
 	var ops []crm.Op
@@ -82,6 +84,11 @@ func (tm *testMaster) create(texts ...string) {
 			entity, _, _ := strings.Cut(words[0], "/")
 			e := v.Schema().Entity(entity)
 			op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: idOf(words[0])}
+			if r, _ := v.Record(e.ID, op.Record); r != nil {
+				if op.Kind, op.BaseVersion = crm.OpPatch, r.VersionAt(1); len(words) == 1 {
+					op.Kind = crm.OpDelete
+				}
+			}
 			for _, w := range words[1:] {
 				name, text, _ := strings.Cut(strings.ReplaceAll(w, "_ ", " "), "=")
 				f := e.Field(name)
@@ -90,6 +97,11 @@ func (tm *testMaster) create(texts ...string) {
 					continue
 				}
 				val, err := f.ParseText(strings.ReplaceAll(text, "~", " "))
+				if f.Kind == crm.Address {
+					var a crm.PostalAddress
+					err = json.Unmarshal([]byte(val.Address().Street), &a)
+					val = crm.AddressValue(a)
+				}
 				if err != nil {
 					tm.Fatalf("%s: %v", t, err)
 				}
@@ -98,7 +110,7 @@ func (tm *testMaster) create(texts ...string) {
 			ops = append(ops, op)
 		}
 	})
-	tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: ops})
+	tm.commit(crm.Request{Actor: tm.actor, Intent: "test", Ops: ops})
 }
 
 func (tm *testMaster) view(fn func(privacy.Records)) {
@@ -115,36 +127,76 @@ func (tm *testMaster) view(fn func(privacy.Records)) {
 	}
 }
 
-// erase erases the person who matches text, and returns the edits and each record's outcome.
-func (tm *testMaster) erase(text string) (edits []crm.Request, outcomes map[string]privacy.Outcome) {
+// identify returns the person who matches text.
+func (tm *testMaster) identify(text string) (person *privacy.Person) {
 	tm.Helper()
-	outcomes = map[string]privacy.Outcome{}
 	tm.view(func(v privacy.Records) {
 		found, err := privacy.Find(v, text)
 		tm.must(err)
-		person, err := privacy.CollectPersonData(v, found...)
-		tm.must(err)
-		rules, broken, err := privacy.Rules(v)
-		tm.must(err)
-		if len(broken) > 0 {
-			tm.Errorf("broken rules: %v", broken)
-		}
-		plan, err := privacy.PlanErasure(person, privacy.KeepRules(rules), tm.now)
-		tm.must(err)
-		for _, s := range plan.Steps {
-			outcomes[s.Entity.Name+" "+s.Entity.TitleOf(s.Record)] = s.Outcome
-		}
-		edits, err = plan.Requests("dpo", "asked", tm.now, versionFunc(v), tm.newID)
+		person, err = privacy.Identify(v, found...)
 		tm.must(err)
 	})
+	return person
+}
+
+func (tm *testMaster) plan(person *privacy.Person, selected map[string]bool) (plan *privacy.Plan) {
+	tm.Helper()
+	tm.view(func(v privacy.Records) {
+		data, err := person.Search(v, privacy.SearchOptions{Selected: selected})
+		tm.must(err)
+		plan, err = privacy.PlanErasure(data, tm.now)
+		tm.must(err)
+	})
+	return plan
+}
+
+// erase erases the person who matches text, and returns the edits and each record's outcome.
+func (tm *testMaster) erase(text string) (edits []crm.Request, outcomes map[string]privacy.Outcome) {
+	tm.Helper()
+	return tm.erasePerson(tm.identify(text), nil)
+}
+
+func (tm *testMaster) erasePerson(person *privacy.Person, selected map[string]bool) (edits []crm.Request, outcomes map[string]privacy.Outcome) {
+	tm.Helper()
+	plan := tm.plan(person, selected)
+	outcomes = map[string]privacy.Outcome{}
+	for _, s := range plan.Steps {
+		outcomes[s.Entity.Name+" "+s.Entity.TitleOf(s.Record)] = s.Outcome
+	}
+	x := privacy.Erasure{ID: tm.newID(), Now: func() time.Time { return tm.now }, NewID: tm.newID}
+	edits = x.Edits(plan)
 	for _, e := range edits {
 		tm.commit(e)
+	}
+	if left := x.Edits(tm.plan(person, nil)); left != nil {
+		tm.Errorf("a second search finds more to erase: %+v", left)
 	}
 	return edits, outcomes
 }
 
-func versionFunc(v privacy.Records) func(*crm.Record) crm.Version {
-	return v.View.(*store.Reader).Version
+// read calls fn with a record, such as "contact/anna".
+func (tm *testMaster) read(name string, fn func(privacy.Records, *crm.Entity, *crm.Record)) {
+	tm.Helper()
+	tm.view(func(v privacy.Records) {
+		entity, _, _ := strings.Cut(name, "/")
+		e := v.Schema().Entity(entity)
+		r, err := v.Record(e.ID, idOf(name))
+		tm.must(err)
+		fn(v, e, r)
+	})
+}
+
+// want checks values, each given as in "contact/anna.email".
+func (tm *testMaster) want(values map[string]string) {
+	tm.Helper()
+	for key, want := range values {
+		name, field, _ := strings.Cut(key, ".")
+		tm.read(name, func(_ privacy.Records, e *crm.Entity, r *crm.Record) {
+			if got := r.Value(e.Field(field).ID).String(); got != want {
+				tm.Errorf("%s is %q, want %q", key, got, want)
+			}
+		})
+	}
 }
 
 func (tm *testMaster) newID() crm.RecordID {

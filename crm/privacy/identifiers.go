@@ -1,109 +1,150 @@
 package privacy
 
 import (
-	"regexp"
+	"encoding/json"
 	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
-// identifiers are the values that identify a person in other records: email addresses, phone numbers, full
-// names and postal addresses.
-type identifiers struct {
-	textPattern *regexp.Regexp // email addresses and names; nil if there are none
-	phones      []string
-	addresses   []string
+// isParty reports whether records of e stand for a person or an organization, whose contact details are their own.
+func isParty(e *crm.Entity) bool {
+	return slices.Contains([]string{"contact", "lead", "account", "user", "letterhead", "queue"}, e.Name)
 }
 
-var phonePattern = regexp.MustCompile(`\+?[0-9(][0-9 ()/.-]{5,}[0-9]`)
-
-func identifiersOf(items []Item) (ids identifiers) {
-	var words []string
-	for _, i := range items {
-		if i.Relation != Self {
-			continue
-		}
-		for _, f := range i.Entity.Fields {
-			switch v := i.Record.Value(f.ID); {
-			case v.IsNull():
-			case f.Kind == crm.Email:
-				words = append(words, regexp.QuoteMeta(v.Str()))
-			case f.Kind == crm.Phone && dedupe.PhoneSuffix(v.Str()) != "":
-				ids.phones = append(ids.phones, v.Str())
-			case f.Kind == crm.Address && dedupe.NormalizeAddress(v.Address()) != "":
-				ids.addresses = append(ids.addresses, dedupe.NormalizeAddress(v.Address()))
-			}
-		}
-		if first, last := fieldText(i, "first_name"), fieldText(i, "last_name"); first != "" && last != "" {
-			first, last = regexp.QuoteMeta(first), regexp.QuoteMeta(last)
-			words = append(words, first+`\s+`+last, last+`,?\s+`+first)
+// setMatcher sets p.Matcher from the known identifiers, or else from all that the person's records ever had.
+func (p *Person) setMatcher(v Records, known []mention.Identifier) (err error) {
+	if len(known) == 0 {
+		if known, err = p.identifiers(v); err != nil {
+			return err
 		}
 	}
-	if len(words) > 0 {
-		slices.Sort(words)
-		ids.textPattern = regexp.MustCompile(`(?i)` + strings.Join(slices.Compact(words), "|"))
-	}
-	return ids
+	p.Matcher = mention.NewMatcher(known)
+	return p.forEachOther(v, func(_ Row, ids []mention.Identifier) { p.Matcher.AddOthers(ids) })
 }
 
-func fieldText(i Item, field string) string {
-	if f := i.Entity.Field(field); f != nil {
-		return strings.TrimSpace(i.Record.Value(f.ID).Str())
-	}
-	return ""
-}
-
-// matchingFields returns the fields of a record that contain an identifier.
-func (ids identifiers) matchingFields(e *crm.Entity, r *crm.Record) (out []*crm.Field) {
-	for _, c := range r.Cells {
-		if f := e.FieldByID(c.Field); f != nil && f.ID >= crm.FirstField && !ids.redact(c.Value).Equal(c.Value) {
-			out = append(out, f)
+// forEachOther calls fn with the current and former identifiers of every other party.
+func (p *Person) forEachOther(v Records, fn func(Row, []mention.Identifier)) error {
+	return v.forEach(func(r Row) error {
+		if !isParty(r.Entity) || p.has(r.Record.Ref()) {
+			return nil
 		}
-	}
-	return out
-}
-
-// redact returns v with the person's identifiers removed.
-func (ids identifiers) redact(v crm.Value) crm.Value {
-	switch v.Kind() {
-	case crm.Phone:
-		if slices.ContainsFunc(ids.phones, func(own string) bool { return dedupe.SamePhone(own, v.Str()) }) {
-			return crm.Value{}
-		}
-	case crm.Address:
-		if slices.Contains(ids.addresses, dedupe.NormalizeAddress(v.Address())) {
-			return crm.Value{}
-		}
-	case crm.Email, crm.URL:
-		if ids.textPattern != nil && ids.textPattern.MatchString(v.Str()) {
-			return crm.Value{}
-		}
-	case crm.Text:
-		return crm.TextValue(ids.redactText(v.Str()))
-	}
-	return v
-}
-
-func (ids identifiers) redactText(s string) string {
-	if ids.textPattern != nil {
-		s = ids.textPattern.ReplaceAllString(s, crm.ErasedText)
-	}
-	if len(ids.phones) == 0 {
-		return s
-	}
-	return phonePattern.ReplaceAllStringFunc(s, func(number string) string {
-		if slices.ContainsFunc(ids.phones, func(own string) bool { return mentionsPhone(number, own) }) {
-			return crm.ErasedText
-		}
-		return number
+		ids, err := everyIdentifier(v, r)
+		fn(r, ids)
+		return err
 	})
 }
 
-// mentionsPhone reports whether a number in free text may be the person's own. Without a country code only
-// the last digits are compared, because trunk prefixes vary and a missed number would survive an erasure.
-func mentionsPhone(number, own string) bool {
-	p, q := crm.SplitPhone(number), crm.SplitPhone(own)
-	return p.SameNumber(q) || !(p.HasPlus() && q.HasPlus()) && dedupe.PhoneSuffix(number) == dedupe.PhoneSuffix(own)
+func (p *Person) identifiers(v Records) (out []mention.Identifier, err error) {
+	for _, r := range p.Records {
+		ids, err := everyIdentifier(v, v.row(r))
+		if err != nil {
+			return nil, err
+		}
+		lost, err := lostIdentifiers(v, v.row(r))
+		if err != nil {
+			return nil, err
+		}
+		if ids = append(ids, lost...); !v.row(r).Entity.IsPerson() { // an account may have had a company's name
+			ids = slices.DeleteFunc(ids, func(id mention.Identifier) bool { return id.Kind.IsName() })
+		}
+		out = append(out, ids...)
+	}
+	return out, p.doubtUnverified(v, out)
+}
+
+// everyIdentifier returns the identifiers of r, of its history, and of the records that were merged into it.
+func everyIdentifier(v Records, r Row) ([]mention.Identifier, error) {
+	ids := identifiersOf(r)
+	history, err := v.History(r.Record)
+	if err != nil {
+		return nil, err
+	}
+	past := Row{r.Entity, r.Record.Clone()}
+	for _, replaced := range history {
+		for _, c := range replaced.Cells {
+			past.Record.SetCell(c)
+		}
+		for _, id := range identifiersOf(past) {
+			if !slices.Contains(ids, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	merged, err := v.mergedInto(r.Record)
+	for _, source := range merged {
+		ids = append(ids, identifiersOf(Row{r.Entity, source})...)
+	}
+	return ids, err
+}
+
+// lostIdentifiers returns the identifiers that r would have with the values that lost a conflict.
+func lostIdentifiers(v Records, r Row) (ids []mention.Identifier, err error) {
+	for item, err := range crm.ReviewsAbout(v, r.Record.Ref()) {
+		if err != nil {
+			return nil, err
+		}
+		var lost struct{ Value string }
+		f := r.Entity.Field(item.Value(crm.ReviewField).Str())
+		if f == nil || json.Unmarshal([]byte(item.Value(crm.ReviewLost).Str()), &lost) != nil {
+			continue // not a conflict about a text
+		}
+		if value, err := f.ParseText(lost.Value); err == nil {
+			variant := r.Record.Clone()
+			variant.SetCell(crm.Cell{Field: f.ID, Value: value})
+			ids = append(ids, identifiersOf(Row{r.Entity, variant})...)
+		}
+	}
+	return ids, nil
+}
+
+func identifiersOf(r Row) (ids []mention.Identifier) {
+	for _, c := range r.Record.Cells {
+		ids = append(ids, mention.OfValue(c.Value)...)
+	}
+	name := func(field string) string { return strings.ReplaceAll(r.text(field), crm.ErasedText, "") }
+	if r.Entity.IsPerson() {
+		return append(ids, mention.OfName(name("first_name"), name("middle_name"), name("last_name"))...)
+	}
+	return append(ids, mention.OfTitle(name("name"))...)
+}
+
+// doubtUnverified makes an identifier uncertain if a stranger typed it into a public form and older records already had it.
+// Otherwise a lead named "Kind Regards" would have that phrase removed from all email. The email address is exempt,
+// because it is how a request is verified.
+func (p *Person) doubtUnverified(v Records, ids []mention.Identifier) error {
+	since := crm.Pending
+	for _, r := range p.Records {
+		created := r.Cell(crm.FieldCreatedBy)
+		if created == nil {
+			continue
+		}
+		if !strings.HasPrefix(created.Value.Str(), decide.FormActorPrefix) {
+			return nil
+		}
+		since = min(since, created.Stamp.Rev)
+	}
+	if since == crm.Pending {
+		return nil
+	}
+	m, common := mention.NewMatcher(ids), map[mention.Kind]bool{}
+	err := v.forEach(func(r Row) error {
+		for _, c := range r.Record.Cells {
+			if c.Stamp.Rev < since {
+				for _, found := range m.Find(c.Value.Str()) {
+					common[found.Identifier.Kind] = common[found.Identifier.Kind] || found.Doubt == ""
+				}
+			}
+		}
+		return nil
+	})
+	for i, id := range ids {
+		if common[id.Kind] && id.Kind != mention.Email && id.Doubt == "" {
+			ids[i].Doubt = mention.Ambiguous
+		}
+	}
+	return err
 }

@@ -129,7 +129,7 @@ func (r Rule) protects(v crm.View, rec *crm.Record, now time.Time) (bool, error)
 	return ok && r.PeriodEnd(rec).After(now), err
 }
 
-// hold returns until when and why an erasure keeps a record that the rule protects. [EraseExpired] renews the hold of
+// hold returns until when and why an erasure keeps a record that the rule protects. Each search renews the hold of
 // an invalid rule until the rule is corrected.
 func (r Rule) hold(rec *crm.Record, now time.Time) (until time.Time, reason string) {
 	if r.Invalid {
@@ -239,9 +239,6 @@ func isRetained(v crm.View, keepRules []Rule, e *crm.Entity, rec *crm.Record, no
 	return false, nil
 }
 
-// ruleReasonPrefix starts the reason of every erasure made by a retention rule.
-const ruleReasonPrefix = "retention rule: "
-
 // Request returns the edit that applies the rule to d.Records, of which there must be at most 250.
 func (d ExpiredRecords) Request(now time.Time, id crm.RecordID) crm.Request {
 	field := map[Action]crm.FieldID{Delete: crm.ErasureRecords, Anonymize: crm.ErasureAnonymized}[d.Rule.Action]
@@ -250,5 +247,5 @@ func (d ExpiredRecords) Request(now time.Time, id crm.RecordID) crm.Request {
 		subjects = append(subjects, crm.SubjectRef(d.Rule.Entity, rec.ID))
 	}
 	return crm.Request{Actor: "cluster", Intent: "retention", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: id, Cells: []crm.Input{
-		{Field: field, Value: crm.ChoicesValue(subjects...)}, {Field: crm.ErasureReason, Value: crm.TextValue(ruleReasonPrefix + d.Rule.Name)}, {Field: crm.ErasureRequestedAt, Value: crm.InstantValue(now)}}}}}
+		{Field: field, Value: crm.ChoicesValue(subjects...)}, {Field: crm.ErasureReason, Value: crm.TextValue("retention rule: " + d.Rule.Name)}, {Field: crm.ErasureRequestedAt, Value: crm.InstantValue(now)}}}}}
 }

@@ -26,8 +26,8 @@ func reapplyErasures(ctx context.Context, s config.Settings, id datadir.Identity
 		return 0, err
 	}
 	err = runIsolated(ctx, s, id, dir, env, func(m *master.Master) (err error) {
-		node := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now}).TrustedNode(app.System)
-		erased, err = privacy.EraseAgain(ctx, node, persons, env.Now, env.Rand)
+		a := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now, Rand: env.Rand, Master: true})
+		erased, err = privacy.EraseAgain(ctx, a, persons)
 		return err
 	})
 	return erased, err

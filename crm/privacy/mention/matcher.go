@@ -231,21 +231,11 @@ func (m *Matcher) Value(v crm.Value) (match Match, ok bool) {
 		for _, id := range m.own[other.key()] {
 			same := id.Text == other.Text || id.Kind == Phone && id.isSharedWith(other)
 			if same && (!ok || match.Doubt == Partial) {
-				match, ok = Match{Identifier: *id, Doubt: id.Doubt, Text: TextOf(v)}, true
+				match, ok = Match{Identifier: *id, Doubt: id.Doubt, Text: v.String()}, true
 			}
 		}
 	}
 	return match, ok
-}
-
-// TextOf returns a value as a person would write it.
-func TextOf(v crm.Value) string {
-	if v.Kind() != crm.Address {
-		return v.String()
-	}
-	a := v.Address()
-	parts := []string{a.Street, a.City, a.State, a.PostalCode, a.Country}
-	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", ")
 }
 
 // Replace replaces matches that were found in s by a placeholder. Markup inside a match is kept.

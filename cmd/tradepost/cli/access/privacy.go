@@ -3,6 +3,7 @@ package access
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -65,8 +66,9 @@ from whom the data was collected, previous values, consents, and who accessed th
 this node. PERSON is a value from "tradepost privacy find", such as contact:ID. Pass
 several values if they refer to the same person.
 
-With --to, write a ZIP archive with a JSON file and CSV files. Review it before you send
-it, and remove any data about other people.`,
+With --to, write a ZIP archive with a JSON file and CSV files. The names and contact
+details of other contacts and leads are masked. Review it before you send it, because free
+text can describe people in other ways.`,
 		Example: `  tradepost privacy export contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab --to anna.zip`}
 	cmd.Flags().StringVar(&path, "to", "", "ZIP file to write")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -77,6 +79,9 @@ it, and remove any data about other people.`,
 		export, err := api.ExportPerson(cmd.Context(), args)
 		if err != nil {
 			return err
+		}
+		if export.Withheld > 0 {
+			c.Note("Left out %s that your roles may not read. Ask an administrator for the full export.", cli.FormatCount(export.Withheld, "record"))
 		}
 		if path != "" {
 			if err := writeExport(c, path, export); err != nil {
@@ -150,6 +155,9 @@ func privacyErase(c *cli.Env) *cobra.Command {
 retained, why and until when. Pass --confirm on a master to erase the data on every node.
 This cannot be undone.
 
+The preview shows each mention of the person in other records. An uncertain match, such as a
+name that two people have, is removed only if you pass its ID to --select.
+
 Documents that must be kept by law retain the person's name and address, as the retention
 rules specify. The masters erase them automatically when the retention period ends. An
 open case, an order in progress or an unpaid invoice blocks the erasure unless you pass
@@ -158,6 +166,7 @@ open case, an order in progress or an unpaid invoice blocks the erasure unless y
   tradepost privacy erase contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab --reason "written request of March 3" --confirm`}
 	f := cmd.Flags()
 	f.StringVar(&req.Reason, "reason", "", "reason to print on the receipt; do not include names")
+	f.StringSliceVar(&req.Select, "select", nil, "IDs of uncertain matches from the preview to remove as well")
 	f.BoolVar(&req.Force, "force", false, "erase even if there are open cases, orders or invoices")
 	f.BoolVar(&confirm, "confirm", false, "perform the erasure instead of previewing it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -189,17 +198,50 @@ open case, an order in progress or an unpaid invoice blocks the erasure unless y
 				g.Add(r.Entity+":"+r.ID, r.Title, r.Outcome, r.Until, r.Reason)
 			}
 			g.Render(w)
+			printMatches(w, result.Records)
 		})
 	}
 	return cmd
+}
+
+// printMatches lists the matches of an erasure with their context, grouped by what happens to them.
+func printMatches(w io.Writer, records []api.ErasureOutcome) {
+	var removed, uncertain, kept []string
+	for _, r := range records {
+		for _, m := range r.Matches {
+			place := r.Entity + ":" + r.ID + " " + cmp.Or(m.Field, "(whole record)")
+			if m.Earlier {
+				place += " (history)"
+			}
+			if m.Text != "" {
+				place += ": " + cli.Cell(m.Before+"["+m.Text+"]"+m.After)
+			}
+			switch {
+			case m.Removed:
+				removed = append(removed, place)
+			case m.ID != "":
+				uncertain = append(uncertain, m.ID+"  "+place+"\n    "+m.Code.Text())
+			default:
+				kept = append(kept, place+"\n    "+m.Code.Text())
+			}
+		}
+	}
+	section := func(title string, lines []string) {
+		if len(lines) > 0 {
+			fmt.Fprintf(w, "\n%s\n  %s\n", title, strings.Join(lines, "\n  "))
+		}
+	}
+	section("Removed from other records:", removed)
+	section("Uncertain, and removed only with --select ID:", uncertain)
+	section("Not changed:", kept)
 }
 
 func privacyReceipt(c *cli.Env) *cobra.Command {
 	var receiptFile, ca string
 	cmd := &cobra.Command{Use: "receipt [ERASURE]", Short: "Print or verify the signed receipt of an erasure", Args: cli.WantArgs("[ERASURE]"),
 		Long: `Print the receipt of an erasure, signed by the node that issues it. The receipt lists when
-each node confirmed the erasure, which nodes are still pending, and what is retained until
-when. It does not name the erased person.
+each node confirmed the erasure, which nodes are still pending, and what remains and
+why. It does not name the erased person.
 
 With --verify, check a receipt on any machine that has the cluster's ca.crt.`,
 		Example: `  tradepost privacy receipt 01890f3e-7c5a-7d2b-8e4f-0123456789ab >receipt.txt

@@ -1,0 +1,278 @@
+package privacy
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// An eraser searches for one person and removes what it finds. A request, the searches that follow it and a restore all
+// use it. See docs/internals/design/0062-erasure.md.
+type eraser struct {
+	privacy.Erasure
+	app    *app.App
+	person *privacy.Person
+	opts   privacy.SearchOptions
+
+	// As of the last read:
+	schema  *crm.Schema
+	version crm.Version // of the erasure record
+	stored  *crm.Record // the stored identifiers; nil: none yet
+	waiting bool        // a branch may have unsent edits from before the request
+}
+
+func newEraser(a *app.App, id crm.RecordID) *eraser {
+	return &eraser{Erasure: privacy.Erasure{ID: id, Now: a.Now, NewID: a.NewID}, app: a,
+		opts: privacy.SearchOptions{Selected: map[string]bool{}, Files: map[crm.RecordID]privacy.FileResult{}}}
+}
+
+func (x *eraser) read(ctx context.Context, fn func(*store.Reader) error) error {
+	consistency := app.Local
+	if x.app.Env().Master {
+		consistency = crm.Consistency{Level: crm.Leader}
+	}
+	_, err := x.app.TrustedNode(app.System).Read(ctx, consistency, fn)
+	return err
+}
+
+func (x *eraser) commit(ctx context.Context, edits ...crm.Request) error {
+	for _, req := range edits {
+		if _, err := x.app.TrustedNode(app.System).Commit(ctx, req); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// load reads the state of the erasure, and returns its record, which is nil before it is opened.
+func (x *eraser) load(rd *store.Reader) (*crm.Record, error) {
+	x.schema = rd.Schema()
+	erasure, err := rd.Record(crm.EntityErasure, x.ID)
+	if erasure == nil || err != nil {
+		return nil, err
+	}
+	x.version = rd.Version(erasure)
+	if x.stored, err = rd.Record(crm.EntityErasureSearch, x.SearchID()); err != nil {
+		return nil, err
+	}
+	if x.opts.Cleaned, err = x.Cleaned(recordsOf(rd)); err != nil {
+		return nil, err
+	}
+	x.waiting, err = privacy.AwaitsBranches(recordsOf(rd), erasure)
+	return erasure, err
+}
+
+// plan searches all files and records.
+func (x *eraser) plan(ctx context.Context) (plan *privacy.Plan, err error) {
+	var files []file
+	err = x.read(ctx, func(rd *store.Reader) (err error) {
+		if _, err = x.load(rd); err == nil {
+			files, err = filesToSearch(rd, x.opts.Files)
+		}
+		return err
+	})
+	if err == nil { // outside the transaction, because the content may be in a bucket
+		err = searchFiles(ctx, x.app.Env(), files, x.person.Matcher, x.opts.Files)
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = x.read(ctx, func(rd *store.Reader) error {
+		data, err := x.person.Search(recordsOf(rd), x.opts)
+		if err == nil {
+			plan, err = privacy.PlanErasure(data, x.Now())
+		}
+		return err
+	})
+	return plan, err
+}
+
+// maxSearches bounds the searches of one run. Usually the second one finds nothing to remove.
+const maxSearches = 8
+
+// run carries out a plan, searches again until nothing is left to remove, and records what remains.
+func (x *eraser) run(ctx context.Context, plan *privacy.Plan) (err error) {
+	for range maxSearches {
+		edits := x.Edits(plan)
+		if x.stored == nil && x.app.Env().Keys.CheckCanEncrypt() == nil { // a master that is being restored has no keys
+			edits = slices.Insert(edits, 0, privacy.Edit(x.storeOp(crm.OpCreate, x.person.Matcher.Identifiers())))
+		}
+		if searchedAfterOpen := x.version != (crm.Version{}); len(edits) == 0 && searchedAfterOpen {
+			return x.commit(ctx, x.report(plan))
+		}
+		if err := x.commit(ctx, edits...); err != nil {
+			return err
+		}
+		if plan, err = x.plan(ctx); err != nil {
+			return err
+		}
+	}
+	return &crm.Error{Code: crm.CodeUnavailable, Op: "erase", Item: x.ID.String(),
+		Message: "new mentions of the person keep appearing; the masters will continue the erasure, and its receipt shows the progress"}
+}
+
+// report returns the edit that records the result of the last search. After the final one, it keeps only the identifiers
+// that are needed at the end of a retention hold.
+func (x *eraser) report(plan *privacy.Plan) crm.Request {
+	hasStored := x.stored != nil && !x.stored.Deleted
+	req := x.Report(plan, !hasStored || !x.waiting, x.version)
+	switch {
+	case !hasStored || x.waiting:
+	case plan.RetainedUntil.IsZero():
+		req.Ops = append(req.Ops, x.Purge(x.schema, crm.ErasureRecords))
+	default:
+		req.Ops = append(req.Ops, x.storeOp(crm.OpPatch, plan.RemainingIdentifiers()), x.Purge(x.schema, crm.ErasureCleaned))
+	}
+	return req
+}
+
+// maxStoredBytes is enough for several hundred identifiers. The current ones come first.
+const maxStoredBytes = 24 << 10
+
+func (x *eraser) storeOp(kind crm.OpKind, ids []mention.Identifier) crm.Op {
+	for len(queue.JSON(ids)) > maxStoredBytes {
+		ids = ids[:len(ids)-1]
+	}
+	values := queue.Values{crm.ErasureSearchIdentifiers: crm.TextValue(string(queue.JSON(ids)))}
+	op := values.Op(kind, crm.EntityErasureSearch, x.SearchID())
+	if x.stored != nil {
+		op.BaseVersion = x.stored.VersionAt(uint64(x.version.Timeline))
+	}
+	return op
+}
+
+func (x *eraser) storedIdentifiers() (ids []mention.Identifier, err error) {
+	if x.stored == nil || x.stored.Deleted {
+		return nil, nil
+	}
+	text, err := x.app.Env().Keys.Ring().Decrypt(x.stored.Entity, crm.ErasureSearchIdentifiers, x.stored.Value(crm.ErasureSearchIdentifiers))
+	if err != nil {
+		return nil, err
+	}
+	err = json.Unmarshal([]byte(text), &ids)
+	return ids, err
+}
+
+// resume repeats the search of an earlier request. It applies only certain matches.
+func (x *eraser) resume(ctx context.Context) error {
+	err := x.read(ctx, func(rd *store.Reader) error {
+		erasure, err := x.load(rd)
+		if erasure == nil || err != nil {
+			return err
+		}
+		if !erasure.Value(crm.ErasureSearching).Bool() { // years later, the name may be someone else's
+			x.opts.Until = erasure.Cell(crm.ErasureSearching).Stamp.HLC.Time()
+		}
+		known, err := x.storedIdentifiers()
+		if err == nil {
+			x.person, err = privacy.Recall(recordsOf(rd), erasure.Value(crm.ErasurePerson).Set(), known)
+		}
+		return err
+	})
+	if crm.CodeOf(err) == fieldcrypt.CodeKeyDestroyed { // a restore has reopened the erasure, and its last findings stand
+		end := queue.Values{crm.ErasureSearching: crm.BoolValue(false)}.Op(crm.OpPatch, crm.EntityErasure, x.ID)
+		end.BaseVersion = x.version
+		return x.commit(ctx, privacy.Edit(end, x.Purge(x.schema, crm.ErasureRecords)))
+	}
+	if err != nil || x.person == nil {
+		return err
+	}
+	plan, err := x.plan(ctx)
+	if err != nil {
+		return err
+	}
+	return x.run(ctx, plan)
+}
+
+// ErasureTask continues the erasures for which [privacy.NeedsSearch] is true.
+func ErasureTask() queue.Task {
+	run := func(ctx context.Context, a *queue.Attempt) error {
+		return queue.RunBatches(ctx, a, []crm.RecordID{queue.WorkOf(a.Job).Source}, 1, func(id []crm.RecordID) error {
+			return newEraser(a.Call.App, id[0]).resume(ctx)
+		})
+	}
+	return queue.Task{Kind: "erasure", Interval: 5 * time.Second, Serial: true, NewScanner: newErasureScanner, Run: run}
+}
+
+func newErasureScanner() queue.Scanner {
+	var lastHour time.Time
+	return func(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
+		now := c.App.Now()
+		hour := now.Truncate(time.Hour) // holds are checked, and failed jobs repeated, once an hour
+		err = queue.Read(ctx, c, func(rd *store.Reader) error {
+			e := rd.Schema().EntityByID(crm.EntityErasure)
+			erasures := rd.Having(e, e.FieldByID(crm.ErasureSearching), crm.BoolValue(true))
+			if !hour.Equal(lastHour) {
+				erasures, lastHour = rd.Scan(e), hour
+			}
+			for erasure, err := range erasures {
+				if err != nil {
+					return err
+				}
+				if due, err := privacy.NeedsSearch(recordsOf(rd), erasure, now); err != nil {
+					return err
+				} else if due {
+					key := fmt.Sprint(erasure.ID, erasure.Value(crm.ErasureSearchedAt), hour.Unix())
+					work = append(work, queue.Work{Key: key, Source: erasure.ID})
+				}
+			}
+			return nil
+		})
+		return work, err
+	}
+}
+
+// EraseAgain repeats erasures after a restore, and returns their number. Each element of persons has the records of one
+// erased person as a comma-separated list of "entity:id". The node of a must be the leader.
+func EraseAgain(ctx context.Context, a *app.App, persons []string) (erased int, err error) {
+	for _, person := range persons {
+		x := newEraser(a, a.NewID())
+		err := x.read(ctx, func(rd *store.Reader) error {
+			var records []*crm.Record
+			for subject := range strings.SplitSeq(person, ",") {
+				e, id, err := rd.Schema().ParseSubject(subject)
+				if err != nil {
+					return err
+				}
+				if r, err := rd.Record(e.ID, id); err != nil {
+					return err
+				} else if r != nil && !r.Erased() {
+					records = append(records, r)
+				}
+			}
+			if len(records) > 0 {
+				x.person, err = privacy.Identify(recordsOf(rd), records...)
+			}
+			return err
+		})
+		if err != nil {
+			return erased, err
+		}
+		if x.person == nil {
+			continue
+		}
+		plan, err := x.plan(ctx)
+		if err == nil {
+			err = x.commit(ctx, x.Open(x.schema, x.person, "previously erased, then restored from a backup"))
+		}
+		if err == nil {
+			err = x.run(ctx, plan)
+		}
+		if err != nil {
+			return erased, err
+		}
+		erased++
+	}
+	return erased, nil
+}

@@ -1,0 +1,200 @@
+package privacy
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// An Erasure builds the edits that carry out one person's request.
+type Erasure struct {
+	ID    crm.RecordID // of the erasure record that stands for the request
+	Now   func() time.Time
+	NewID func() crm.RecordID
+}
+
+// Open returns the edit that records the request. From then on the masters finish it, even after a crash.
+func (x Erasure) Open(s *crm.Schema, p *Person, reason string) crm.Request {
+	var subjects []string
+	for _, r := range p.Records {
+		subjects = append(subjects, crm.SubjectRef(s.EntityByID(r.Entity), r.ID))
+	}
+	return Edit(erasureOp(crm.OpCreate, x.ID, map[crm.FieldID]crm.Value{
+		crm.ErasureReason:      crm.TextValue(reason),
+		crm.ErasureRequestedAt: crm.InstantValue(x.Now()),
+		crm.ErasurePerson:      crm.ChoicesValue(subjects...),
+		crm.ErasureSearching:   crm.BoolValue(true),
+	}))
+}
+
+// maxPartRecords is the number of records in one part of an erasure, well below the size limit of a mutation.
+const maxPartRecords = 250
+
+var outcomeFields = map[Outcome]crm.FieldID{Erased: crm.ErasureRecords, NameRetained: crm.ErasureNameRetained, Cleaned: crm.ErasureCleaned}
+
+// Edits returns the edits that carry out a plan, in order, or none if nothing is left to do. The person comes last, so
+// that no record stays as a placeholder only because another one has yet to be erased.
+func (x Erasure) Edits(p *Plan) (out []crm.Request) {
+	steps := slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool {
+		return outcomeFields[s.Outcome] == 0 || s.Outcome == NameRetained && s.Record.Erased()
+	})
+	slices.Reverse(steps)
+	for batch := range slices.Chunk(steps, maxPartRecords) {
+		var redactions [][]crm.Op
+		listed := map[crm.FieldID][]string{}
+		for _, s := range batch {
+			f := outcomeFields[s.Outcome]
+			if listed[f] = append(listed[f], s.Subject()); s.Outcome == Cleaned {
+				redactions = append(redactions, []crm.Op{redaction(s.Item)})
+			}
+		}
+		for _, ops := range crm.PackEdits(redactions) {
+			out = append(out, crm.Request{Actor: "cluster", Intent: crm.IntentRedact, Ops: ops})
+		}
+		out = append(out, Edit(x.part(listed)))
+	}
+	return out
+}
+
+const maxRedactionBytes = crm.MaxMutation * 15 / 16
+
+// redaction returns the op that removes the matches from an item. It sets a field whose matches are all in its history to
+// its current value. Fields that do not fit in the edit are left to the next search.
+func redaction(i *Item) crm.Op {
+	byCell := map[crm.FieldID][]Match{}
+	for _, m := range i.Matches {
+		if m.Applies() && m.Field != nil {
+			byCell[m.cell] = append(byCell[m.cell], m)
+		}
+	}
+	op := crm.Op{Kind: crm.OpPatch, Entity: i.Entity.ID, Record: i.Record.ID, BaseVersion: crm.Version{Rev: i.Record.Stamp.Rev}}
+	room := maxRedactionBytes
+	for _, cell := range slices.Sorted(maps.Keys(byCell)) {
+		v := redact(i.Row, byCell[cell])
+		if v.Len() >= maxRedactionBytes { // only a copy in a review item can be so long
+			v = crm.Value{}
+		}
+		if room -= v.Len(); room > 0 {
+			op.Cells = append(op.Cells, crm.Input{Field: cell, Value: v})
+		}
+	}
+	return op
+}
+
+// Report returns the edit that stores what a search found, given a plan without edits. final says that all branches had
+// sent their earlier edits before the search. version is that of the erasure record.
+func (x Erasure) Report(p *Plan, final bool, version crm.Version) crm.Request {
+	var due crm.Value
+	if !p.RetainedUntil.IsZero() {
+		due = crm.DateValue(p.RetainedUntil)
+	}
+	op := erasureOp(crm.OpPatch, x.ID, map[crm.FieldID]crm.Value{
+		crm.ErasureFindings:   p.findings(),
+		crm.ErasureDue:        due,
+		crm.ErasureSearching:  crm.BoolValue(!final),
+		crm.ErasureSearchedAt: crm.InstantValue(x.Now()),
+	})
+	op.BaseVersion = version
+	return Edit(op)
+}
+
+// Purge returns the op that makes the masters remove the stored identifiers from their disks. how is crm.ErasureRecords to
+// erase them and destroy their key, or crm.ErasureCleaned if the same edit replaces them.
+func (x Erasure) Purge(s *crm.Schema, how crm.FieldID) crm.Op {
+	return x.part(map[crm.FieldID][]string{how: {crm.SubjectRef(s.EntityByID(crm.EntityErasureSearch), x.SearchID())}})
+}
+
+// SearchID returns the ID of the record of crm.EntityErasureSearch.
+func (x Erasure) SearchID() crm.RecordID { return x.ID.Derive("search") }
+
+// Cleaned returns the records from which the erasure has removed mentions so far.
+func (x Erasure) Cleaned(v Records) ([]crm.RecordRef, error) {
+	parts, err := partsOf(v, x.ID)
+	return listedIn(v, parts, crm.ErasureCleaned), err
+}
+
+func (x Erasure) part(listed map[crm.FieldID][]string) crm.Op {
+	values := map[crm.FieldID]crm.Value{crm.ErasureRequestedAt: crm.InstantValue(x.Now()), crm.ErasurePartOf: crm.TextValue(x.ID.String())}
+	for f, subjects := range listed {
+		values[f] = crm.ChoicesValue(subjects...)
+	}
+	return erasureOp(crm.OpCreate, x.NewID(), values)
+}
+
+func erasureOp(kind crm.OpKind, id crm.RecordID, values map[crm.FieldID]crm.Value) crm.Op {
+	op := crm.Op{Kind: kind, Entity: crm.EntityErasure, Record: id}
+	for _, f := range slices.Sorted(maps.Keys(values)) {
+		op.Cells = append(op.Cells, crm.Input{Field: f, Value: values[f]})
+	}
+	return op
+}
+
+// Edit returns an edit that the masters make for an erasure.
+func Edit(ops ...crm.Op) crm.Request {
+	return crm.Request{Actor: "cluster", Intent: "person.erase", Ops: ops}
+}
+
+func partsOf(v Records, erasure crm.RecordID) (parts []*crm.Record, err error) {
+	e := v.Schema().EntityByID(crm.EntityErasure)
+	for part, err := range v.Having(e, e.FieldByID(crm.ErasurePartOf), crm.TextValue(erasure.String())) {
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, part)
+	}
+	return parts, nil
+}
+
+// listedIn returns the distinct records that erasures list in the fields, except the stored identifiers.
+func listedIn(v Records, erasures []*crm.Record, fields ...crm.FieldID) (refs []crm.RecordRef) {
+	var subjects []string
+	for _, erasure := range erasures {
+		for _, f := range fields {
+			subjects = append(subjects, erasure.Value(f).Set()...)
+		}
+	}
+	slices.Sort(subjects)
+	for _, subject := range slices.Compact(subjects) {
+		if e, id, err := v.Schema().ParseSubject(subject); err == nil && e.ID != crm.EntityErasureSearch {
+			refs = append(refs, e.Ref(id))
+		}
+	}
+	return refs
+}
+
+// AwaitsBranches reports whether a branch may have unsent edits from the time when it still had the person.
+func AwaitsBranches(v Records, erasure *crm.Record) (bool, error) {
+	parts, err := partsOf(v, erasure.ID)
+	if err != nil {
+		return false, err
+	}
+	isPerson := func(subject string) bool { return slices.Contains(erasure.Value(crm.ErasurePerson).Set(), subject) }
+	awaited := append(slices.DeleteFunc(parts, func(part *crm.Record) bool {
+		return !slices.ContainsFunc(slices.Concat(part.Value(crm.ErasureRecords).Set(), part.Value(crm.ErasureNameRetained).Set()), isPerson)
+	}), erasure)
+	for node, err := range v.Scan(v.Schema().EntityByID(crm.EntityNode)) {
+		isPending := func(part *crm.Record) bool { return crm.ErasurePending(part, node) }
+		if err != nil || node.Value(crm.NodeRole).Str() != "master" && slices.ContainsFunc(awaited, isPending) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// interruptedAfter is how long after a request the masters assume that its node has stopped working on it.
+const interruptedAfter = 10 * time.Minute
+
+// NeedsSearch reports whether the masters should search for the person of an erasure now: the request was interrupted,
+// all branches have sent their earlier edits, or the last retention hold has ended.
+func NeedsSearch(v Records, erasure *crm.Record, now time.Time) (bool, error) {
+	switch due := erasure.Value(crm.ErasureDue); {
+	case !erasure.Value(crm.ErasureSearching).Bool():
+		return !due.IsNull() && now.After(due.Time().AddDate(0, 0, 1)), nil
+	case erasure.Value(crm.ErasureSearchedAt).IsNull():
+		return now.Sub(erasure.Value(crm.ErasureRequestedAt).Time()) > interruptedAfter, nil
+	}
+	waiting, err := AwaitsBranches(v, erasure)
+	return !waiting, err
+}

@@ -1,0 +1,152 @@
+package privacy_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const (
+	office = `{"street":"14~Kiln~Lane","city":"Perth"}`
+	at     = " at=2026-01-05T10:00:00Z "
+)
+
+// newCompany has Ann Torvik and her colleague Joann, who share a switchboard and an address with their employer.
+func newCompany(t *testing.T) *testMaster {
+	tm := newTestMaster(t)
+	shared := " account=acme phone=+61855571234 mailing_address=" + office
+	tm.create("account/acme name=Acme phone=+61855571234 billing_address="+office,
+		"contact/joann first_name=Joann last_name=Mabrey email=joann@acme.example mobile_phone=+61400000002"+shared,
+		"contact/ann first_name=Ann last_name=Torvik email=ann@acme.example mobile_phone=+61400000001 reports_to=joann"+shared)
+	return tm
+}
+
+func TestErase_LeavesOthersTheirData(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("order/1 account=acme contact=ann order_date=2026-01-04 ship_name=Ann~Torvik shipping_address="+office,
+		"case/ann subject=Hers contact=ann", "case/joann subject=Child contact=joann parent_case=ann",
+		"activity/reply"+at+"case=ann contact=ann direction=in sender=joann@acme.example subject=Reply "+
+			"copies=bo@acme.example,~ann@acme.example,~cy@acme.example",
+		"file/contract entity=order name=Contract size=1 record="+idOf("order/1").String(),
+		"contact/gone last_name=Roe description=Knows~Ann~Torvik", "account/firm name=Ann~Torvik~Consulting")
+	tm.create("contact/gone")
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{
+		"account/acme.billing_address": "14 Kiln Lane, Perth", "order/1.shipping_address": "14 Kiln Lane, Perth",
+		"account/acme.phone": "+61855571234", "contact/joann.phone": "+61855571234", "contact/joann.email": "joann@acme.example",
+		"order/1.ship_name": "(erased)", "case/joann.subject": "Child", "file/contract.name": "Contract",
+		"activity/reply.subject": "Reply", "activity/reply.copies": "bo@acme.example, cy@acme.example",
+		"contact/gone.description": "Knows (erased)", "account/firm.name": "Ann Torvik Consulting",
+	})
+}
+
+func TestErase_FindsFormerIdentifiersInEveryKindOfField(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("contact/ann last_name=Vexholm email=vexholm@acme.example", "contact/twin last_name=Torvik email=torvik@home.example")
+	var merge crm.Op
+	tm.read("contact/twin", func(_ privacy.Records, e *crm.Entity, r *crm.Record) {
+		merge = crm.MergeOp(e.ID, r.ID, idOf("contact/ann"), r.VersionAt(1))
+	})
+	tm.commit(crm.Request{Actor: "ana", Intent: "merge", Ops: []crm.Op{merge}})
+	tm.create("case/1 subject=Pallets account=acme", "message/1 case=1 body=Ann~Torvik,~ann@acme.example,~torvik@home.example",
+		"account/acme tags=Ann~Vexholm;gold", "activity/1"+at+"subject=Visit page=https://x.example/?e=vexholm%40acme.example",
+		"suppression/1 email=torvik@home.example")
+	tm.erase("vexholm@acme.example")
+	tm.want(map[string]string{"message/1.body": "(erased), (erased), (erased)", "account/acme.tags": "gold"})
+	if got := slices.Concat(tm.entitiesContaining("orvik"), tm.entitiesContaining("exholm")); len(got) > 0 {
+		t.Errorf("the person remains in %v", got)
+	}
+}
+
+func TestErase_KeepsTheOtherHistoryAndConflictsOfACleanedRecord(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("account/acme description=Ask~Ann~Torvik legal_name=Former")
+	tm.create("account/acme description=Ask~us legal_name=Current")
+	tm.commit(crm.Request{Actor: "bo", Intent: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Account,
+		Record: idOf("account/acme"), BaseVersion: crm.Version{Timeline: 1}, Cells: []crm.Input{{Field: 33, Value: crm.TextValue("Late")}}}}})
+	tm.erase("ann@acme.example")
+	if tm.entitiesContaining("Torvik") != nil || tm.entitiesContaining("Former") == nil {
+		t.Error("want the history without the name, and with the former legal name")
+	}
+	if !slices.Contains(tm.entitiesContaining("Ask us"), "review") {
+		t.Error("a conflict that does not mention the person was erased")
+	}
+	tm.read("account/acme", func(v privacy.Records, _ *crm.Entity, r *crm.Record) {
+		past, err := v.History(r)
+		tm.must(err)
+		if slices.ContainsFunc(crm.History(r, past), func(s crm.Step) bool { return s.Field == 33 && s.FromKnown }) {
+			t.Error("an undo would take the erased value for an empty one")
+		}
+	})
+}
+
+func TestErase_LeavesADeletedRecordRestorable(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("case/1 subject=Ann~Torvik account=acme", "message/1 case=1 body=Hello")
+	tm.create("case/1")
+	tm.erase("ann@acme.example")
+	tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{{Kind: crm.OpRestore, Entity: catalog.Case, Record: idOf("case/1")}}})
+	tm.want(map[string]string{"case/1.subject": "(erased)"})
+	tm.read("message/1", func(_ privacy.Records, _ *crm.Entity, r *crm.Record) {
+		if r.Deleted {
+			t.Error("the message was not restored with its case")
+		}
+	})
+}
+
+func TestErase_AppliesUncertainMatchesOnlyIfSelected(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("lead/namesake first_name=Ann last_name=Torvik email=other@y.example",
+		"activity/hers"+at+"subject=Ann~Torvik~of~Acme", "activity/other"+at+"subject=Ann~Torvik~of~Y")
+	person, selected := tm.identify("ann@acme.example"), map[string]bool{}
+	for _, s := range tm.plan(person, nil).Steps {
+		for _, m := range s.Matches {
+			selected[m.ID] = m.After == " of Acme"
+		}
+	}
+	tm.erasePerson(person, selected)
+	tm.want(map[string]string{"activity/hers.subject": "(erased) of Acme", "activity/other.subject": "Ann Torvik of Y",
+		"lead/namesake.last_name": "Torvik"})
+}
+
+func TestErase_DoubtsAPhraseFromAPublicForm(t *testing.T) {
+	tm := newTestMaster(t)
+	tm.create("activity/old" + at + "subject=Kind~regards")
+	tm.actor = "form:contact"
+	tm.create("lead/phrase first_name=Kind last_name=Regards", "lead/real first_name=Zita last_name=Vexholm")
+	tm.create("activity/new" + at + "subject=Kind~regards~to~Zita~Vexholm")
+	tm.erase("kind regards")
+	tm.erase("zita vexholm")
+	tm.want(map[string]string{"activity/old.subject": "Kind regards", "activity/new.subject": "Kind regards to (erased)"})
+}
+
+func TestExport_RevealsNobodyElse(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("account/acme description=Secret~plans.~Ask~Ann~Torvik~or~Joann~Mabrey.~Secret~prices",
+		"activity/own"+at+"contact=ann subject=Call~0400~000~002 copies=stranger@y.example",
+		"activity/other"+at+"subject=Secret~for~joann@acme.example~at~+61855571234",
+		"invoice/1 account=acme contact=ann status=issued currency=EUR invoice_date=2026-01-05 description=Secret")
+	tm.create("contact/ann first_name=Anne")
+	person := tm.identify("ann@acme.example")
+	tm.view(func(v privacy.Records) {
+		data, err := person.Search(v, privacy.SearchOptions{})
+		tm.must(err)
+		export, err := data.Export(v.View.(*store.Reader))
+		tm.must(err)
+		got := fmt.Sprint(export.Records)
+		for text, want := range map[string]bool{
+			"Ask Ann Torvik or (third party)": true, "+61855571234": true, "14 Kiln Lane": true, "{contact.first_name First name Ann}": true,
+			"Secret": false, "oann": false, "Mabrey": false, "000 002": false, "stranger": false,
+		} {
+			if strings.Contains(got, text) != want {
+				t.Errorf("the export has %q: %t, want %t\n%s", text, !want, want, got)
+			}
+		}
+	})
+}

@@ -1,0 +1,316 @@
+package privacy
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
+)
+
+// A Relation says how a record relates to a person.
+type Relation string
+
+// The relations.
+const (
+	Self     Relation = "person"   // the person, or an account that belongs only to them
+	Related  Relation = "about"    // a record that is theirs, such as an activity, a case or a consent
+	Document Relation = "document" // a business document that links to them, such as an order or an invoice
+	Mention  Relation = "mention"  // a record about something else that mentions them, or may
+)
+
+// An Item is a record related to a person.
+type Item struct {
+	Row
+	Relation Relation
+	Matches  []Match
+
+	isCustomer bool // the record is, or belongs to, the person rather than their employer
+}
+
+func (i *Item) isOwn() bool { return i.Relation == Self || i.Relation == Related }
+
+// Data is all that a search has found about a person. It is valid as long as the Records are.
+type Data struct {
+	Items      []*Item // the person first; each record comes after the one through which it was found
+	Unsearched int     // number of files whose content could not be searched, other than the person's own
+
+	person *Person
+	view   Records
+	opts   SearchOptions
+	byRef  map[crm.RecordRef]*Item
+}
+
+// SearchOptions are the optional inputs of a search.
+type SearchOptions struct {
+	Selected map[string]bool             // the IDs of the uncertain matches that a user has confirmed
+	Files    map[crm.RecordID]FileResult // a file that is missing here counts as not searched
+	Cleaned  []crm.RecordRef             // the records from which mentions of the person were already removed
+	Until    time.Time                   // if not zero, mentions in later records are ignored
+}
+
+// A FileResult is the result of searching the content of a file.
+type FileResult struct {
+	Match *mention.Match // the best match; nil: none
+}
+
+// Search reads every record and its history, and returns those that belong to the person or mention them. v must hide
+// nothing.
+func (p *Person) Search(v Records, opts SearchOptions) (*Data, error) {
+	s := &search{Data: &Data{person: p, view: v, opts: opts, byRef: map[crm.RecordRef]*Item{}},
+		attached: map[crm.RecordRef][]crm.RecordRef{}}
+	for _, r := range p.Records {
+		current, err := v.load(r.Ref())
+		if err != nil {
+			return nil, err
+		}
+		if current.Record != nil {
+			s.add(current, Self).isCustomer = true
+		}
+	}
+	if err := v.forEach(s.examine); err != nil {
+		return nil, err
+	}
+	for i := 0; i < len(s.Items); i++ { // the body appends to s.Items
+		if err := s.addDependents(s.Items[i]); err != nil {
+			return nil, err
+		}
+	}
+	for _, found := range s.mentions {
+		if about := s.byRef[found.attachedTo(v)]; !found.Entity.System || about == nil || !about.isOwn() || about.Record.Erased() {
+			item := s.add(found.Row, Mention) // the erasure of a record includes its review items and merges
+			item.Matches = append(item.Matches, found.Matches...)
+		}
+	}
+	for _, item := range s.Items {
+		s.refine(item)
+	}
+	return s.Data, s.addUnsearchedFiles()
+}
+
+// A search is the state of [Person.Search].
+type search struct {
+	*Data
+	mentions []Item                            // records with matches, whose relation is not known yet
+	attached map[crm.RecordRef][]crm.RecordRef // files and bookmarks, by the record that they are attached to
+}
+
+// add returns the item for a record, and adds it if there is none.
+func (s *search) add(r Row, relation Relation) *Item {
+	if s.byRef[r.Record.Ref()] == nil {
+		s.Items = append(s.Items, &Item{Row: r, Relation: relation})
+		s.byRef[r.Record.Ref()] = s.Items[len(s.Items)-1]
+	}
+	return s.byRef[r.Record.Ref()]
+}
+
+// offer lets a user decide whether a whole record is the person's.
+func (s *search) offer(r Row, reason Reason, evidence mention.Match) {
+	m := s.newMatch(r, Match{Match: evidence, Reason: reason})
+	if s.mentions = append(s.mentions, Item{Row: r, Matches: []Match{m}}); m.Selected {
+		s.add(r, Related)
+	}
+}
+
+func (s *search) examine(r Row) error {
+	if target := r.attachedTo(s.view); !r.Entity.System && !target.ID.IsZero() {
+		s.attached[target] = append(s.attached[target], r.Record.Ref())
+	}
+	if until := s.opts.Until; !until.IsZero() && r.Record.Value(crm.FieldCreatedAt).Time().After(until) {
+		return nil
+	}
+	matches, err := s.matchRecord(r)
+	if err != nil {
+		return err
+	}
+	if len(matches) > 0 {
+		s.mentions = append(s.mentions, Item{Row: r, Matches: matches})
+	}
+	switch r.Entity.Name {
+	case "activity":
+		return s.examineActivity(r)
+	case "suppression":
+		if m, ok := s.person.Matcher.Value(r.value("email")); ok && m.Doubt == "" {
+			s.add(r, Related)
+		}
+	case "review":
+		if s.isUnappliedOwnRecord(r) {
+			s.add(r, Related)
+		}
+	case "file":
+		if result := s.opts.Files[r.Record.ID]; result.Match != nil && !r.Record.Erased() {
+			s.offer(r, InFile, *result.Match)
+		}
+	}
+	return nil
+}
+
+// counterpart returns the address or number of the only outside party of an email, call or text message, or Null.
+func counterpart(activity Row) crm.Value {
+	switch to := activity.text("recipients"); {
+	case !activity.value("number").IsNull():
+		return activity.value("number")
+	case activity.text("direction") == "in":
+		return activity.value("sender")
+	case activity.text("direction") == "out" && !strings.Contains(to, ",") && activity.text("copies")+activity.text("blind_copies") == "":
+		return crm.EmailValue(to)
+	}
+	return crm.Value{}
+}
+
+// examineActivity adds a message or call that the person made or was the only recipient of, even if it does not link to
+// them. It also adds the case without a contact that it opened.
+func (s *search) examineActivity(r Row) error {
+	m, ok := s.person.Matcher.Value(counterpart(r))
+	isAuthor := r.text("direction") == "in" && m.Identifier.Kind == mention.Email && m.Doubt == ""
+	if !ok || s.linksToOtherPerson(r) && !isAuthor {
+		return nil
+	}
+	if m.Doubt != "" {
+		s.offer(r, Reason(m.Doubt), m)
+		return nil
+	}
+	s.add(r, Related)
+	c, err := s.view.load(r.link(s.view, "case"))
+	if c.Record != nil && c.value("contact").IsNull() && c.value("created_at").Equal(r.value("created_at")) {
+		s.add(c, Related)
+	}
+	return err
+}
+
+// isUnappliedOwnRecord reports whether a review item holds nothing but a new record that would have been the person's.
+func (s *search) isUnappliedOwnRecord(review Row) bool {
+	var ops []crm.OpJSON
+	if json.Unmarshal([]byte(review.text("ops")), &ops) != nil || len(ops) != 1 || ops[0].Op != crm.OpCreate.String() {
+		return false
+	}
+	text := func(field string) (s string) {
+		_ = json.Unmarshal(ops[0].Fields[field], &s) // a missing field is empty
+		return s
+	}
+	if slices.Contains(personEntities, ops[0].Entity) {
+		m, ok := s.person.Matcher.Value(crm.EmailValue(text("email")))
+		return ok && m.Doubt == ""
+	}
+	e := s.view.Schema().Entity(ops[0].Entity)
+	return e != nil && !hasAmounts(e) && slices.ContainsFunc(s.person.Records, func(r *crm.Record) bool {
+		return text(s.view.row(r).Entity.Name) == r.ID.String()
+	})
+}
+
+// linksToOtherPerson reports whether r has a contact or lead, and none of them is the person.
+func (s *search) linksToOtherPerson(r Row) bool {
+	contact, lead := r.link(s.view, "contact"), r.link(s.view, "lead")
+	return !cmp.Or(contact, lead).ID.IsZero() && !s.person.has(contact) && !s.person.has(lead)
+}
+
+// addDependents adds the records that belong to an item.
+func (s *search) addDependents(parent *Item) error {
+	if parent.isOwn() || parent.isCustomer {
+		for _, ref := range s.attached[parent.Record.Ref()] {
+			r, err := s.view.load(ref)
+			if err != nil {
+				return err
+			}
+			s.add(r, Related)
+		}
+	}
+	for _, e := range s.view.Schema().Entities {
+		for _, f := range e.Fields {
+			isPart := f.Name == e.Parent && (e.Owned || hasAmounts(e)) || e.Name == "payment"
+			if f.Kind != crm.Link || f.Target != parent.Entity.Name || e.System || isParty(e) || parent.Relation == Document && !isPart {
+				continue
+			}
+			for r, err := range s.view.linking(e, f, parent.Record.ID) {
+				if err == nil && s.byRef[r.Ref()] == nil {
+					err = s.addLinked(Row{e, r}, f, parent)
+				}
+				if err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// addLinked decides what it means that the field f of r links to an item.
+func (s *search) addLinked(r Row, f *crm.Field, target *Item) error {
+	isCustom := r.Entity.ID >= crm.FirstCustomEntity
+	switch account := r.link(s.view, "account"); {
+	case !isCustom && f.Name != f.Target: // a reference, such as to a parent case
+	case hasAmounts(r.Entity) || target.Relation == Document:
+		isOwned := account.ID.IsZero() && target.isCustomer && (!isCustom || f.Name == r.Entity.Parent)
+		s.add(r, Document).isCustomer = isOwned || s.person.has(account)
+	case s.linksToOtherPerson(r):
+	case isCustom && f.Name != r.Entity.Parent:
+		s.offer(r, Linked, mention.Match{})
+	default:
+		if other, err := s.isFromOtherPerson(r); other || err != nil {
+			return err
+		}
+		s.add(r, Related)
+	}
+	return nil
+}
+
+// isFromOtherPerson reports whether r is an email that another contact or lead wrote.
+func (s *search) isFromOtherPerson(r Row) (bool, error) {
+	sender := r.value("sender")
+	if _, own := s.person.Matcher.Value(sender); own || sender.IsNull() || r.text("direction") != "in" {
+		return false, nil
+	}
+	for _, name := range personEntities {
+		e := s.view.Schema().Entity(name)
+		for _, err := range s.view.Having(e, e.Field("email"), sender) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// addUnsearchedFiles counts the files that could not be searched. It offers those that are attached to a record that
+// certainly concerns the person.
+func (s *search) addUnsearchedFiles() error {
+	file := s.view.Schema().Entity("file")
+	isUnsearched := func(ref crm.RecordRef) bool {
+		_, searched := s.opts.Files[ref.ID]
+		return ref.Entity == file.ID && !searched && (s.byRef[ref] == nil || !s.byRef[ref].isOwn())
+	}
+	concerned := slices.Clone(s.opts.Cleaned)
+	for _, i := range s.Items {
+		if i.Relation == Document || slices.ContainsFunc(i.Matches, func(m Match) bool { return m.Reason == "" }) {
+			concerned = append(concerned, i.Record.Ref())
+		}
+	}
+	for _, parent := range concerned {
+		for _, ref := range append(slices.Clone(s.attached[parent]), parent) {
+			if !isUnsearched(ref) || isParty(s.view.Schema().EntityByID(parent.Entity)) {
+				continue
+			}
+			r, err := s.view.load(ref)
+			if err != nil {
+				return err
+			}
+			item, m := s.add(r, Mention), s.newMatch(r, Match{Reason: Unsearchable})
+			if item.Matches = append(item.Matches, m); m.Selected {
+				item.Relation = Related
+			}
+		}
+	}
+	for _, refs := range s.attached {
+		for _, ref := range refs {
+			if isUnsearched(ref) {
+				s.Unsearched++
+			}
+		}
+	}
+	return nil
+}
+
+func hasAmounts(e *crm.Entity) bool {
+	return slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Money }) || e.Name == "shipment" || e.Name == "shipment_line"
+}
