@@ -7,6 +7,8 @@ export type PersonMatch = Api["Person"];
 
 export type ErasureOutcome = Api["ErasureOutcome"];
 
+export type ErasureMatch = Api["ErasureMatch"];
+
 export type PersonalData = Api["PrivacyExport"];
 
 const recordRefs = (people: PersonMatch[]) => people.map((p) => `${p.entity}:${p.id}`);
@@ -15,19 +17,21 @@ export const findPeople = (q: string) => get("privacy/find", { q });
 
 export const exportPerson = (people: PersonMatch[]) => get("privacy/export", { records: recordRefs(people).join(",") });
 
-export const erasePerson = (people: PersonMatch[], options: { preview?: boolean; reason?: string; force?: boolean }) =>
+export const erasePerson = (people: PersonMatch[], options: Omit<Api["ErasureRequest"], "records">) =>
   callApi("POST", "privacy/erase", { body: { records: recordRefs(people), reason: "", ...options } });
 
 export const useErasures = () =>
   useQuery({
     queryKey: ["list", "erasure", "all"],
-    queryFn: async ({ signal }) => (await fetchPage("erasure", { sort: "-created_at", limit: 50 }, signal)).items,
+    queryFn: async ({ signal }) =>
+      (await fetchPage("erasure", { filter: "part_of == null", sort: "-created_at", limit: 50 }, signal)).items,
   });
 
 export const useReceipt = (id: string) =>
   useQuery({
     queryKey: ["list", "erasure", "receipt", id],
     queryFn: ({ signal }) => get("privacy/receipt", { id }, signal),
+    refetchInterval: (query) => (query.state.data?.pending ? 10_000 : false),
   });
 
 export const useRetention = () =>

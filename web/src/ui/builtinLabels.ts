@@ -182,6 +182,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/File transfer limit (kbit/s)", message: "File transfer limit (kbit/s)" });
   i18n.t({ id: "label/Files", message: "Files" });
   i18n.t({ id: "label/Filter", message: "Filter" });
+  i18n.t({ id: "label/Final search pending", message: "Final search pending" });
   i18n.t({ id: "label/First contact date", message: "First contact date" });
   i18n.t({ id: "label/First month of fiscal year", message: "First month of fiscal year" });
   i18n.t({ id: "label/First name", message: "First name" });
@@ -236,6 +237,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Last modified", message: "Last modified" });
   i18n.t({ id: "label/Last name", message: "Last name" });
   i18n.t({ id: "label/Last run", message: "Last run" });
+  i18n.t({ id: "label/Last searched", message: "Last searched" });
   i18n.t({ id: "label/Lawful basis", message: "Lawful basis" });
   i18n.t({ id: "label/Lead", message: "Lead" });
   i18n.t({ id: "label/Lead source", message: "Lead source" });
@@ -309,6 +311,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Paid", message: "Paid" });
   i18n.t({ id: "label/Parent account", message: "Parent account" });
   i18n.t({ id: "label/Parent case", message: "Parent case" });
+  i18n.t({ id: "label/Part of", message: "Part of" });
   i18n.t({ id: "label/Paused since", message: "Paused since" });
   i18n.t({ id: "label/Payment", message: "Payment" });
   i18n.t({ id: "label/Payment status", message: "Payment status" });
@@ -316,6 +319,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Payments", message: "Payments" });
   i18n.t({ id: "label/Permission", message: "Permission" });
   i18n.t({ id: "label/Permissions", message: "Permissions" });
+  i18n.t({ id: "label/Person", message: "Person" });
   i18n.t({ id: "label/Phone", message: "Phone" });
   i18n.t({ id: "label/Phone number", message: "Phone number" });
   i18n.t({ id: "label/Pipeline", message: "Pipeline" });
@@ -364,17 +368,18 @@ export function builtinLabels() {
   i18n.t({ id: "label/Receiving site", message: "Receiving site" });
   i18n.t({ id: "label/Recipients", message: "Recipients" });
   i18n.t({ id: "label/Record", message: "Record" });
+  i18n.t({ id: "label/Records with mentions removed", message: "Records with mentions removed" });
   i18n.t({ id: "label/Records", message: "Records" });
   i18n.t({ id: "label/Records moved by the merge", message: "Records moved by the merge" });
   i18n.t({ id: "label/Records purged", message: "Records purged" });
   i18n.t({ id: "label/Records remaining", message: "Records remaining" });
-  i18n.t({ id: "label/Records with history erased", message: "Records with history erased" });
   i18n.t({ id: "label/Records with name retained", message: "Records with name retained" });
   i18n.t({ id: "label/Redirect URL", message: "Redirect URL" });
   i18n.t({ id: "label/Reference", message: "Reference" });
   i18n.t({ id: "label/References", message: "References" });
   i18n.t({ id: "label/Related records", message: "Related records" });
   i18n.t({ id: "label/Related to", message: "Related to" });
+  i18n.t({ id: "label/Remaining data", message: "Remaining data" });
   i18n.t({ id: "label/Remedies", message: "Remedies" });
   i18n.t({ id: "label/Reminder", message: "Reminder" });
   i18n.t({ id: "label/Removed at revision", message: "Removed at revision" });
@@ -403,7 +408,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Restocked", message: "Restocked" });
   i18n.t({ id: "label/Result", message: "Result" });
   i18n.t({ id: "label/Retention end date", message: "Retention end date" });
-  i18n.t({ id: "label/Retention holds", message: "Retention holds" });
   i18n.t({ id: "label/Retention period", message: "Retention period" });
   i18n.t({ id: "label/Retention rule", message: "Retention rule" });
   i18n.t({ id: "label/Retention rules", message: "Retention rules" });

@@ -29,6 +29,7 @@ const kindLabels = (): Record<string, string> => ({
   campaign: i18n.t("Campaign"),
   deadlines: i18n.t("SLA deadline update"),
   model_fit: i18n.t("Model fit"),
+  erasure: i18n.t("Search for an erased person"),
   reencrypt: i18n.t("Re-encryption"),
 });
 

@@ -1,63 +1,60 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, Group, List, Stack, Text, TextInput } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, List, Loader, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
 import { queryClient } from "../../api/hooks";
-import { type ErasureOutcome, erasePerson, type PersonMatch } from "../../api/privacy";
-import { formatDate, numberLocale } from "../../ui/format";
+import { erasePerson, type PersonMatch } from "../../api/privacy";
+import { ErasurePreview, RecordLink } from "./Preview";
 
 // ErasureForm previews the outcome for each record, then erases the person's data on all nodes.
-export function ErasureForm({ people, onClose }: { people: PersonMatch[]; onClose: () => void }) {
+export function ErasureForm({ found, onClose }: { found: PersonMatch[]; onClose: (erased: boolean) => void }) {
+  const [people, setPeople] = useState(found);
+  const [select, setSelect] = useState<string[]>([]);
   const [reason, setReason] = useState("");
   const [force, setForce] = useState(false);
   const [confirmed, setConfirmed] = useState(false);
-  const preview = useMutation({ mutationFn: () => erasePerson(people, { preview: true }) });
+  const preview = useMutation({
+    mutationFn: (records: PersonMatch[]) => erasePerson(records, { preview: true }),
+    onSuccess: ({ records }) => {
+      const offered = new Set(records.flatMap((r) => r.matches?.map((m) => m.id) ?? []));
+      setSelect((ids) => ids.filter((id) => offered.has(id)));
+      setConfirmed(false);
+    },
+  });
   const erasure = useMutation({
-    mutationFn: () => erasePerson(people, { reason: reason.trim(), force }),
-    onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list"] }),
+    mutationFn: () => erasePerson(people, { reason: reason.trim(), force, select }),
+    onSuccess: () => {
+      onClose(true);
+      return queryClient.invalidateQueries({ queryKey: ["list"] });
+    },
+    onError: () => preview.mutate(people), // the records may have changed
   });
   const { mutate: loadPreview } = preview;
-  useEffect(() => loadPreview(), [loadPreview]);
-  if (erasure.data) {
-    return (
-      <Alert color="green" role="status" withCloseButton closeButtonLabel={i18n.t("Close")} onClose={onClose}>
-        {i18n.t("Erasure started. The receipt below shows which nodes have completed it.")}
-      </Alert>
-    );
-  }
+  useEffect(() => loadPreview(people), [loadPreview, people]);
+  const addPerson = (p: PersonMatch) => setPeople([...people, p]);
   const plan = preview.data;
   const error = preview.error ?? erasure.error;
   const blocked = (plan?.blockers.length ?? 0) > 0;
   return (
     <Stack gap="sm">
-      {error && (
-        <Alert color="red" role="alert">
-          {error.message}
-        </Alert>
-      )}
+      {preview.isPending && <Loader size="sm" aria-label={i18n.t("Loading")} />}
       {plan && (
         <>
-          <OutcomeList
-            title={i18n.t("Permanently erased")}
-            outcomes={plan.records.filter((record) => record.outcome === "erased")}
-          />
-          <OutcomeList
-            title={i18n.t("Kept (personal data removed)")}
-            outcomes={plan.records.filter((record) => record.outcome === "cleaned")}
-          />
-          <OutcomeList
-            title={i18n.t("Erased except for name (needed on business documents)")}
-            outcomes={plan.records.filter((record) => record.outcome === "named")}
-          />
-          <OutcomeList
-            title={i18n.t("Retained by law")}
-            outcomes={plan.records.filter((record) => record.outcome === "kept")}
-          />
           {plan.possible_matches.length > 0 && (
-            <Alert color="yellow" title={i18n.t("Possible matches that will not be erased")}>
-              {plan.possible_matches.map((p) => p.title).join(", ")}
+            <Alert color="yellow" title={i18n.t("Similar records that will not be erased")}>
+              <Stack gap="xs">
+                {plan.possible_matches.map((p) => (
+                  <Group key={p.id} gap="xs">
+                    <RecordLink record={p} /> {p.email}
+                    <Button size="compact-xs" variant="default" onClick={() => addPerson(p)}>
+                      {i18n.t("This is the same person")}
+                    </Button>
+                  </Group>
+                ))}
+              </Stack>
             </Alert>
           )}
+          <ErasurePreview records={plan.records} selected={select} onSelect={setSelect} />
           {blocked && (
             <Alert color="orange" title={i18n.t("This person has open items")}>
               <List size="sm">
@@ -98,31 +95,17 @@ export function ErasureForm({ people, onClose }: { people: PersonMatch[]; onClos
             >
               {i18n.t("Erase personal data")}
             </Button>
-            <Button variant="default" onClick={onClose}>
+            <Button variant="default" onClick={() => onClose(false)}>
               {i18n.t("Cancel")}
             </Button>
           </Group>
         </>
       )}
+      {error && (
+        <Alert color="red" role="alert">
+          {error.message}
+        </Alert>
+      )}
     </Stack>
-  );
-}
-
-function OutcomeList({ title, outcomes }: { title: string; outcomes: ErasureOutcome[] }) {
-  if (outcomes.length === 0) return null;
-  return (
-    <div>
-      <Text fw={600}>
-        {title} ({outcomes.length.toLocaleString(numberLocale())})
-      </Text>
-      <List size="sm">
-        {outcomes.slice(0, 10).map((record) => (
-          <List.Item key={record.id}>
-            {record.title || record.entity} {record.until && i18n.t("until {day}", { day: formatDate(record.until) })}
-          </List.Item>
-        ))}
-        {outcomes.length > 10 && <List.Item>{i18n.t("and {n} more", { n: outcomes.length - 10 })}</List.Item>}
-      </List>
-    </div>
   );
 }

@@ -61,10 +61,12 @@ function PersonSearch() {
   const [query, setQuery] = useState("");
   const [selectedIds, setSelectedIds] = useState<string[]>([]);
   const [erasing, setErasing] = useState(false);
+  const [erased, setErased] = useState(false);
   const find = useMutation({
     mutationFn: () => findPeople(query.trim()),
     onMutate: () => {
       setErasing(false);
+      setErased(false);
       setSelectedIds([]);
     },
   });
@@ -73,8 +75,18 @@ function PersonSearch() {
       const personalData = await exportPerson(people);
       if (asCsv) saveBlob(new Blob([toCsv(personalData)], { type: "text/csv;charset=utf-8" }), "person.csv");
       else saveBlob(new Blob([JSON.stringify(personalData, null, 2)], { type: "application/json" }), "person.json");
+      return personalData.withheld ?? 0;
     },
   });
+  const closeErasure = (done: boolean) => {
+    setErasing(false);
+    setErased(done);
+    if (done) {
+      find.reset();
+      download.reset();
+      setQuery("");
+    }
+  };
   const people = find.data?.items.filter((p) => selectedIds.includes(p.id)) ?? [];
   const error = find.error ?? download.error;
   return (
@@ -108,6 +120,11 @@ function PersonSearch() {
           </Alert>
         )}
         <div role="status">{find.data?.items.length === 0 && <Text>{i18n.t("No results")}</Text>}</div>
+        {erased && (
+          <Alert color="green" role="status">
+            {i18n.t("Erasure started. The receipt below shows which nodes have completed it.")}
+          </Alert>
+        )}
         {find.data && find.data.items.length > 0 && (
           <>
             <Checkbox.Group
@@ -145,12 +162,20 @@ function PersonSearch() {
             {download.isSuccess && (
               <Text size="sm">
                 {i18n.t(
-                  "Review the file before you send it, because notes may mention other people. For encrypted fields, it shows only that a value exists.",
+                  "Other contacts and leads are masked. Review the file before you send it, because notes may describe people in other ways. For encrypted fields, it shows only that a value exists.",
                 )}
               </Text>
             )}
+            {!!download.data && (
+              <Alert color="yellow">
+                {i18n.t(
+                  "Records left out because you may not read them: {n}. Ask an administrator for the full export.",
+                  { n: download.data },
+                )}
+              </Alert>
+            )}
             {erasing && people.length > 0 && (
-              <ErasureForm key={selectedIds.join()} people={people} onClose={() => setErasing(false)} />
+              <ErasureForm key={selectedIds.join()} found={people} onClose={closeErasure} />
             )}
           </>
         )}
