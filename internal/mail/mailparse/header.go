@@ -27,7 +27,9 @@ func (m *Message) readHeader(h textproto.MIMEHeader) {
 	}
 	m.ID = first(messageIDs(h.Get("Message-Id")))
 	m.References = references(h)
-	m.From, m.ReplyTo = first(m.addresses(h, "From")), first(m.addresses(h, "Reply-To"))
+	from := m.addresses(h, "From")
+	m.From, m.ReplyTo = first(from), first(m.addresses(h, "Reply-To"))
+	m.AuthenticationFailed = len(from) > 1 || failsAuthentication(h, m.From.Address)
 	m.To, m.Cc = m.addresses(h, "To"), m.addresses(h, "Cc")
 	m.Date = parseDate(h.Get("Date"))
 	m.Subject = m.limit(cleanLine(decodeWords(h.Get("Subject")), maxHeaderBytes), maxSubjectBytes, "the subject")

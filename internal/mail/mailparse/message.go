@@ -47,6 +47,10 @@ type Message struct {
 	Automated bool    // must not be answered automatically (RFC 3834): auto-replies, bounces, lists, no-reply senders
 	Bounce    *Bounce // nil unless the message is a delivery report
 
+	// AuthenticationFailed is set if a mail server reports that From may be forged, or if there are several From
+	// addresses, of which the server may have checked another. If it is false, From may not have been checked at all.
+	AuthenticationFailed bool
+
 	// Problem says why content may have been lost. If it is not empty, keep the original.
 	Problem string
 }
