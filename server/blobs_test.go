@@ -506,7 +506,7 @@ func TestEmail_WaitsForAttachment(t *testing.T) {
 	e := newEmailTest(t, "")
 	ctx := t.Context()
 	id := e.send(api.NewEmail{Draft: true}, "rui@acme.test")
-	f := attachRandom(t, e.testNode, "activity", id, 1000)
+	f := attachRandom(t, &testNode{api: e.sales}, "activity", id, 1000)
 	must(t, errors.Join(e.blobs.Delete(ctx, f.ID), e.blobs.Collect(ctx)))
 	e.wantCode("")(e.sales.Emails().Send(ctx, id))
 	for _, running := range []bool{true, false} {

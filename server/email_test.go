@@ -59,7 +59,7 @@ func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
 	e.setMailServer(t, cmp.Or(smtpAddr, server.SMTPAddr), "crm@example.com")
 	e.salesID, e.sales = e.user("ana@example.com", "sales")
 	e.account = e.mustCreate(t, "account", api.Fields{"name": "Acme"})
-	e.contact = e.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "email": "Rui@acme.test", "account": e.account})
+	e.contact = e.createAs(e.sales, "contact", api.Fields{"last_name": "Costa", "email": "Rui@acme.test", "account": e.account})
 	return e
 }
 
@@ -202,14 +202,13 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 	must(t, e.api.JobQueue().Cancel(ctx, jobs.Items[0].ID))
 	e.awaitDelivery(later, "failed", "canceled")
 
-	e.mustPatch(t, "activity", lost, api.Fields{"delivery": "queued"}) // the state after a crash during the transfer
-	canceled, changed := e.send(api.NewEmail{}, "rui@acme.test"), e.send(api.NewEmail{}, "rui@acme.test")
+	e.wantCode("")(e.sales.Patch(ctx, "activity", lost, "", api.Fields{"delivery": "queued"}, 0)) // the state after a crash during the transfer
+	canceled := e.send(api.NewEmail{}, "rui@acme.test")
 	_, err = e.sales.Emails().Cancel(ctx, canceled)
 	must(t, err)
-	e.mustPatch(t, "activity", changed, api.Fields{"recipients": "eve@evil.test"})
+	e.wantCode(crm.CodeForbidden)(e.api.Patch(ctx, "activity", lost, "", api.Fields{"recipients": "eve@evil.test"}, 0))
 	_, err = e.api.JobQueue().Resume(ctx)
 	must(t, err)
-	e.awaitDelivery(changed, "failed", "someone else")
 	e.awaitDelivery(lost, "unknown", "")
 	if n := sink.UnreadCount(); n != 1 {
 		t.Errorf("the server got %d emails, want 1", n)
@@ -324,8 +323,9 @@ func TestEmail_WebsiteFormOpensACase(t *testing.T) {
 func TestEmail_ForwardToAThirdPartyStaysPrivate(t *testing.T) {
 	e := newEmailTest(t, "")
 	const ana = "ana@example.com"
-	e.connect(e.sales, api.MailboxSettings{Address: ana})
-	first := []string{e.receive(mailserver.Draft{From: "rui@acme.test", To: ana, Subject: "Prices", Text: "x"}).Parse().ID}
+	e.connect(e.sales, api.MailboxSettings{Address: ana, Visibility: "full"})
+	e.deliver(ana, "rui@acme.test", "Prices", "Message-ID: <1@acme.test>", "Cc: buyer@acme.test")
+	first := []string{"1@acme.test"}
 	joined := e.receive(mailserver.Draft{From: "buyer@acme.test", To: ana, Subject: "Terms", Text: "x", References: first})
 	e.awaitSync(ana, 2, 0, 0)
 	e.receive(joined.Reply("Agreed"))
@@ -369,7 +369,7 @@ func TestEmail_OAuthAuthorizationCode(t *testing.T) {
 	defer provider.Close()
 	connect := func(code, verifier string) (api.Mailbox, error) {
 		oauth := &api.MailOAuth{TokenURL: provider.URL, ClientID: "crm", ClientSecret: "s3cret", Code: code, CodeVerifier: verifier, RedirectURL: redirect}
-		return e.sales.Mailboxes().Create(t.Context(), api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: ana}, Connection: api.MailConnection{IMAP: e.mail.IMAPAddr, Plain: true, OAuth: oauth}})
+		return e.sales.Mailboxes().Create(t.Context(), api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: ana, Visibility: "full"}, Connection: api.MailConnection{IMAP: e.mail.IMAPAddr, Plain: true, OAuth: oauth}})
 	}
 	e.receive(mailserver.Draft{From: "rui@acme.test", To: ana, Subject: "Prices", Text: "x"})
 	e.wantCode(email.CodeConnection)(connect("code", "wrong"))
@@ -445,7 +445,6 @@ func TestEmail_QuotePDFIsHiddenFromRolesWithoutQuotes(t *testing.T) {
 	file := e.one("file", "").ID
 	must(t, e.sales.Download(ctx, file, io.Discard))
 	e.wantCode(crm.CodeNotFound)(nil, service.Download(ctx, file, io.Discard))
-	e.wantCode("")(service.Emails().Correct(ctx, id, api.EmailCorrection{To: []string{"sam@example.com"}, Subject: "For me"}))
-	e.wantCode("")(service.Emails().Send(ctx, id))
-	e.awaitDelivery(id, "failed", "access")
+	e.wantCode(crm.CodeForbidden)(service.Emails().Correct(ctx, id, api.EmailCorrection{To: []string{"sam@example.com"}, Subject: "For me"}))
+	e.wantCode(crm.CodeForbidden)(service.Emails().Send(ctx, id))
 }

@@ -69,6 +69,8 @@ type Email struct {
 	Delivery      string       `json:"delivery,omitempty" doc:"draft, queued, sent, failed, bounced or unknown"`
 	DeliveryNote  string       `json:"delivery_note,omitempty" doc:"Why sending failed or is delayed, or which part of a received email was not stored"`
 	Attachments   []Attachment `json:"attachments"`
+
+	AuthenticationFailed bool `json:"authentication_failed,omitempty" doc:"The sender failed authentication, so the address may be forged"`
 }
 
 // The kinds of mailbox.
@@ -80,6 +82,7 @@ const (
 
 // The visibility settings of a mailbox.
 const (
+	VisibilityPrivate      = "private" // only answers to the email that the owner sends from Tradepost
 	VisibilityFull         = "full"
 	VisibilitySubject      = "subject"
 	VisibilityParticipants = "participants"
@@ -89,10 +92,10 @@ const (
 type MailboxSettings struct {
 	Address     string   `json:"address"`
 	Name        string   `json:"name,omitempty" doc:"Sender name. Default: the name of the user who sends."`
-	Kind        string   `json:"kind,omitempty" doc:"personal (default): stores only email with contacts and leads; shared: stores all email; support: also opens cases"`
+	Kind        string   `json:"kind,omitempty" doc:"personal (default): stores only what its owner shares; shared: stores all email; support: also opens cases"`
 	Owner       string   `json:"owner,omitempty" doc:"Email address of the user whose personal mailbox it is. Default: the caller."`
 	Roles       []string `json:"roles,omitempty" doc:"Roles that may send from a shared or support mailbox. Empty: all."`
-	Visibility  string   `json:"visibility,omitempty" doc:"What is copied from the mail server: full (default), subject, or participants"`
+	Visibility  string   `json:"visibility,omitempty" doc:"What is copied from the mail server: private (only replies to email sent from Tradepost; the default of a personal mailbox), full (the default of others), subject, or participants"`
 	Queue       string   `json:"queue,omitempty" doc:"Name of the queue for new cases"`
 	Account     string   `json:"account,omitempty" doc:"ID of the account that gets the email and cases of unknown senders, and so decides their territory. Default: they stay at head office."`
 	Acknowledge string   `json:"acknowledge,omitempty" doc:"Name of the template with which a support mailbox confirms a new case"`
@@ -144,7 +147,7 @@ type MailboxStatus struct {
 	State     string    `json:"state" doc:"syncing, synced, paused or failed"`
 	Error     string    `json:"error,omitempty"`
 	Stored    int       `json:"stored" doc:"Messages that are on a timeline"`
-	Skipped   int       `json:"skipped" doc:"Messages of a personal mailbox that involve no contact or lead"`
+	Skipped   int       `json:"skipped" doc:"Messages of a personal mailbox that are not shared"`
 	Refused   int       `json:"refused" doc:"Messages that could not be stored, and are only on the mail server"`
 	Remaining int       `json:"remaining"`
 	ChangedAt time.Time `json:"changed_at,omitzero"`

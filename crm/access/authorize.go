@@ -36,9 +36,18 @@ func Authorize(d *decide.Draft) error {
 	}
 	m := d.Mutation()
 	s, err := At(d.Before(), m.Actor, m.Node, d.Now().Time())
-	if s == nil || err != nil {
+	if s != nil && err == nil {
+		err = s.authorizeMutation(d)
+	}
+	if err != nil {
 		return err
 	}
+	return cmp.Or(checkUnsentMessages(d), checkTranslations(d, s))
+}
+
+// authorizeMutation refuses what the actor's roles do not allow.
+func (s *Scope) authorizeMutation(d *decide.Draft) error {
+	m := d.Mutation()
 	if err := s.authorizeLinks(d); err != nil {
 		return err
 	}

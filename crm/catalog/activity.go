@@ -67,6 +67,7 @@ func activity() *crm.Entity {
 			link(98, "quote", "Quote", "quote"),
 			link(99, "invoice", "Invoice", "invoice"),
 			email(110, "reply_to", "Reply to"),
+			yesNo(115, "authentication_failed", "Sender authentication failed"),
 
 			// Fields of the calls that a phone line reports.
 			choice(105, "call_status", "Call status"),

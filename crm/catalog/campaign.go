@@ -23,7 +23,7 @@ func campaign() *crm.Entity {
 			text(23, "filter", "Filter", maxBytes(8<<10)),
 			text(24, "exclude", "Exclusions", maxBytes(8<<10)),                               // a filter
 			text(25, "purpose", "Consent purpose", defaultValue("newsletter"), maxBytes(64)), // empty: no consent is needed
-			text(26, "template", "Template", lookup(crm.LookupTemplate), indexed, ignoreCase, maxBytes(120)),
+			text(26, "template", "Template", lookup(crm.LookupTemplate), indexed, maxBytes(120)),
 			email(27, "reply_to", "Reply-to address"),
 			integer(28, "hourly_limit", "Emails per hour"),
 

@@ -27,12 +27,13 @@ func deliveryStates(f *crm.Field) {
 }
 
 // messageTemplate is the text of an email or letter, with merge fields. Templates with the same name are translations.
+// Names ignore case, accents and spacing, as index keys do, and fit in one.
 func messageTemplate() *crm.Entity {
 	return &crm.Entity{ID: MessageTemplate, Name: "message_template", Label: "Template", Plural: "Templates", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name", "language"},
 		Fields: []*crm.Field{
 			externalID("EmailTemplateId", "Legacy ID"),
 			owner("Template owner"),
-			text(18, "name", "Name", required, indexed, ignoreCase, searchable, maxBytes(120), alias("Template name")),
+			text(18, "name", "Name", required, indexed, searchable, maxBytes(90), alias("Template name")),
 			text(19, "language", "Language", maxBytes(35), alias("Locale")),
 			text(20, "entity", "Object", maxBytes(64)),
 			text(21, "subject", "Subject", maxBytes(255)),

@@ -41,7 +41,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		page: `Activity: subject kind body at direction result duration_minutes location ends_at owner
 			Related to: account contact lead opportunity case quote order invoice
 			Task: done due_date remind_at queue repeat repeat_from repeat_until`,
-		hidden: "mentions call_status call_agents delivery delivery_note html thread references blind_copies mailbox automatic reply_to"},
+		hidden: "mentions call_status call_agents delivery delivery_note html thread references blind_copies mailbox automatic reply_to authentication_failed"},
 	Case: {
 		list: "number subject account status priority resolve_by owner", card: "account priority resolve_by owner", header: "account contact priority resolve_by owner",
 		create: "subject account contact priority description",

@@ -85,6 +85,14 @@ func (dr *Draft) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Recor
 	})
 }
 
+// HavingNow is like [Draft.Having] for a field with a single value, but includes the changes of the mutation.
+func (dr *Draft) HavingNow(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
+	key := f.EqualityKey(v)
+	return dr.withWrites(dr.Having(e, f, v), func(r *crm.Record) bool {
+		return r.Entity == e.ID && !r.Deleted && !r.Value(f.ID).IsNull() && f.EqualityKey(r.Value(f.ID)) == key
+	})
+}
+
 // withWrites yields the stored records that the mutation has not written, then the written ones that match.
 func (dr *Draft) withWrites(stored iter.Seq2[*crm.Record, error], matches func(*crm.Record) bool) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {

@@ -72,6 +72,7 @@ var steps = []func(*decide.Draft) error{
 	validateRates,
 	updateConsents,
 	followTemplateRenames,
+	shareTemplateOwners,
 	recordFormerEmails,
 	assignOwners,
 	updateLetterheads,

@@ -99,3 +99,35 @@ func renameTemplate(d *decide.Draft, templates *crm.Entity, name *crm.Field, fro
 	}
 	return nil
 }
+
+// shareTemplateOwners gives a new translation the owner of its template, and applies a change of owner to all
+// translations. An author who had not seen the template keeps their own, so package access refuses the duplicate name.
+func shareTemplateOwners(d *decide.Draft) error {
+	templates, name := d.Schema().LookupTarget(crm.LookupTemplate)
+	if templates == nil || templates.Field("owner") == nil {
+		return nil
+	}
+	owner := templates.Field("owner").ID
+	for was, now := range d.Changes() {
+		if now.Entity != templates.ID || now.Deleted {
+			continue
+		}
+		inherits := was == nil && now.Value(owner).IsNull()
+		reassigned := was != nil && !was.Deleted && !was.Value(owner).Equal(now.Value(owner))
+		if !inherits && !reassigned || now.Value(name.ID).IsNull() {
+			continue
+		}
+		for other, err := range d.HavingNow(templates, name, now.Value(name.ID)) {
+			if err != nil {
+				return err
+			}
+			switch named := other.Cell(name.ID).Stamp; {
+			case reassigned && !other.Value(owner).Equal(now.Value(owner)):
+				d.Enter(other, owner, now.Value(owner))
+			case inherits && !d.IsOwn(named) && (d.Optimistic() || d.Saw(named)):
+				d.Enter(now, owner, other.Value(owner))
+			}
+		}
+	}
+	return nil
+}

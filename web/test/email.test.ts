@@ -226,8 +226,15 @@ test("a salesperson connects, edits and removes their mailbox", async ({ cluster
   const contact = await addContact(cluster, "Selwyn", "pat@selwyn.example");
   const { imap, password } = await catcher.connection();
   const page = await hire("Noor", "sales", "m1");
+  await page.goto(`/app/contact/${contact}`); // writing to a contact shares their email
+  await button(page, "Send email").click();
+  await editor(page).fill("Shall we meet?");
+  await page.getByLabel("Subject").fill("A meeting");
+  await button(page, "Send").click();
+  await page.getByRole("article").getByText("Sent", { exact: true }).waitFor();
   await page.goto("/app/admin/mailboxes");
   await button(page, "Connect mailbox").click();
+  expect(await page.getByLabel("Visibility").inputValue()).toBe("private");
   await page.getByLabel("Visibility").selectOption("subject");
   await page.getByLabel("IMAP server").fill(imap);
   await page.getByLabel(/^Password/).fill("wrong");
@@ -243,7 +250,7 @@ test("a salesperson connects, edits and removes their mailbox", async ({ cluster
   await catcher.send({ from: "pat@selwyn.example", to: address, subject: "Lunch", text: "Confidential" });
   await panel.getByText("Stored: 1").waitFor();
   await checkState(page, "mailboxes");
-  const stored = await cluster.list("m1", "activity", `contact == "${contact}"`);
+  const stored = await cluster.list("m1", "activity", `contact == "${contact}" && direction == "in"`);
   expect(stored.map((a) => [a.subject, a.body])).toEqual([["Lunch", undefined]]);
 
   await button(page, `Actions for ${address}`).click();

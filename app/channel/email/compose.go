@@ -94,8 +94,12 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		}
 		out.From = chooseSender(boxes.Items, channel.Get(rd, r, "mailbox").Str(), supportCase != nil)
 		out.NoServer = lacksServer(c.App.Env(), settings, out.From)
+		ours := []string{settings.From().Address}
+		for _, box := range boxes.Items {
+			ours = append(ours, box.Address)
+		}
 		if isEmail(rd, r) {
-			addReply(&out, rd, r, in.ReplyAll, c.Actor)
+			addReply(&out, rd, r, in.ReplyAll, c.Actor, ours)
 		} else if e.ID == catalog.Case && len(out.To) == 0 {
 			first, err := firstReceived(rd, r.ID)
 			if err != nil {
@@ -103,7 +107,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			}
 			if first != nil {
 				c.Disclose("activity", first.ID)
-				out.To = replyAddress(rd, first)
+				out.To = replyAddress(rd, first, ours)
 			}
 		}
 		if in.Template != "" {
@@ -159,17 +163,23 @@ func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Recor
 	return first, nil
 }
 
-// replyAddress returns the address, if any, that gets the replies to a received email.
-func replyAddress(rd *store.Reader, r *crm.Record) []string {
-	to := append(splitAddresses(channel.Get(rd, r, "reply_to")), splitAddresses(channel.Get(rd, r, "sender"))...)
-	return to[:min(len(to), 1)]
+// replyAddress returns the address, if any, that gets the replies to a received email. Nothing authenticates Reply-To,
+// so it counts only if the sender is one of our own addresses, as with a website's form.
+func replyAddress(rd *store.Reader, r *crm.Record, ours []string) []string {
+	isSender := func(address string) bool { return involves(rd, r, address, "sender") }
+	to := splitAddresses(channel.Get(rd, r, "reply_to"))
+	if len(to) > 0 && (isSender(channel.Get(rd, r, "mailbox").Str()) || slices.ContainsFunc(ours, isSender)) {
+		return to
+	}
+	return splitAddresses(channel.Get(rd, r, "sender"))
 }
 
-func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string) {
+func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string, ours []string) {
+	all = all && !channel.Get(rd, r, "authentication_failed").Bool() // a forger could copy themselves
 	addresses := func(field string) []string { return splitAddresses(channel.Get(rd, r, field)) }
 	to := addresses("recipients")
 	if channel.Get(rd, r, "direction").Str() == "in" {
-		to = replyAddress(rd, r)
+		to = replyAddress(rd, r, ours)
 	}
 	if len(to) > 0 && channel.Get(rd, r, "automatic").Str() != "bounce" {
 		out.To = to

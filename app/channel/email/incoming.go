@@ -75,13 +75,17 @@ func activityID(m *mailparse.Message, raw []byte) crm.RecordID {
 }
 
 // thread is the thread of a message whose parent is not stored. It is derived from the first message of the
-// conversation, so the order in which folders are read does not matter.
-func (m *incoming) thread() string {
-	first := cmp.Or(m.ID, m.activity.String())
+// conversation, so the order in which folders are read does not matter, and from [match.party], so a stranger cannot
+// enter a thread by citing that message.
+func (m *incoming) thread(party string) string {
+	first := m.ID
 	if len(m.References) > 0 {
 		first = m.References[0]
 	}
-	return crm.RecordID{}.Derive("thread " + first).String()
+	if first == "" || party == "" {
+		first = m.activity.String()
+	}
+	return crm.RecordID{}.Derive(fmt.Sprintf("thread %q %s", strings.ToLower(party), first)).String()
 }
 
 // earlierIDs returns the IDs of the messages that m refers to, the most recent first.
@@ -111,7 +115,10 @@ func (m *incoming) envelope() channel.Values {
 	}
 	v := channel.Values{"kind": crm.ChoiceValue("email"), "done": crm.BoolValue(true), "at": crm.InstantValue(at),
 		"sender": emailValue(m.From.Address), "reply_to": emailValue(m.ReplyTo.Address), "recipients": crm.TextValue(joinAddresses(m.To)), "copies": crm.TextValue(joinAddresses(m.Cc)),
-		"message_id": crm.TextValue(m.ID), "references": referencesValue(m.References), "thread": crm.TextValue(m.thread())}
+		"message_id": crm.TextValue(m.ID), "references": referencesValue(m.References)}
+	if m.AuthenticationFailed {
+		v["authentication_failed"] = crm.BoolValue(true)
+	}
 	switch {
 	case m.Bounce != nil:
 		v["automatic"] = crm.ChoiceValue("bounce")

@@ -20,8 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// actor makes the edits that record deliveries and store received email.
-const actor = "mail"
+const actor = access.MailActor
 
 // systemCall returns a call that needs no permissions.
 func systemCall(a *app.App) *app.Call {
@@ -114,7 +113,9 @@ func senderAddress(rd *store.Reader, settings company.Mail, from string) (string
 	return box.Address, err
 }
 
-func (box *mailbox) isOwner(actor string) bool { return strings.EqualFold(box.Owner, actor) }
+func (box *mailbox) isOwner(actor string) bool {
+	return actor != "" && strings.EqualFold(box.Owner, actor)
+}
 
 // allowsSender makes no exception for administrators, who may manage a personal mailbox but not write as its owner.
 func (box *mailbox) allowsSender(actor string, roles []string) bool {

@@ -183,7 +183,8 @@ func UpdateMailbox(ctx context.Context, c *app.Call, update UpdateInput) (out ap
 func (box *mailbox) disclosesMore(in api.MailboxInput, actor string) bool {
 	was := box.connection()
 	return box.Kind == api.MailboxPersonal && !box.isOwner(actor) &&
-		(!box.isOwner(in.Owner) || in.Visibility != box.Visibility || in.Connection.Since != was.Since || !slices.Equal(in.Connection.Folders, was.Folders))
+		(!box.isOwner(in.Owner) || in.Visibility != box.Visibility || box.Paused && !in.Paused ||
+			in.Connection.Since != was.Since || !slices.Equal(in.Connection.Folders, was.Folders))
 }
 
 // keepSecrets fills in the secrets that an update omits, unless that would send them to another server or use them
@@ -204,6 +205,9 @@ func (box *mailbox) keepSecrets(env app.Env, in *api.MailboxInput, actor string)
 // ResyncMailbox makes the sync read a mailbox again from its start.
 func ResyncMailbox(ctx context.Context, c *app.Call, in ByAddress) (api.Mailbox, error) {
 	err := in.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
+		if box.Kind == api.MailboxPersonal && !box.isOwner(c.Actor) { // it can share earlier email
+			return &crm.Error{Code: crm.CodeForbidden, Item: "address", Message: "only its owner can sync a personal mailbox again"}
+		}
 		box.restart(rd, req, queue.Values{crm.MailboxProgress: {}})
 		req.Guards = nil // a running sync changes the progress all the time
 		return nil
@@ -227,11 +231,11 @@ func RemoveMailbox(ctx context.Context, c *app.Call, in ByAddress) (app.None, er
 // checkInput fills in the defaults, validates the input, and returns the values of the mailbox's shared record. A caller
 // who is not an administrator may use only ownAddress, because the company's server sends under a mailbox's address.
 func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddress string) (v queue.Values, err error) {
-	in.Address, in.Kind, in.Visibility = strings.ToLower(in.Address), cmp.Or(in.Kind, api.MailboxPersonal), cmp.Or(in.Visibility, api.VisibilityFull)
+	in.Address, in.Kind = strings.ToLower(in.Address), cmp.Or(in.Kind, api.MailboxPersonal)
 	if in.Connection.User = cmp.Or(in.Connection.User, in.Address); in.Kind == api.MailboxPersonal {
-		in.Owner = cmp.Or(in.Owner, c.Actor)
+		in.Owner, in.Visibility = cmp.Or(in.Owner, c.Actor), cmp.Or(in.Visibility, api.VisibilityPrivate)
 	} else {
-		in.Owner = ""
+		in.Owner, in.Visibility = "", cmp.Or(in.Visibility, api.VisibilityFull)
 	}
 	if restricted, err := c.App.IsRestricted(ctx, c.Actor); err != nil {
 		return nil, err
@@ -265,8 +269,10 @@ func checkSettings(s api.MailboxSettings) error {
 		return app.Invalid("name", "use one line of at most 120 bytes")
 	case !slices.Contains([]string{api.MailboxPersonal, api.MailboxShared, api.MailboxSupport}, s.Kind):
 		return app.Invalid("kind", "use personal, shared or support")
-	case !slices.Contains([]string{api.VisibilityFull, api.VisibilitySubject, api.VisibilityParticipants}, s.Visibility):
-		return app.Invalid("visibility", "use full, subject or participants")
+	case !slices.Contains([]string{api.VisibilityPrivate, api.VisibilityFull, api.VisibilitySubject, api.VisibilityParticipants}, s.Visibility):
+		return app.Invalid("visibility", "use private, full, subject or participants")
+	case s.Kind != api.MailboxPersonal && s.Visibility == api.VisibilityPrivate:
+		return app.Invalid("visibility", "only a personal mailbox can be private; use full, subject or participants")
 	case s.Kind == api.MailboxSupport && s.Visibility != api.VisibilityFull:
 		return app.Invalid("visibility", "a case needs the content of its email; use full")
 	case s.Kind != api.MailboxSupport && s.Queue+s.Acknowledge != "":

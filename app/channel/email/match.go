@@ -2,7 +2,6 @@ package email
 
 import (
 	"cmp"
-	netmail "net/mail"
 	"slices"
 	"strings"
 
@@ -19,26 +18,13 @@ const maxCandidates = 100
 // A match is what a message belongs to.
 type match struct {
 	outbound bool
-	external []string       // addresses of the participants outside the company, the sender first
-	person   *crm.Record    // the first of them that is a contact or lead; nil if none is
+	// party is the address that must take part in a conversation for the message to join it: the sender, or in the folder
+	// of sent email the first external recipient. It is empty if the message cannot be attributed to a person.
+	party    string
+	external []string       // the sender or, if outbound, the recipients, as far as they are outside the company
+	person   *crm.Record    // the first of them that is a contact or lead; nil if none is, or the sender may be forged
 	parent   *crm.Record    // the stored email that it answers; nil if there is none
 	links    channel.Values // of its activity
-}
-
-// isCustomerEmail is false for private email, and for a customer's email that is discussed among colleagues or with a
-// third party. Someone new joins a conversation only by answering a stored email directly.
-func (p *planner) isCustomerEmail(m *incoming, found match) bool {
-	switch {
-	case len(found.external) == 0:
-		return false
-	case found.person != nil || found.parent == nil:
-		return len(found.links) > 0
-	case !found.outbound && channel.Get(p.all, found.parent, "message_id").Str() == m.earlierIDs()[0]:
-		return true
-	}
-	return slices.ContainsFunc(found.external, func(address string) bool {
-		return involves(p.all, found.parent, address, "sender", "reply_to", "recipients", "copies")
-	})
 }
 
 // match may add the ops of [Receiver.Campaigns] to req.
@@ -46,12 +32,12 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 	if found, err = p.matchParticipants(m); err != nil {
 		return found, err
 	}
-	if found.parent, err = p.findParent(m); err != nil {
+	if found.parent, err = p.findParent(m, found.party); err != nil {
 		return found, err
 	}
 	about := found.parent
 	if about == nil {
-		if about, err = p.findCaseBySubject(m, found.person); err != nil {
+		if about, err = p.findCaseBySubject(m, found.party); err != nil {
 			return found, err
 		}
 	}
@@ -65,9 +51,7 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 	}
 	switch person := found.person; {
 	case len(found.links) > 0:
-		if person != nil && person.Entity == catalog.Contact && person.Root == found.links["account"].Link() { // a colleague of the addressee answers
-			found.links["contact"] = crm.LinkValue(person.ID)
-		}
+		err = p.attribute(m, found)
 	case person != nil:
 		found.links, err = channel.Links(p.visible, person)
 	default:
@@ -79,68 +63,130 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 	return found, err
 }
 
+// attribute corrects the contact that a message inherits from its conversation, if someone else wrote it.
+func (p *planner) attribute(m *incoming, found match) error {
+	same, err := isContact(p.all, found.links["contact"], found.party)
+	switch person := found.person; {
+	case same:
+	case person != nil && person.Entity == catalog.Contact && person.Root == found.links["account"].Link():
+		found.links["contact"] = crm.LinkValue(person.ID)
+	case !found.outbound && m.Bounce == nil:
+		delete(found.links, "contact")
+	}
+	return err
+}
+
+// lookUp reports whether an address belongs to the company, and whether it is that of one user.
+func (p *planner) lookUp(address string) (ours, isUser bool, err error) {
+	if address == "" {
+		return false, false, nil
+	}
+	box, boxErr := findMailbox(p.all, address)
+	user, err := channel.FindByEmail(p.all, catalog.User, address)
+	isUser = box == nil && user != nil || box != nil && box.Kind == api.MailboxPersonal
+	return isUser || box != nil || strings.EqualFold(address, p.companyAddress), isUser, cmp.Or(boxErr, err)
+}
+
+// matchParticipants attributes a received message by its From header alone.
 func (p *planner) matchParticipants(m *incoming) (found match, err error) {
-	found.outbound = m.folder.Sent
-	if m.Bounce != nil {
-		found.external = []string{m.From.Address}
-		return found, nil
+	from := m.From.Address
+	if m.Bounce != nil || m.AuthenticationFailed {
+		return match{external: []string{from}}, nil
+	}
+	ours, isUser, fromErr := p.lookUp(from)
+	repliesToUs, _, err := p.lookUp(cmp.Or(m.ReplyTo.Address, from))
+	if err := cmp.Or(fromErr, err); err != nil {
+		return found, err
 	}
 	toMailbox := len(m.To) > 0 && strings.EqualFold(m.To[0].Address, p.box.Address)
-	for i, a := range slices.Concat([]netmail.Address{m.From, m.ReplyTo}, m.To, m.Cc) {
-		if a.Address == "" {
-			continue
+	switch {
+	case m.folder.Sent:
+		if found, err = p.matchRecipients(m); len(found.external) > 0 {
+			found.party = found.external[0]
+		} else if len(m.To) > 0 && !toMailbox {
+			found.party = m.To[0].Address
 		}
-		box, boxErr := findMailbox(p.all, a.Address)
-		user, err := channel.FindByEmail(p.all, catalog.User, a.Address)
-		if err := cmp.Or(boxErr, err); err != nil {
+	case !ours:
+		found.party, found.external = from, []string{from}
+		found.person, err = p.findPerson(from)
+	case toMailbox && !repliesToUs: // a website's form, in which anyone can enter any address
+	case toMailbox && isUser && p.box.Kind == api.MailboxSupport:
+		found.party = from
+	default:
+		if found, err = p.matchRecipients(m); isUser { // a shared address takes part in every conversation
+			found.party = from
+		}
+	}
+	return found, err
+}
+
+// matchRecipients matches a message from the company.
+func (p *planner) matchRecipients(m *incoming) (found match, err error) {
+	found.outbound = true
+	for _, a := range slices.Concat(m.To, m.Cc) {
+		if ours, _, err := p.lookUp(a.Address); err != nil {
 			return found, err
-		}
-		if box != nil || user != nil {
-			asksSupport := p.box.Kind == api.MailboxSupport && user != nil && toMailbox
-			found.outbound = found.outbound || i == 0 && !asksSupport
+		} else if ours || a.Address == "" {
 			continue
 		}
 		found.external = append(found.external, a.Address)
-		if i == 1 && toMailbox { // a website's form writes from the company's address, with the customer in Reply-To
-			found.outbound = m.folder.Sent
-		}
-		if i > 1 && !found.outbound && p.box.Kind == api.MailboxSupport { // a contact in Cc must not get another person's case in the portal
+		if found.person, err = p.findPerson(a.Address); found.person != nil || err != nil {
 			break
 		}
-		if found.person, err = channel.FindPerson(p.visible, a.Address); found.person != nil || err != nil {
-			return found, err
-		}
 	}
-	return found, nil
+	return found, err
 }
 
-// findParent returns the latest email that m refers to. If several have that ID, it must involve the sender of m.
-func (p *planner) findParent(m *incoming) (*crm.Record, error) {
-	e := p.visible.Schema().EntityByID(catalog.Activity)
-	if e == nil || e.Field("message_id") == nil {
-		return nil, nil
+func (p *planner) findPerson(address string) (*crm.Record, error) {
+	if p.box.Kind == api.MailboxPersonal && address != "" {
+		return sharingPolicy{p.all, p.box}.findPerson(p.visible, address)
 	}
+	return channel.FindPerson(p.visible, address)
+}
+
+// findParent returns the latest email that m refers to and may answer: Tradepost sent it with the cited ID, or party
+// takes part in its conversation.
+func (p *planner) findParent(m *incoming, party string) (*crm.Record, error) {
 	for _, id := range m.earlierIDs() {
-		var candidates []*crm.Record
-		for r, err := range p.visible.Having(e, e.Field("message_id"), crm.TextValue(id)) {
-			if err != nil {
-				return nil, err
-			}
-			if channel.Get(p.all, r, "message_id").Str() != id || r.ID == m.activity { // the index ignores case
+		candidates, err := p.emailsWithID(id)
+		if err != nil {
+			return nil, err
+		}
+		var parent *crm.Record
+		for _, r := range candidates {
+			if r.ID == m.activity {
 				continue
 			}
-			if involves(p.all, r, m.From.Address, "sender", "recipients", "copies") || !r.Value(catalog.ActivityDelivery).IsNull() {
+			if wasSentAs(p.all, r, id) || m.folder.Sent && involves(p.all, r, party, "sender", "reply_to") {
 				return r, nil
 			}
-			if candidates = append(candidates, r); len(candidates) == maxCandidates {
-				break
+			if ok, err := takesPart(p.all, r, party); err != nil {
+				return nil, err
+			} else if ok && (parent == nil || tookPart(p.all, r, party) && involves(p.all, r, party, "sender")) {
+				parent = r // their own email, rather than another's that repeats its ID
 			}
 		}
-		if len(candidates) == 1 {
-			return candidates[0], nil
+		if parent != nil {
+			return parent, nil
 		}
 	}
 	return nil, nil
+}
+
+// emailsWithID returns the visible emails that have a Message-ID, or that had it before they were sent again.
+func (p *planner) emailsWithID(id string) (emails []*crm.Record, err error) {
+	if sent, err := activityNamedBy(p.visible, id); err != nil || sent != nil && !sent.Deleted {
+		return []*crm.Record{sent}, err
+	}
+	for r, err := range activitiesWith(p.visible, "message_id", crm.TextValue(id)) {
+		if err != nil || len(emails) == maxCandidates {
+			return emails, err
+		}
+		if channel.Get(p.all, r, "message_id").Str() == id { // the index ignores case
+			emails = append(emails, r)
+		}
+	}
+	return emails, nil
 }
 
 // involves reports whether one of the fields of an email lists the address.

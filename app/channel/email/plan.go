@@ -98,11 +98,14 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.box.Kind == api.MailboxPersonal && !p.isCustomerEmail(m, found) {
-		return &plan{message: m, outcome: skipped}, nil
-	}
 	if existing != nil || m.rejected != nil {
 		out.Request = crm.Request{}
+	}
+	if p.box.Kind == api.MailboxPersonal {
+		if shared, err := (sharingPolicy{p.all, p.box}).shares(m, found); !shared {
+			out.outcome = skipped // a campaign still counts its replies and bounces
+			return out, err
+		}
 	}
 	if m.rejected != nil {
 		out.refusals = append(out.refusals, refusal(m.rejected, "it was stored without opening or changing a case or another record"))
@@ -120,12 +123,10 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 
 // isCopyOfSent reports whether Tradepost sent the message, so that it is already on a timeline.
 func (p *planner) isCopyOfSent(m *incoming) (bool, error) {
-	local, _, _ := strings.Cut(m.ID, "@")
-	id, err := crm.ParseRecordID(local)
-	if err != nil || m.Bounce != nil {
+	if m.Bounce != nil {
 		return false, nil
 	}
-	sent, err := p.all.Record(catalog.Activity, id)
+	sent, err := activityNamedBy(p.all, m.ID)
 	return sent != nil && (m.folder.Sent || strings.EqualFold(channel.Get(p.all, sent, "sender").Str(), m.From.Address)), err
 }
 
@@ -138,6 +139,7 @@ func (p *planner) values(out *plan, found match) channel.Values {
 	if found.outbound {
 		v["direction"] = crm.ChoiceValue("out")
 	}
+	v["thread"] = crm.TextValue(m.thread(found.party))
 	if thread := channel.Get(p.all, found.parent, "thread"); !thread.IsNull() {
 		v["thread"] = thread
 	}
@@ -148,7 +150,7 @@ func (p *planner) values(out *plan, found match) channel.Values {
 		v["subject"] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
 	}
 	switch {
-	case p.box.Visibility != api.VisibilityFull:
+	case p.box.Visibility == api.VisibilitySubject || p.box.Visibility == api.VisibilityParticipants:
 	case m.Bounce != nil: // the returned email is either on the timeline, or was not meant to be, like an invitation
 		v["body"] = crm.TextValue(describeBounce(m.Bounce))
 	default:

@@ -30,6 +30,7 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 		out = api.Email{ID: c.Disclose(e.Name, r.ID), Thread: text("thread"), Direction: text("direction"), At: channel.Get(rd.Reader, r, "at").Time(),
 			From: text("sender"), To: cmp.Or(text("recipients"), text("number")), Cc: text("copies"), Bcc: text("blind_copies"), Subject: text("subject"), Text: text("body"), HTML: htmlOf(rd.Reader, r),
 			Automatic: text("automatic"), Delivery: text("delivery"), DeliveryNote: text("delivery_note"), Attachments: files.Items}
+		out.AuthenticationFailed = channel.Get(rd.Reader, r, "authentication_failed").Bool()
 		return err
 	})
 	if err != nil || hidden {

@@ -39,9 +39,6 @@ var errNoServer = app.Invalid("from", "head office has no mail server; an admini
 
 var errAnswerLost = &crm.Error{Code: mail.CodeUnavailable, Message: noteUnknown}
 
-// contentFields are the fields of an activity that decide what is sent to whom.
-var contentFields = []string{"kind", "subject", "body", "html", "recipients", "copies", "blind_copies", "number", "mailbox"}
-
 // SendTask returns the task that sends each queued email and fax at most once. lastEdit returns when a node made its
 // latest committed edit.
 func SendTask(lastEdit func(crm.NodeID) (time.Time, error)) queue.Task {
@@ -178,7 +175,7 @@ func send(ctx context.Context, a *queue.Attempt) error {
 	return d.end(ctx, catalog.DeliveryFailed, err)
 }
 
-// prepare builds the message. Anyone who can edit an activity can queue it, so it checks everything again.
+// prepare builds the message. Anyone who can create an activity can queue it, so it checks everything again.
 func (d *delivery) prepare(rd *store.Reader) (err error) {
 	if d.settings, err = company.MailOf(rd, d.Call.App.Env()); err != nil {
 		return err
@@ -208,7 +205,9 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 	default:
 		err = d.chooseSender(rd, author, get("mailbox").Str())
 	}
-	m.From, m.ID = d.from.String(), r.ID.String()+"@"+mail.Domain(d.from.Address)
+	if m.From = d.from.String(); err == nil {
+		m.ID, err = newMessageID(d.Call.App.Env().Rand, r.ID, mail.Domain(d.from.Address))
+	}
 	return err
 }
 
@@ -226,7 +225,7 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 		return nil, cmp.Or(err, error(denied))
 	}
 	for _, f := range rd.Schema().EntityByID(r.Entity).Fields {
-		if c := r.Cell(f.ID); c != nil && slices.Contains(contentFields, f.Name) && (isForeign(c.Stamp) || scoped.Schema().EntityByID(r.Entity).FieldByID(f.ID) == nil) {
+		if c := r.Cell(f.ID); c != nil && slices.Contains(access.MessageContent, f.Name) && (isForeign(c.Stamp) || scoped.Schema().EntityByID(r.Entity).FieldByID(f.ID) == nil) {
 			return nil, denied
 		}
 	}

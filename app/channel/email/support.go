@@ -41,22 +41,20 @@ func withCaseToken(subject, number string) string {
 	return channel.Clip(subject, maxSubject-len(token)) + token
 }
 
-// findCaseBySubject returns the case whose number is in the subject. Numbers can be guessed, so the sender must be its
-// contact or have taken part in it.
-func (p *planner) findCaseBySubject(m *incoming, person *crm.Record) (*crm.Record, error) {
-	e, activity := p.visible.Schema().EntityByID(catalog.Case), p.all.Schema().EntityByID(catalog.Activity)
+// findCaseBySubject returns the case whose number is in the subject. Numbers can be guessed, so party must take part in
+// the case.
+func (p *planner) findCaseBySubject(m *incoming, party string) (*crm.Record, error) {
+	e := p.visible.Schema().EntityByID(catalog.Case)
 	if e == nil || e.Field("number") == nil {
 		return nil, nil
 	}
 	for _, token := range caseToken.FindAllStringSubmatch(m.Subject, 5) {
 		for c, err := range p.visible.Having(e, e.Field("number"), crm.TextValue(token[1])) {
-			if err != nil || person != nil && channel.Get(p.all, c, "contact").Link() == person.ID {
-				return c, err
+			if err != nil {
+				return nil, err
 			}
-			for r, err := range p.all.Having(activity, activity.Field("case"), crm.LinkValue(c.ID)) {
-				if err != nil || involves(p.all, r, m.From.Address, "sender", "recipients") {
-					return c, err
-				}
+			if ok, err := takesPart(p.all, c, party); ok || err != nil {
+				return c, err
 			}
 		}
 	}
@@ -86,13 +84,14 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	id := m.activity.Derive("case")
 	if p.box.isNew(m) {
 		var last *crm.Record
-		key := fmt.Sprint("case ", cmp.Or(m.ReplyTo.Address, m.From.Address), " ", m.Arrived.Unix()/3600)
+		sender := []string{found.party, m.From.Address, m.ReplyTo.Address} // a form has one From for all who use it
+		key := fmt.Sprintf("case %q %d", sender, m.Arrived.Unix()/3600)
 		if id, last, err = freeSlot(p.all, catalog.Case, key, casesPerHour); err != nil {
 			return err
 		}
 		if last != nil {
-			out.refusals = append(out.refusals, &crm.Error{Code: CodeSenderLimit, Message: fmt.Sprintf("its sender has opened %d cases in one hour, so it was added to the last of them; check for a mail loop", casesPerHour)})
-			if !last.Deleted {
+			out.refusals = append(out.refusals, &crm.Error{Code: CodeSenderLimit, Message: fmt.Sprintf("its sender has opened %d cases in one hour, so it opened no other; check for a mail loop", casesPerHour)})
+			if !last.Deleted && found.party != "" {
 				found.links["case"] = crm.LinkValue(last.ID)
 			}
 			return nil
@@ -133,7 +132,7 @@ func (p *planner) reopenCase(out *plan, id crm.RecordID) error {
 func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 	m, now := p.message, s.call.App.Now()
 	to := m.From.Address // not Reply-To, with which anyone could direct email at a third party
-	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || emailValue(to).IsNull() || !s.box.isNew(m) {
+	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || m.AuthenticationFailed || emailValue(to).IsNull() || !s.box.isNew(m) {
 		return nil
 	}
 	return queue.Edit(ctx, s.call, "email.send", func(rd *store.Reader, req *crm.Request) error {

@@ -445,6 +445,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Score", message: "Score" });
   i18n.t({ id: "label/Security measures", message: "Security measures" });
   i18n.t({ id: "label/Send date", message: "Send date" });
+  i18n.t({ id: "label/Sender authentication failed", message: "Sender authentication failed" });
   i18n.t({ id: "label/Sending node", message: "Sending node" });
   i18n.t({ id: "label/Sent date", message: "Sent date" });
   i18n.t({ id: "label/Sentiment", message: "Sentiment" });

@@ -37,7 +37,11 @@ func emailAction(c *cli.Env, use, short string, call func(client.Emails, context
 }
 
 func printEmail(c *cli.Env, m api.Email) error {
-	headers := [][2]string{{"ID", m.ID}, {"Date", m.At.In(c.Location()).Format(time.DateTime)}, {"From", m.From}, {"To", m.To}, {"Cc", m.Cc}, {"Bcc", m.Bcc},
+	from := m.From
+	if m.AuthenticationFailed {
+		from += " (authentication failed)"
+	}
+	headers := [][2]string{{"ID", m.ID}, {"Date", m.At.In(c.Location()).Format(time.DateTime)}, {"From", from}, {"To", m.To}, {"Cc", m.Cc}, {"Bcc", m.Bcc},
 		{"Subject", m.Subject}, {"Delivery", m.Delivery}, {"Details", m.DeliveryNote}}
 	for _, f := range m.Attachments {
 		headers = append(headers, [2]string{"File", fmt.Sprintf("%s (%s, %s)", f.Name, cli.FormatBytes(f.Size), f.ID)})

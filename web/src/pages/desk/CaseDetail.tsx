@@ -237,8 +237,8 @@ function Conversation({ supportCase }: { supportCase: Item }) {
             <div>
               <div className={css.author}>
                 <b>{author}</b>
-                {entry.kind === "customer" && entry.email?.sender !== author && (
-                  <span>{entry.email?.sender as string}</span>
+                {Boolean(entry.email?.reply_to) && (
+                  <span>{`${i18n.t({ id: "label/Reply to", message: "Reply to" })}: ${entry.email?.reply_to}`}</span>
                 )}
                 {entry.kind === "internal" && (
                   <span>

@@ -1,3 +1,4 @@
+import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
 import { useEntity } from "../../api/hooks";
@@ -29,9 +30,9 @@ export function useConversation(id: string): { entries: ConversationEntry[]; isL
     (a): ConversationEntry => ({
       id: a.id,
       at: String(a.at),
-      author:
-        ((a.direction === "in" ? a.contact : a.owner) as RecordRef | undefined)?.title ??
-        (a.sender as string | undefined),
+      author: (a.direction === "in"
+        ? (a.sender ?? (isMessage(a) ? i18n.t("Unknown sender") : (a.contact as RecordRef | undefined)?.title))
+        : ((a.owner as RecordRef | undefined)?.title ?? a.sender)) as string | undefined,
       kind: a.direction === "in" ? "customer" : a.direction === "out" && a.kind !== "note" ? "reply" : "internal",
       email: isMessage(a) ? a : undefined,
       text: String(a.body ?? a.subject ?? ""),

@@ -4,7 +4,7 @@ import { useDisclosure } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { Suspense } from "react";
 import { callApi } from "../../api/client";
-import { useCanCreate } from "../../api/currentUser";
+import { currentActor, useCanCreate } from "../../api/currentUser";
 import { refreshEmails } from "../../api/email";
 import { serverText } from "../../api/errorText";
 import { useEntity, useStatus } from "../../api/hooks";
@@ -14,7 +14,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
-import { ChoiceTag } from "../../ui/Tag";
+import { ChoiceTag, Tag } from "../../ui/Tag";
 
 const EditDialog = lazy(() => import("./EditDialog").then((m) => ({ default: m.EditDialog })));
 
@@ -27,13 +27,21 @@ export function useOfflineNotice(): string | undefined {
   return i18n.t("Your branch is offline. The message will be sent when the connection is restored.");
 }
 
-// DeliveryTags shows an activity's delivery state, and marks automatic messages.
+// DeliveryTags shows an activity's delivery state, and marks automatic messages and senders that may be forged.
 export function DeliveryTags({ item }: { item: Item }) {
   const activity = useEntity("activity");
-  const fields = activity ? fieldsNamed(activity, ["delivery", "automatic"]) : [];
+  const fields = activity ? fieldsNamed(activity, ["delivery", "automatic", "authentication_failed"]) : [];
   return fields
     .filter((f) => item[f.name])
-    .map((f) => <ChoiceTag key={f.name} field={f} value={String(item[f.name])} />);
+    .map((f) =>
+      item[f.name] === true ? (
+        <Tag key={f.name} color="red">
+          {f.label}
+        </Tag>
+      ) : (
+        <ChoiceTag key={f.name} field={f} value={String(item[f.name])} />
+      ),
+    );
 }
 
 // Delivery explains why an email or fax has not arrived, and offers the next step.
@@ -46,17 +54,20 @@ export function Delivery({ item }: { item: Item }) {
   const run = useMutation({ mutationFn: (request: () => Promise<unknown>) => request(), onSettled: refreshEmails });
   const send = () => callApi("POST", `emails/${item.id}/send`);
   const cancel = () => callApi("POST", `emails/${item.id}/cancel`);
-  const edit: Action[] = item.kind === "email" ? [[i18n.t("Edit"), editDialog.open]] : [];
-  const actions: Record<string, Action[]> = {
-    draft: [
-      [i18n.t("Send"), () => run.mutate(send)],
-      ...edit,
-      [i18n.t("Delete draft"), () => run.mutate(() => removeRecord("activity", item.id, etagOf(item)))],
-    ],
+  const isAuthor = String(item.created_by).toLowerCase() === currentActor().toLowerCase();
+  const remove: Action = [
+    i18n.t("Delete draft"),
+    () => run.mutate(() => removeRecord("activity", item.id, etagOf(item))),
+  ];
+  const edit: Action[] = isAuthor && item.kind === "email" ? [[i18n.t("Edit"), editDialog.open]] : [];
+  const authorActions: Record<string, Action[]> = {
+    draft: [[i18n.t("Send"), () => run.mutate(send)], ...edit, remove],
     queued: [[i18n.t("Cancel sending"), () => run.mutate(cancel)]],
     failed: [[i18n.t("Send again"), () => run.mutate(send)], ...edit],
     unknown: [[i18n.t("Send again"), confirmation.open]],
   };
+  const isAutomatic = item.created_by === "mail";
+  const actions: typeof authorActions = isAuthor || isAutomatic ? authorActions : { draft: [remove] };
   const note = serverText(String(item.delivery_note ?? ((state === "queued" && offlineNotice) || "")));
   if (!note && !actions[state] && !run.error) return null;
   return (

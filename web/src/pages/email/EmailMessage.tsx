@@ -24,6 +24,7 @@ export function EmailMessage({ item, expanded, date }: Props) {
     [i18n.t({ id: "label/To", message: "To" }), item.recipients ?? item.number],
     [i18n.t({ id: "label/Cc", message: "Cc" }), item.copies],
     [i18n.t({ id: "label/Bcc", message: "Bcc" }), item.blind_copies],
+    [i18n.t({ id: "label/Reply to", message: "Reply to" }), item.reply_to],
   ];
   const target = { entity: "activity", record: item.id };
   const canReply = item.kind === "email" && item.automatic !== "bounce" && (item.delivery ?? "sent") === "sent";

@@ -19,7 +19,8 @@ import { Thread } from "./Thread";
 
 type InboxSearch = Partial<Record<"view" | "mailbox" | "q" | "email", string>>;
 
-const listedFields = "subject at direction sender recipients contact lead delivery automatic".split(" ");
+const listedFields =
+  "subject at direction sender recipients contact lead delivery automatic authentication_failed".split(" ");
 
 // InboxPage lists the emails that the user can see, next to the conversation of the selected one.
 export function InboxPage() {
@@ -137,11 +138,11 @@ const subjectOf = (email: Item) => String(email.subject ?? i18n.t("(no subject)"
 
 function EmailRow({ email, selected, onClick }: { email: Item; selected: boolean; onClick: () => void }) {
   const person = (email.contact ?? email.lead) as RecordRef | undefined;
-  const address = email.direction === "in" ? email.sender : email.recipients;
+  const party = email.direction === "in" ? (email.sender ?? person?.title) : person?.title || email.recipients;
   return (
     <li>
       <button type="button" aria-current={selected || undefined} onClick={onClick}>
-        <span className={css.subject}>{person?.title || String(address ?? "")}</span>
+        <span className={css.subject}>{String(party ?? "")}</span>
         <DeliveryTags item={email} />
         <RelativeDate value={String(email.at)} />
         <span className={css.meta}>{subjectOf(email)}</span>

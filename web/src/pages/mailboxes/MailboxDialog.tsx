@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Checkbox, MultiSelect, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
+import { Alert, Checkbox, MultiSelect, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import { useSetState } from "@mantine/hooks";
 import { callApi } from "../../api/client";
 import { currentActor, useHasPrivilege } from "../../api/currentUser";
@@ -29,9 +29,10 @@ export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose
   const [settings, change] = useSetState<Settings>(
     mailbox
       ? settingsOf(mailbox)
-      : { address: currentActor(), owner: currentActor(), kind: "personal", visibility: "full" },
+      : { address: currentActor(), owner: currentActor(), kind: "personal", visibility: "private" },
   );
   const [connection, changeConnection] = useSetState<Connection>(mailbox?.connection ?? { imap: "" });
+  const isPersonal = settings.kind === "personal";
   const save = async () => {
     const body = { ...withoutUnused(settings), connection };
     if (mailbox) await callApi("PUT", `mailboxes/${encodeURIComponent(mailbox.address)}`, { body });
@@ -65,10 +66,17 @@ export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose
       <NativeSelect
         label={i18n.t("Visibility")}
         description={i18n.t("The rest stays on the mail server. Sharing less does not remove stored email.")}
-        data={toOptions(visibilityLabels())}
+        data={toOptions(visibilityLabels()).filter((o) => isPersonal || o.value !== "private")}
         value={settings.visibility}
         onChange={(e) => change({ visibility: e.currentTarget.value })}
       />
+      {isPersonal && settings.visibility !== "private" && (
+        <Alert role="note">
+          {i18n.t(
+            "This applies to contacts and leads whose address you entered, or whom you have emailed from Tradepost. Other email stays private.",
+          )}
+        </Alert>
+      )}
       <ConnectionFields address={settings.address} isNew={!mailbox} connection={connection} change={changeConnection} />
       {mailbox && (
         <Checkbox
@@ -91,7 +99,9 @@ function AdminFields({ settings, change }: { settings: Settings; change: (change
         label={i18n.t("Type")}
         data={toOptions(kindLabels())}
         value={kind}
-        onChange={(e) => change({ kind: e.currentTarget.value })}
+        onChange={({ currentTarget: { value } }) =>
+          change({ kind: value, visibility: value === "personal" ? "private" : "full" })
+        }
       />
       {kind === "personal" ? (
         <InputLookup

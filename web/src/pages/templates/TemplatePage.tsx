@@ -167,6 +167,7 @@ function languageName(tag: string): string {
 function Translations({ of, isNew }: { of: Item; isNew: boolean }) {
   const navigate = useNavigate();
   const canCreate = useCanCreate()("message_template");
+  const { can_edit: canEdit } = useSidebar("message_template", of.id);
   const sameName = (t: Item) => String(t.name).localeCompare(String(of.name), "en", { sensitivity: "base" }) === 0;
   const translations = useTemplateList().data?.filter(sameName);
   return (
@@ -176,7 +177,7 @@ function Translations({ of, isNew }: { of: Item; isNew: boolean }) {
           {languageName(String(t.language ?? ""))}
         </Tab>
       ))}
-      {canCreate && (
+      {canCreate && canEdit && (
         <Tab
           active={isNew}
           onClick={() => navigate({ to: "/message_template/new" as string, search: { from: of.id } as never })}

@@ -1,0 +1,91 @@
+package email
+
+import (
+	"fmt"
+	"io"
+	"iter"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// newMessageID returns a Message-ID with 128 random bits. The ID of the activity is no secret: a client can choose it,
+// and that of an acknowledgment is derived from its recipient.
+func newMessageID(rand io.Reader, activity crm.RecordID, domain string) (string, error) {
+	var secret [16]byte
+	_, err := io.ReadFull(rand, secret[:])
+	return fmt.Sprintf("%s.%x@%s", activity, secret, domain), err
+}
+
+// activityNamedBy returns the activity in a Message-ID from newMessageID, or nil. It does not check the random part.
+func activityNamedBy(rd *store.Reader, messageID string) (*crm.Record, error) {
+	prefix, _, _ := strings.Cut(messageID, ".")
+	id, err := crm.ParseRecordID(prefix)
+	if err != nil {
+		return nil, nil
+	}
+	return rd.Record(catalog.Activity, id)
+}
+
+// wasSentAs reports whether Tradepost sent the email with that Message-ID. Whoever cites the ID has then seen the email,
+// which cannot be said of the IDs that other programs choose.
+func wasSentAs(rd *store.Reader, r *crm.Record, messageID string) bool {
+	return !r.Value(catalog.ActivityDelivery).IsNull() && channel.Get(rd, r, "message_id").Str() == messageID
+}
+
+// tookPart reports whether the address sent or openly received an email. One that may be forged or was not sent has no
+// participants.
+func tookPart(rd *store.Reader, r *crm.Record, address string) bool {
+	state := r.Value(catalog.ActivityDelivery).Str()
+	if state == catalog.DeliveryDraft || state == catalog.DeliveryFailed || channel.Get(rd, r, "authentication_failed").Bool() {
+		return false
+	}
+	return involves(rd, r, address, "sender", "recipients", "copies")
+}
+
+// takesPart reports whether the address takes part in the conversation of r, which is a case or an email. rd must be
+// unscoped.
+func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
+	if address == "" {
+		return false, nil
+	}
+	field, value := "thread", channel.Get(rd, r, "thread")
+	if r.Entity == catalog.Case {
+		if ok, err := isContact(rd, channel.Get(rd, r, "contact"), address); ok || err != nil {
+			return ok, err
+		}
+		field, value = "case", crm.LinkValue(r.ID)
+	} else if tookPart(rd, r, address) {
+		return true, nil
+	} else if link := channel.Get(rd, r, "case"); !link.IsNull() {
+		c, err := rd.Record(catalog.Case, link.Link())
+		if c == nil {
+			return false, err
+		}
+		return takesPart(rd, c, address)
+	}
+	for other, err := range activitiesWith(rd, field, value) {
+		if err != nil || tookPart(rd, other, address) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// isContact reports whether the linked contact has the address.
+func isContact(rd *store.Reader, link crm.Value, address string) (bool, error) {
+	contact, err := rd.Record(catalog.Contact, link.Link())
+	return address != "" && strings.EqualFold(channel.Get(rd, contact, "email").Str(), address), err
+}
+
+// activitiesWith yields the activities with a value in an indexed field, and none for an empty value or a hidden field.
+func activitiesWith(rd *store.Reader, field string, v crm.Value) iter.Seq2[*crm.Record, error] {
+	e := rd.Schema().EntityByID(catalog.Activity)
+	if e == nil || e.Field(field) == nil || v.IsNull() {
+		return func(func(*crm.Record, error) bool) {}
+	}
+	return rd.Having(e, e.Field(field), v)
+}

@@ -1,0 +1,107 @@
+package email
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A sharingPolicy decides which email leaves a personal mailbox. Colleagues can create and edit the records that it
+// reads, so it relies only on values whose stamps name the mailbox's owner or the sync.
+type sharingPolicy struct {
+	rd  *store.Reader // unscoped
+	box *mailbox
+}
+
+// shares is false for private email, and for a customer's email that is discussed among colleagues or with a third
+// party. Someone new joins a conversation only by answering an email from Tradepost directly.
+func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
+	private, parent := s.box.Visibility == api.VisibilityPrivate, found.parent
+	if found.person != nil && !private {
+		return true, nil
+	}
+	if len(found.external) == 0 || parent == nil {
+		return false, nil
+	}
+	answers := !found.outbound && wasSentAs(s.rd, parent, m.earlierIDs()[0])
+	continues := !private && slices.ContainsFunc(found.external, func(a string) bool { return tookPart(s.rd, parent, a) })
+	isOwn := s.box.isOwner(parent.Value(crm.FieldCreatedBy).Str()) || channel.Get(s.rd, parent, "mailbox").Str() == s.box.Address
+	if !isOwn || !answers && !continues {
+		return false, nil
+	}
+	return s.trusts(parent, "mailbox", "message_id", "delivery", "sender", "recipients", "copies")
+}
+
+// trusts reports whether nobody but the owner and the sync has set the fields, and the record was never restored.
+func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
+	for _, name := range fields {
+		c := s.cell(r, name)
+		if c == nil {
+			continue
+		}
+		if c.Stamp.Actor != actor && !s.box.isOwner(c.Stamp.Actor) {
+			return false, nil
+		}
+		if ok, err := access.AuthorOf(c.Stamp).IsPlausible(s.rd); !ok {
+			return false, err
+		}
+	}
+	return r.Cell(crm.FieldRestored) == nil, nil
+}
+
+func (s sharingPolicy) cell(r *crm.Record, field string) *crm.Cell {
+	if f := s.rd.Schema().EntityByID(r.Entity).Field(field); f != nil {
+		return r.Cell(f.ID)
+	}
+	return nil
+}
+
+// findPerson returns a visible contact or lead with the address whom the owner has chosen, or nil.
+func (s sharingPolicy) findPerson(visible *store.Reader, address string) (*crm.Record, error) {
+	for _, id := range []crm.EntityID{catalog.Contact, catalog.Lead} {
+		e := visible.Schema().EntityByID(id)
+		if e == nil || e.Field("email") == nil {
+			continue
+		}
+		for person, err := range visible.Having(e, e.Field("email"), crm.EmailValue(address)) {
+			if err != nil {
+				return nil, err
+			}
+			if ok, err := s.isChosen(person.Ref()); ok || err != nil {
+				return person, err
+			}
+		}
+	}
+	return nil, nil
+}
+
+// isChosen reports whether the owner entered the address of a contact or lead, or has since emailed it from Tradepost.
+func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
+	person, err := s.rd.Record(ref.Entity, ref.ID)
+	if err != nil {
+		return false, err
+	}
+	if ok, err := s.trusts(person, "email"); ok || err != nil {
+		return ok, err
+	}
+	address := s.cell(person, "email")
+	for r, err := range activitiesWith(s.rd, s.rd.Schema().EntityByID(ref.Entity).Name, crm.LinkValue(ref.ID)) {
+		if err != nil {
+			return false, err
+		}
+		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !involves(s.rd, r, address.Value.Str(), "recipients") {
+			continue
+		}
+		if written := s.cell(r, "recipients").Stamp; s.box.isOwner(written.Actor) && written.Rev > address.Stamp.Rev {
+			if ok, err := s.trusts(r, "recipients", "delivery"); ok || err != nil {
+				return ok, err
+			}
+		}
+	}
+	return false, nil
+}

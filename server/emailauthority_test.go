@@ -1,0 +1,107 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+const failedDMARC = "Authentication-Results: mx.example.com; dmarc=fail"
+
+func (e *emailTest) createAs(cl *client.Client, entity string, fields api.Fields) string {
+	e.t.Helper()
+	created, err := cl.Create(e.t.Context(), entity, fields, 0)
+	must(e.t, err)
+	return created.Item.ID
+}
+
+func (e *emailTest) deliver(to, from, subject string, headers ...string) {
+	e.t.Helper()
+	lines := append(headers, "From: "+from, "To: "+to, "Subject: "+subject, "", "Text")
+	must(e.t, e.mail.Deliver(to, []byte(strings.Join(lines, "\r\n"))))
+}
+
+func TestEmail_OnlyParticipantsJoinACase(t *testing.T) {
+	e := newEmailTest(t, "")
+	const support, rui, cites = "help@example.com", "rui@acme.test", "References: <1@acme.test>"
+	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	e.deliver(support, rui, "Leak", "Message-ID: <1@acme.test>", "Cc: buyer@acme.test", "Reply-To: home@rui.test")
+	c, first := e.one("case", ""), e.one("activity", "")
+	sent := e.awaitDelivery(e.send(api.NewEmail{Entity: "activity", Record: first.ID, From: support}, rui), "sent", "")
+	citesOurs := "References: <" + e.mail.CaughtFor(rui)[0].Parse().ID + ">"
+	for i, test := range []struct {
+		from              string
+		headers           []string
+		joins, attributed bool
+	}{
+		{rui, nil, true, true},
+		{"buyer@acme.test", []string{cites}, true, false},
+		{"forwarded@other.test", []string{citesOurs}, true, false},
+		{rui, []string{citesOurs, failedDMARC, "Cc: copied@evil.test"}, true, false},
+		{"copied@evil.test", nil, false, false},
+		{rui, []string{cites, failedDMARC}, false, false},
+		{"rui@acmé.test", nil, false, false},
+		{"home@rui.test", []string{cites}, false, false},
+		{"a@evil.test", []string{"Reply-To: " + rui, "Sender: " + rui, "Cc: " + rui}, false, false},
+		{`"rui@acme.test" <b@evil.test>`, []string{cites}, false, false},
+		{"c@evil.test", []string{fmt.Sprintf("References: <%s@example.com> <%[1]s.00@example.com>", sent.ID)}, false, false},
+		{support, []string{cites, "Reply-To: " + rui}, false, false},
+		{support, []string{cites, "Cc: d@evil.test"}, false, false},
+		{"ana@example.com", []string{cites, failedDMARC, "To: " + rui}, false, false},
+	} {
+		subject := fmt.Sprintf("%d [%s]", i, c.Text("number"))
+		e.deliver(support, test.from, subject, test.headers...)
+		r := e.one("activity", fmt.Sprintf("subject == %q", subject))
+		joins := r.Text("case") == c.ID || r.Text("thread") == first.Text("thread")
+		if attributed := r.Text("contact") != ""; joins != test.joins || attributed != test.attributed {
+			t.Errorf("%+v: joins: %v, attributed: %v", test, joins, attributed)
+		}
+		if m := e.awaitDelivery(r.ID, "", ""); m.AuthenticationFailed != slices.Contains(test.headers, failedDMARC) {
+			t.Errorf("%+v: got %+v", test, m)
+		}
+	}
+	e.wantColumn(t, "case", "contact != null", "subject", "Leak") // what the portal shows
+	if reply, err := e.sales.Emails().Compose(t.Context(), "activity", first.ID, ""); !slices.Equal(reply.To, []string{rui}) {
+		t.Errorf("got a reply to %v, %v, want the sender", reply.To, err)
+	}
+}
+
+func TestEmail_OnlyItsOwnerSharesAMailbox(t *testing.T) {
+	e := newEmailTest(t, "")
+	const ana = "ana@example.com"
+	ctx := t.Context()
+	_, colleague := e.user("bea@example.com", "manager")
+	lead := func(cl *client.Client, address string) string {
+		return e.createAs(cl, "lead", api.Fields{"last_name": address, "email": address, "owner": e.salesID})
+	}
+	lead(colleague, "created@bank.test")
+	e.wantCode("")(colleague.Patch(ctx, "lead", lead(e.sales, "old@b.test"), "", api.Fields{"email": "edited@bank.test"}, 0))
+	e.createAs(colleague, "activity", api.Fields{"kind": "email", "at": "2026-01-05T10:00:00Z", "contact": e.contact,
+		"owner": e.salesID, "mailbox": ana, "delivery": "sent", "message_id": "1@bank.test", "recipients": "thread@bank.test"})
+	sent := e.awaitDelivery(e.send(api.NewEmail{Entity: "lead", Record: lead(colleague, "emailed@b.test")}, "emailed@b.test"), "sent", "")
+	altered := e.awaitDelivery(e.send(api.NewEmail{}, "rui@acme.test"), "sent", "")
+	e.wantCode("")(colleague.Patch(ctx, "activity", altered.ID, "", api.Fields{"message_id": "2@bank.test"}, 0))
+
+	e.deliver(ana, "created@bank.test", "Private", "Cc: rui@acme.test")
+	e.deliver(ana, "edited@bank.test", "Private")
+	e.deliver(ana, "thread@bank.test", "Private", "References: <1@bank.test>")
+	e.deliver(ana, "thread@bank.test", "Private", "References: <2@bank.test>")
+	e.deliver(ana, "rui@acme.test", "Entered")
+	e.deliver(ana, "emailed@b.test", "Emailed")
+	e.deliver(ana, "emailed@b.test", "Reply", "References: <"+e.mail.CaughtFor(sent.To)[0].Parse().ID+">")
+	box := e.connect(e.sales, api.MailboxSettings{Address: ana})
+	e.awaitSync(ana, 1, 6, 0)
+	e.wantColumn(t, "activity", `direction == "in"`, "subject", "Reply")
+
+	box.Visibility = "full"
+	e.wantCode("")(e.sales.Mailboxes().Update(ctx, box))
+	e.wantCode(crm.CodeForbidden)(e.api.Mailboxes().Resync(ctx, ana))
+	e.wantCode("")(e.sales.Mailboxes().Resync(ctx, ana))
+	e.awaitSync(ana, 3, 4, 0)
+	e.wantColumn(t, "activity", `direction == "in"`, "subject", "Reply", "Entered", "Emailed")
+}
