@@ -40,7 +40,7 @@ func phoneWords(text string) (words []string) {
 		text = p.Rest
 	}
 	words = append(words, splitWords(text)...)
-	return words[:min(len(words), maxTextWords)]
+	return words[:min(len(words), maxPhoneWords)]
 }
 
 // phoneSuffix returns the prefix of the entries of all numbers that end with digits.

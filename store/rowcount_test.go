@@ -89,6 +89,11 @@ func FuzzWordSet(f *testing.F) {
 	for _, text := range []string{"", "One one ONE, two", "quarterly quarterlies", "Häusler 東京都", strings.Repeat("Long", 100) + " x", string(ascii[:320]), string(ascii[320:])} {
 		f.Add(text)
 	}
+	var many string
+	for i := range 2 * maxWordHeads {
+		many += crm.IntegerValue(int64(i)).String() + " "
+	}
+	f.Add(many + many)
 	f.Fuzz(func(t *testing.T, text string) {
 		v := crm.TextValue(text)
 		s := wordSet{keys: new(arena)}

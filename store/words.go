@@ -22,11 +22,10 @@ const (
 // wordEnd follows each word in the index. A query word that ends with it matches only the whole word.
 const wordEnd = "\x00"
 
-// Limits on the entries for one value, so only the beginning of a long email is searchable.
+// Limits on the entries for one value. Every word of a text has an entry.
 const (
-	maxTextWords = 300
-	maxTextParts = 600
-	maxNameBytes = 120
+	maxPhoneWords = 300
+	maxNameBytes  = 120
 )
 
 // isUnspaced reports whether r belongs to a script in which names are written without spaces between words.
@@ -90,8 +89,7 @@ func wordsOf(v crm.Value) []string {
 		return phoneWords(v.Str())
 	}
 	text := normalizeScripts(v.String())
-	words := crm.Words(text)
-	return append(words[:min(len(words), maxTextWords)], wordParts(text)...)
+	return append(crm.Words(text), wordParts(text)...)
 }
 
 // wordParts returns the suffixes of the unspaced words in normalized text. Any part of a word is a prefix of
@@ -102,9 +100,6 @@ func wordParts(text string) (parts []string) {
 	}
 	for w := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isUnspaced(r) || !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
 		for i := range w {
-			if len(parts) == maxTextParts {
-				return parts
-			}
 			if i > 0 {
 				parts = append(parts, crm.Truncate(w[i:], crm.MaxWordBytes))
 			}
@@ -158,18 +153,22 @@ func nameWords(e *crm.Entity, r *crm.Record) []string {
 type wordSet struct {
 	keys   *arena
 	record RecordKey
-	rows   []row    // ends with the rows of the words
-	heads  []uint64 // keyHead of each word's row; for the few words of a record, a linear search beats a map
+	rows   []row           // ends with the rows of the words
+	heads  []uint64        // keyHead of the first rows; for the few words of most records, a linear search beats a map
+	later  map[string]bool // the keys of the other rows
 }
 
-// addValue adds the entries that wordsOf returns for v. It splits short ASCII text, the common case, without
+// maxWordHeads limits the linear search of a wordSet.
+const maxWordHeads = 256
+
+// addValue adds the entries that wordsOf returns for v. It splits ASCII text, the common case, without
 // allocating.
 func (s *wordSet) addValue(v crm.Value, value []byte) {
 	if v.IsNull() {
 		return
 	}
 	text := v.String()
-	if v.Kind() == crm.Phone || len(text) > 2*maxTextWords || !isASCII(text) {
+	if v.Kind() == crm.Phone || !isASCII(text) {
 		s.addAll(wordsOf(v), value)
 		return
 	}
@@ -201,12 +200,21 @@ func (s *wordSet) addAll(words []string, value []byte) {
 // add adds a word that was appended to the arena's buffer.
 func (s *wordSet) add(word, value []byte) {
 	key := appendRecordKey(append(word, wordEnd...), s.record)
-	head, added := keyHead(key), s.rows[len(s.rows)-len(s.heads):]
+	head, added := keyHead(key), s.rows[len(s.rows)-len(s.heads)-len(s.later):]
 	for i, h := range s.heads {
 		if h == head && bytes.Equal(added[i].key, key) {
 			return
 		}
 	}
-	s.heads = append(s.heads, head)
+	switch {
+	case len(s.heads) < maxWordHeads:
+		s.heads = append(s.heads, head)
+	case s.later[string(key)]:
+		return
+	case s.later == nil:
+		s.later = map[string]bool{string(key): true}
+	default:
+		s.later[string(key)] = true
+	}
 	s.rows = append(s.rows, row{space: spaceWords, key: s.keys.keep(key), value: value})
 }
