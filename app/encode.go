@@ -23,6 +23,9 @@ func (j JSON[T]) Encoded() []byte { return j }
 // Type returns the reflect.Type of T, from which the OpenAPI document describes the result.
 func (JSON[T]) Type() reflect.Type { return reflect.TypeFor[T]() }
 
+// PreviewBytes is how much of a long text field a summary shows.
+const PreviewBytes = 16 << 10
+
 // An Encoder encodes records in the JSON form of [api.Record], and adds them to the call's audit entry.
 // Set Reader before use, and check Err afterward.
 type Encoder struct {
@@ -30,6 +33,7 @@ type Encoder struct {
 	Fields    []*crm.Field // fields to encode; nil means all fields that have a value
 	Expand    []*crm.Field // link fields to encode with the title of the linked record
 	ExpandAll bool
+	Truncate  int   // if positive, long text fields are cut to this many bytes and an ellipsis
 	Err       error // the first failure to read a title
 
 	titles map[crm.RecordRef]string
@@ -87,6 +91,9 @@ func appendField(dst []byte, f *crm.Field, value crm.Value, v *Encoder) []byte {
 
 // Value appends a value of f. An expanded link becomes an object with its id and title.
 func (v *Encoder) Value(dst []byte, f *crm.Field, value crm.Value) []byte {
+	if v.Truncate > 0 && f.IsLongText() && value.Len() > v.Truncate {
+		return AppendString(dst, crm.Truncate(value.Str(), v.Truncate)+"…")
+	}
 	if f.Kind != crm.Link || value.IsNull() || !v.ExpandAll && !slices.Contains(v.Expand, f) {
 		return AppendValue(dst, f.Display(value))
 	}

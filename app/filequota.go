@@ -39,7 +39,7 @@ func checkFileLimits(rd *store.Reader, c Caller, req crm.Request, maxSize int64)
 			continue
 		}
 		for _, cell := range op.Cells {
-			if (cell.Field == e.Blob.Hash || cell.Field == e.Blob.Prefetch) && !slices.Contains(contentIntents, req.Intent) {
+			if cell.Field == e.Blob.Hash && !slices.Contains(contentIntents, req.Intent) {
 				return &crm.Error{Code: crm.CodeReadOnly, Item: e.FieldByID(cell.Field).Name, Message: "only an upload sets this field; attach the file instead"}
 			}
 		}

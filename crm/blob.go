@@ -13,8 +13,8 @@ const CodeFileUnavailable Code = "file_unavailable"
 type BlobFields struct {
 	Hash FieldID `json:"hash"` // Text: the SHA-256 in hexadecimal; empty while there is no blob
 	Size FieldID `json:"size"` // Integer: 1 to MaxBlob
-	// Prefetch is a Bool field that makes even a site with a file cache keep the blob. If it is 0, all are kept.
-	Prefetch FieldID `json:"prefetch,omitempty"`
+	// OnDemand lets a site with a file cache download the blobs only when they are needed.
+	OnDemand bool `json:"on_demand,omitempty"`
 }
 
 // BlobEntities yields the entities that have [BlobFields].

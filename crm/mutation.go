@@ -10,8 +10,28 @@ import (
 // mutationEncodingVersion is the first byte of an encoded Mutation.
 const mutationEncodingVersion = 2
 
-// MaxMutation bounds an encoded Mutation, in bytes.
-const MaxMutation = 64 << 10
+// Limits on an encoded Mutation, in bytes.
+const (
+	MaxEdit     = 64 << 10  // without the values of long text fields
+	MaxMutation = 255 << 10 // with them
+)
+
+// EditLimit returns the size in bytes that an encoded mutation with these ops may have.
+func EditLimit(s *Schema, ops []Op) int {
+	limit := MaxEdit
+	for i := range ops {
+		e := s.EntityByID(ops[i].Entity)
+		if e == nil {
+			continue
+		}
+		for _, c := range ops[i].Cells {
+			if f := e.FieldByID(c.Field); f != nil && f.IsLongText() {
+				limit += c.Value.Len()
+			}
+		}
+	}
+	return min(limit, MaxMutation)
+}
 
 // ChainHash links a node's Mutations: the first 16 bytes of SHA-256(previous
 // chain hash ‖ encoded Mutation). The first previous hash is zero.

@@ -182,7 +182,7 @@ func InternalValues(s *Schema, ops []Op) Value {
 		}
 	}
 	b, _ := json.Marshal(texts) // a map of strings always encodes
-	if len(texts) == 0 || len(b) > 2*MaxMutation {
+	if len(texts) == 0 || len(b) > 2*MaxEdit {
 		return Value{}
 	}
 	return TextValue(string(b))

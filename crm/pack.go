@@ -2,7 +2,7 @@ package crm
 
 // MaxOpsBytes is the budget in bytes for the ops of one edit. It leaves room for the mutation's header and
 // for the document numbers and prices that a node fills in.
-const MaxOpsBytes = MaxMutation * 3 / 4
+const MaxOpsBytes = MaxEdit * 3 / 4
 
 // EncodedSize returns the size in bytes of an encoded mutation that holds only these ops.
 func EncodedSize(ops ...Op) int { return len(AppendMutation(nil, &Mutation{Ops: ops})) }

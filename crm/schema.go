@@ -134,6 +134,9 @@ type Field struct {
 	Settings   Settings `json:"settings,omitempty"`    // set by Schema.WithSettings; while nil, any text is accepted
 }
 
+// IsLongText reports whether the field allows a text of more than MaxText bytes.
+func (f *Field) IsLongText() bool { return f.Kind == Text && f.Max > MaxText }
+
 // An Option is one allowed value of a Choice or Choices field.
 type Option struct {
 	Value string `json:"value"`

@@ -51,8 +51,11 @@ func ParseKind(name string) (Kind, bool) {
 	return Kind(max(i, 0)), i > 0
 }
 
-// MaxText is the longest text in bytes.
-const MaxText = 32 << 10
+// Limits on a text, in bytes.
+const (
+	MaxText     = 32 << 10  // unless its field has another limit
+	MaxLongText = 224 << 10 // in any field; a mutation holds one such text, and a review item holds two
+)
 
 // MaxScale is the largest number of digits after the decimal point.
 const MaxScale = 9

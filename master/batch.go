@@ -13,18 +13,18 @@ import (
 
 // A batch is the set of requests in one submission.
 type batch struct {
-	requests      []*commitRequest
-	submission    syncserver.Submission
-	chain         crm.ChainHash // chain hash after the last mutation
-	lineage       crm.Lineage
-	schemaVersion crm.Rev // schema version that the mutations were made under
-	knownRev      crm.Rev // this master's revision when the batch was started
+	requests   []*commitRequest
+	submission syncserver.Submission
+	chain      crm.ChainHash // chain hash after the last mutation
+	lineage    crm.Lineage
+	schema     *crm.Schema // the schema that the mutations were made under
+	knownRev   crm.Rev     // this master's revision when the batch was started
 }
 
 func (c *committer) newBatch() (*batch, error) {
 	b := &batch{submission: syncserver.Submission{Node: c.m.node, Incarnation: c.incarnation, FirstSeq: c.nextSeq}, chain: c.chain}
 	err := c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
-		b.schemaVersion = tx.Schema().Version
+		b.schema = tx.Schema()
 		if b.lineage, err = tx.Lineage(); err != nil {
 			return err
 		}
@@ -45,8 +45,8 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 			continue
 		}
 		raw := c.encode(b, req)
-		if len(raw) > crm.MaxMutation {
-			req.fail(&crm.Error{Code: crm.CodeTooLarge, Op: req.request.Intent, Message: fmt.Sprintf("the edit is %d bytes and the limit is %d; split it into smaller edits", len(raw), crm.MaxMutation)})
+		if limit := crm.EditLimit(b.schema, req.request.Ops); len(raw) > limit {
+			req.fail(&crm.Error{Code: crm.CodeTooLarge, Op: req.request.Intent, Message: fmt.Sprintf("the edit is %d bytes and the limit is %d; split it into smaller edits", len(raw), limit)})
 			continue
 		}
 		if _, err := crm.DecodeMutation(raw); err != nil {
@@ -79,7 +79,7 @@ func (c *committer) fillPrices(req crm.Request) (ops []crm.Op, err error) {
 func (c *committer) encode(b *batch, req *commitRequest) []byte {
 	m := req.request.Mutation(c.m.node, b.lineage)
 	m.Incarnation, m.Seq, m.Prev, m.HLC = c.incarnation, c.nextSeq+crm.Seq(len(b.requests)), b.chain, c.m.clock.Tick()
-	m.Schema = b.schemaVersion
+	m.Schema = b.schema.Version
 	m.SetKnownRev(b.knownRev)
 	return crm.AppendMutation(nil, m)
 }

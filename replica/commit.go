@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // maxGroupSize is the maximum number of requests in one journal transaction.
@@ -84,7 +85,7 @@ func (q *commitQueue) withdraw(c *commit) bool {
 //
 //   - the code of the rule that the edit violates, validated as the master will but against local data;
 //   - disk_full or another store code;
-//   - too_large if the edit exceeds crm.MaxMutation;
+//   - too_large if the edit exceeds crm.EditLimit, or crm.MaxEdit when it is compressed;
 //   - unavailable if the node has no data yet, or if ctx ends before the edit is written.
 //
 // After an error nothing was saved, with one exception. Code unsynced means that fsync failed: readers see
@@ -287,8 +288,8 @@ func (w *writer) process(c *commit) (refusal, failure error) {
 		return refusal, failure
 	}
 	m, encoded, dec := result.mutation, result.encoded, result.decision
-	if size := w.sizeWithNumbers(m, encoded); size > crm.MaxMutation {
-		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: fmt.Sprintf("the edit is %d bytes, over the limit of %d; split it into smaller edits", size, crm.MaxMutation)}, nil
+	if err := checkSize(w, m, encoded); err != nil {
+		return err, nil
 	}
 	numbered, err := w.assignNumbers(m)
 	if err != nil {
@@ -304,6 +305,20 @@ func (w *writer) process(c *commit) (refusal, failure error) {
 		encoded = crm.AppendMutation(encoded[:0], m)
 	}
 	return nil, w.save(c, m, encoded, dec)
+}
+
+// checkSize refuses an edit that is too large. A push cannot resume within an edit, so long text must not make it
+// larger on the wire than any other edit can be.
+func checkSize(w *writer, m *crm.Mutation, encoded []byte) error {
+	size, limit := w.sizeWithNumbers(m, encoded), crm.EditLimit(w.view.Schema(), m.Ops)
+	switch {
+	case size > limit:
+		message := fmt.Sprintf("the edit is %d bytes, over the limit of %d; split it into smaller edits", size, limit)
+		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: message}
+	case !syncproto.FitsCompressed(encoded, crm.MaxEdit):
+		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: "the text is too long; shorten it, or attach it as a file"}
+	}
+	return nil
 }
 
 // splitError classifies err as a refusal, which fails one request, or a failure, which fails the whole

@@ -10,7 +10,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,9 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/queue"
-	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -329,21 +326,15 @@ func TestBlobs_Cache(t *testing.T) {
 		own := attachRandom(t, branch, "account", account, 1_100_000)
 		own.await(t, blobsync.Available, branch)
 		small, large := attachRandom(t, hq, "account", account, 600_000), attachRandom(t, hq, "account", account, 1_200_000)
-		body := records.NewFile{ID: hq.app.NewID(), Name: "message.txt", Content: []byte("Hello"), Prefetch: true}
-		id, err := crm.ParseRecordID(account)
-		must(t, err)
-		call := &app.Call{App: hq.app, Caller: app.Caller{Actor: "admin", Channel: app.System}, Consistency: app.Local}
-		must(t, records.Files{DetectType: http.DetectContentType}.Put(t.Context(), call, app.Ref{Entity: "account", ID: id}, body))
-		prefetched := testFile{blob.IDOf(body.ID, body.Content), body.Content}
-		prefetched.await(t, blobsync.Available, branch)
-		if s := branch.blobs.Status(); s.Received != prefetched.Size || s.Download.Files > 0 {
-			t.Errorf("the site prefetches other files: %+v", s)
+		time.Sleep(time.Minute)
+		if s := branch.blobs.Status(); s.Received > 0 || s.Download.Files > 0 {
+			t.Errorf("the site prefetches files: %+v", s)
 		}
 		must(t, small.download(t, branch))
 		time.Sleep(time.Second)
 		must(t, errors.Join(large.download(t, branch), branch.blobs.Collect(t.Context())))
 		hq.stop()
-		must(t, errors.Join(own.download(t, branch), large.download(t, branch), prefetched.download(t, branch)))
+		must(t, errors.Join(own.download(t, branch), large.download(t, branch)))
 		wantCode(t, small.download(t, branch), crm.CodeFileUnavailable)
 		startNode(t, hq.settings)
 		small.await(t, blobsync.Available, branch)

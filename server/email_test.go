@@ -405,7 +405,7 @@ func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 		e.awaitSync(support, 6, 0, 2)
 		e.wantColumn(t, "activity", "", "subject", "No case", "Same ID", "Same ID", "", "Large")
 		e.wantColumn(t, "case", "", "subject", "Same ID", "Same ID", "(no subject)", "Large")
-		e.wantColumn(t, "file", "", "name", "original.eml", "message.html", "small.bin")
+		e.wantColumn(t, "file", "", "name", "small.bin")
 		e.wantCode("")(e.api.Mailboxes().Resync(t.Context(), support))
 	}
 	if m := e.awaitDelivery(e.one("activity", `subject == "Large"`).ID, "", "big.bin is larger than 1 MB"); !strings.Contains(m.HTML, "end") || strings.Contains(m.HTML, "script") {

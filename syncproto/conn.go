@@ -176,9 +176,22 @@ func (c *Conn) startWriting() (err error) {
 	if _, err := c.w.Write(preamble(c.maxVersion)); err != nil {
 		return err
 	}
-	c.enc, err = zstd.NewWriter(c.w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(sendWindow),
-		zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false))
+	c.enc, err = newEncoder(c.w)
 	return err
+}
+
+func newEncoder(w io.Writer) (*zstd.Encoder, error) {
+	return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(sendWindow),
+		zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false))
+}
+
+// FitsCompressed reports whether b takes at most limit bytes on a new connection, apart from framing.
+func FitsCompressed(b []byte, limit int) bool {
+	if len(b) <= limit {
+		return true
+	}
+	enc, _ := newEncoder(nil) // the options are valid
+	return len(enc.EncodeAll(b, nil)) <= limit
 }
 
 // Receive returns the next frame. The caller owns its slices. The error is io.EOF if the stream ended

@@ -20,7 +20,7 @@ import (
 const (
 	// BatchSize is the number of emails that are claimed together, and so the most that one crash leaves unknown.
 	BatchSize = 32
-	// membersPerEdit keeps an edit within crm.MaxMutation, even with the longest addresses.
+	// membersPerEdit keeps an edit within crm.MaxEdit, even with the longest addresses.
 	membersPerEdit = 150
 	// shutdownGrace is how long a master that stops may take to finish its current emails and save their results.
 	shutdownGrace = 3 * time.Second

@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Limits on one mutation of an import. Only a single oversized row can reach crm.MaxMutation.
+// Limits on one mutation of an import. Only a single oversized row can reach crm.MaxEdit.
 const (
 	mutationRows  = 100 // may be exceeded to keep an order's lines together
 	mutationBytes = 40 << 10

@@ -19,7 +19,7 @@ import (
 
 // Limits on a CSV file and on a sheet.
 const (
-	maxCellBytes       = 128 << 10 // more than the 32,767 characters that a spreadsheet allows
+	maxCellBytes       = 256 << 10 // more than crm.MaxLongText
 	maxColumnNameBytes = 1 << 10   // the name is repeated in the error of each row
 	maxColumns         = 1000
 	maxRowBytes        = 1 << 20  // bytes

@@ -62,7 +62,7 @@ func TestWorkbook_DecompressionBombs(t *testing.T) {
 		want  string
 	}{
 		"shared strings":  {map[string]string{"xl/strings.xml": "<sst>" + rep(sharedString(30_000), 700) + "</sst>"}, "unpacks to more than 16 MiB"},
-		"long cell":       {map[string]string{"xl/strings.xml": "<sst>" + sharedString(200_000) + "</sst>"}, "a cell is larger than 128 KiB"},
+		"long cell":       {map[string]string{"xl/strings.xml": "<sst>" + sharedString(300_000) + "</sst>"}, "a cell is larger than 256 KiB"},
 		"repeated string": {map[string]string{"xl/strings.xml": "<sst>" + sharedString(100_000) + "</sst>", "xl/sheet.xml": sheet(rep(`<row><c t="s"><v>0</v></c></row>`, 2000))}, "of text"},
 		"styles":          {map[string]string{"xl/styles.xml": "<styleSheet><cellXfs>" + rep("<xf/>", 1_000_000) + "</cellXfs></styleSheet>"}, "elements"},
 		"number formats":  {map[string]string{"xl/styles.xml": "<styleSheet><numFmts>" + rep("<numFmt/>", 20_000) + "</numFmts></styleSheet>"}, "elements"},
@@ -92,10 +92,19 @@ func TestWorkbook_PaddedBomb(t *testing.T) {
 	}
 }
 
+func TestFitCell_CutTextIsNotImported(t *testing.T) {
+	fits, cut := fitCell(strings.Repeat("é", 32_767)), fitCell(strings.Repeat("x", 32_768))
+	if len(cut) != 32_767 {
+		t.Errorf("got %d characters, want 32767", len(cut))
+	}
+	p := planOf(t, "name,unused\nAcme,"+cut+"\nBolt,"+fits+"\n", api.ImportSpec{Entity: "account", IgnoreUnmapped: true})
+	wantValues(t, p, "name", "!cut the text in column 2 | Bolt")
+}
+
 func TestCSV_CellSize(t *testing.T) {
-	cell := strings.Repeat("x", 128<<10)
+	cell := strings.Repeat("x", 256<<10)
 	p := planOf(t, "name,unused\nAcme,"+cell+"x\nBolt,"+cell+"\n", api.ImportSpec{Entity: "account", IgnoreUnmapped: true})
-	wantValues(t, p, "name", "!column 2 is larger than 128 KiB | Bolt")
+	wantValues(t, p, "name", "!column 2 is larger than 256 KiB | Bolt")
 	_, err := analyzeTable("a.csv", "", strings.NewReader("name,"+cell[:1025]+"\n"), fileOptions{})
 	if crm.CodeOf(err) != crm.CodeInvalid || !strings.Contains(err.Error(), "column 2") {
 		t.Errorf("long column name: got %v, want an error about column 2", err)

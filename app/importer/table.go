@@ -35,6 +35,9 @@ func (t *fileTable) fit(row fileRow) fileRow {
 	if i := slices.IndexFunc(row.cells, func(c string) bool { return len(c) > maxCellBytes }); i >= 0 && row.malformed == "" {
 		row.malformed = fmt.Sprintf("the cell in column %d is larger than %d KiB; shorten it", i+1, maxCellBytes>>10)
 	}
+	if i := slices.IndexFunc(row.cells, isCut); i >= 0 && row.malformed == "" {
+		row.malformed = fmt.Sprintf("the export cut the text in column %d; delete the column, or export as CSV", i+1)
+	}
 	n := len(t.header)
 	if len(row.cells) == n {
 		return row

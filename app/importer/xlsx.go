@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf16"
 
 	"github.com/xuri/excelize/v2"
 
@@ -69,6 +70,23 @@ func (w *workbookWriter) Add(rec *crm.Record) error {
 	return w.add(cells)
 }
 
+// cutMarker ends a cell that holds only the start of a text.
+const cutMarker = " [cut: export as CSV for the full text]"
+
+func isCut(cell string) bool { return strings.HasSuffix(cell, cutMarker) }
+
+// fitCell cuts a text that is too long for a spreadsheet, which counts UTF-16 code units.
+func fitCell(text string) string {
+	if len(text) <= excelize.TotalCellChars {
+		return text
+	}
+	units := utf16.Encode([]rune(text))
+	if len(units) <= excelize.TotalCellChars {
+		return text
+	}
+	return string(utf16.Decode(units[:excelize.TotalCellChars-len(cutMarker)])) + cutMarker
+}
+
 // maxExactDigits is the number of digits that a spreadsheet stores exactly.
 const maxExactDigits = 15
 
@@ -105,7 +123,7 @@ func (w *workbookWriter) cell(f *crm.Field, v crm.Value) (any, error) {
 			format += `"%"`
 		}
 	default:
-		return escapeForImport(cellText(v)), nil
+		return fitCell(escapeForImport(cellText(v))), nil
 	}
 	style, ok := w.styles[format]
 	if !ok {

@@ -289,11 +289,10 @@ func (f file) complete(ctx context.Context, c *app.Call, op crm.Op, content blob
 
 // A NewFile is a file that the node has received or generated.
 type NewFile struct {
-	ID       crm.RecordID
-	Name     string
-	Content  []byte // not empty
-	Source   string // the entity that it was generated from, which its readers must be allowed to read; may be empty
-	Prefetch bool   // even a site with a file cache keeps it
+	ID      crm.RecordID
+	Name    string
+	Content []byte // not empty
+	Source  string // the entity that it was generated from, which its readers must be allowed to read; may be empty
 }
 
 // Put attaches a file to a record in one edit. It does nothing if the file exists or was deleted.
@@ -319,9 +318,6 @@ func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) er
 	op := f.createOp(in.ID, to, in.Name, content.Size)
 	if in.Source != "" {
 		op.Cells = append(op.Cells, f.input("source", crm.TextValue(in.Source)))
-	}
-	if in.Prefetch {
-		op.Cells = append(op.Cells, f.input("prefetch", crm.BoolValue(true)))
 	}
 	return f.complete(ctx, c, op, content, fs.mediaType(in.Name, in.Content))
 }

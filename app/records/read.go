@@ -19,10 +19,12 @@ import (
 type Projection struct {
 	Fields string `query:"fields" doc:"Fields to return, such as name,stage; by default all that have a value"`
 	Expand string `query:"expand" doc:"Links to return with the title of their target, such as account,owner; * for all"`
+
+	Truncate int `query:"truncate" minimum:"1" maximum:"1000000" doc:"Cut long text fields, such as the body of an email, to this many bytes and an ellipsis"`
 }
 
 func (p Projection) encoder(rd *app.Reader, e *crm.Entity) (*app.Encoder, error) {
-	enc := &app.Encoder{Reader: rd, ExpandAll: p.Expand == "*"}
+	enc := &app.Encoder{Reader: rd, ExpandAll: p.Expand == "*", Truncate: p.Truncate}
 	var err error
 	if enc.Fields, err = query.ParseFields(e, p.Fields); err != nil {
 		return nil, app.WithParam("fields", err)

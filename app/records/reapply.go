@@ -99,7 +99,7 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 	}
 	ed.Ops = slices.Concat(ops, closing)
 	switch {
-	case len(ed.Ops) > crm.MaxOps, encodedSize(ed.Ops) > crm.MaxMutation-maxMutationOverhead, endsInMerge(ops) && len(closing) > 1:
+	case len(ed.Ops) > crm.MaxOps, encodedSize(ed.Ops) > crm.MaxEdit-maxMutationOverhead, endsInMerge(ops) && len(closing) > 1:
 		ed.Ops, r.closing = ops, closing
 	case endsInMerge(ops):
 		ed.Ops = slices.Concat(closing, ops)

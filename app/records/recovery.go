@@ -165,7 +165,7 @@ func (x *confirmation) recoverItem(ctx context.Context, item *lostdata.Item) err
 	var batches [][]crm.Op
 	err := x.call.Read(ctx, func(rd *app.Reader) error {
 		if len(ops) > 0 {
-			batches = lostdata.Split(rd.Schema(), ops, crm.MaxOps/2, crm.MaxMutation-2*maxMutationOverhead)
+			batches = lostdata.Split(rd.Schema(), ops, crm.MaxOps/2, crm.MaxEdit-2*maxMutationOverhead)
 		}
 		return nil
 	})

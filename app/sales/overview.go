@@ -148,7 +148,7 @@ func (o *overviewWriter) writeSection(s section) {
 		return
 	}
 	o.rd.RecordsScanned += page.Scanned
-	o.enc.Expand = fieldsOf(l.Entity, s.expand)
+	o.enc.Expand, o.enc.Truncate = fieldsOf(l.Entity, s.expand), app.PreviewBytes
 	fields := fieldsOf(l.Entity, s.fields)
 	items := page.Records[:min(len(page.Records), o.limit)]
 	for i, rec := range items {

@@ -97,7 +97,7 @@ func (s Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now
 			return err
 		}
 		req.Ops = append(req.Ops, queue.Spec{ID: queue.IDForEvent(id, ev), Kind: jobKind, Group: id, Payload: body, Due: now}.Op())
-		if size += len(body); size > crm.MaxMutation/4 {
+		if size += len(body); size > crm.MaxEdit/4 {
 			page.Next = ev.EventPosition
 			break
 		}

@@ -25,8 +25,8 @@ type NewEmail struct {
 	Cc        []string `json:"cc,omitempty"`
 	Bcc       []string `json:"bcc,omitempty"`
 	Subject   string   `json:"subject" doc:"One line of up to 255 bytes"`
-	HTML      string   `json:"html,omitempty" doc:"Body with signature, up to 24 KiB. Unsafe markup is removed. Give either html or text."`
-	Text      string   `json:"text,omitempty" doc:"Body as plain text, up to 16 KiB"`
+	HTML      string   `json:"html,omitempty" doc:"Body with signature, up to 208 KiB together with its plain text, and 60 KiB compressed. Unsafe markup is removed. Give either html or text."`
+	Text      string   `json:"text,omitempty" doc:"Body as plain text, up to 208 KiB, and 60 KiB compressed"`
 	AttachPDF bool     `json:"attach_pdf,omitempty" doc:"Attach the record's PDF; for quotes, orders, invoices and credit notes"`
 	Draft     bool     `json:"draft,omitempty" doc:"Do not send it yet. Attach files to the activity, and then send it."`
 }

@@ -254,7 +254,7 @@ var Catalog = []Group{
 		{"workflow_step_failed", 422, ExitFailed, "A workflow step cannot be carried out for its record.",
 			"Correct the cause that the message names, then retry the run with `tradepost job queue retry`."},
 		{"email_malformed", 422, ExitFailed, "A received email could not be read completely.",
-			"Open `original.eml` on its activity."},
+			"Read the original on the mail server."},
 		{"email_sender_limit", 429, ExitFailed, "One sender has opened too many cases by email in an hour.",
 			"Find the further emails on the sender's last case, and check for a mail loop."},
 		{"mailbox_connection_failed", 422, ExitFailed, "A mailbox's server is unreachable, or it refused the sign-in.",

@@ -260,7 +260,7 @@ func (d *testNode) decide(node crm.NodeID, req crm.Request) (crm.Outcome, error)
 	d.now = d.now.Add(time.Second)
 	m := req.Mutation(node, testLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
-	if n := len(crm.AppendMutation(nil, m)); n > crm.MaxMutation {
+	if n := len(crm.AppendMutation(nil, m)); n > crm.MaxEdit {
 		return crm.Outcome{}, &crm.Error{Code: crm.CodeTooLarge, Message: "the edit is over 64 KiB"}
 	}
 	var dec crm.Decision

@@ -110,7 +110,10 @@ func (p permission) allowsEverything() bool {
 }
 
 // denies reports whether the permission denies the action on the field.
-func (p permission) denies(a Action, f *crm.Field) bool {
+func (p permission) denies(a Action, e *crm.Entity, f *crm.Field) bool {
+	if e.Name == "activity" && f.Name == "html" && e.Field("body") != nil && p.denies(a, e, e.Field("body")) {
+		return true // it holds the same text
+	}
 	if f.Internal { // a node sets it in the name of any user
 		return a != Create && a != Edit
 	}
@@ -209,7 +212,7 @@ func combinePermissions(e *crm.Entity, permissions []permission) *grant {
 		}
 		for _, f := range e.Fields {
 			isIdentityField := a != Read && e.Name == "user" && slices.Contains(identityFields, f.Name)
-			if isIdentityField || !slices.ContainsFunc(permissions, func(p permission) bool { return p.levels[a] == g.levels[a] && !p.denies(a, f) }) {
+			if isIdentityField || !slices.ContainsFunc(permissions, func(p permission) bool { return p.levels[a] == g.levels[a] && !p.denies(a, e, f) }) {
 				g.denied[a] = append(g.denied[a], f.ID)
 			}
 		}

@@ -15,7 +15,7 @@ func activity() *crm.Entity {
 			choice(18, "kind", "Type", required, defaultValue("note"), options("call", "email", "meeting", "letter", "fax", "web_form", "chat", "note", "task"),
 				alias("Activity type", "TaskSubtype")),
 			text(19, "subject", "Subject", searchable, maxBytes(255), alias("Activity subject", "Call subject", "Name")),
-			text(20, "body", "Description", searchable, maxBytes(16<<10), alias("Comments", "Notes", "Message", "Text")),
+			text(20, "body", "Description", searchable, maxBytes(crm.MaxLongText), alias("Comments", "Notes", "Message", "Text")),
 			instant(21, "at", "Date", required, indexed, alias("ActivityDate", "When", "StartDateTime", "Start time", "Activity time")),
 			link(22, "account", "Account", "account", alias("AccountId", "AccountName", "Company", "Company name", "Customer")),
 			link(23, "contact", "Contact", "contact", alias("ContactId", "WhoId", "Contact.Name", "Person")),
@@ -58,7 +58,7 @@ func activity() *crm.Entity {
 			// Fields of the emails and faxes that Tradepost sends and receives.
 			choice(ActivityDelivery, "delivery", "Delivery", deliveryStates),
 			text(91, "delivery_note", "Delivery details", maxBytes(1000)),
-			text(92, "html", "HTML body", maxBytes(24<<10)), // not safe to display: any writer can set it
+			text(92, "html", "HTML body", maxBytes(crm.MaxLongText)), // body with formatting; not safe to display: any writer can set it
 			text(93, "thread", "Thread", indexed, maxBytes(36)),
 			text(94, "references", "References", maxBytes(2000)), // message IDs, separated by spaces
 			text(95, "blind_copies", "Bcc", maxBytes(4000)),

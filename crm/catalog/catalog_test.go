@@ -79,8 +79,8 @@ func TestRequests_EveryPrefixIsASchemaAndFits(t *testing.T) {
 			t.Errorf("after %d ops: %v", len(ops), err)
 		}
 		size := len(crm.AppendMutation(nil, &crm.Mutation{Actor: req.Actor, Intent: req.Intent, Ops: req.Ops}))
-		if size > crm.MaxMutation*3/4 {
-			t.Errorf("%v: request has %d bytes, want at most 3/4 of the %d-byte mutation limit", req.Ops[0].Cells[1].Value, size, crm.MaxMutation)
+		if size > crm.MaxEdit*3/4 {
+			t.Errorf("%v: request has %d bytes, want at most 3/4 of the %d-byte mutation limit", req.Ops[0].Cells[1].Value, size, crm.MaxEdit)
 		}
 	}
 	if !slices.EqualFunc(ops, Ops(), func(a, b crm.Op) bool { return a.Record == b.Record && a.Kind == b.Kind }) {

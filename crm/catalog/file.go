@@ -7,7 +7,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // keeps it in the record's territory.
 func file() *crm.Entity {
 	return &crm.Entity{ID: File, Name: "file", Label: "File", Plural: "Files", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"name"},
-		Blob: &crm.BlobFields{Hash: 24, Size: 23, Prefetch: 27},
+		Blob: &crm.BlobFields{Hash: 24, Size: 23, OnDemand: true},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -20,7 +20,6 @@ func file() *crm.Entity {
 			text(24, "sha256", "SHA-256", maxBytes(64)),
 			instant(25, "modified_at", "Last modified", immutable),
 			text(26, "source", "Source", immutable, maxBytes(64)), // the entity of the record that the file was generated from
-			yesNo(27, "prefetch", "Always available offline", immutable),
-			yesNo(28, "missing", "Content missing", indexed), // the masters lack it, and expect no upload
+			yesNo(28, "missing", "Content missing", indexed),      // the masters lack it, and expect no upload
 		}}
 }

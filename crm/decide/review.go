@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -74,6 +75,10 @@ func (d *decider) setField(n *crm.Record, f crm.FieldID, v crm.Value) {
 	}
 }
 
+// unescapeHTML undoes the escapes with which encoding/json makes markup up to six times longer. A review item then has
+// room for two texts of crm.MaxLongText bytes.
+var unescapeHTML = strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
+
 func conflictSide(f *crm.Field, v crm.Value, s crm.Stamp) crm.Value {
 	raw, err := f.Display(v).MarshalJSON()
 	if err != nil {
@@ -88,7 +93,7 @@ func conflictSide(f *crm.Field, v crm.Value, s crm.Stamp) crm.Value {
 	if err != nil {
 		panic("crm: cannot encode conflict side: " + err.Error())
 	}
-	return crm.TextValue(string(b))
+	return crm.TextValue(unescapeHTML.Replace(string(b)))
 }
 
 func opsValue(s *crm.Schema, ops []crm.Op) crm.Value {
@@ -96,5 +101,5 @@ func opsValue(s *crm.Schema, ops []crm.Op) crm.Value {
 	if err != nil {
 		panic("crm: cannot encode ops: " + err.Error())
 	}
-	return crm.TextValue(string(b))
+	return crm.TextValue(unescapeHTML.Replace(string(b)))
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -77,10 +78,10 @@ func TestDecide_RejectionItemFitsInFrame(t *testing.T) {
 // is rejected entirely, so that nothing is lost.
 func TestDecide_ConflictItemFitsInFrame(t *testing.T) {
 	e := &crm.Entity{ID: 30, Name: "wide", Label: "Wide", Plural: "Wide", Home: crm.HomeShared}
-	text := crm.TextValue(strings.Repeat("&", crm.MaxText))
+	text := crm.TextValue(strings.Repeat(`"`, crm.MaxLongText))
 	r := &crm.Record{Entity: e.ID, ID: rid(1), Territory: crm.Shared, Stamp: crm.Stamp{Rev: 5, HLC: 5, Node: 1, Seq: 1, Actor: "user1"}}
-	for i := range 20 {
-		f := &crm.Field{ID: crm.FirstField + crm.FieldID(i), Name: fmt.Sprint("f", i), Label: "F", Kind: crm.Text}
+	for i := range 2 {
+		f := &crm.Field{ID: crm.FirstField + crm.FieldID(i), Name: fmt.Sprint("f", i), Label: "F", Kind: crm.Text, Max: crm.MaxLongText}
 		e.Fields, e.Title = append(e.Fields, f), append(e.Title, f.Name)
 		r.Cells = append(r.Cells, crm.Cell{Field: f.ID, Value: text, Stamp: r.Stamp})
 	}
@@ -95,4 +96,13 @@ func TestDecide_ConflictItemFitsInFrame(t *testing.T) {
 	}
 	wantOutcome(t, editAt(1), crm.Rejected, crm.CodeTooLarge)
 	wantOutcome(t, editAt(5), crm.Accepted, "")
+}
+
+func TestConflictSide_DoesNotExpandMarkup(t *testing.T) {
+	text := strings.Repeat("<&>", 1000) + `\u003c \<`
+	side := conflictSide(&crm.Field{Kind: crm.Text}, crm.TextValue(text), crm.Stamp{}).Str()
+	var got struct{ Value string }
+	if err := json.Unmarshal([]byte(side), &got); err != nil || got.Value != text || len(side) > len(text)+100 {
+		t.Errorf("got %d bytes for a text of %d, %v: %s", len(side), len(text), err, side[len(side)-60:])
+	}
 }

@@ -58,6 +58,7 @@ var steps = []func(*decide.Draft) error{
 	followConversions,
 	assignAccounts,
 	applyMessages,
+	clearStaleHTML,
 	updateSLAs,
 	moveDeadlines,
 	repeatTasks,
@@ -162,7 +163,7 @@ var otherDerivedFields = map[string][]string{
 	"letterhead":  {"is_default"},
 	"message":     {"from"},
 	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, slaFields...),
-	"activity":    {"account", "contact", "repeat_from", "original_due_date"},
+	"activity":    {"account", "contact", "repeat_from", "original_due_date", "html"},
 	"feedback":    {"account", "contact", "sentiment"},
 	"file":        {"account"},
 }

@@ -239,7 +239,9 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 		return invalid("", "scale: at most %d decimal places are supported", crm.MaxScale)
 	case f.Format != "" && f.Format != crm.FormatIBAN:
 		return invalid("", "format: %.40q is not %s", f.Format, memberFormats["format"])
-	case f.Max < 0 || f.Max > crm.MaxText:
+	case f.IsLongText() && (f.Max > crm.MaxLongText || f.Indexed || f.Unique):
+		return invalid("", "max: want 1 to %d bytes, or up to %d for text without an index", crm.MaxText, crm.MaxLongText)
+	case f.Max < 0 || f.Max > crm.MaxText && !f.IsLongText():
 		return invalid("", "max: want 1 to %d bytes", crm.MaxText)
 	}
 	return nil

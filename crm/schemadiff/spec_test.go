@@ -153,7 +153,7 @@ func TestSteps(t *testing.T) {
 		t.Errorf("got %d steps, want at least 2", len(p.Steps))
 	}
 	for i, step := range p.Steps {
-		if n := crm.EncodedSize(step...); n > crm.MaxMutation {
+		if n := crm.EncodedSize(step...); n > crm.MaxEdit {
 			t.Errorf("step %d is %d bytes, over the mutation size limit", i, n)
 		}
 	}

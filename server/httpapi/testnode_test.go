@@ -159,7 +159,7 @@ func (n *testNode) Commit(_ context.Context, req crm.Request) (crm.Receipt, erro
 	n.now = n.now.Add(time.Second)
 	m := req.Mutation(testNodeID, testLineage)
 	m.Seq, m.HLC = n.seq+1, crm.NewHLC(n.now.UnixMilli())
-	if len(crm.AppendMutation(nil, m)) > crm.MaxMutation {
+	if len(crm.AppendMutation(nil, m)) > crm.MaxEdit {
 		return crm.Receipt{}, &crm.Error{Code: crm.CodeTooLarge, Message: "the edit is over 64 KiB"}
 	}
 	receipt := crm.Receipt{Node: testNodeID, Seq: m.Seq}

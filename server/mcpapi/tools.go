@@ -78,6 +78,9 @@ type projectionArgs struct {
 }
 
 func (a projectionArgs) projection() records.Projection {
+	if len(a.Fields) == 0 {
+		return records.Projection{Expand: "*", Truncate: app.PreviewBytes}
+	}
 	return records.Projection{Fields: strings.Join(a.Fields, ","), Expand: "*"}
 }
 

@@ -67,7 +67,7 @@ func referenceOf(s *crm.Schema, rec *crm.Record) reference {
 	stamp := rec.Cell(e.Blob.Hash).Stamp
 	ref := reference{id: id, territory: rec.Territory, author: stamp.Node, pending: stamp.Rev == crm.Pending, deleted: rec.Deleted}
 	ref.edited = rec.Stamp.Rev != crm.Pending && rec.Stamp.Rev > stamp.Rev
-	if !rec.Deleted && (e.Blob.Prefetch == 0 || rec.Value(e.Blob.Prefetch).Bool()) {
+	if !rec.Deleted && !e.Blob.OnDemand {
 		ref.priority = essential
 	}
 	return ref

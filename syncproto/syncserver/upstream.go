@@ -54,6 +54,9 @@ const (
 	MutationOverhead   = 3
 )
 
+// Any mutation fits in a Submission.
+const _ uint = MaxSubmissionBytes - MutationOverhead - crm.MaxMutation
+
 // countFitting returns how many of the mutations fit in one Submission, at least one.
 func countFitting(mutations [][]byte) int {
 	remaining := MaxSubmissionBytes

@@ -149,7 +149,6 @@ func mixedEmails(t *testing.T, n int) (messages [][]byte, files map[string][]byt
 			raw = id.ReplaceAll(raw, []byte("Message-ID: <same@wren.example>\r\n"))
 		case 15:
 			raw = bytes.Replace(raw, []byte("text/plain"), []byte("multipart/mixed; boundary=missing"), 1)
-			file = raw
 		}
 		messages, files[text] = append(messages, raw), file
 	}

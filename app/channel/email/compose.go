@@ -339,15 +339,16 @@ func addRecipients(v channel.Values, in api.NewEmail) error {
 
 func addText(v channel.Values, in api.NewEmail) error {
 	html := mailhtml.Sanitize(in.HTML)
+	text := cmp.Or(in.Text, mailhtml.ToText(html))
 	switch {
 	case strings.TrimSpace(in.Subject) == "" || strings.ContainsFunc(in.Subject, unicode.IsControl):
 		return app.Invalid("subject", "give a subject of one line")
 	case in.HTML != "" && in.Text != "":
 		return app.Invalid("text", "give either html or text")
-	case len(html) > maxHTML || len(in.Text) > maxText:
-		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: "the body is longer than 24 KiB of HTML or 16 KiB of text; shorten it, or attach it as a file"}
+	case !bodyFits(text, html):
+		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: "the text is too long; shorten it, or attach it as a file"}
 	}
-	v["subject"], v["html"], v["body"] = crm.TextValue(in.Subject), crm.TextValue(html), crm.TextValue(cmp.Or(in.Text, channel.Clip(mailhtml.ToText(html), maxText)))
+	v["subject"], v["html"], v["body"] = crm.TextValue(in.Subject), crm.TextValue(html), crm.TextValue(text)
 	return nil
 }
 

@@ -24,8 +24,6 @@ const CodeUnparsed crm.Code = "email_malformed"
 // Limits of an activity's fields, in bytes.
 const (
 	maxSubject    = 255
-	maxText       = 16 << 10
-	maxHTML       = 24 << 10
 	maxAddresses  = 4000
 	maxReferences = 2000
 	maxNote       = 1000
@@ -167,12 +165,6 @@ type file struct {
 	id crm.RecordID
 }
 
-// The names of the files that hold a body that is too long for its field. Their IDs are derived from these names.
-const (
-	htmlFile = "message.html"
-	textFile = "message.txt"
-)
-
 // addContent adds the body to v, and the files and what is missing from them to p.
 func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	m := p.message
@@ -188,18 +180,16 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 			p.files = append(p.files, file{mail.Attachment{Name: name, Data: data}, m.activity.Derive(key)})
 		}
 	}
-	v["body"] = crm.TextValue(channel.Clip(m.Text, maxText))
-	if len(m.HTML) > maxHTML {
-		attach(htmlFile, htmlFile, []byte(m.HTML))
-	} else if v["html"] = crm.TextValue(m.HTML); len(m.Text) > maxText {
-		attach(textFile, textFile, []byte(m.Text))
+	b := fitBody(m.Text, m.HTML)
+	v["body"], v["html"] = crm.TextValue(b.text), crm.TextValue(b.html)
+	if b.note != "" {
+		notes = append(notes, b.note)
 	}
 	if m.Problem != "" {
-		notes = append(notes, "This email may be incomplete ("+m.Problem+"). See original.eml.")
-		p.refusals = append(p.refusals, &crm.Error{Code: CodeUnparsed, Message: "it could not be read completely; see the original at the activity " + m.activity.String()})
-		attach("original", "original.eml", m.raw)
+		notes = append(notes, "This email may be incomplete ("+m.Problem+"). The original is on the mail server.")
+		p.refusals = append(p.refusals, &crm.Error{Code: CodeUnparsed, Message: "it could not be read completely; compare the activity " + m.activity.String() + " with the original on the mail server"})
 	}
-	for i, f := range m.Attachments {
+	for i, f := range slices.Concat(m.Attachments, b.images) {
 		attach(strconv.Itoa(i), f.Name, f.Data)
 	}
 	v["delivery_note"] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))

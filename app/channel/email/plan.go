@@ -167,6 +167,8 @@ func (p *planner) keepMissing(v channel.Values, existing *crm.Record) {
 		switch f := e.Field(name); {
 		case f == nil || f.Retired || f.Kind == crm.Link && name != "case" && !existing.Root.IsZero():
 			return true
+		case name == "html" && existing.Cell(e.Field("body").ID) != nil: // the text may have been edited
+			return true
 		case name == "delivery_note":
 			return value.Equal(existing.Value(f.ID))
 		case f.Kind == crm.Email: // an erasure may have removed it

@@ -187,7 +187,7 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 		return err
 	}
 	d.message = mail.Message{To: splitAddresses(get("recipients")), Cc: splitAddresses(get("copies")), Bcc: splitAddresses(get("blind_copies")), Origin: mail.Person,
-		References: strings.Fields(get("references").Str()), Subject: get("subject").Str(), Text: get("body").Str(), HTML: mailhtml.Sanitize(htmlOf(rd, r))}
+		References: strings.Fields(get("references").Str()), Subject: get("subject").Str(), Text: get("body").Str(), HTML: mailhtml.Sanitize(get("html").Str())}
 	m := &d.message
 	if m.HTML != "" {
 		m.Text = mailhtml.ToText(m.HTML)
@@ -225,7 +225,7 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 		return nil, cmp.Or(err, error(denied))
 	}
 	for _, f := range rd.Schema().EntityByID(r.Entity).Fields {
-		if c := r.Cell(f.ID); c != nil && slices.Contains(access.MessageContent, f.Name) && (isForeign(c.Stamp) || scoped.Schema().EntityByID(r.Entity).FieldByID(f.ID) == nil) {
+		if c := r.Cell(f.ID); c != nil && !c.Stamp.Derived() && slices.Contains(access.MessageContent, f.Name) && (isForeign(c.Stamp) || scoped.Schema().EntityByID(r.Entity).FieldByID(f.ID) == nil) {
 			return nil, denied
 		}
 	}

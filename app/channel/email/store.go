@@ -17,7 +17,7 @@ import (
 )
 
 // batchBytes limits the values of an edit with several messages.
-const batchBytes = crm.MaxMutation * 5 / 8
+const batchBytes = crm.MaxEdit * 5 / 8
 
 // store stores messages in order, and advances the cursor past them. If a rule or a plug-in rejects an edit, it finds
 // the message that is the cause, and stores as much of it as is allowed.
@@ -104,8 +104,7 @@ func (s *syncer) commit(ctx context.Context, plans []*plan) error {
 	}
 	for _, f := range last.files {
 		activity := last.message.activity
-		isBody := f.id == activity.Derive(htmlFile) || f.id == activity.Derive(textFile)
-		file := records.NewFile{ID: f.id, Name: f.Name, Content: f.Data, Prefetch: isBody}
+		file := records.NewFile{ID: f.id, Name: f.Name, Content: f.Data}
 		if err := s.Files.Put(ctx, s.call, app.Ref{Entity: "activity", ID: activity}, file); isRejection(err) {
 			last.refusals = append(last.refusals, refusal(err, "an attachment is only on the mail server"))
 		} else if err != nil {

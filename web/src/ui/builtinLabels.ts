@@ -21,7 +21,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Allocation", message: "Allocation" });
   i18n.t({ id: "label/Allocations", message: "Allocations" });
   i18n.t({ id: "label/Allow sign-in for users of sites", message: "Allow sign-in for users of sites" });
-  i18n.t({ id: "label/Always available offline", message: "Always available offline" });
   i18n.t({ id: "label/Amount", message: "Amount" });
   i18n.t({ id: "label/Amounts", message: "Amounts" });
   i18n.t({ id: "label/Annual revenue", message: "Annual revenue" });

@@ -21,7 +21,7 @@ export function useConversation(id: string): { entries: ConversationEntry[]; isL
   const latestQuery = (entity: string, sort: string) => ({
     queryKey: ["list", entity, "of", "case", id],
     queryFn: ({ signal }: { signal: AbortSignal }) =>
-      fetchPage(entity, { filter: `case == "${id}"`, sort, limit: 100, expand: "*" }, signal),
+      fetchPage(entity, { filter: `case == "${id}"`, sort, limit: 100, expand: "*", truncate: 16_384 }, signal),
   });
   const activities = useQuery(latestQuery("activity", "-at"));
   const messages = useQuery({ ...latestQuery("message", "-created_at"), enabled: useEntity("message") !== undefined });

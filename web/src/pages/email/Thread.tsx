@@ -24,7 +24,7 @@ export function Thread({ item, title }: { item: Item; title: string }) {
   const filter = `thread == ${quoted(String(item.thread))}`;
   const thread = useQuery({
     queryKey: ["list", "activity", "thread", item.thread],
-    queryFn: ({ signal }) => fetchPage("activity", { filter, sort: "-at", limit: 100 }, signal),
+    queryFn: ({ signal }) => fetchPage("activity", { filter, sort: "-at", limit: 100, truncate: 800 }, signal),
     enabled: Boolean(item.thread),
   });
   const others = thread.data?.items.filter((other) => other.id !== item.id) ?? [];

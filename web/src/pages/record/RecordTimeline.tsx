@@ -16,7 +16,8 @@ export function RecordTimeline({ entity, id }: { entity: string; id: string }) {
         entity === "opportunity"
           ? fetchPage("stage_change", { filter, sort: "-created_at", limit }, signal)
           : undefined;
-      const activities = await fetchPage("activity", { filter, sort: "-at", limit, expand: "contact,owner" }, signal);
+      const params = { filter, sort: "-at", limit, expand: "contact,owner", truncate: 16_384 };
+      const activities = await fetchPage("activity", params, signal);
       const toEvents = (
         entity: TimelineEvent["entity"],
         items: TimelineEvent["item"][],
