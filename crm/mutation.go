@@ -16,8 +16,11 @@ const (
 	MaxMutation = 255 << 10 // with them
 )
 
-// EditLimit returns the size in bytes that an encoded mutation with these ops may have.
-func EditLimit(s *Schema, ops []Op) int {
+// EditLimit returns the size in bytes that an encoded mutation with this intent and these ops may have.
+func EditLimit(s *Schema, intent string, ops []Op) int {
+	if intent == IntentRedact { // it also rewrites the copies of long texts, such as in review items
+		return MaxMutation
+	}
 	limit := MaxEdit
 	for i := range ops {
 		e := s.EntityByID(ops[i].Entity)

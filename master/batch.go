@@ -45,7 +45,7 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 			continue
 		}
 		raw := c.encode(b, req)
-		if limit := crm.EditLimit(b.schema, req.request.Ops); len(raw) > limit {
+		if limit := crm.EditLimit(b.schema, req.request.Intent, req.request.Ops); len(raw) > limit {
 			req.fail(&crm.Error{Code: crm.CodeTooLarge, Op: req.request.Intent, Message: fmt.Sprintf("the edit is %d bytes and the limit is %d; split it into smaller edits", len(raw), limit)})
 			continue
 		}

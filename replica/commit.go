@@ -310,7 +310,7 @@ func (w *writer) process(c *commit) (refusal, failure error) {
 // checkSize refuses an edit that is too large. A push cannot resume within an edit, so long text must not make it
 // larger on the wire than any other edit can be.
 func checkSize(w *writer, m *crm.Mutation, encoded []byte) error {
-	size, limit := w.sizeWithNumbers(m, encoded), crm.EditLimit(w.view.Schema(), m.Ops)
+	size, limit := w.sizeWithNumbers(m, encoded), crm.EditLimit(w.view.Schema(), m.Intent, m.Ops)
 	switch {
 	case size > limit:
 		message := fmt.Sprintf("the edit is %d bytes, over the limit of %d; split it into smaller edits", size, limit)
