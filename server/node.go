@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/analytics"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
+	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/plugin"
@@ -231,7 +232,7 @@ func (n *Node) open() error {
 		n.workflows.App = n.app
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{App: n.app, Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
 		n.queue.MaxRunning = n.env.Quota.Jobs
-		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(),
+		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(n.master.LastEditTime), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
 		n.registry.MustRegister(n.queue.Metrics())

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
 // submitForm posts from a page of another site, for a visitor at 203.0.113.host, and returns the resulting page.
@@ -78,13 +79,13 @@ func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 	master.awaitRecords(t, "case", 1)
 	passTime(5 * time.Second)
 	master.wantColumn(t, "lead", fmt.Sprintf(`owner == %q && rating == null && campaign != null && title == "Seen"`, owner), "last_name", "Alves", "Braga")
-	master.wantColumn(t, "lead", "", "consents", "news:email", "")
+	master.wantColumn(t, "lead", "", "consents", "", "")
 	master.wantColumn(t, "contact", "consents == null", "last_name", "Costa", "Dias", "Faria")
-	master.wantColumn(t, "consent", "withdrawn == null", "text", "Send me news.")
+	master.wantColumn(t, "consent", "withdrawn == null", "text")
 	master.wantColumn(t, "case", fmt.Sprintf(`queue == %q && contact == %q`, queue, withdrew), "subject", "Late")
 	master.wantColumn(t, "activity", fmt.Sprintf(`contact == %q`, withdrew), "form", "sales", "help")
 	wantCount(t, master, "activity", `kind == "web_form"`, 7)
-	master.wantColumn(t, "review", "", "message")
+	master.wantColumn(t, "review", "", "code", string(mail.CodeUnavailable)) // for the confirmation emails
 	return master
 }
 
@@ -116,8 +117,8 @@ func testFormBadInput(t *testing.T, n *testNode) {
 	}
 	n.wantRefusalCount(t, "flood", api.CodeRateLimited, 28)
 	wantCount(t, n, "lead", `last_name == "Flood"`, 12)
-	n.awaitRecords(t, "review", 0)
-	n.wantColumn(t, "review", "", "code", "rate_limited")
+	n.awaitRecords(t, "review", 1)
+	n.wantColumn(t, "review", "", "code", string(mail.CodeUnavailable), "rate_limited")
 
 	n.mustCreate(t, "web_form", api.Fields{"name": "callback", "title": "Call me", "form_fields": "phone"})
 	for _, number := range []string{"%2B4930901820", "030+901820", "%2B14155550142"} {

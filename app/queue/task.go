@@ -75,6 +75,11 @@ func (t Task) group() crm.RecordID {
 // JobID returns the ID of the job for the Work with a key.
 func (t Task) JobID(key string) crm.RecordID { return t.group().Derive(key) }
 
+// Spec describes the job with a key, for a Scanner that queues its jobs itself.
+func (t Task) Spec(key string, payload []byte, due time.Time) Spec {
+	return Spec{ID: t.JobID(key), Group: t.group(), Kind: t.Kind, Payload: payload, Due: due}
+}
+
 // keepScanning queues the task's work until ctx ends.
 func (t Task) keepScanning(ctx context.Context, c *app.Call) {
 	scan := t.NewScanner()
@@ -115,7 +120,7 @@ func (t Task) enqueue(ctx context.Context, c *app.Call, scan Scanner) error {
 		return err
 	}
 	for _, w := range work {
-		spec := Spec{ID: t.JobID(w.Key), Group: t.group(), Kind: t.Kind, Payload: w.payload(), Due: c.App.Now()}
+		spec := t.Spec(w.Key, w.payload(), c.App.Now())
 		if w.Key == "" {
 			spec.ID = c.App.NewID()
 		}

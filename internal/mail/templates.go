@@ -18,6 +18,7 @@ const (
 	PasswordReset Kind = "password-reset" // a user has forgotten their password
 	Welcome       Kind = "welcome"        // a customer is given portal access
 	SignIn        Kind = "sign-in"        // a customer requested a sign-in link
+	Consent       Kind = "consent"        // a visitor checked the consent box of a web form
 	Report        Kind = "report"         // a scheduled report is attached
 	Test          Kind = "test"           // an admin checks the mail server
 )

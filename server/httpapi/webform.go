@@ -36,6 +36,8 @@ func (s *Server) webFormRoutes() []route {
 func (s *Server) inboundRoutes() []route {
 	return []route{webPage(submitFormPattern, app.AuditDenials, s.serveForm), webPage("GET /forms/{name}", app.AuditDenials, s.serveForm),
 		webPage("GET /forms/form.css", app.AuditDenials, s.staticFileHandler("form.css", "text/css; charset=utf-8")),
+		webPage("GET "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
+		webPage("POST "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
 		webPage("POST /phone/{line}", app.AuditDenials, s.receiveCallEvent)}
 }
 
@@ -111,6 +113,30 @@ func (s *Server) submitForm(x *exchange, page *formPage) (err error) {
 		page.Problems, err = s.forms.Submit(x.ctx(), &x.call, page.Form, webform.Submission{Values: page.Values, Language: page.Language})
 		return err
 	})
+}
+
+// confirmConsent shows the consent on GET, because link scanners open every link, and records it on POST.
+func (s *Server) confirmConsent(x *exchange, r *http.Request) error {
+	status, action := http.StatusOK, webform.OpenLink
+	if r.Method == http.MethodPost {
+		action = webform.Confirm
+	}
+	link, err := action(x.ctx(), s.cfg.App, r.PathValue("token"))
+	if crm.CodeOf(err) == crm.CodeNotFound {
+		status = http.StatusNotFound
+	} else if err != nil {
+		s.log.WarnContext(x.ctx(), "failed to confirm a consent", "error", err)
+		status = http.StatusServiceUnavailable
+	}
+	texts := web.SignInTexts(web.PreferredLanguages(link.Language, r.Header.Get("Accept-Language"))...)
+	x.Header().Set("Content-Type", "text/html; charset=utf-8")
+	x.WriteHeader(status)
+	return pageTemplates.ExecuteTemplate(x, "consent.html", struct {
+		*web.Texts
+		Company string
+		Link    webform.Link
+		Status  int
+	}{texts, s.brand(x.ctx()).Name, link, status})
 }
 
 // A formInput is a field as form.html shows it.

@@ -6,6 +6,7 @@ import { expect, onTestFinished } from "vitest";
 import { checkState, removeAfterTest } from "./automation";
 import { holdRequests, newPageAt, signIn, test } from "./browser";
 import { startCluster } from "./cluster";
+import { MailCatcher } from "./mail";
 
 const click = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
 const heading = (page: Page, name: string) => page.getByRole("heading", { name, level: 1 }).waitFor();
@@ -140,6 +141,12 @@ test("a form on another site creates a lead, in a frame and as plain HTML", asyn
   await frame.getByLabel("Send me offers.").check();
   await frame.getByRole("button", { name: "Send" }).click();
   await frame.getByText("Thank you.").waitFor();
+  expect(await cluster.list("m2", "lead", `last_name == "Framewell" && consents == null`)).toHaveLength(1);
+  const { text } = await new MailCatcher(cluster).waitFor("framewell@example.com", "Confirm your consent");
+  await visitor.goto(new URL(/\/forms\/confirm\/[\w-]+/.exec(text)?.[0] ?? "", admin.url()).href);
+  await checkState(visitor, "web-form-consent");
+  await click(visitor, "Confirm your consent");
+  await visitor.getByText("You have confirmed your consent.").waitFor();
   expect(await cluster.list("m2", "lead", `last_name == "Framewell"`)).toMatchObject([{ consents: "offers:email" }]);
 
   await admin.reload();

@@ -24,7 +24,6 @@ type entry struct {
 	values    map[crm.EntityID]channel.Values
 	text      string      // all values with their labels
 	consents  bool        // the box was checked
-	optedOut  bool        // the owner of the email address has opted out before
 	trialLead *crm.Record // the lead as the form's author would create it; may be nil
 }
 
@@ -94,12 +93,9 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 		}
 		activity["case"] = create(catalog.Case, channel.Values{"contact": activity["contact"], "owner": owner, "queue": queue, "origin": crm.ChoiceValue("Web")})
 	}
-	switch {
-	case e.consents && e.optedOut:
-		activity["body"] = crm.TextValue(e.text + "\nThe consent box was checked, but this address has opted out. Confirm with the person before you record a consent.")
-	case e.consents:
-		create(catalog.Consent, channel.Values{"contact": activity["contact"], "lead": activity["lead"], "purpose": f.setting("consent_purpose"), "given": crm.InstantValue(e.at),
-			"source": crm.TextValue("Web form " + f.Name), "text": crm.TextValue(f.ConsentText), "text_version": crm.TextValue(f.ConsentVersion())})
+	if e.consents {
+		activity["sender"] = crm.EmailValue(e.email())
+		activity["body"] = crm.TextValue(e.text + "\nThe consent box was checked. The consent is recorded once it is confirmed by email.")
 	}
 	req.Ops = append(req.Ops, activity.Create(rd, catalog.Activity, id))
 	return nil
@@ -148,29 +144,6 @@ func (e *entry) findPerson(rd *store.Reader) (*crm.Record, error) {
 		}
 	}
 	return nil, nil
-}
-
-// hasOptedOut reports whether a contact or lead with the email address has opted out of email, or has withdrawn a consent
-// for the form's purpose. A new consent would override the withdrawal, and anyone can enter the address.
-func (e *entry) hasOptedOut(rd *store.Reader) (bool, error) {
-	if !e.consents {
-		return false, nil
-	}
-	consents, purpose := rd.Schema().EntityByID(catalog.Consent), crm.FoldText(e.form.setting("consent_purpose").Str())
-	for _, name := range []string{"contact", "lead"} {
-		people := rd.Schema().Entity(name)
-		for person, err := range rd.Having(people, people.Field("email"), crm.EmailValue(e.email())) {
-			if err != nil || channel.Get(rd, person, "has_opted_out_of_email").Bool() {
-				return true, err
-			}
-			for c, err := range rd.Children(crm.Child{Entity: consents, Field: consents.Field(name)}, person.ID) {
-				if err != nil || !channel.Get(rd, c, "withdrawn").IsNull() && crm.FoldText(channel.Get(rd, c, "purpose").Str()) == purpose {
-					return true, err
-				}
-			}
-		}
-	}
-	return channel.Suppressed(rd, e.email())
 }
 
 // authorTerritory returns the default territory of the form's author, or Null if the node chooses the territory.

@@ -165,9 +165,11 @@ func (s *Service) store(ctx context.Context, a *app.App, e *entry) error {
 	}
 	match := try(true) == nil
 	person := crm.ImportedID(crm.FoldCase(e.email()))
-	return s.writer.Write(ctx, a, app.Caller{Actor: "form:" + e.form.Name, Channel: app.WebForm}, person, func(rd *store.Reader, req *crm.Request) error {
+	call, id := formCall(a, e.form.Name), e.id(e.at)
+	err := s.writer.Write(ctx, a, call.Caller, person, func(rd *store.Reader, req *crm.Request) error {
 		for _, at := range []time.Time{e.at, e.at.Add(-time.Hour)} {
 			if stored, err := rd.Record(catalog.Activity, e.id(at)); stored != nil || err != nil {
+				id = e.id(at)
 				return err
 			}
 		}
@@ -175,9 +177,18 @@ func (s *Service) store(ctx context.Context, a *app.App, e *entry) error {
 		if err != nil {
 			return err
 		}
-		if e.optedOut, err = e.hasOptedOut(rd); err != nil {
-			return err
+		if e.consents {
+			err = scoped.PrecheckOps([]crm.Op{{Kind: crm.OpCreate, Entity: catalog.Consent}})
 		}
-		return e.build(scoped, req, e.id(e.at), match)
+		return cmp.Or(err, e.build(scoped, req, id, match))
 	})
+	if err != nil || !e.consents {
+		return err
+	}
+	return requestConsent(ctx, call, e, id)
+}
+
+// formCall returns the Call for the edits of the named form.
+func formCall(a *app.App, name string) *app.Call {
+	return &app.Call{App: a, Caller: app.Caller{Actor: "form:" + name, Channel: app.WebForm}, Consistency: app.Local}
 }

@@ -1,0 +1,134 @@
+package webform
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// ConfirmPath is followed by a token in the URL of a confirmation link.
+const ConfirmPath = "/forms/confirm/"
+
+const (
+	// linkLifetime is stated in the email. The queue keeps the link's job for longer.
+	linkLifetime = 7 * 24 * time.Hour
+	secretBytes  = 32
+)
+
+var errBadLink = &crm.Error{Code: crm.CodeNotFound, Item: "token", Message: "the confirmation link is incomplete or has expired; send the form again"}
+
+// digestOf binds a link to the address that it was sent to. It reveals neither.
+func digestOf(secret []byte, address string) string {
+	return fmt.Sprintf("%x", sha256.Sum256(slices.Concat(secret, []byte(crm.FoldCase(address)))))
+}
+
+func (c confirmation) consentID() crm.RecordID { return crm.RecordID{}.Derive("consent " + c.Digest) }
+
+// A Link is a valid confirmation link.
+type Link struct {
+	Text, Language string // of the consent
+	Confirmed      bool
+
+	confirmation confirmation
+	person       *crm.Record
+	address      string
+}
+
+func parseLink(rd *store.Reader, token string, now time.Time) (Link, error) {
+	b, err := base64.RawURLEncoding.DecodeString(token)
+	if err != nil || len(b) != len(crm.RecordID{})+secretBytes {
+		return Link{}, errBadLink
+	}
+	job, err := rd.Record(crm.EntityQueuedJob, crm.RecordID(b))
+	if job == nil || (queue.Job{Record: job}).Kind() != consentJobKind {
+		return Link{}, cmp.Or(err, error(errBadLink))
+	}
+	c := confirmationOf(job)
+	person, address, err := c.visitor(rd)
+	matches := subtle.ConstantTimeCompare([]byte(digestOf(b[len(job.ID):], address)), []byte(c.Digest)) == 1
+	if person == nil || !matches || now.After(c.Expires) {
+		return Link{}, cmp.Or(err, error(errBadLink))
+	}
+	consent, err := rd.Record(catalog.Consent, c.consentID())
+	return Link{c.Text, c.Language, consent != nil, c, person, address}, err
+}
+
+// OpenLink returns what a link asks for, and changes nothing. The error has crm.CodeNotFound unless this node is a master
+// and the token is valid.
+func OpenLink(ctx context.Context, a *app.App, token string) (l Link, err error) {
+	err = queue.Read(ctx, formCall(a, ""), func(rd *store.Reader) error {
+		l, err = parseLink(rd, token, a.Now())
+		return err
+	})
+	return l, err
+}
+
+// Confirm records the consent of a link and ends the opt-outs of its address. A link takes effect once. The errors are
+// those of [OpenLink] and of app.App.Write.
+func Confirm(ctx context.Context, a *app.App, token string) (Link, error) {
+	link, err := OpenLink(ctx, a, token)
+	if err != nil {
+		return link, err
+	}
+	c := link.confirmation
+	err = queue.EditCurrent(ctx, formCall(a, c.Form), crm.IntentInboundPrefix+"form", func(rd *store.Reader, req *crm.Request) error {
+		l, err := parseLink(rd, token, a.Now())
+		if err != nil || l.Confirmed {
+			return err
+		}
+		v := channel.Values{"purpose": crm.TextValue(c.Purpose), "text": crm.TextValue(c.Text), "text_version": crm.TextValue(c.Version),
+			"given": crm.InstantValue(a.Now()), "source": crm.TextValue("Web form " + c.Form + ", confirmed by email")}
+		v[rd.Schema().EntityByID(l.person.Entity).Name] = crm.LinkValue(l.person.ID)
+		req.Ops = append(req.Ops, v.Create(rd, catalog.Consent, c.consentID()))
+		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: catalog.Consent, Record: c.consentID()})
+		return endOptOuts(rd, req, l.address)
+	})
+	link.Confirmed = err == nil
+	return link, err
+}
+
+// endOptOuts reverses an unsubscription. An address that bounced, or that staff have suppressed, stays on the list.
+func endOptOuts(rd *store.Reader, req *crm.Request, address string) error {
+	const optOut = "has_opted_out_of_email"
+	for _, entity := range []crm.EntityID{catalog.Contact, catalog.Lead, catalog.Suppression} {
+		found, err := withAddress(rd, entity, address)
+		if err != nil {
+			return err
+		}
+		for _, r := range found {
+			if isUnsubscription(rd, r) {
+				queue.Delete(rd, req, r)
+			} else if channel.Get(rd, r, optOut).Bool() {
+				req.Ops = append(req.Ops, channel.Values{optOut: crm.BoolValue(false)}.Patch(rd, r))
+			}
+		}
+	}
+	return nil
+}
+
+func isUnsubscription(rd *store.Reader, r *crm.Record) bool {
+	return r.Entity == catalog.Suppression && channel.Get(rd, r, "reason").Str() == "unsubscribed"
+}
+
+func withAddress(rd *store.Reader, entity crm.EntityID, address string) (out []*crm.Record, err error) {
+	e := rd.Schema().EntityByID(entity)
+	for r, err := range rd.Having(e, e.Field("email"), crm.EmailValue(address)) {
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, r)
+	}
+	return out, nil
+}

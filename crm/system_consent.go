@@ -1,0 +1,15 @@
+package crm
+
+// EntityConsentRequest asks the masters to email a confirmation link to a visitor who checked the consent box of a web
+// form. It holds no personal data. See docs/internals/design/0046-phone-and-web-forms.md.
+const EntityConsentRequest EntityID = 90
+
+// ConsentRequestTerms is the only field of a consent request. It is JSON: the submission's ID and what the form asked.
+const ConsentRequestTerms FieldID = 16
+
+func consentRequestEntity() *Entity {
+	terms := field(ConsentRequestTerms, "terms", "Terms", Text).with(maxBytes(16 << 10))
+	e := queueEntity(EntityConsentRequest, "consent_request", "Consent request", nil, terms)
+	e.Home, e.Scope = HomeRoot, ScopeTerritory
+	return e
+}
