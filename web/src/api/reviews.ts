@@ -98,9 +98,24 @@ export const useBreakGlassAction = () =>
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "break_glass"] }),
   });
 
+// useOrderApproval decides on an order, unless its shortfall is no longer the one that the user saw.
 export const useOrderApproval = () =>
   useMutation({
     mutationFn: ({ order, approval, reason }: { order: Item; approval: "approved" | "refused"; reason: string }) =>
-      callApi("PATCH", `order/${order.id}`, { body: { approval, approval_reason: reason || null } }),
+      callApi("POST", "mutations", {
+        body: {
+          intent: approval === "approved" ? "order.approve" : "order.reject",
+          ops: [
+            {
+              op: "patch",
+              entity: "order",
+              record: order.id,
+              etag: order.etag,
+              fields: { approval, approval_reason: reason || null },
+            },
+          ],
+          guards: [{ kind: "equals", entity: "order", record: order.id, field: "shortfall", value: order.shortfall }],
+        },
+      }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "order"] }),
   });
