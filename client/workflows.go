@@ -88,9 +88,9 @@ func (w WorkflowRuns) Start(ctx context.Context, name, record string) error {
 	return w.c.Do(ctx, "POST", path("workflows", name, "start"), api.WorkflowStart{Record: record}, nil)
 }
 
-// Decide answers the approval request of a run. decision is approved or rejected.
-func (w WorkflowRuns) Decide(ctx context.Context, run, decision string) error {
-	return w.c.Do(ctx, "POST", path("workflow-runs", run, "decision"), api.WorkflowDecision{Decision: decision}, nil)
+// Decide answers the approval request of a run. The error has crm.CodeConflict if the values have changed.
+func (w WorkflowRuns) Decide(ctx context.Context, run string, decision api.WorkflowDecision) error {
+	return w.c.Do(ctx, "POST", path("workflow-runs", run, "decision"), decision, nil)
 }
 
 // Stop stops a run.

@@ -6,6 +6,8 @@ const (
 	EntityWorkflowVersion EntityID = 84 // shared, so that branches can check approvers
 	EntityWorkflowState   EntityID = 85 // one per workflow, kept apart because it changes often
 	EntityWorkflowRequest EntityID = 86 // a button press or an approval decision that the masters have yet to process
+
+	EntityWorkflowApproval EntityID = 96 // the latest approval of a record in a workflow, which outlives its run
 )
 
 // MaxWorkflowDepth is the longest chain of runs in which each is triggered by an edit of the one before.
@@ -28,11 +30,18 @@ const (
 
 // Fields of a workflow request.
 const (
-	RequestWorkflow FieldID = 16 // ID
-	RequestRecord   FieldID = 17 // ID
-	RequestRun      FieldID = 18 // ID of the run that waits for a decision; empty for a button
-	RequestStep     FieldID = 19 // path of the approval step
-	RequestApproved FieldID = 20
+	RequestWorkflow    FieldID = 16 // ID
+	RequestRecord      FieldID = 17 // ID
+	RequestRun         FieldID = 18 // ID of the run that waits for a decision; empty for a button
+	RequestStep        FieldID = 19 // path of the approval step
+	RequestApproved    FieldID = 20
+	RequestFingerprint FieldID = 21 // of the values that the approver saw
+)
+
+// Fields of a workflow approval.
+const (
+	ApprovalWorkflow FieldID = 16 // ID
+	ApprovalCoverage FieldID = 17 // JSON without field values; empty: the approval no longer applies
 )
 
 func workflowEntities() []*Entity {
@@ -44,11 +53,14 @@ func workflowEntities() []*Entity {
 	workflow.Home, workflow.Fields = HomeShared, append(append(workflow.Fields, version()...), field(WorkflowDisabled, "disabled", "Disabled", Text))
 	request := queueEntity(EntityWorkflowRequest, "workflow_request", "Workflow request", nil,
 		short(RequestWorkflow, "workflow", "Workflow").with(indexed), short(RequestRecord, "record", "Record").with(indexed),
-		short(RequestRun, "run", "Run"), short(RequestStep, "step", "Step"), field(RequestApproved, "approved", "Approved", Bool))
+		short(RequestRun, "run", "Run"), short(RequestStep, "step", "Step"), field(RequestApproved, "approved", "Approved", Bool),
+		short(RequestFingerprint, "fingerprint", "Fingerprint"))
 	request.Home, request.Scope = HomeRoot, ScopeTerritory
 	versions := queueEntity(EntityWorkflowVersion, "workflow_version", "Workflow version", nil, version()...)
 	versions.Home = HomeShared
-	return []*Entity{workflow, versions,
+	approvals := queueEntity(EntityWorkflowApproval, "workflow_approval", "Workflow approval", nil,
+		short(ApprovalWorkflow, "workflow", "Workflow").with(indexed), field(ApprovalCoverage, "coverage", "Coverage", Text))
+	return []*Entity{workflow, versions, approvals,
 		queueEntity(EntityWorkflowState, "workflow_state", "Workflow state", nil, field(WorkflowCursorRev, "cursor_rev", "Cursor revision", Integer),
 			field(WorkflowCursorIndex, "cursor_index", "Cursor index", Integer), field(WorkflowTurns, "turns", "Turns", Text)), request}
 }

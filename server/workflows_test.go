@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 func (n *testNode) applyWorkflow(t *testing.T, text string) api.Workflow {
@@ -129,7 +130,7 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 		if !runA.Approval.CanDecide || runB.Approval.CanDecide || runA.Approval.Subject != "Promote Alves?" {
 			t.Errorf("got %+v for the manager and %+v for sales", runA.Approval, runB.Approval)
 		}
-		wantCode(sales.WorkflowRuns().Decide(ctx, runA.ID, "approved"), crm.CodeForbidden)
+		wantCode(sales.WorkflowRuns().Decide(ctx, runA.ID, api.WorkflowDecision{Decision: "approved"}), crm.CodeForbidden)
 		wantCode(sales.WorkflowRuns().Start(ctx, "ask", a), crm.CodeConflict)
 
 		// Runs keep their version.
@@ -141,12 +142,12 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 
 		// Both are approved offline, but head office receives a rejection of the second first.
 		master.stop()
-		must(t, manager.WorkflowRuns().Decide(ctx, runA.ID, "approved"))
-		must(t, manager.WorkflowRuns().Decide(ctx, runB.ID, "approved"))
+		must(t, manager.WorkflowRuns().Decide(ctx, runA.ID, api.WorkflowDecision{Decision: "approved"}))
+		must(t, manager.WorkflowRuns().Decide(ctx, runB.ID, api.WorkflowDecision{Decision: "approved"}))
 		branch.stop()
 		master = startNode(t, master.settings)
 		eventually(t, master.app.Ready)
-		must(t, managerAtMaster.WorkflowRuns().Decide(ctx, runB.ID, "rejected"))
+		must(t, managerAtMaster.WorkflowRuns().Decide(ctx, runB.ID, api.WorkflowDecision{Decision: "rejected"}))
 		awaitRuns(t, master.api, "lead", b, "ask done approval:rejected notify")
 		branch = startNode(t, branch.settings)
 		awaitRuns(t, sales, "lead", a, "ask done approval:approved update")
@@ -401,7 +402,7 @@ func TestWorkflow_ApprovalFollowsTheRecordAndTheRoles(t *testing.T) {
 			t.Errorf("got %+v, want the current values for the new approver", run.Approval)
 		}
 		master.mustPatch(t, "user", user, api.Fields{"roles": []string{"auditor"}})
-		if err := manager.WorkflowRuns().Decide(t.Context(), run.ID, "approved"); crm.CodeOf(err) != crm.CodeForbidden {
+		if err := manager.WorkflowRuns().Decide(t.Context(), run.ID, api.WorkflowDecision{Decision: "approved"}); crm.CodeOf(err) != crm.CodeForbidden {
 			t.Errorf("approval by a former manager: got %v, want forbidden", err)
 		}
 		must(t, master.api.Do(t.Context(), "DELETE", "/api/v1/contact/"+survivor, nil, nil))
@@ -411,6 +412,7 @@ func TestWorkflow_ApprovalFollowsTheRecordAndTheRoles(t *testing.T) {
 
 func TestWorkflow_PastDateFiresWhenTheConditionIsMet(t *testing.T) {
 	w := newWebhookTest(t)
+	w.mustPatch(t, "permission", catalog.PermissionID("service", "account").String(), api.Fields{"read": "none"})
 	w.applyWorkflow(t, `{name: copy, entity: account, trigger: {type: date, field: created_at, offset: -1d, condition: annual_revenue > 0},
 		steps: [{type: update, set: {shipping_address: "{{ billing_address }}", description: "{{ annual_revenue / 3 }}"}}]}`)
 	id := w.mustCreate(t, "account", api.Fields{"name": "Borealis", "billing_address": map[string]string{"city": "Oslo", "country": "Norway"}})

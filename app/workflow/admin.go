@@ -312,7 +312,7 @@ func stop(rd *store.Reader, req *crm.Request, j queue.Job, now time.Time) error 
 	return completeTasks(rd, req, j.ID, payloadOf[runState](j))
 }
 
-// Remove stops a workflow and deletes it with its versions and runs. If it fails partway, it can be repeated.
+// Remove stops a workflow and deletes it with its versions, runs and approvals. If it fails partway, it can be repeated.
 func Remove(ctx context.Context, c *app.Call, in ByName) (none app.None, err error) {
 	var id crm.RecordID
 	if _, err = Stop(ctx, c, in); err == nil {
@@ -331,6 +331,13 @@ func Remove(ctx context.Context, c *app.Call, in ByName) (none app.None, err err
 			}
 			for n := 1; n <= w.version() && len(req.Ops) < opsPerEdit; n++ {
 				remove(crm.EntityWorkflowVersion, versionID(w.ID, n))
+			}
+			approvals := rd.Schema().EntityByID(crm.EntityWorkflowApproval)
+			for r, readErr := range rd.Having(approvals, approvals.FieldByID(crm.ApprovalWorkflow), crm.TextValue(w.ID.String())) {
+				if err = cmp.Or(err, readErr); err != nil || len(req.Ops) == opsPerEdit {
+					break
+				}
+				queue.Delete(rd, req, r)
 			}
 			if more = len(req.Ops) == opsPerEdit; !more {
 				remove(crm.EntityWorkflowState, stateID(w.ID))

@@ -70,6 +70,8 @@ type program struct {
 	offset    duration
 	schedule  cron.Schedule
 	steps     map[string]*step // by path
+
+	hasApproval bool
 }
 
 // A step is a compiled api.WorkflowStep.
@@ -84,6 +86,7 @@ type step struct {
 	subject, body template
 	duration      duration
 	condition     *rule.Expr
+	coverage      coverage // of an approval
 }
 
 // A compiler keeps the first error, so that its methods need not return one.
@@ -106,6 +109,11 @@ func compile(schema *crm.Schema, d api.WorkflowDefinition) (*program, error) {
 	c.compileTrigger(d.Trigger)
 	c.compileSteps(d.Steps, "", "")
 	c.require(len(c.steps) <= maxSteps, "steps", "a workflow can have at most %d steps; split it", maxSteps)
+	for _, s := range c.steps {
+		if s.Type == "approval" && c.err == nil {
+			s.coverage, c.hasApproval = c.coverageOf(s), true
+		}
+	}
 	return c.program, c.err
 }
 

@@ -102,19 +102,27 @@ func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 	}
 	s := p.steps[state.Step]
 	a.Call.Caller, a.Intent = p.caller(), "workflow."+s.Type
+	outdated := false
 	switch s.Type {
 	case "assign":
 		e.assigning.Lock()
 		defer e.assigning.Unlock()
 	case "email":
-		if err := sendEmails(ctx, a); err != nil {
+		if outdated, err = sendEmails(ctx, a); err != nil {
 			return err
 		}
 	}
 	return a.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		x, err := loadExecution(rd, req, a.Job, a.Call.App.Now())
+		if err == nil && s.Type != "email" { // an email that was sent must be logged
+			outdated, err = isOutdated(x)
+		}
 		if err != nil {
 			return queue.Result{}, err
+		}
+		if outdated {
+			err = startOver(x)
+			return queue.Result{Payload: queue.JSON(x.state)}, err
 		}
 		until, err := x.execute(ctx, e.Plugins)
 		return queue.Result{Payload: queue.JSON(x.state), ContinueAt: until, Running: until.IsZero() && x.state.Step != ""}, err
@@ -146,5 +154,6 @@ func loadExecution(rd *store.Reader, req *crm.Request, j queue.Job, now time.Tim
 		return nil, cmp.Or(err, stepError("the record was deleted; to continue, restore it and retry the run"))
 	}
 	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardExists, Entity: r.Entity, Record: r.ID})
-	return &execution{scope: p.scope(rd, r, now), req: req, name: p.Name, workflow: j.Group(), run: j.ID, state: &state, step: p.steps[state.Step]}, nil
+	return &execution{scope: p.scope(rd, r, now), req: req, program: p, started: startOf(j),
+		workflow: j.Group(), run: j.ID, state: &state, step: p.steps[state.Step]}, nil
 }

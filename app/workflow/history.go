@@ -145,6 +145,11 @@ func describeRuns(c *app.Call, v viewer, jobs []*crm.Record) ([]api.WorkflowRun,
 		} else if v.scoped.Restricted() {
 			continue
 		}
+		if run.Approval != nil {
+			for _, value := range run.Approval.Values {
+				c.Disclose(value.Entity, parseID(value.Record))
+			}
+		}
 		out = append(out, run)
 	}
 	return out, nil
@@ -161,7 +166,8 @@ func describeRun(v viewer, j queue.Job) (api.WorkflowRun, error) {
 	out.Workflow, out.Label, out.Entity = d.Name, cmp.Or(d.Label, d.Name), d.Entity
 	if n := len(job.Attempts); n > 0 {
 		last := job.Attempts[n-1]
-		if out.Error = last.Error; out.Error != "" && last.Node != 0 && v.scoped.Restricted() { // a step's error may name hidden fields
+		mayHaveValues := last.Node != 0 || strings.HasPrefix(last.Error, conditionFailed)
+		if out.Error = last.Error; out.Error != "" && mayHaveValues && v.scoped.Restricted() {
 			out.Error = "step " + state.Step + " failed; an administrator can see the cause"
 		}
 	}
@@ -200,9 +206,13 @@ func describeApproval(v viewer, j queue.Job, state runState, out *api.WorkflowRu
 		out.Approval.Approvers = append(out.Approval.Approvers, name)
 	}
 	// The subject has the current values that the viewer may see. The task's could be outdated or edited.
-	x.rd = v.scoped
-	if x.record, err = v.scoped.FilterRecord(x.record); x.record != nil {
-		out.Approval.Subject, err = x.render(x.step.subject, x.display)
+	a := out.Approval
+	if a.Subject, a.Body, err = renderFor(v.scoped, x); err != nil {
+		return err
+	}
+	r, err := reviewOf(v, x)
+	if a.Fingerprint = r.fingerprint; err == nil {
+		a.Values, err = r.values(state.Since, x.program.Name)
 	}
 	return err
 }

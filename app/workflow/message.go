@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
@@ -53,17 +53,41 @@ func activityDefaults(s scope) (queue.Values, error) {
 	return activityValues(s.rd, named), nil
 }
 
-// addMessage creates one of up to count activities with the step's subject and body.
-func addMessage(x *execution, kind, key string, count int, named map[string]crm.Value) crm.Op {
-	named["kind"], named["subject"], named["body"] = crm.ChoiceValue(kind), crm.TextValue(x.subject), crm.TextValue(clip(x.body, maxBodyBytes/count))
-	return x.create(x.rd.Schema().EntityByID(catalog.Activity), effectID(x.run, x.step.path, key), activityValues(x.rd, named))
+// A message describes an activity that a step creates.
+type message struct {
+	kind, key     string // see effectID for the key
+	subject, body template
 }
 
-// notify adds a note that mentions the recipients. Those who cannot read another user's note get their own.
+func (s *step) message(kind, key string) message { return message{kind, key, s.subject, s.body} }
+
+// labeled returns the step's subject after a label.
+func (s *step) labeled(label string) template {
+	return slices.Concat(template{{text: label + ": "}}, s.subject)
+}
+
+// add creates one of up to count activities, without the values that some of its readers may not see.
+func (m message) add(x *execution, count int, named map[string]crm.Value) error {
+	e := x.rd.Schema().EntityByID(catalog.Activity)
+	named["kind"] = crm.ChoiceValue(m.kind)
+	draft, err := draftOf(x, e, activityValues(x.rd, named))
+	subject, subjectErr := audienceOfCell(x.scope, cell{e, e.Field("subject"), draft}).render(x.scope, m.subject)
+	body, bodyErr := audienceOfCell(x.scope, cell{e, e.Field("body"), draft}).render(x.scope, m.body)
+	named["subject"], named["body"] = crm.TextValue(subjectLine(subject)), crm.TextValue(clip(body, maxBodyBytes/count))
+	x.subject, x.body = subjectLine(subject), body // for a dry run
+	x.req.Ops = append(x.req.Ops, x.createOp(e, effectID(x.run, x.step.path, m.key), activityValues(x.rd, named)))
+	return cmp.Or(err, subjectErr, bodyErr)
+}
+
 func notify(x *execution) (result string, err error) {
 	if len(x.to) == 0 {
 		return resultNoRecipient, nil
 	}
+	return "", mention(x, x.step.message("note", ""))
+}
+
+// mention adds a note that mentions the recipients. Those who cannot read another user's note get their own.
+func mention(x *execution, m message) error {
 	owner := func(r recipient) map[string]crm.Value {
 		return map[string]crm.Value{"owner": crm.LinkValue(r.record.ID)}
 	}
@@ -73,7 +97,7 @@ func notify(x *execution) (result string, err error) {
 	for _, r := range x.to {
 		noteOwner := r
 		if ok, err := r.canRead(x.scope, shared); err != nil {
-			return "", err
+			return err
 		} else if ok {
 			noteOwner = x.to[0]
 		}
@@ -82,74 +106,9 @@ func notify(x *execution) (result string, err error) {
 	for r, users := range mentions {
 		note := owner(r)
 		note["mentions"] = crm.ChoicesValue(users...)
-		addMessage(x, "note", r.record.ID.String(), len(mentions), note)
-	}
-	return "", nil
-}
-
-// An approval is the state of an approval step.
-type approval struct {
-	Users    []string  `json:"users"` // IDs of the users who have a task
-	Until    time.Time `json:"until"`
-	Decision string    `json:"decision,omitempty"`
-	By       string    `json:"by,omitempty"`
-}
-
-var outcomeLabels = map[string]string{resultApproved: "Approved", resultRejected: "Rejected", resultExpired: "Expired"}
-
-// awaitApproval makes sure that each current approver has an open task. Later it completes the tasks and notifies the
-// record's owner of the outcome. The result is "" until then.
-func awaitApproval(x *execution) (result string, err error) {
-	a := cmp.Or(x.state.Approval, &approval{Until: x.step.duration.after(x.now).UTC().Truncate(time.Millisecond)})
-	switch {
-	case a.Decision != "" || !x.now.Before(a.Until):
-		result = cmp.Or(a.Decision, resultExpired)
-		// A completed task alone would look like an approval.
-		x.subject, x.body = clip(outcomeLabels[result]+": "+x.subject, maxSubjectBytes), a.By
-		note := map[string]crm.Value{}
-		if owner := fieldValue(x.rd, x.record, "owner"); !owner.IsNull() {
-			note["mentions"] = crm.ChoicesValue(owner.String())
-		}
-		addMessage(x, "note", "outcome", 1, note)
-		return result, completeTasks(x.rd, x.req, x.run, *x.state)
-	case len(x.to) == 0:
-		return "", stepError("no approver is an active user who can read the record; add one")
-	}
-	former := a.Users
-	a.Users, x.state.Approval = nil, a
-	for _, r := range x.to {
-		user := r.record.ID.String()
-		id := effectID(x.run, x.step.path, user)
-		a.Users, former = append(a.Users, user), slices.DeleteFunc(former, func(u string) bool { return u == user })
-		if exists, err := setTaskDone(x.rd, x.req, id, false); err != nil {
-			return "", err
-		} else if !exists {
-			addMessage(x, "task", user, len(x.to), map[string]crm.Value{"owner": crm.LinkValue(r.record.ID), "due_date": crm.DateValue(x.now),
-				"external_id": crm.TextValue(taskKeyPrefix + x.run.String() + "/" + id.String()[:8])})
-		}
-	}
-	return "", completeTasks(x.rd, x.req, x.run, runState{Step: x.step.path, Approval: &approval{Users: former}})
-}
-
-// setTaskDone completes or reopens a task, unless it is deleted.
-func setTaskDone(rd *store.Reader, req *crm.Request, id crm.RecordID, done bool) (exists bool, err error) {
-	task, err := rd.Record(catalog.Activity, id)
-	if task != nil && !task.Deleted && fieldValue(rd, task, "done").Bool() != done {
-		queue.Update(rd, req, task, activityValues(rd, map[string]crm.Value{"done": crm.BoolValue(done)}))
-	}
-	return task != nil, err
-}
-
-// taskKeyPrefix starts the external ID of an approval task, and is followed by the ID of its run.
-const taskKeyPrefix = "approval/"
-
-// completeTasks marks the open tasks of a run's approval, if it has one, as done.
-func completeTasks(rd *store.Reader, req *crm.Request, run crm.RecordID, state runState) error {
-	if state.Approval == nil {
-		return nil
-	}
-	for _, user := range state.Approval.Users {
-		if _, err := setTaskDone(rd, req, effectID(run, state.Step, user), true); err != nil {
+		own := m
+		own.key += r.record.ID.String()
+		if err := own.add(x, len(mentions), note); err != nil {
 			return err
 		}
 	}
@@ -170,20 +129,53 @@ func mailKey(run crm.RecordID, r recipient) string {
 	return run.Derive(crm.FoldCase(r.address)).String()[:8]
 }
 
-// sendEmails sends the current step's email to each recipient at most once. It saves the recipient before it contacts
-// the mail server, and removes it again only if the email was certainly not accepted. One failure does not affect the
-// other recipients.
-func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
+// composeEmail returns the step's email for one recipient. A user gets only the values that they may see.
+func composeEmail(x *execution, r recipient) (mail.Message, error) {
+	m := mail.Message{To: []string{r.address}, Subject: x.subject, Text: x.body}
+	user, err := userByEmail(x.rd, r.address)
+	if user == nil {
+		return m, err
+	}
+	rd, err := x.rd.As(fieldValue(x.rd, user, "email").Str(), access.Read, x.now)
+	if err == nil {
+		m.Subject, m.Text, err = renderFor(rd, x)
+	}
+	return m, err
+}
+
+// renderFor returns the step's subject and body for the user of a Reader.
+func renderFor(rd *store.Reader, x *execution) (subject, body string, err error) {
+	subject, err = audienceOfReader(rd).render(x.scope, x.step.subject)
+	body, bodyErr := audienceOfReader(rd).render(x.scope, x.step.body)
+	return subjectLine(subject), body, cmp.Or(err, bodyErr)
+}
+
+// sendEmails sends the current step's emails, unless an approval of the run is outdated.
+func sendEmails(ctx context.Context, a *queue.Attempt) (outdated bool, err error) {
 	var x *execution
-	err := queue.Read(ctx, a.Call, func(rd *store.Reader) (err error) {
+	emails := map[recipient]mail.Message{}
+	err = queue.Read(ctx, a.Call, func(rd *store.Reader) (err error) {
 		if x, err = loadExecution(rd, new(crm.Request), a.Job, a.Call.App.Now()); err != nil {
 			return err
 		}
-		return x.resolve()
-	})
-	if err != nil || len(x.to) == 0 {
+		if outdated, err = isOutdated(x); outdated || err != nil {
+			return err
+		}
+		err = x.resolve()
+		for i := 0; i < len(x.to) && err == nil; i++ {
+			emails[x.to[i]], err = composeEmail(x, x.to[i])
+		}
 		return err
+	})
+	if err != nil || len(emails) == 0 {
+		return outdated, err
 	}
+	return false, sendOnce(ctx, a, x, emails)
+}
+
+// sendOnce sends each email at most once. It saves the recipient before it contacts the mail server, and removes it
+// again only if the email was certainly not accepted. One failure does not affect the other recipients.
+func sendOnce(ctx context.Context, a *queue.Attempt, x *execution, emails map[recipient]mail.Message) (failure error) {
 	sender, err := company.MailSender(ctx, a.Call.App)
 	if err != nil {
 		return err
@@ -201,7 +193,7 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		if err := save(); err != nil {
 			return err
 		}
-		err := sender.Send(ctx, mail.Message{To: []string{r.address}, Subject: x.subject, Text: x.body})
+		err := sender.Send(ctx, emails[r])
 		if err == nil {
 			x.state.Mail[key] = mailSent
 		} else if !mail.MayBeDelivered(err) {
@@ -220,28 +212,32 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (failure error) {
 		if err != nil {
 			return queue.Result{}, err
 		}
-		current.to, current.subject, current.body, current.activity = x.to, x.subject, x.body, x.activity
-		logEmail(current)
-		return queue.Result{Payload: queue.JSON(current.state), Running: true}, nil
+		current.to, current.activity = x.to, x.activity
+		_, err = logEmail(current)
+		return queue.Result{Payload: queue.JSON(current.state), Running: true}, err
 	}), failure)
 }
 
 // logEmail puts the email on the timeline. It has no direction, so it does not count as the first response to a case.
-func logEmail(x *execution) (result string) {
-	var sent []string
+func logEmail(x *execution) (result string, err error) {
+	e := x.rd.Schema().EntityByID(catalog.Activity)
+	readers := audienceOfCell(x.scope, cell{e, e.Field("recipients"), nil})
+	var sent, shown []string
 	for _, r := range x.to {
 		if key := mailKey(x.run, r); x.state.Mail[key] == mailSent {
 			sent, x.state.Mail[key] = append(sent, r.address), mailLogged
+			shown = append(shown, r.addressFor(x.scope, readers))
 		}
 	}
 	if len(sent) > 0 {
-		addMessage(x, "email", sent[0], 1, map[string]crm.Value{"recipients": crm.TextValue(clip(strings.Join(sent, ", "), maxRecipientsBytes)), "done": crm.BoolValue(true)})
+		to := crm.TextValue(clip(strings.Join(shown, ", "), maxRecipientsBytes))
+		err = x.step.message("email", sent[0]).add(x, 1, map[string]crm.Value{"recipients": to, "done": crm.BoolValue(true)})
 	}
 	switch {
 	case slices.Contains(slices.Collect(maps.Values(x.state.Mail)), mailUnknown):
-		return resultUnknown
+		return resultUnknown, err
 	case len(x.state.Mail) == 0 && len(x.to) == 0:
-		return resultNoRecipient
+		return resultNoRecipient, err
 	}
-	return ""
+	return "", err
 }

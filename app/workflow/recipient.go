@@ -70,8 +70,24 @@ func (r recipient) canRead(s scope, rec *crm.Record) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	visible, err := rd.FilterRecord(rec)
+	visible, err := rd.FilterRecord(rec.Clone())
 	return visible != nil, err
+}
+
+// addressFor returns the address, or hiddenText if a role of the audience hides a field that holds it.
+func (r recipient) addressFor(s scope, a audience) string {
+	if r.record == nil {
+		return r.address
+	}
+	e := s.rd.Schema().EntityByID(r.record.Entity)
+	for _, f := range e.Fields {
+		if c := (cell{e, f, r.record}); f.Kind == crm.Email && c.value().Str() == r.address {
+			if _, hidden := a.roleHiding(c); hidden {
+				return hiddenText
+			}
+		}
+	}
+	return r.address
 }
 
 // userByEmail returns the user who has or had the address, or nil.

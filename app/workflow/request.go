@@ -44,6 +44,7 @@ func requestsFor(rd *store.Reader, record crm.RecordID) (out []request, err erro
 // A viewer is a user's access to workflows.
 type viewer struct {
 	actor  string
+	node   crm.NodeID    // where the user works
 	scoped *store.Reader // what the user may read
 	rd     *store.Reader // unrestricted
 	now    time.Time
@@ -51,7 +52,7 @@ type viewer struct {
 
 func viewerOf(c *app.Call, rd *store.Reader) (viewer, error) {
 	scoped, err := rd.AsAt(c.Actor, c.App.Env().Self, access.Read, c.App.Now())
-	return viewer{c.Actor, scoped, rd, c.App.Now()}, err
+	return viewer{c.Actor, c.App.Env().Self, scoped, rd, c.App.Now()}, err
 }
 
 // checkButton returns an error unless the user may press the workflow's button on a record.
@@ -111,17 +112,17 @@ func (v viewer) approvalOf(j queue.Job) (x *execution, err error) {
 
 func (v viewer) is(r recipient) bool { return strings.EqualFold(r.address, v.actor) }
 
-// checkDecision returns an error unless the run waits for the user's decision at the step.
-func (v viewer) checkDecision(j queue.Job, path string) error {
+// checkDecision is like approvalOf, but fails unless the run waits for the user's decision at the step.
+func (v viewer) checkDecision(j queue.Job, path string) (*execution, error) {
 	state := payloadOf[runState](j)
 	if j.State() != api.QueuedWaiting || state.Step != path || state.Approval == nil || state.Approval.Decision != "" {
-		return &crm.Error{Code: crm.CodeConflict, Item: j.ID.String(), Message: "the run is not waiting for this approval; it was decided, expired or stopped"}
+		return nil, &crm.Error{Code: crm.CodeConflict, Item: j.ID.String(), Message: "the run is not waiting for this approval; it was decided, expired or stopped"}
 	}
 	x, err := v.approvalOf(j)
 	if err == nil && !slices.ContainsFunc(x.to, v.is) {
-		return &crm.Error{Code: crm.CodeForbidden, Item: j.ID.String(), Message: "only an approver of this request can decide it"}
+		return nil, &crm.Error{Code: crm.CodeForbidden, Item: j.ID.String(), Message: "only an approver of this request can decide it"}
 	}
-	return err
+	return x, err
 }
 
 // Start presses a workflow's button on a record that the caller may edit. It works at any node, also offline: the run
@@ -147,7 +148,8 @@ type DecideInput struct {
 	Body api.WorkflowDecision
 }
 
-// Decide approves or rejects what a run waits for. Like [Start], it works at any node.
+// Decide approves or rejects what a run waits for. Like [Start], it works at any node. An approval takes effect only
+// if the masters have the values that the caller saw. The error has crm.CodeConflict if this node already has others.
 func Decide(ctx context.Context, c *app.Call, in DecideInput) (app.None, error) {
 	intent, ok := map[string]string{resultApproved: "workflow.approve", resultRejected: "workflow.reject"}[in.Body.Decision]
 	if !ok {
@@ -160,9 +162,14 @@ func Decide(ctx context.Context, c *app.Call, in DecideInput) (app.None, error) 
 		}
 		path := payloadOf[runState](j).Step
 		c.EditLabel = j.Value(crm.JobRecord).Str()
-		err = v.checkDecision(j, path)
+		x, err := v.checkDecision(j, path)
+		var seen string
+		if err == nil && in.Body.Decision == resultApproved {
+			seen, err = checkSeen(v, x, in.Body.Fingerprint)
+		}
 		return queue.Values{crm.RequestWorkflow: j.Value(crm.JobGroup), crm.RequestRecord: j.Value(crm.JobRecord), crm.RequestRun: crm.TextValue(j.ID.String()),
-			crm.RequestStep: crm.TextValue(path), crm.RequestApproved: crm.BoolValue(in.Body.Decision == resultApproved)}, err
+			crm.RequestStep: crm.TextValue(path), crm.RequestApproved: crm.BoolValue(in.Body.Decision == resultApproved),
+			crm.RequestFingerprint: crm.TextValue(seen)}, err
 	})
 }
 
@@ -218,7 +225,7 @@ func (r request) process(rd *store.Reader, req *crm.Request, now time.Time) erro
 		return ignoreNotFound(err)
 	}
 	w.requireUnchanged(req)
-	v, run := viewer{actor: r.Stamp.Actor, rd: rd, now: now}, newRun(w.ID, w.version(), r.runID(), crm.RecordRef{}, now)
+	v, run := viewer{actor: r.Stamp.Actor, node: r.Stamp.Node, rd: rd, now: now}, newRun(w.ID, w.version(), r.runID(), crm.RecordRef{}, now)
 	var record *crm.Record
 	if v.scoped, err = rd.AsAuthor(access.AuthorOf(r.Stamp)); err == nil {
 		_, record, err = app.AnyRecord(v.scoped, versionOf(w.Record).Definition.Entity, r.id(crm.RequestRecord))
@@ -242,12 +249,24 @@ func (r request) decide(v viewer, req *crm.Request) error {
 	if err != nil || j.ID == r.ID { // an edit of two records with one ID is rejected, which would block all requests
 		return cmp.Or(err, noSuchRun(r.ID))
 	}
-	if err := v.checkDecision(j, r.Value(crm.RequestStep).Str()); err != nil {
+	x, err := v.checkDecision(j, r.Value(crm.RequestStep).Str())
+	if err != nil {
 		return err
 	}
-	state := payloadOf[runState](j)
-	if state.Approval.Decision, state.Approval.By = resultRejected, v.actor; r.Value(crm.RequestApproved).Bool() {
-		state.Approval.Decision = resultApproved
+	current, reviewErr := reviewOf(v, x)
+	now, err := baselineOf(x.scope)
+	if err = cmp.Or(err, reviewErr); err != nil {
+		return err
+	}
+	state := x.state
+	switch a := state.Approval; {
+	case !r.Value(crm.RequestApproved).Bool():
+		a.Decision, a.By = resultRejected, v.actor
+	case r.Value(crm.RequestFingerprint).Str() == current.fingerprint:
+		a.Decision, a.By, state.Grants = resultApproved, v.actor, append(state.Grants, grant{state.Step, now})
+	default:
+		a.Asked, a.Outdated = now, true
+		state.logOutdated(state.Step, v.actor, v.now)
 	}
 	j.Update(v.rd, req, queue.InState(api.QueuedWaiting, v.now).WithPayload(queue.JSON(state)))
 	return nil

@@ -29,6 +29,7 @@ const (
 	resultApproved    = "approved"
 	resultRejected    = "rejected"
 	resultExpired     = "expired"
+	resultOutdated    = "outdated"
 	resultNoRecipient = "no_recipient"
 	resultUnknown     = "unknown"
 )
@@ -40,6 +41,8 @@ type runState struct {
 	Log      []api.WorkflowStepResult `json:"log,omitempty"`
 	Approval *approval                `json:"approval,omitempty"` // set once the current step has requested it
 	Mail     map[string]mailState     `json:"mail,omitempty"`     // for the current step, by mailKey
+	Grants   []grant                  `json:"grants,omitempty"`
+	Since    crm.Rev                  `json:"since,omitempty"` // approvers are shown the changes after it
 }
 
 // payloadOf decodes what this package has stored in a job.
@@ -57,6 +60,14 @@ func (r *runState) complete(s *step, result string, now time.Time) {
 	r.Log, r.Step, r.Approval, r.Mail = append(r.Log, entry), s.next, nil, nil
 	if result == resultFalse || result == resultRejected || result == resultExpired {
 		r.Step = s.otherwise
+	}
+}
+
+// logOutdated logs that the approval at a path does not apply to the current values, unless the last entry says so.
+func (r *runState) logOutdated(path, by string, now time.Time) {
+	if n := len(r.Log); n == 0 || r.Log[n-1].Result != resultOutdated {
+		at := now.UTC().Truncate(time.Millisecond)
+		r.Log = append(r.Log, api.WorkflowStepResult{Path: path, Type: "approval", At: at, Result: resultOutdated, By: by})
 	}
 }
 
@@ -79,12 +90,14 @@ type cause struct {
 	Self  bool `json:"self,omitempty"` // the same workflow made the edit
 }
 
+const conditionFailed = "the trigger's condition could not be evaluated: "
+
 // start returns the op that queues a run. It refuses the run if it is part of a loop, or if conditionErr is not nil.
 func (c cause) start(run queue.Spec, conditionErr error) crm.Op {
 	run.Depth = min(c.Depth+1, crm.MaxWorkflowDepth)
 	switch {
 	case conditionErr != nil:
-		return refusedRun(run, api.QueuedFailed, "the trigger's condition could not be evaluated: "+conditionErr.Error())
+		return refusedRun(run, api.QueuedFailed, conditionFailed+conditionErr.Error())
 	case c.Self:
 		return refusedRun(run, api.QueuedCanceled, "the workflow triggered itself; limit its trigger to other fields, or add a condition")
 	case c.Depth >= crm.MaxWorkflowDepth:

@@ -19,7 +19,8 @@ import (
 type execution struct {
 	scope
 	req           *crm.Request
-	name          string       // of the workflow
+	program       *program
+	started       crm.Rev      // see startOf
 	workflow, run crm.RecordID // the workflow is zero in a dry run of an unsaved definition
 	state         *runState
 	step          *step
@@ -47,10 +48,12 @@ func (x *execution) resolve() (err error) {
 	}
 	subject, subjectErr := x.render(x.step.subject, x.display)
 	body, bodyErr := x.render(x.step.body, x.display)
-	x.subject, x.body = clip(strings.Join(strings.Fields(subject), " "), maxSubjectBytes), body
+	x.subject, x.body = subjectLine(subject), body
 	x.to, err = recipientsOf(x.scope, x.step)
 	return cmp.Or(err, subjectErr, bodyErr)
 }
+
+func subjectLine(s string) string { return clip(strings.Join(strings.Fields(s), " "), maxSubjectBytes) }
 
 func clip(s string, size int) string {
 	if len(s) <= size {
@@ -67,20 +70,23 @@ func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Ti
 	s, result := x.step, ""
 	switch s.Type {
 	case "update":
+		err = restrictValues(x, x.record)
 		x.update(x.values)
 	case "create":
-		x.create(s.target, effectID(x.run, s.path, ""), x.values)
+		draft, draftErr := draftOf(x, s.target, x.values)
+		err = cmp.Or(draftErr, restrictValues(x, draft))
+		x.req.Ops = append(x.req.Ops, x.createOp(s.target, effectID(x.run, s.path, ""), x.values))
 	case "assign":
 		err = x.assign()
 	case "notify":
 		result, err = notify(x)
 	case "email":
-		result = logEmail(x)
+		result, err = logEmail(x)
 	case "webhook":
-		err = webhook.Call(x.rd, x.req, s.Webhook, effectID(x.run, s.path, ""), x.name, x.record, x.now)
+		err = webhook.Call(x.rd, x.req, s.Webhook, effectID(x.run, s.path, ""), x.program.Name, x.record, x.now)
 	case "plugin":
 		var ops []crm.Op
-		ops, err = plugins.ActionOps(ctx, x.rd, actorOf(x.name), s.Plugin, s.Action, x.entity, x.record)
+		ops, err = plugins.ActionOps(ctx, x.rd, actorOf(x.program.Name), s.Plugin, s.Action, x.entity, x.record)
 		x.req.Ops = append(x.req.Ops, ops...)
 	case "wait":
 		until = s.duration.after(x.now)
@@ -121,17 +127,15 @@ func (x *execution) update(v queue.Values) {
 	}
 }
 
-// create creates a record. An activity gets the defaults that put it on the timeline of the run's record.
-func (x *execution) create(e *crm.Entity, id crm.RecordID, given queue.Values) crm.Op {
+// createOp returns the op that creates a record. An activity gets the defaults that put it on the run's timeline.
+func (x *execution) createOp(e *crm.Entity, id crm.RecordID, given queue.Values) crm.Op {
 	v := queue.Values{}
 	if e.ID == catalog.Activity {
 		maps.Copy(v, x.activity)
 	}
 	maps.Copy(v, given)
 	maps.DeleteFunc(v, func(_ crm.FieldID, value crm.Value) bool { return value.IsNull() })
-	op := v.Op(crm.OpCreate, e.ID, id)
-	x.req.Ops = append(x.req.Ops, op)
-	return op
+	return v.Op(crm.OpCreate, e.ID, id)
 }
 
 // assign gives the record to the next candidate. Each territory takes turns separately, because its candidates differ.

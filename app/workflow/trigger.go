@@ -17,6 +17,8 @@ import (
 const (
 	// opsPerEdit is the number of ops after which an edit takes no more events or records.
 	opsPerEdit = 100
+	// revocationsPerEdit is low, because each one can complete the tasks of maxRecipients approvers.
+	revocationsPerEdit = 5
 	// cursorSaveDelay is how long a cursor that has only skipped events stays in memory.
 	cursorSaveDelay = 5 * time.Second
 	// A scan reads up to scanPagesPerEdit pages between checkpoints.
@@ -32,11 +34,12 @@ type trigger struct {
 	req     *crm.Request
 	now     time.Time
 	changed map[crm.RecordID]bool // the runs that the edit already changes, and the records whose timer it sets
+	started map[crm.RecordID]bool // the records on which it starts a run
 }
 
 func newTrigger(rd *store.Reader, req *crm.Request, w workflow, now time.Time) *trigger {
 	w.requireUnchanged(req)
-	return &trigger{workflow: w, rd: rd, req: req, now: now, changed: map[crm.RecordID]bool{}}
+	return &trigger{workflow: w, rd: rd, req: req, now: now, changed: map[crm.RecordID]bool{}, started: map[crm.RecordID]bool{}}
 }
 
 // An unsavedCursor is a position up to which a workflow had nothing to do, although its saved cursor is behind.
@@ -75,20 +78,18 @@ func (e *Engine) processEvents(t *trigger) error {
 	if c, ok := e.cursors.Load(t.ID); ok && saved.Before(c.(unsavedCursor).EventPosition) {
 		cursor = c.(unsavedCursor)
 	}
-	page, err := t.rd.Events().WithMoves().Read(cursor.EventPosition, []*crm.Entity{p.entity}, opsPerEdit)
+	entities := []*crm.Entity{p.entity}
+	if lines := linesOf(t.rd.Schema(), p.entity); lines != nil && p.hasApproval {
+		entities = append(entities, lines)
+	}
+	page, err := t.rd.Events().WithMoves().Read(cursor.EventPosition, entities, opsPerEdit)
 	if errors.Is(err, store.ErrEventsTrimmed) {
 		return e.disable(t, "changes left the event log before the workflow processed them")
 	} else if err != nil {
 		return err
 	}
-	for _, ev := range page.Events {
-		if err := cmp.Or(t.followRecord(p, ev), t.moveTimer(p, ev), t.startRun(ev)); err != nil {
-			return err
-		}
-		if len(t.req.Ops) >= opsPerEdit {
-			page.Next = ev.EventPosition
-			break
-		}
+	if err := t.handleEvents(p, &page); err != nil {
+		return err
 	}
 	if len(t.req.Ops) > 0 || page.More || t.now.Sub(cursor.since) >= cursorSaveDelay {
 		queue.Update(t.rd, t.req, state, cursorValues(page.Next))
@@ -96,6 +97,31 @@ func (e *Engine) processEvents(t *trigger) error {
 		e.cursors.Store(t.ID, unsavedCursor{page.Next, cursor.since})
 	}
 	return nil
+}
+
+// handleEvents handles as many events as fit in the edit, and sets page.Next to the last of them.
+func (t *trigger) handleEvents(p *program, page *store.EventPage) (err error) {
+	outdated := map[string]*outdatedApproval{} // revoked last, when it is known which runs the events start
+	for _, ev := range page.Events {
+		a, err := findOutdated(t, p, ev)
+		if a != nil {
+			outdated[a.Record] = a
+		}
+		if err == nil && ev.Record.Entity == p.entity.ID {
+			err = cmp.Or(t.followRecord(p, ev), t.moveTimer(p, ev), t.startRun(ev))
+		}
+		if err != nil {
+			return err
+		}
+		if len(t.req.Ops) >= opsPerEdit || len(outdated) == revocationsPerEdit {
+			page.Next = ev.EventPosition
+			break
+		}
+	}
+	for _, a := range outdated {
+		err = cmp.Or(err, a.revoke(t))
+	}
+	return err
 }
 
 // disable disables the workflow, alerts the admins, and adds a failed job so that monitoring notices.
@@ -175,6 +201,9 @@ func (t *trigger) startRun(ev store.Event) error {
 		fires, err = p.firesOn(t.rd, ev, t.now)
 	}
 	if fires || err != nil {
+		if err == nil && !t.causeOf(ev).Self {
+			t.started[ev.Record.ID] = true
+		}
 		t.req.Ops = append(t.req.Ops, t.causeOf(ev).start(newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err))
 	}
 	return nil

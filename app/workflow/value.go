@@ -72,6 +72,13 @@ func (c *compiler) compileTemplate(item, text string) (t template) {
 	return t
 }
 
+func (t template) paths() (out []*query.Path) {
+	for _, part := range t {
+		out = append(out, part.expr.Paths()...)
+	}
+	return out
+}
+
 func (t template) isConstant() bool { return len(t) == 0 || len(t) == 1 && t[0].expr == nil }
 
 // An assignment gives a field its value.

@@ -106,8 +106,8 @@ type WorkflowStepResult struct {
 	Path   string    `json:"path"` // such as 2 or 2.then.1
 	Type   string    `json:"type"`
 	At     time.Time `json:"at"`
-	Result string    `json:"result,omitempty" enum:"true,false,approved,rejected,expired,no_recipient,unknown"` // empty: done
-	By     string    `json:"by,omitempty"`                                                                      // who approved or rejected
+	Result string    `json:"result,omitempty" enum:"true,false,approved,rejected,expired,outdated,no_recipient,unknown"` // empty: done
+	By     string    `json:"by,omitempty"`                                                                               // who approved or rejected
 }
 
 // A WorkflowRun is one run of a workflow on one record.
@@ -132,11 +132,28 @@ type WorkflowApproval struct {
 	Subject   string   `json:"subject,omitempty"` // with the record's current values
 	Approvers []string `json:"approvers"`         // names; the first decision counts
 	CanDecide bool     `json:"can_decide"`        // the caller is an approver
+
+	Body        string          `json:"body,omitempty"`   // like Subject
+	Values      []WorkflowValue `json:"values,omitempty"` // what an approval covers, as far as the caller may see it
+	Fingerprint string          `json:"fingerprint"`      // identifies Values
+}
+
+// A WorkflowValue is a value of a run's record, of one of its lines or of a linked record.
+type WorkflowValue struct {
+	Entity   string `json:"entity"`
+	Record   string `json:"record"` // ID
+	Field    string `json:"field"`
+	Value    string `json:"value"`              // as text; empty for a deleted line
+	Changed  bool   `json:"changed,omitempty"`  // since the previous approval, or else since the request
+	Previous string `json:"previous,omitempty"` // before that change, if the node's history has it
 }
 
 // A WorkflowDecision answers an approval request.
 type WorkflowDecision struct {
 	Decision string `json:"decision" enum:"approved,rejected"`
+	// That of the WorkflowApproval that the approver saw. An approval without it is refused if a value has changed since
+	// the approvers were last asked.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 // A WorkflowRunList is a page of runs, latest first.

@@ -80,6 +80,21 @@ func RoleExists(s *crm.Schema, role string) bool {
 	return slices.ContainsFunc(s.Permissions, func(p *crm.Record) bool { return p.Value(crm.PermissionRole).Str() == role })
 }
 
+type roleSchemasKey struct{}
+
+// RoleSchemas returns the part of the schema that each role shows, by the role's name. The map must not be modified.
+func RoleSchemas(s *crm.Schema) map[string]*crm.Schema {
+	return s.Compiled(roleSchemasKey{}, func(s *crm.Schema) any {
+		out := map[string]*crm.Schema{}
+		for _, p := range s.Permissions {
+			if name := p.Value(crm.PermissionRole).Str(); out[name] == nil {
+				out[name] = compileRoles(s, []string{name}, Read).schema
+			}
+		}
+		return out
+	}).(map[string]*crm.Schema)
+}
+
 // A grant is the combined access of a set of roles to one entity.
 type grant struct {
 	levels        [numActions]Level

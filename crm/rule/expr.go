@@ -151,6 +151,19 @@ func (x *Expr) ReadsPrevious() bool {
 	return slices.ContainsFunc(x.slots, func(s slot) bool { return s.readsPrevious })
 }
 
+// Paths returns the paths that the expression reads, possibly with duplicates. A nil Expr has none.
+func (x *Expr) Paths() (out []*query.Path) {
+	if x == nil {
+		return nil
+	}
+	for _, s := range x.slots {
+		if s.path != nil {
+			out = append(out, s.path)
+		}
+	}
+	return out
+}
+
 // An evaluation resolves the variables of an expression.
 type evaluation struct {
 	Records

@@ -25,14 +25,14 @@ var classes = func() map[string]class {
 		territoryData: `account contact lead opportunity opportunity_line stage_change contact_role competitor activity
 			case message feedback consent quote quote_line order order_line shipment shipment_line return_order
 			return_order_line invoice invoice_line credit_note credit_note_line payment file mass_update
-			campaign_member mass_update_part merge review machine workflow_request`,
+			campaign_member mass_update_part merge review machine workflow_request consent_request`,
 		sharedData: `product price article saved_reply message_template saved_view favorite follow notification_state share dismissed_duplicate saved_report
 			dashboard dashboard_card report_schedule machine_model campaign`,
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule phone_line web_form plugin permission territory site join_token service_account pipeline stage calendar
 			tax_rate payment_term
 			team price_book service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook
-			workflow workflow_version workflow_state mailbox mailbox_state mail_server mail_secret campaign_claim suppression analytics_model`,
+			workflow workflow_version workflow_state workflow_approval mailbox mailbox_state mail_server mail_secret campaign_claim suppression analytics_model`,
 		special: `user credential node purge erasure break_glass allocation credit_limit letterhead_logo`,
 	} {
 		for _, name := range strings.Fields(names) {

@@ -16,11 +16,15 @@ import (
 )
 
 func workflowRunCommands(c *cli.Env) []*cobra.Command {
+	var fingerprint string
 	decide := func(use, short, decision string) *cobra.Command {
 		return workflowSubcommand(c, use+" RUN", short, exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
-			return printDoneUnless(cl.WorkflowRuns().Decide(ctx, args[0], decision), c, decision, "run "+args[0])
+			err := cl.WorkflowRuns().Decide(ctx, args[0], api.WorkflowDecision{Decision: decision, Fingerprint: fingerprint})
+			return printDoneUnless(err, c, decision, "run "+args[0])
 		})
 	}
+	approve := decide("approve", "Approve the request of a run", "approved")
+	approve.Flags().StringVar(&fingerprint, "fingerprint", "", "approve the values that the history showed with this fingerprint; required if they have changed")
 	start := workflowSubcommand(c, "start NAME ID", "Press a workflow's button on a record", "request-discount "+exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
 		return printDoneUnless(cl.WorkflowRuns().Start(ctx, args[0], args[1]), c, "requested", "workflow "+args[0])
 	})
@@ -28,6 +32,9 @@ func workflowRunCommands(c *cli.Env) []*cobra.Command {
 		out, err := cl.WorkflowRuns().ForRecord(ctx, args[0], args[1])
 		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
 			writeRuns(c, w, out.Runs)
+			for _, r := range out.Runs {
+				writeApproval(w, r)
+			}
 			for _, b := range out.Buttons {
 				fmt.Fprintf(w, "you can start: %s\n", b.Workflow)
 			}
@@ -43,7 +50,7 @@ func workflowRunCommands(c *cli.Env) []*cobra.Command {
 		return printDoneUnless(cl.WorkflowRuns().Stop(ctx, args[0]), c, "stopped", "run "+args[0])
 	})
 	return []*cobra.Command{start, history, workflowRuns(c), stop, stopRun,
-		decide("approve", "Approve the request of a run", "approved"), decide("reject", "Reject the request of a run", "rejected")}
+		approve, decide("reject", "Reject the request of a run", "rejected")}
 }
 
 func workflowRuns(c *cli.Env) *cobra.Command {
@@ -83,4 +90,22 @@ func writeRuns(c *cli.Env, w io.Writer, runs []api.WorkflowRun) {
 		g.Add(r.ID, r.Workflow, r.Version, cmp.Or(r.Title, r.Record), r.State, r.Time.In(c.Location()).Format(time.DateTime), strings.Join(steps, ", "))
 	}
 	g.Render(w)
+}
+
+// writeApproval shows an approver what a run asks them to approve, if anything.
+func writeApproval(w io.Writer, r api.WorkflowRun) {
+	if r.Approval == nil || !r.Approval.CanDecide {
+		return
+	}
+	fmt.Fprintf(w, "\nyour approval is needed: %q\n", r.Approval.Subject)
+	g := cli.NewGrid("field", "value", "changed from")
+	g.NoTruncate = true
+	for _, v := range r.Approval.Values {
+		if v.Changed {
+			v.Previous = cmp.Or(v.Previous, "(empty)")
+		}
+		g.Add(v.Entity+"."+v.Field, v.Value, v.Previous)
+	}
+	g.Render(w)
+	fmt.Fprintf(w, "to approve: tradepost workflow approve %s --fingerprint %s\n", r.ID, r.Approval.Fingerprint)
 }

@@ -30,6 +30,7 @@ const kindLabels = (): Record<string, string> => ({
   deadlines: i18n.t("SLA deadline update"),
   model_fit: i18n.t("Model fit"),
   erasure: i18n.t("Search for an erased person"),
+  consent_email: i18n.t("Consent confirmation"),
   reencrypt: i18n.t("Re-encryption"),
 });
 

@@ -1,10 +1,10 @@
 // The parts of the record page that show workflows.
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group } from "@mantine/core";
+import { Alert, Button, Group, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { callApi } from "../../api/client";
-import { queryClient } from "../../api/hooks";
+import { queryClient, useEntity } from "../../api/hooks";
 import { recordWorkflowsKey } from "../../api/recordWorkflows";
 import type { Api, Item } from "../../api/types";
 import type { Run } from "../../api/workflows";
@@ -42,13 +42,35 @@ export function WorkflowButton({ item, button }: { item: Item; button: Api["Work
   );
 }
 
+// CoveredValues shows the values of one record that an approval covers, and marks those that have changed.
+function CoveredValues({ values }: { values: Api["WorkflowValue"][] }) {
+  const entity = useEntity(values[0]?.entity ?? "");
+  return (
+    <Text size="sm" mt="xs" style={{ overflowWrap: "anywhere" }}>
+      <b>{entity?.label}</b>
+      {values.map(({ field, value, changed, previous }) => (
+        <span key={field}>
+          {` · ${entity?.fields.find((f) => f.name === field)?.label ?? field}: `}
+          {changed ? (
+            <mark>
+              <del>{previous}</del> → <ins>{value || "–"}</ins>
+            </mark>
+          ) : (
+            value
+          )}
+        </span>
+      ))}
+    </Text>
+  );
+}
+
 // ApprovalBanner lets an approver decide, and tells other users who can.
 export function ApprovalBanner({ item, run }: { item: Item; run: Run }) {
   const request = useRequest(item, `workflow-runs/${run.id}/decision`, run.label);
   if (!run.approval) return null;
-  const { subject, approvers, can_decide: canDecide } = run.approval;
+  const { subject, body, values = [], fingerprint, approvers, can_decide: canDecide } = run.approval;
   const decide = (decision: Api["WorkflowDecision"]["decision"]) =>
-    request.mutate({ body: { decision }, message: i18n.t("Your decision was saved.") });
+    request.mutate({ body: { decision, fingerprint }, message: i18n.t("Your decision was saved.") });
   return (
     <Alert
       color={canDecide ? "orange" : "blue"}
@@ -79,6 +101,15 @@ export function ApprovalBanner({ item, run }: { item: Item; run: Run }) {
           </Group>
         )}
       </Group>
+      {canDecide && body && (
+        <Text size="sm" mt="xs" style={{ whiteSpace: "pre-line" }}>
+          {body}
+        </Text>
+      )}
+      {canDecide &&
+        [...new Set(values.map((v) => v.record))].map((id) => (
+          <CoveredValues key={id} values={values.filter((v) => v.record === id)} />
+        ))}
     </Alert>
   );
 }

@@ -45,7 +45,7 @@ export function RunEntry({
     >
       <ol>
         {run.steps?.map((step) => (
-          <li key={step.path}>
+          <li key={`${step.path} ${step.result}`}>
             {[
               stepTypes()[step.type as Step["type"]].label,
               resultLabels()[step.result ?? ""],

@@ -23,6 +23,7 @@ export const resultLabels = (): Record<string, string> => ({
   approved: i18n.t("Approved"),
   rejected: i18n.t("Rejected"),
   expired: i18n.t("No decision in time"),
+  outdated: i18n.t("The record changed, so a new approval is needed"),
   no_recipient: i18n.t("No recipient"),
   unknown: i18n.t("Outcome unknown"),
 });

@@ -1,0 +1,149 @@
+package workflow
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+var (
+	// lineTerms are the fields of a document's lines that an approval covers.
+	lineTerms = []string{"product", "description", "quantity", "unit_price", "discount", "tax_rate"}
+	// resultingAmounts follow from other amounts, or from payments and orders after the approval.
+	resultingAmounts = strings.Fields("subtotal discount_amount tax_amount paid credited balance credit_used used free moved")
+)
+
+// A coverage is what an approval step covers, in addition to the record's lines.
+type coverage struct {
+	paths   []*query.Path // until the run ends
+	lasting []string      // names of the record's own fields that stay covered afterward
+}
+
+// coverageOf returns the coverage of an approval step. A status that only a condition reads is not lasting, because the
+// record is expected to move on after its approval.
+func (p *program) coverageOf(approval *step) (c coverage) {
+	add := func(lasting bool, paths ...*query.Path) {
+		for _, path := range paths {
+			c.paths = append(c.paths, path)
+			if lasting && path.Link == nil && path.Predicate == nil && path.Field.ID >= crm.FirstField {
+				c.lasting = append(c.lasting, path.Field.Name)
+			}
+		}
+	}
+	add(true, slices.Concat(approval.subject, approval.body).paths()...)
+	conditions := p.condition.Paths()
+	for _, f := range p.entity.ActiveFields() {
+		path, isAmount := &query.Path{Entity: p.entity, Field: f}, f.Money && !slices.Contains(resultingAmounts, f.Name)
+		if isAmount || f.Name == "discount" || f.Name == p.entity.Parent {
+			add(true, path)
+		} else if slices.Contains(p.fields, f.ID) {
+			conditions = append(conditions, path)
+		}
+	}
+	later := p.reachableFrom(approval.next)
+	for _, path := range slices.Sorted(maps.Keys(p.steps)) {
+		s := p.steps[path]
+		if later[path] {
+			add(false, slices.Concat(s.subject, s.body).paths()...)
+			for _, a := range s.set {
+				add(false, a.value.paths()...)
+			}
+		} else if p.reachableFrom(path)[approval.path] {
+			conditions = append(conditions, s.condition.Paths()...)
+		}
+	}
+	for _, path := range conditions {
+		add(path.Kind() != crm.Choice && path.Kind() != crm.Bool, path)
+	}
+	return c
+}
+
+// reachableFrom returns the paths of a step and of all that can follow it.
+func (p *program) reachableFrom(path string) map[string]bool {
+	seen := map[string]bool{}
+	for todo := []string{path}; len(todo) > 0; todo = todo[1:] {
+		if s := p.steps[todo[0]]; s != nil && !seen[s.path] {
+			seen[s.path], todo = true, append(todo, s.next, s.otherwise)
+		}
+	}
+	return seen
+}
+
+// linesOf returns the entity of the lines of a document, or nil.
+func linesOf(schema *crm.Schema, e *crm.Entity) *crm.Entity {
+	if lines := schema.Entity(e.Name + "_line"); lines != nil && lines.Field(e.Name) != nil {
+		return lines
+	}
+	return nil
+}
+
+// lineCells returns the terms of the record's lines, including deleted ones, in an order that all nodes share.
+func lineCells(s scope) (out []cell, err error) {
+	lines := linesOf(s.rd.Schema(), s.entity)
+	if lines == nil {
+		return nil, nil
+	}
+	child := crm.Child{Entity: lines, Field: lines.Field(s.entity.Name)}
+	collect := func(r *crm.Record, readErr error) bool {
+		if err = cmp.Or(err, readErr); err == nil {
+			out = append(out, cellsNamed(lines, r, lineTerms...)...)
+		}
+		return err == nil
+	}
+	s.rd.Children(child, s.record.ID)(collect)
+	s.rd.Deleted(child, s.record.ID)(collect)
+	slices.SortStableFunc(out, func(a, b cell) int { return slices.Compare(a.record.ID[:], b.record.ID[:]) })
+	return out, err
+}
+
+// coveredCells returns the distinct cells of paths and of the record's lines that the scope's Reader shows.
+func coveredCells(s scope, paths []*query.Path) (out []cell, err error) {
+	cells, err := s.cellsOf(paths)
+	for _, c := range cells {
+		isSame := func(o cell) bool { return o.isOf(c.record) && o.field.ID == c.field.ID }
+		isData := c.record != nil && c.field.ID >= crm.FirstField && c.field.Kind != crm.Encrypted
+		if isData && c.isIn(s.rd.Schema()) && !slices.ContainsFunc(out, isSame) {
+			out = append(out, c)
+		}
+	}
+	lines, linesErr := lineCells(s)
+	return append(out, lines...), cmp.Or(err, linesErr)
+}
+
+// fingerprintOf identifies the values of cells within a run.
+func fingerprintOf(run crm.RecordID, path string, cells []cell) string {
+	b := append(run[:], path...)
+	for _, c := range cells {
+		if !c.value().IsNull() {
+			b = crm.AppendValue(fmt.Appendf(b, " %s %s ", c.record.ID, c.field.Name), c.value())
+		}
+	}
+	return fmt.Sprintf("%.16x", sha256.Sum256(b))
+}
+
+// A baseline refers to the values of a record at one revision, without holding a copy of them.
+type baseline struct {
+	Record string  `json:"record"` // ID; a merge continues the run on another record
+	Rev    crm.Rev `json:"rev"`
+}
+
+func baselineOf(s scope) (baseline, error) {
+	end, err := s.rd.Events().End()
+	return baseline{s.record.ID.String(), end.Rev}, err
+}
+
+// differs reports whether anyone but the named workflow has changed one of the cells since the baseline.
+func (b baseline) differs(s scope, cells []cell, workflow string) (bool, error) {
+	for _, c := range cells {
+		if _, changed, err := c.changeSince(s.rd, b.Rev, actorOf(workflow)); changed || err != nil {
+			return changed, err
+		}
+	}
+	return b.Record != s.record.ID.String(), nil
+}
