@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/bounded"
 )
 
 //go:embed templates/*.yaml
@@ -49,6 +50,9 @@ var yamlTerms = strings.NewReplacer("yaml: ", "", "unmarshal errors:\n  ", "", "
 func parseYAML(text string) (d api.WorkflowDefinition, err error) {
 	if len(text) > 4*maxDefinitionBytes {
 		return d, app.Invalid("yaml", "the file is larger than 64 KiB; split it into several workflows")
+	}
+	if err := bounded.CheckYAML([]byte(text)); err != nil {
+		return d, app.Invalid("yaml", "%s", yamlTerms.Replace(err.Error()))
 	}
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	decoder.KnownFields(true)

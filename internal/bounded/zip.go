@@ -1,0 +1,44 @@
+// Package bounded limits what a ZIP archive or a YAML document can cost before its library decodes it. See
+// docs/internals/design/0063-input-limits.md.
+package bounded
+
+import (
+	"archive/zip"
+	"errors"
+	"io"
+	"math"
+)
+
+// maxDirectoryBytes allows about 10,000 files with usual names.
+const maxDirectoryBytes = 1 << 20
+
+// ErrDirectory means that the list of files in a ZIP archive is larger than 1 MiB.
+var ErrDirectory = errors.New("the archive has too many files")
+
+// ZIPFiles lists the files of an archive of size bytes. The error is [ErrDirectory], or comes from r or package zip.
+//
+// Reading a file fails beyond its UncompressedSize64. The caller must limit the sum of these sizes for the files that
+// it opens, which also bounds files that overlap. ZIPFiles does not return the [zip.Reader], because its Open method
+// takes time that is quadratic in the length of a name.
+func ZIPFiles(r io.ReaderAt, size int64) ([]*zip.File, error) {
+	// Package zip loads every entry that it finds, whatever number the archive declares.
+	limited := &limitedReaderAt{r, maxDirectoryBytes}
+	archive, err := zip.NewReader(limited, size)
+	if err != nil {
+		return nil, err
+	}
+	limited.remaining = math.MaxInt64
+	return archive.File, nil
+}
+
+type limitedReaderAt struct {
+	r         io.ReaderAt
+	remaining int64
+}
+
+func (l *limitedReaderAt) ReadAt(p []byte, offset int64) (int, error) {
+	if l.remaining -= int64(len(p)); l.remaining < 0 {
+		return 0, ErrDirectory
+	}
+	return l.r.ReadAt(p, offset)
+}
