@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"slices"
 	"time"
@@ -19,7 +20,12 @@ import (
 const (
 	maxPlugins     = 20
 	installTimeout = 10 * time.Minute
+	checkTimeout   = time.Minute // to load a module that is being installed
 )
+
+// checking has an element while a new module is loaded. All organizations of a host share it, because each attempt can
+// take all the memory that a module may have.
+var checking = make(chan struct{}, 1)
 
 // List returns the plug-ins, sorted by name. A caller who is not an administrator gets only the enabled ones, with the
 // actions and panels of the entities that they can see.
@@ -63,6 +69,12 @@ type InstallInput struct {
 func (h *Host) Install(ctx context.Context, c *app.Call, in InstallInput) (out api.Plugin, err error) {
 	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
+	select {
+	case h.installing <- struct{}{}:
+		defer func() { <-h.installing }()
+	case <-ctx.Done():
+		return out, ctx.Err()
+	}
 	pkg, m, err := readPackage(in.Body)
 	if err != nil {
 		return out, err
@@ -83,16 +95,18 @@ func (h *Host) Install(ctx context.Context, c *app.Call, in InstallInput) (out a
 	if err != nil {
 		return out, err
 	}
-	cached, err := h.modules.acquire(out.SHA256, func() ([]byte, error) { return pkg, nil })
+	module, err := h.modules.acquire(out.SHA256, func() ([]byte, error) { return pkg, nil })
 	if err != nil {
 		return out, err
 	}
-	defer h.modules.release(cached)
-	module, err := cached.compile()
-	if err == nil {
-		err = module.CheckStart(ctx)
-	}
-	if err != nil {
+	defer func() {
+		if err == nil && !in.DryRun || old != nil && old.hash == out.SHA256 {
+			h.modules.release(module)
+		} else {
+			h.modules.releaseAndClose(out.SHA256, module)
+		}
+	}()
+	if err := checkModule(ctx, module); err != nil {
 		return out, app.Invalid(moduleFile, "cannot load the module: %v", err)
 	}
 	if in.DryRun {
@@ -107,13 +121,26 @@ func (h *Host) Install(ctx context.Context, c *app.Call, in InstallInput) (out a
 	return out, h.save(ctx, c, old, out, owns, pkg)
 }
 
+func checkModule(ctx context.Context, m *cachedModule) error {
+	select {
+	case checking <- struct{}{}:
+		defer func() { <-checking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, errors.New("it exceeded the time limit of "+checkTimeout.String()))
+	defer cancel()
+	return m.Load(ctx)
+}
+
 func readPackage(r io.Reader) (pkg []byte, m manifest, err error) {
-	if pkg, err = readAtMost(r, "package", MaxPackage); err != nil {
+	var archive, text bytes.Buffer
+	if err = copyAtMost(&archive, r, "package", MaxPackage); err != nil {
 		return nil, m, err
 	}
-	text, err := unpack(pkg, manifestFile, maxManifest)
-	if err == nil {
-		m, err = parseManifest(text)
+	pkg = archive.Bytes()
+	if err = unpack(&text, pkg, manifestFile, maxManifest); err == nil {
+		m, err = parseManifest(text.Bytes())
 	}
 	return pkg, m, err
 }

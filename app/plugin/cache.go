@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"io"
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/app/plugin/sandbox"
@@ -15,9 +16,8 @@ type moduleCache struct {
 }
 
 type cachedModule struct {
-	compile func() (*sandbox.Module, error) // compiles on the first call; concurrent calls wait for it
-	module  *sandbox.Module                 // set by compile
-	users   int
+	*sandbox.Module
+	users int
 }
 
 // acquire returns a module that stays open until it is released. It calls load if the package is not cached.
@@ -35,18 +35,22 @@ func (c *moduleCache) acquire(hash string, load func() ([]byte, error)) (*cached
 	}
 	m := c.byHash[hash]
 	if m == nil {
-		m = new(cachedModule)
-		m.compile = sync.OnceValues(func() (*sandbox.Module, error) {
-			wasm, err := unpack(pkg, moduleFile, maxModule)
-			if err == nil {
-				m.module, err = sandbox.Compile(wasm, c.engine)
-			}
-			return m.module, err
-		})
+		source := func(w io.Writer) error { return unpack(w, pkg, moduleFile, maxModule) }
+		m = &cachedModule{Module: sandbox.New(source, c.engine)}
 		c.byHash[hash] = m
 	}
 	m.users++
 	return m, nil
+}
+
+// releaseAndClose is like release, and closes the module at once if it has no other user.
+func (c *moduleCache) releaseAndClose(hash string, m *cachedModule) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m.users--; m.users == 0 {
+		delete(c.byHash, hash)
+		m.Close()
+	}
 }
 
 func (c *moduleCache) release(m *cachedModule) {
@@ -59,11 +63,9 @@ func (c *moduleCache) closeUnused() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for hash, m := range c.byHash {
-		if m.users > 0 {
-			continue
-		}
-		if delete(c.byHash, hash); m.module != nil {
-			m.module.Close()
+		if m.users == 0 {
+			delete(c.byHash, hash)
+			m.Close()
 		}
 	}
 }

@@ -102,15 +102,11 @@ func (c call) denial(reason string) error {
 }
 
 func (c call) send(ctx context.Context, in request) (out response, err error) {
-	cached, err := c.host.acquire(ctx, c.plugin)
+	module, err := c.host.acquire(ctx, c.plugin)
 	if err != nil {
 		return out, err
 	}
-	defer c.host.modules.release(cached)
-	module, err := cached.compile()
-	if err != nil {
-		return out, failuref("its module cannot be loaded (%v)", err)
-	}
+	defer c.host.modules.release(module)
 	b, err := json.Marshal(in)
 	if err != nil {
 		return out, err

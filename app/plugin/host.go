@@ -44,8 +44,9 @@ type Config struct {
 type Host struct {
 	cfg        Config
 	modules    moduleCache
-	lastErrors sync.Map // string by package hash
-	delayed    sync.Map // has the blob.ID of each package for which a call has waited in vain
+	installing chan struct{} // has an element during Install
+	lastErrors sync.Map      // string by package hash
+	delayed    sync.Map      // has the blob.ID of each package for which a call has waited in vain
 	calls      *prometheus.CounterVec
 }
 
@@ -56,7 +57,8 @@ func NewHost(cfg Config) *Host {
 		engine = sandbox.Interpreter
 	}
 	return &Host{cfg: cfg, modules: moduleCache{engine: engine, byHash: map[string]*cachedModule{}},
-		calls: meter.InitSeries(meter.Counters("plugin_calls_total", "Calls of plug-in hooks, actions and panels, by result.", "result"), "ok", "rejected", "failed")}
+		installing: make(chan struct{}, 1),
+		calls:      meter.InitSeries(meter.Counters("plugin_calls_total", "Calls of plug-in hooks, actions and panels, by result.", "result"), "ok", "rejected", "failed")}
 }
 
 // Metrics returns the counter of calls.
@@ -100,7 +102,7 @@ func (h *Host) preload(ctx context.Context) {
 	}
 	for _, m := range enabled {
 		if ctx.Err() == nil {
-			_, _ = m.compile()
+			_ = m.Load(ctx)
 		}
 		h.modules.release(m)
 	}

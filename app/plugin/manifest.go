@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+	"github.com/tradepost-crm/tradepost/internal/bounded"
 )
 
 // A package is a ZIP archive of these two files.
@@ -67,29 +69,33 @@ func Pack(manifestYAML, module []byte) ([]byte, error) {
 
 func hashOf(pkg []byte) string { return fmt.Sprintf("%x", sha256.Sum256(pkg)) }
 
-// unpack returns a file of a package.
-func unpack(pkg []byte, name string, limit int) ([]byte, error) {
-	archive, err := zip.NewReader(bytes.NewReader(pkg), int64(len(pkg)))
+// unpack writes a file of a package to w.
+func unpack(w io.Writer, pkg []byte, name string, limit int64) error {
+	files, err := bounded.ZIPFiles(bytes.NewReader(pkg), int64(len(pkg)))
 	if err != nil {
-		return nil, app.Invalid("package", "the file is not a plug-in package; create one with `tradepost plugin build`")
+		return app.Invalid("package", "the file is not a plug-in package; create one with `tradepost plugin build`")
 	}
-	f, err := archive.Open(name)
+	i := slices.IndexFunc(files, func(f *zip.File) bool { return path.Clean(f.Name) == name })
+	if i < 0 {
+		return app.Invalid("package", "%s is missing; create the package with `tradepost plugin build`", name)
+	}
+	f, err := files[i].Open()
 	if err != nil {
-		return nil, app.Invalid("package", "%s is missing; create the package with `tradepost plugin build`", name)
+		return app.Invalid(name, "cannot read the file: %v", err)
 	}
 	defer f.Close()
-	return readAtMost(f, name, limit)
+	return copyAtMost(w, f, name, limit)
 }
 
-func readAtMost(r io.Reader, name string, limit int) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+func copyAtMost(w io.Writer, r io.Reader, name string, limit int64) error {
+	n, err := io.Copy(w, io.LimitReader(r, limit+1))
 	switch {
 	case err != nil:
-		return nil, app.Invalid(name, "cannot read the file: %v", err)
-	case len(b) > limit:
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Item: name, Message: fmt.Sprintf("exceeds the limit of %d KiB", limit>>10)}
+		return app.Invalid(name, "cannot read the file: %v", err)
+	case n > limit:
+		return &crm.Error{Code: crm.CodeTooLarge, Item: name, Message: fmt.Sprintf("exceeds the limit of %d KiB", limit>>10)}
 	}
-	return b, nil
+	return nil
 }
 
 // decodeJSON is json.Unmarshal, but refuses unknown members.
@@ -104,7 +110,10 @@ func decodeJSON(b []byte, v any) error {
 
 func parseManifest(text []byte) (m manifest, err error) {
 	var tree map[string]any
-	if err = yaml.Unmarshal(text, &tree); err == nil {
+	if err = bounded.CheckYAML(text); err == nil {
+		err = yaml.Unmarshal(text, &tree)
+	}
+	if err == nil {
 		text, err = json.Marshal(tree)
 	}
 	if err == nil {

@@ -1,5 +1,5 @@
 // Package gobuild builds plug-in projects for the CLI. It is separate from package plugin so that the server imports no
-// code that starts a process.
+// code that starts another program.
 package gobuild
 
 import (

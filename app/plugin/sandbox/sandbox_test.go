@@ -2,21 +2,30 @@ package sandbox
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
+	"io"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	w "github.com/tradepost-crm/tradepost/test/wasmtest"
 )
 
+func moduleOf(t *testing.T, wasm []byte, engine Engine) *Module {
+	m := New(func(dst io.Writer) error { _, err := dst.Write(wasm); return err }, engine)
+	t.Cleanup(m.Close)
+	return m
+}
+
 func compile(t *testing.T, wasm []byte, engine Engine) *Module {
 	t.Helper()
-	m, err := Compile(wasm, engine)
-	if err != nil {
+	m := moduleOf(t, wasm, engine)
+	if err := m.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(m.Close)
 	return m
 }
 
@@ -76,8 +85,82 @@ func TestCompile_RefusesInvalidModules(t *testing.T) {
 		"big memory": bytes.Replace(valid, []byte("\x05\x03\x01\x00\x04"), []byte("\x05\x04\x01\x00\xff\x7f"), 1),
 		"big table":  bytes.Replace(valid, []byte("\x04\x04\x01\x70\x00\x01"), []byte("\x04\x06\x01\x70\x00\xff\xff\x7f"), 1),
 	} {
-		if _, err := Compile(wasm, Interpreter); err == nil {
+		if err := moduleOf(t, wasm, Interpreter).Load(t.Context()); err == nil {
 			t.Errorf("%s: the module was accepted", name)
 		}
 	}
+}
+
+func TestLoad_LimitsMemory(t *testing.T) {
+	if err := moduleOf(t, w.Bombs()["locals"], Interpreter).Load(t.Context()); err != errProcessMemory {
+		t.Errorf("got %v, want %v", err, errProcessMemory)
+	}
+}
+
+func TestLoad_EndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	m := New(func(dst io.Writer) error { cancel(); _, err := dst.Write(w.Reply("{}")); return err }, Interpreter)
+	defer m.Close()
+	if err := m.Load(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the context's error", err)
+	}
+	if err := m.Load(t.Context()); err != nil {
+		t.Errorf("the next attempt failed: %v", err)
+	}
+}
+
+// The call stack is not part of an instance's memory.
+func TestCall_RestartsAProcessThatExceededItsMemory(t *testing.T) {
+	m := compile(t, w.WithLocals(maxLocals, w.GetSize+w.If+w.GetSize+w.CallSelf+w.End, ""), Interpreter)
+	if _, err := m.Call(t.Context(), Call{Input: []byte("x"), Timeout: time.Minute}); err != errProcessMemory {
+		t.Errorf("got %v, want %v", err, errProcessMemory)
+	}
+	if _, err := m.Call(t.Context(), Call{Timeout: time.Minute}); err != nil {
+		t.Errorf("the next call failed: %v", err)
+	}
+}
+
+func TestProcess_IsKilledIfItDoesNotReply(t *testing.T) {
+	p := compile(t, w.Module(w.Loop+w.Continue+w.End, ""), Interpreter).process
+	if r := p.send(request{Timeout: time.Hour}, time.Millisecond); r.Failure != errUnresponsive {
+		t.Errorf("got %v, want %v", r.Failure, errUnresponsive)
+	}
+}
+
+func TestCall_ConcurrentCallsGetTheirOwnAnswers(t *testing.T) {
+	m := compile(t, w.Echo("query"), FastestEngine())
+	var calls sync.WaitGroup
+	for i := range 200 {
+		calls.Go(func() {
+			want, wantErr := fmt.Sprintf(`{"reject":"%d"}`, i), error(nil)
+			if i%20 == 0 {
+				want, wantErr = "", errors.New("denied")
+			}
+			query := func([]byte) ([]byte, error) { return fmt.Append(nil, i), wantErr }
+			if got, err := m.Call(t.Context(), Call{Timeout: time.Minute, Query: query}); string(got) != want || err != wantErr {
+				t.Errorf("got %s, %v; want %s, %v", got, err, want, wantErr)
+			}
+		})
+	}
+	calls.Wait()
+}
+
+func FuzzModule(f *testing.F) {
+	f.Add(w.Echo("query"), true)
+	f.Add(w.WithLocals(100, w.GetSize+w.CallSelf, ""), true)
+	f.Add([]byte(header+"\x02\x05\xff\xff\xff\xff\x0f"), false) // declares 4 billion imports
+	f.Fuzz(func(t *testing.T, wasm []byte, interpret bool) {
+		if _, err := addLimits(wasm); err != nil { // here, because the fuzzer gets no coverage from the child
+			return
+		}
+		engine := FastestEngine()
+		if interpret {
+			engine = Interpreter
+		}
+		call := Call{Timeout: 50 * time.Millisecond, Query: func(q []byte) ([]byte, error) { return q, nil }}
+		out, err := moduleOf(t, wasm, engine).Call(t.Context(), call)
+		if _, ok := errors.AsType[*Failure](err); err != nil && !ok || len(out) > maxMessage {
+			t.Errorf("got %d bytes and the error %v", len(out), err)
+		}
+	})
 }
