@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -29,7 +30,7 @@ func must(tb testing.TB, err error) {
 
 // analyzeTable reads a whole file and ignores its rows.
 func analyzeTable(name, entity string, r io.Reader, opts fileOptions) (analysis, error) {
-	return analyzeFile(name, entity, r, opts, func(*fileTable) error { return nil }, func(fileRow) {})
+	return analyzeFile(context.Background(), name, entity, r, opts, func(*fileTable) error { return nil }, func(fileRow) {})
 }
 
 // readAllRows reads all rows below the header.
@@ -150,7 +151,7 @@ func TestBadRowsAreFlagged(t *testing.T) {
 	dir := csvCorpusDir(t, "csv-test-data")
 	for _, name := range []string{"bad-missing-quote.csv", "bad-quotes-with-unescaped-quote.csv", "bad-header-less-fields.csv", "bad-header-more-fields.csv"} {
 		malformed := ""
-		_, err := analyzeFile(name, "", bytes.NewReader(mustRead(t, filepath.Join(dir, "csv", name))), fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) { malformed = row.malformed })
+		_, err := analyzeFile(t.Context(), name, "", bytes.NewReader(mustRead(t, filepath.Join(dir, "csv", name))), fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) { malformed = row.malformed })
 		if err != nil || malformed == "" {
 			t.Errorf("%s: got error %v and no malformed row", name, err)
 		}
@@ -264,7 +265,7 @@ func FuzzSheet(f *testing.F) {
 			return
 		}
 		rows, end := 0, int64(0)
-		_, err = analyzeFile("file.csv", "", bytes.NewReader(b), fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) {
+		_, err = analyzeFile(t.Context(), "file.csv", "", bytes.NewReader(b), fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) {
 			if row.end <= end {
 				t.Errorf("the row at line %d ends at %d, not after %d", row.line, row.end, end)
 			}

@@ -116,7 +116,7 @@ func (s *csvReader) scanRow() (row fileRow, lines int, err error) {
 		if err != nil {
 			return row, 0, err
 		}
-		if lines > 0 && (l.end-first.end > maxRowBytes || len(p.cells) > maxColumns) || !p.add(l.text) {
+		if lines > 0 && (l.end-first.end > maxRowBytes || lines > maxCellBytes || len(p.cells) > maxColumns) || !p.add(l.text) {
 			return firstLineOnly(unclosedQuote)
 		}
 	}

@@ -30,7 +30,7 @@ func planOf(t *testing.T, content string, spec api.ImportSpec) *Plan {
 
 func itemsOf(t *testing.T, p *Plan) (items []*item) {
 	t.Helper()
-	table, closeTable, err := p.open()
+	table, closeTable, err := p.open(t.Context())
 	must(t, err)
 	defer closeTable()
 	for {

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -26,8 +27,10 @@ type Grid struct {
 
 // ReadGrid reads a file with at most maxRows rows. encoding and decimals are as in api.ImportSpec. The error is a
 // [crm.Error]; a malformed row fails the whole file.
-func ReadGrid(file []byte, encoding, decimals string, maxRows int) (*Grid, error) {
-	t, err := openTable("file", "a table", bytes.NewReader(file), fileOptions{csvOptions: csvOptions{encoding: encoding}}, nil)
+func ReadGrid(ctx context.Context, file []byte, encoding, decimals string, maxRows int) (*Grid, error) {
+	reopen := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(file)), nil }
+	opts := fileOptions{csvOptions: csvOptions{encoding: encoding}, reopen: reopen}
+	t, err := openTable(ctx, "file", "a table", bytes.NewReader(file), opts, nil)
 	if err != nil {
 		return nil, err
 	}

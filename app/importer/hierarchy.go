@@ -14,6 +14,7 @@ type hierarchy struct {
 	mapping         *mapping
 	links           []selfLink
 	rows            map[hierarchyKey]hierarchyRow
+	textBytes       int  // of the values with which rows were added
 	hasForwardLinks bool // some row links to a later one
 }
 
@@ -36,7 +37,8 @@ type hierarchyRow struct {
 }
 
 const (
-	maxHierarchyValue = 255 // bytes
+	maxHierarchyValue = 255      // bytes
+	maxHierarchyText  = 24 << 20 // bytes, after which no entry is added
 	maxCycleRows      = 100
 )
 
@@ -105,6 +107,10 @@ func (h *hierarchy) add(row fileRow) {
 	limit := maxCached * len(h.links)
 	for _, l := range h.links {
 		own, parent := h.ownValue(row, l.lookupField), h.parentValue(row, l)
+		if h.textBytes > maxHierarchyText {
+			limit = 0
+		}
+		entries := len(h.rows)
 		if !own.IsNull() {
 			// The first row with a unique value creates the record. Any other value may belong to several
 			// records, and the lookup must see them all.
@@ -119,6 +125,9 @@ func (h *hierarchy) add(row fileRow) {
 			if old, known := h.rows[k]; known || len(h.rows) < 2*limit {
 				h.rows[k] = hierarchyRow{old.line, old.parent, true}
 			}
+		}
+		if len(h.rows) > entries {
+			h.textBytes += len(own.Str()) + len(parent.Str())
 		}
 	}
 }

@@ -2,10 +2,13 @@ package importer
 
 import (
 	"archive/zip"
+	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,7 +57,7 @@ func TestWorkbook_DecompressionBombs(t *testing.T) {
 	sharedString := func(n int) string { return "<si><t>" + rep("x", n) + "</t></si>" }
 	sheet := func(rows string) string { return "<worksheet>" + nameHeaderXML + rows + "</worksheet>" }
 	manyParts := map[string]string{}
-	for i := range 70_000 {
+	for i := range 30_000 {
 		manyParts[fmt.Sprint(i)] = ""
 	}
 	for name, c := range map[string]struct {
@@ -68,6 +71,7 @@ func TestWorkbook_DecompressionBombs(t *testing.T) {
 		"number formats":  {map[string]string{"xl/styles.xml": "<styleSheet><numFmts>" + rep("<numFmt/>", 20_000) + "</numFmts></styleSheet>"}, "elements"},
 		"sheets":          {map[string]string{"xl/workbook.xml": "<workbook><sheets>" + rep("<sheet/>", 1_000_000) + "</sheets></workbook>"}, "elements"},
 		"relationships":   {map[string]string{"_rels/.rels": "<Relationships>" + rep("<Relationship/>", 500_000) + "</Relationships>"}, "elements"},
+		"namespaces":      {map[string]string{"xl/strings.xml": rep(`<a xmlns:b="`+rep("x", 100_000)+`">`, 90)}, "too long"},
 		"parts":           {manyParts, "parts"},
 	} {
 		file := withParts(t, c.parts)
@@ -130,6 +134,48 @@ func TestWorkbook_RejectsEntities(t *testing.T) {
 		file := withParts(t, map[string]string{"xl/strings.xml": `<!DOCTYPE sst [<!ENTITY e ` + definition + `>]><sst><si><t>&e;</t></si></sst>`})
 		if _, err := analyzeTable("a.xlsx", "", strings.NewReader(file), fileOptions{}); crm.CodeOf(err) != crm.CodeInvalid || !strings.Contains(err.Error(), "&e;") {
 			t.Errorf("%s: got %v, want an error about the entity", definition, err)
+		}
+	}
+}
+
+func TestWorkbook_IsNotHeldInMemory(t *testing.T) {
+	sheet := "<worksheet>" + nameHeaderXML + nameHeaderXML + "</worksheet>"
+	content := withParts(t, map[string]string{"padding/xl/a": strings.Repeat("x", 32<<20)})
+	original, err := zip.NewReader(strings.NewReader(content), int64(len(content)))
+	must(t, err)
+	var b strings.Builder
+	z := zip.NewWriter(&b)
+	for _, part := range slices.Backward(original.File) { // the padding comes first
+		if part.Name != "xl/sheet.xml" {
+			must(t, z.Copy(part))
+		}
+	}
+	w, err := z.Create("xl/sheet.xml")
+	must(t, err)
+	_, err = io.WriteString(w, sheet)
+	must(t, errors.Join(err, z.Close()))
+
+	opts := fileOptions{reopen: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(b.String())), nil }}
+	var result analysis
+	allocated := allocatedBy(func() { result, err = analyzeTable("a.xlsx", "", strings.NewReader(b.String()), opts) })
+	if err != nil || result.rows != 1 || allocated > 24<<20 {
+		t.Errorf("got %d rows and %v with %d MiB, want 1 row with at most 24 MiB", result.rows, err, allocated>>20)
+	}
+}
+
+func TestTable_CancellationEndsTheSearchForARow(t *testing.T) {
+	const n = 100_000
+	for name, content := range map[string]string{
+		"a.csv":  "name\n" + strings.Repeat("   \n", n),
+		"a.vcf":  "BEGIN:VCARD\n" + strings.Repeat("X:1\n", n),
+		"a.xlsx": workbookOf(t, "", "", "", nameHeaderXML+strings.Repeat("<row/>", n)),
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		table, err := openTable(ctx, name, "contact", strings.NewReader(content), fileOptions{}, nil)
+		cancel()
+		must(t, err)
+		if _, err := table.next(); !errors.Is(err, context.Canceled) {
+			t.Errorf("%s: got %v, want the context's error", name, err)
 		}
 	}
 }

@@ -76,19 +76,12 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 	defer f.Close()
 	var prof *profiler
 	var table *fileTable
-	result, err := analyzeFile(p.file.Name, e.Name, f, p.fileOptions(), func(t *fileTable) (err error) {
+	result, err := analyzeFile(ctx, p.file.Name, e.Name, f, p.fileOptions(), func(t *fileTable) (err error) {
 		if p.mapping, err = newMapping(schema, e, t, p.spec); err != nil {
 			return err
 		}
 		table, prof, p.Delimiter = t, newProfiler(p.mapping, p.file.UploadedAt), string(t.comma)
 		p.hierarchy = newHierarchy(p.mapping)
-		next := t.next
-		t.next = func() (fileRow, error) {
-			if err := ctx.Err(); err != nil {
-				return fileRow{}, err
-			}
-			return next()
-		}
 		return nil
 	}, func(row fileRow) {
 		prof.observeRow(row)
@@ -163,12 +156,12 @@ func (m *mapping) eachColumn(yield func(i int, path string)) {
 }
 
 // open opens the file at its first row. The returned function closes it.
-func (p *Plan) open() (*fileTable, func() error, error) {
+func (p *Plan) open(ctx context.Context) (*fileTable, func() error, error) {
 	f, err := p.file.Open()
 	if err != nil {
 		return nil, nil, err
 	}
-	t, err := openTable(p.file.Name, p.mapping.entity.Name, f, p.fileOptions(), p.vobjectStats)
+	t, err := openTable(ctx, p.file.Name, p.mapping.entity.Name, f, p.fileOptions(), p.vobjectStats)
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
@@ -178,7 +171,8 @@ func (p *Plan) open() (*fileTable, func() error, error) {
 }
 
 func (p *Plan) fileOptions() fileOptions {
-	return fileOptions{csvOptions: csvOptions{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
+	return fileOptions{csvOptions: csvOptions{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site,
+		reopen: p.file.Open, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
 }
 
 // FailedRowColumns returns the original columns to copy into a file of failed rows. It omits generated

@@ -26,7 +26,7 @@ const MaxResponseBytes = 2 << 20
 // Preview returns the expected outcome of the first n rows, or fewer if they exceed [MaxResponseBytes]. It
 // changes nothing.
 func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]api.PreviewRow, error) {
-	t, close, err := p.open()
+	t, close, err := p.open(ctx)
 	if err != nil {
 		return nil, err
 	}

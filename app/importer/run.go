@@ -130,7 +130,7 @@ type lastRow struct {
 // the node fails. By then, OnBatchDone has reported the progress. A second pass returns ErrOffline if an
 // outcome is unavailable.
 func (p *Plan) Run(ctx context.Context, run Run) error {
-	t, close, err := p.open()
+	t, close, err := p.open(ctx)
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,9 @@ func usageError(item, format string, args ...any) error {
 
 // readError returns the error for a failed read of a file.
 func readError(op, name string, err error) error {
+	if isCanceled(err) {
+		return err
+	}
 	s := err.Error()
 	if i := strings.LastIndex(s, ": "); i >= 0 {
 		s = s[i+2:]

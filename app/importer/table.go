@@ -3,6 +3,7 @@ package importer
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -132,6 +133,7 @@ type fileOptions struct {
 	zone *time.Location // for calendar times without a time zone
 	site string         // the importing site
 
+	reopen  func() (io.ReadCloser, error) // reads a large workbook again
 	fixes   Fixes
 	maxRows int // maximum number of rows to analyze; 0 analyzes all
 }
@@ -145,8 +147,8 @@ type vobjectStats struct {
 
 // openTable opens a file as rows of an entity. For a vCard or calendar file, prior holds the results of an
 // earlier pass, if any.
-func openTable(name, entity string, r io.Reader, opts fileOptions, prior *vobjectStats) (*fileTable, error) {
-	buffered := bufio.NewReaderSize(r, HeadBytes)
+func openTable(ctx context.Context, name, entity string, r io.Reader, opts fileOptions, prior *vobjectStats) (*fileTable, error) {
+	buffered := bufio.NewReaderSize(cancelableReader{ctx, r}, HeadBytes)
 	head, err := buffered.Peek(HeadBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, readError("read", name, err)
@@ -158,7 +160,7 @@ func openTable(name, entity string, r io.Reader, opts fileOptions, prior *vobjec
 	r = buffered
 	switch fileKind {
 	case kindWorkbook:
-		return openWorkbook(name, r)
+		return openWorkbook(ctx, name, r, opts.reopen)
 	case kindCSV:
 		s, err := openCSV(name, r, opts.csvOptions)
 		if err != nil {
@@ -270,10 +272,10 @@ type analysis struct {
 
 // analyzeFile reads the file once. It calls onHeader after the header and onRow for each row. A file that
 // cannot be parsed is rejected here, before anything is imported.
-func analyzeFile(name, entity string, r io.Reader, opts fileOptions, onHeader func(*fileTable) error, onRow func(fileRow)) (analysis, error) {
+func analyzeFile(ctx context.Context, name, entity string, r io.Reader, opts fileOptions, onHeader func(*fileTable) error, onRow func(fileRow)) (analysis, error) {
 	h := sha256.New()
 	tee := io.TeeReader(r, h)
-	t, err := openTable(name, entity, tee, opts, nil)
+	t, err := openTable(ctx, name, entity, tee, opts, nil)
 	if err != nil {
 		return analysis{}, err
 	}

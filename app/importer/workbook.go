@@ -2,14 +2,15 @@ package importer
 
 import (
 	"archive/zip"
-	"bytes"
 	"cmp"
+	"context"
 	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"path"
 	"regexp"
+	"runtime/debug"
 	"strconv"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/bounded"
 )
 
 // Size limits of a workbook, in bytes. They protect the node from decompression bombs.
@@ -24,7 +26,7 @@ const (
 	maxCompressed       = 128 << 20
 	maxSheetXML         = 2 << 30
 	maxSharedStringsXML = 256 << 20
-	maxOtherXML         = 32 << 20 // for each other part
+	maxOtherXML         = 16 << 20 // for each other part
 	maxSheetText        = 4 << 30  // for the cells of all rows; many cells can refer to one shared string
 
 	maxSharedStrings     = 64 << 20 // in memory
@@ -39,8 +41,12 @@ const (
 	maxTextRatio        = 10       // of the text in all rows to the limit on unpacked bytes
 )
 
-// maxParts limits the files in the archive.
-const maxParts = 1 << 16
+// largeSharedStrings is the memory for shared strings above which a workbook needs largeWorkbook.
+const largeSharedStrings = 8 << 20
+
+// largeWorkbook has an element while a workbook with many shared strings is open. All organizations of a host share it,
+// as they share its memory.
+var largeWorkbook = make(chan struct{}, 1)
 
 // maxRowNumber is the highest row number that is used as a line number. With the rows that can follow it in
 // maxSheetXML, line numbers stay within an int32.
@@ -56,7 +62,10 @@ func sizeError(format string, limit int64) error { return limitError(fmt.Sprintf
 // A workbook streams the rows of one sheet of an .xlsx file (ECMA-376 part 1, §18). It reads the XML itself,
 // because the streaming reader of excelize reports neither the type nor the format of a cell.
 type workbook struct {
+	ctx          context.Context // ends reading
 	name         string
+	file         *randomAccess
+	isLarge      bool                 // it holds largeWorkbook
 	parts        map[string]*zip.File // by path in lower case
 	date1904     bool
 	uncalculated bool            // the program that wrote the file did not calculate its formulas
@@ -66,24 +75,23 @@ type workbook struct {
 
 	unpackedBytes, maxUnpackedBytes int64 // of the parts that have been opened
 
-	sheet     io.ReadCloser
-	decoder   *xml.Decoder
+	decoder   *xml.Decoder // of the sheet
 	line      int
 	textBytes int64 // of the rows so far
 }
 
 // openWorkbook reads the first visible sheet of a workbook. See numberFormat.text for the text of numbers
 // and dates.
-func openWorkbook(name string, r io.Reader) (*fileTable, error) {
-	compressed, err := io.ReadAll(io.LimitReader(r, maxCompressed+1))
+func openWorkbook(ctx context.Context, name string, r io.Reader, reopen func() (io.ReadCloser, error)) (*fileTable, error) {
+	file, err := newRandomAccess(r, maxCompressed+1, reopen)
 	if err != nil {
 		return nil, readError("read", name, err)
 	}
-	w := &workbook{name: name, parts: map[string]*zip.File{}}
-	if err := w.open(compressed); err != nil {
-		return nil, w.unreadable(err)
+	w := &workbook{ctx: ctx, name: name, file: file, parts: map[string]*zip.File{}}
+	if err := w.open(); err != nil {
+		return nil, w.unreadable(errors.Join(err, w.close()))
 	}
-	t := &fileTable{comma: ',', close: w.sheet.Close, workbook: w}
+	t := &fileTable{comma: ',', close: w.close, workbook: w}
 	row, err := nextNonEmpty(w.next)
 	if errors.Is(err, io.EOF) {
 		err = csvError(name, 1, 1, "the first sheet is empty; its first row must name the columns")
@@ -104,7 +112,19 @@ func openWorkbook(name string, r io.Reader) (*fileTable, error) {
 	return t, nil
 }
 
+func (w *workbook) close() error {
+	if w.isLarge {
+		w.shared, w.isLarge = nil, false
+		debug.FreeOSMemory() // or the heap would grow to a multiple of the strings before the next collection
+		<-largeWorkbook
+	}
+	return w.file.close()
+}
+
 func (w *workbook) unreadable(err error) error {
+	if _, fromStorage := errors.AsType[*crm.Error](err); fromStorage || isCanceled(err) {
+		return err
+	}
 	if limit, ok := errors.AsType[limitError](err); ok {
 		return &crm.Error{Code: crm.CodeTooLarge, Op: "read workbook", Item: w.name, Message: "the workbook is too large: " + string(limit) + "; save its first sheet as CSV and import that"}
 	}
@@ -112,19 +132,19 @@ func (w *workbook) unreadable(err error) error {
 }
 
 // open reads the parts that the sheet depends on, and opens the sheet.
-func (w *workbook) open(compressed []byte) error {
-	if len(compressed) > maxCompressed {
+func (w *workbook) open() error {
+	if w.file.size > maxCompressed {
 		return sizeError("the file is larger than %d MiB", maxCompressed)
 	}
-	if bytes.Count(compressed, []byte("PK\x01\x02")) > maxParts { // package zip loads every directory entry, whatever number the archive declares
-		return limitError(fmt.Sprintf("it has more than %d parts", maxParts))
+	w.maxUnpackedBytes = max(minUnpackedLimit, maxCompressionRatio*w.file.size)
+	parts, err := bounded.ZIPFiles(w.file, w.file.size)
+	if errors.Is(err, bounded.ErrDirectory) {
+		return limitError("it has too many parts")
 	}
-	w.maxUnpackedBytes = max(minUnpackedLimit, maxCompressionRatio*int64(len(compressed)))
-	z, err := zip.NewReader(bytes.NewReader(compressed), int64(len(compressed)))
 	if err != nil {
 		return err
 	}
-	for _, part := range z.File {
+	for _, part := range parts {
 		w.parts[strings.ToLower(path.Join("/", strings.ReplaceAll(part.Name, `\`, "/")))] = part
 	}
 	root, err := w.relationships("/")
@@ -143,13 +163,12 @@ func (w *workbook) open(compressed []byte) error {
 	if err := errors.Join(w.readStyles(related.find("styles", "")), w.readSharedStrings(related.find("sharedStrings", ""))); err != nil {
 		return err
 	}
-	w.sheet, err = w.openPart(sheet, maxSheetXML)
-	w.decoder = newXMLDecoder(w.sheet)
+	w.decoder, err = w.openPart(sheet, maxSheetXML)
 	return err
 }
 
 // openPart opens a part of the archive. Package zip fails if a part exceeds its declared size.
-func (w *workbook) openPart(name string, limit int64) (io.ReadCloser, error) {
+func (w *workbook) openPart(name string, limit int64) (*xml.Decoder, error) {
 	part := w.parts[strings.ToLower(name)]
 	switch {
 	case part == nil:
@@ -160,15 +179,16 @@ func (w *workbook) openPart(name string, limit int64) (io.ReadCloser, error) {
 	if w.unpackedBytes += int64(part.UncompressedSize64); w.unpackedBytes > w.maxUnpackedBytes {
 		return nil, sizeError("it unpacks to more than %d MiB, the limit for a file of its size", w.maxUnpackedBytes)
 	}
-	return part.Open()
+	r, err := part.Open() // it holds only memory, so it need not be closed
+	return newXMLDecoder(cancelableReader{w.ctx, r}), err
 }
 
 func (w *workbook) decodePart(name string, v any) error {
-	r, err := w.openPart(name, maxOtherXML)
+	d, err := w.openPart(name, maxOtherXML)
 	if err != nil {
 		return err
 	}
-	return errors.Join(newXMLDecoder(r).Decode(v), r.Close())
+	return d.Decode(v)
 }
 
 // relationships lists the parts that a part refers to.
@@ -270,12 +290,11 @@ func (w *workbook) readSharedStrings(part string) error {
 	if w.parts[strings.ToLower(part)] == nil { // a cell that refers to a missing string is an error
 		return nil
 	}
-	r, err := w.openPart(part, maxSharedStringsXML)
+	d, err := w.openPart(part, maxSharedStringsXML)
 	if err != nil {
 		return err
 	}
-	defer r.Close()
-	for d, size := newXMLDecoder(r), 0; ; {
+	for size := 0; ; {
 		if _, err := nextElement(d, "si"); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
@@ -288,6 +307,14 @@ func (w *workbook) readSharedStrings(part string) error {
 		text := decodeText(c.text)
 		if size += len(text) + sharedStringOverhead; size > maxSharedStrings {
 			return sizeError("it has more than %d MiB of distinct text", maxSharedStrings)
+		}
+		if size > largeSharedStrings && !w.isLarge {
+			select {
+			case largeWorkbook <- struct{}{}:
+				w.isLarge = true
+			case <-w.ctx.Done():
+				return w.ctx.Err()
+			}
 		}
 		w.shared = append(w.shared, text)
 	}

@@ -45,7 +45,7 @@ func TestWorkbook(t *testing.T) {
 	_, err := f.WriteTo(&b)
 	must(t, err)
 	var got [][]string
-	_, err = analyzeFile("a.xlsx", "", &b, fileOptions{}, func(t *fileTable) error { got = append(got, t.header); return nil },
+	_, err = analyzeFile(t.Context(), "a.xlsx", "", &b, fileOptions{}, func(t *fileTable) error { got = append(got, t.header); return nil },
 		func(row fileRow) { got = append(got, row.cells) })
 	must(t, err)
 	want := [][]string{
@@ -185,7 +185,7 @@ func TestWorkbook_TooLarge(t *testing.T) {
 			must(t, err)
 		}
 		must(t, z.Close())
-		if _, err := openWorkbook("a.xlsx", &b); crm.CodeOf(err) != crm.CodeTooLarge {
+		if _, err := openWorkbook(t.Context(), "a.xlsx", &b, nil); crm.CodeOf(err) != crm.CodeTooLarge {
 			t.Errorf("%s: got %v, want code too_large", large, err)
 		}
 	}
@@ -248,7 +248,7 @@ func FuzzWorkbook(f *testing.F) {
 	f.Fuzz(func(t *testing.T, format, shared, rows string) {
 		end := int64(0)
 		file := strings.NewReader(workbookOf(t, "", format, shared, nameHeaderXML+rows))
-		_, err := analyzeFile("a.xlsx", "", file, fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) {
+		_, err := analyzeFile(t.Context(), "a.xlsx", "", file, fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) {
 			if row.end <= end || len(row.cells) != 1 {
 				t.Errorf("the row after %d ends at %d and has %d cells, want a later end and 1 cell", end, row.end, len(row.cells))
 			}

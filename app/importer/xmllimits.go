@@ -8,7 +8,8 @@ import (
 
 // Limits on the XML in a workbook. They are far above what spreadsheet programs write.
 const (
-	maxTokenBytes = 1 << 20 // for one tag or text
+	maxTokenBytes = 1 << 20  // for one tag or text
+	maxTagBytes   = 16 << 10 // for the name and namespaces of a tag, which are kept until it is closed
 	maxXMLDepth   = 100
 	maxAttributes = 200
 
@@ -61,14 +62,20 @@ type limitedTokens struct {
 func (t *limitedTokens) Token() (xml.Token, error) {
 	t.input.N = maxTokenBytes
 	token, err := t.raw.RawToken()
-	attributes := 0
+	attributes, tagBytes := 0, 0
 	switch e := token.(type) {
 	case xml.StartElement:
 		t.depth, attributes = t.depth+1, len(e.Attr)
+		tagBytes = len(e.Name.Space) + len(e.Name.Local)
+		for _, a := range e.Attr {
+			if a.Name.Space == "xmlns" || a.Name.Local == "xmlns" {
+				tagBytes += len(a.Name.Local) + len(a.Value)
+			}
+		}
 	case xml.EndElement:
 		t.depth--
 	}
-	if t.input.N == 0 || t.depth > maxXMLDepth || attributes > maxAttributes {
+	if t.input.N == 0 || t.depth > maxXMLDepth || attributes > maxAttributes || tagBytes > maxTagBytes {
 		return nil, errComplexXML
 	}
 	return token, err

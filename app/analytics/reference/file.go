@@ -2,6 +2,7 @@ package reference
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,8 +34,8 @@ type file struct {
 }
 
 // parseFile validates the content of a table. old is its current definition, or nil.
-func parseFile(name string, old *crm.Entity, content []byte, opts api.ReferenceOptions) (*file, error) {
-	g, err := importer.ReadGrid(content, opts.Encoding, opts.Decimals, maxRows)
+func parseFile(ctx context.Context, name string, old *crm.Entity, content []byte, opts api.ReferenceOptions) (*file, error) {
+	g, err := importer.ReadGrid(ctx, content, opts.Encoding, opts.Decimals, maxRows)
 	switch {
 	case err != nil:
 		return nil, err

@@ -70,7 +70,7 @@ func (s *Service) Import(ctx context.Context, c *app.Call, in ImportInput) (none
 	if err != nil {
 		return none, err
 	}
-	f, err := parseFile(in.Name, old, content, in.ReferenceOptions)
+	f, err := parseFile(ctx, in.Name, old, content, in.ReferenceOptions)
 	if err != nil {
 		return none, err
 	}

@@ -44,7 +44,9 @@ func (z Zones) find(id string) *zone {
 	if existing := z[id]; existing != nil && existing.loc != nil || len(id) > maxZoneIDBytes {
 		return existing
 	}
-	for name := strings.TrimPrefix(id, "/"); name != "" && name != "Local"; {
+	parts := strings.Split(strings.TrimPrefix(id, "/"), "/")
+	parts = parts[max(0, len(parts)-3):] // no IANA name has more, and each attempt searches the disk
+	for name := strings.Join(parts, "/"); name != "" && name != "Local"; {
 		if loc, err := time.LoadLocation(name); err == nil {
 			found := &zone{loc: loc}
 			if len(z) < maxZones {
