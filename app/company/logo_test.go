@@ -3,7 +3,9 @@ package company
 import (
 	"bytes"
 	"encoding/base64"
+	"errors"
 	"image"
+	"image/jpeg"
 	"image/png"
 	"testing"
 	"time"
@@ -45,4 +47,26 @@ func TestValidateLogo(t *testing.T) {
 			t.Errorf("%s: got %v, want invalid", name, err)
 		}
 	}
+}
+
+func FuzzDecodeLogo(f *testing.F) {
+	for _, width := range []int{8, maxLogoSide + 1} {
+		var asPNG, asJPEG bytes.Buffer
+		picture := image.NewGray(image.Rect(0, 0, width, 8))
+		if err := errors.Join(png.Encode(&asPNG, picture), jpeg.Encode(&asJPEG, picture, nil)); err != nil {
+			f.Fatal(err)
+		}
+		f.Add(asPNG.Bytes())
+		f.Add(asJPEG.Bytes())
+		scan := asJPEG.Bytes()[bytes.Index(asJPEG.Bytes(), []byte(startOfScan)) : asJPEG.Len()-2]
+		f.Add(bytes.Replace(asJPEG.Bytes(), scan, bytes.Repeat(scan, 100), 1))
+	}
+	f.Fuzz(func(t *testing.T, content []byte) {
+		for _, format := range []string{"png", "jpeg"} {
+			logo, err := DecodeLogo("data:image/" + format + ";base64," + base64.StdEncoding.EncodeToString(content))
+			if err == nil && max(logo.Bounds().Dx(), logo.Bounds().Dy()) > maxLogoSide {
+				t.Errorf("decoded an image of %v", logo.Bounds())
+			}
+		}
+	})
 }

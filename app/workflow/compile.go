@@ -24,6 +24,7 @@ import (
 const (
 	maxDefinitionBytes = 16 << 10 // as JSON
 	maxSteps           = 50
+	maxExpressions     = 200 // in all templates; each takes kilobytes of memory
 	maxNesting         = 8
 	maxLabelLength     = 80
 )
@@ -94,6 +95,8 @@ type compiler struct {
 	*program
 	schema *crm.Schema
 	err    error
+
+	expressions int // in the templates so far
 }
 
 // compile validates a definition against a schema. The error's Item is a path such as steps.2.then.1.subject.

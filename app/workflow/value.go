@@ -40,6 +40,9 @@ func (d duration) after(t time.Time) time.Time {
 	return t.Add(d.rest)
 }
 
+// maxRenderedBytes limits a template with its expressions filled in.
+const maxRenderedBytes = 512 << 10
+
 // A template is text with expressions.
 type template []templatePart
 
@@ -57,6 +60,10 @@ func (c *compiler) compileTemplate(item, text string) (t template) {
 		}
 		source, after, closed := strings.Cut(rest, "}}")
 		if !found || !c.require(closed, item, "{{ has no closing }}") {
+			break
+		}
+		c.expressions++
+		if !c.require(c.expressions <= maxExpressions, item, "a workflow can have at most %d expressions in {{ }}", maxExpressions) {
 			break
 		}
 		x, err := rule.CompileExtended(c.schema, c.entity, source)
@@ -147,7 +154,9 @@ func (s scope) render(t template, format func(*crm.Field, crm.Value) (string, er
 			if err != nil {
 				return "", err
 			}
-			b.WriteString(text)
+			if b.WriteString(text); b.Len() > maxRenderedBytes {
+				return "", rule.ErrCostLimit
+			}
 		}
 	}
 	return b.String(), nil

@@ -15,6 +15,8 @@ import (
 	"golang.org/x/image/math/fixed"
 	"golang.org/x/text/unicode/bidi"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // A Style is a font weight and a size in points.
@@ -32,10 +34,11 @@ func (s Style) Em() float64 { return s.Points * 25.4 / 72 }
 // Other text is shaped here and drawn as outlines, under an invisible copy that readers can search and select.
 type Document struct {
 	*fpdf.Fpdf
-	builtin   map[Weight]*font.Face
-	fallbacks Fonts
-	faces     map[*font.Font]*font.Face // of the fallbacks used so far
-	Missing   map[rune]bool             // characters that were drawn as a box
+	operations int // texts and glyphs drawn so far
+	builtin    map[Weight]*font.Face
+	fallbacks  Fonts
+	faces      map[*font.Font]*font.Face // of the fallbacks used so far
+	Missing    map[rune]bool             // characters that were drawn as a box
 
 	segmenter shaping.Segmenter
 	shaper    shaping.HarfbuzzShaper
@@ -231,14 +234,24 @@ func Fitting(advances []float64, width float64) int {
 	return len(advances)
 }
 
-// DrawLine draws a line whose baseline starts at x, y.
+// maxOperations limits the texts and shaped glyphs of a document, each of which takes over 100 bytes of memory. The
+// number of pages does not, because a glyph can have no width.
+const maxOperations = 250_000
+
+// DrawLine draws a line whose baseline starts at x, y. If the document has too much text, it sets the document's error,
+// with crm.CodeTooLarge.
 func (d *Document) DrawLine(line []rune, s Style, x, y float64) {
+	if d.operations++; d.operations > maxOperations {
+		d.SetError(&crm.Error{Code: crm.CodeTooLarge, Message: "the PDF has too much text; select fewer records"})
+		return
+	}
 	d.SetFont(builtinFamily, string(s.Weight), s.Points)
 	if d.allPlain(line, s.Weight) {
 		d.Text(x, y, string(line))
 		return
 	}
 	for _, run := range d.shape(line, s.Weight) {
+		d.operations += 1 + len(run.Glyphs)
 		text := slices.Clone(line[run.Runes.Offset:][:run.Runes.Count])
 		if run.Direction == di.DirectionRTL { // PDF text is in visual order
 			slices.Reverse(text)

@@ -1,6 +1,10 @@
 package pdf
 
-import "testing"
+import (
+	"io"
+	"strings"
+	"testing"
+)
 
 func TestShape_RightToLeft(t *testing.T) {
 	doc, err := New("", "P", nil)
@@ -18,4 +22,21 @@ func TestShape_RightToLeft(t *testing.T) {
 			t.Errorf("%q from left to right is %q, want %q", text, got, want)
 		}
 	}
+}
+
+func FuzzDrawLine(f *testing.F) {
+	f.Add("a" + strings.Repeat("\u0301\u0316", 100))
+	f.Add(strings.Repeat("\u202e(א\u2067a", 70))
+	f.Add("\xff\uffff\U0001F468\u200dلا\u2029")
+	f.Fuzz(func(t *testing.T, text string) {
+		doc, err := New("", "P", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		doc.AddPage()
+		doc.DrawLine(LineOf(text), Style{Points: 10}, 0, 0)
+		if err := doc.Output(io.Discard); err != nil {
+			t.Error(err)
+		}
+	})
 }

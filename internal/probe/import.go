@@ -12,6 +12,9 @@ import (
 // MaxImportBytes is the maximum size of an imported RTT file.
 const MaxImportBytes = 4 << 20
 
+// maxImportCells limits the values in that file, each of which takes far more memory than its text.
+const maxImportCells = 100_000
+
 // An rttImport is the RTT file that an admin last uploaded.
 type rttImport struct {
 	Serial int64     `json:"serial"` // a higher serial replaces a lower one; 0 if nothing was ever imported
@@ -24,6 +27,9 @@ type rttImport struct {
 func (imported *rttImport) parse() error {
 	if imported.CSV == "" {
 		return nil
+	}
+	if strings.Count(imported.CSV, ",") > maxImportCells {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "import round trips", Message: "the file has more than 100,000 values; remove the sites that you do not need"}
 	}
 	m, err := wan.ParseMatrix(strings.NewReader(imported.CSV), "import")
 	if err != nil {

@@ -83,11 +83,15 @@ func parseObject(body []byte) ([]jsonMember, error) {
 }
 
 // A jsonWalker scans text that json.Valid has accepted, so it can assume correct syntax. It checks only
-// what json.Valid does not: nesting depth, duplicate names and unpaired surrogates.
+// what json.Valid does not: nesting depth, number of values, duplicate names and unpaired surrogates.
 type jsonWalker struct {
-	text []byte
-	pos  int
+	text   []byte
+	pos    int
+	values int // scanned so far
 }
+
+// maxJSONValues limits the values in a body, because two bytes in a list can be decoded to a large struct.
+const maxJSONValues = 100_000
 
 func (w *jsonWalker) skipSpace() {
 	for w.pos < len(w.text) && strings.IndexByte(" \t\r\n", w.text[w.pos]) >= 0 {
@@ -154,6 +158,9 @@ func (w *jsonWalker) scanList(depth int) error {
 }
 
 func (w *jsonWalker) scanValue(depth int) error {
+	if w.values++; w.values > maxJSONValues {
+		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("exceeds the limit of %d values", maxJSONValues)}
+	}
 	var err error
 	switch w.text[w.pos] {
 	case '{':

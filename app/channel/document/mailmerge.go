@@ -13,8 +13,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
-// maxPages bounds the memory of a mail merge.
-const maxPages = 5 * api.MaxLetters
+// Limits on the memory of a mail merge.
+const (
+	maxPages     = 5 * api.MaxLetters
+	maxMergeText = 4 << 20 // bytes in all letters
+)
 
 // A mailMerge builds the result of one request.
 type mailMerge struct {
@@ -77,7 +80,7 @@ func (r Renderer) mailMerge(ctx context.Context, c *app.Call, in api.MailMergeRe
 	if err != nil {
 		return m, err
 	}
-	pages, err := m.layOut(t)
+	pages, err := m.layOut(ctx, t)
 	if c.AddCost(costPerFile + 10*len(pages)); err != nil || len(pages) == 0 {
 		return m, err
 	}
@@ -108,6 +111,7 @@ func (m *mailMerge) read(rd *app.Reader) error {
 	if err != nil {
 		return err
 	}
+	size := 0
 	for _, r := range selected {
 		if m.isExport() {
 			if allowed, err := app.May(rd.Reader, access.Export, r.Entity, r.Data.ID); err != nil {
@@ -121,6 +125,9 @@ func (m *mailMerge) read(rd *app.Reader) error {
 		l, err := c.letter(r)
 		if err != nil {
 			return err
+		}
+		if size += len(l.Subject) + len(l.HTML); size > maxMergeText {
+			return &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: "the PDF has too much text; select fewer records"}
 		}
 		m.drafts = append(m.drafts, l)
 	}
@@ -169,8 +176,11 @@ func (m *mailMerge) selectRecords(rd *app.Reader) (selected []merge.Record, err 
 }
 
 // layOut returns the pages of the letters that can be printed and delivered.
-func (m *mailMerge) layOut(t typesetter) (all []*page, err error) {
+func (m *mailMerge) layOut(ctx context.Context, t typesetter) (all []*page, err error) {
 	for _, l := range m.drafts {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		about := l.to.about
 		address, deliverable := l.to.block(m.stationery.country)
 		if !deliverable {

@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	maxPathLength = 5   // names in a path
-	maxFields     = 200 // merge fields in a template, which bounds the size of the result
+	maxPathLength = 5         // names in a path
+	maxFields     = 200       // merge fields in a template
+	maxValueBytes = 512 << 10 // of all values in a result, after escaping
 )
 
 // Compiled is a parsed template. It does not depend on the schema, and is safe for concurrent use.

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/postal"
@@ -82,11 +83,12 @@ func oneLine(s string) string {
 // A renderer builds one Result, and keeps the first error.
 type renderer struct {
 	Result
-	rd     *store.Reader
-	entity *crm.Entity // with its hidden fields
-	now    time.Time
-	roots  map[root]Record // read on first use
-	err    error
+	rd         *store.Reader
+	entity     *crm.Entity // with its hidden fields
+	now        time.Time
+	roots      map[root]Record // read on first use
+	valueBytes int             // written so far
+	err        error
 }
 
 func (r *renderer) keep(rec Record, err error) Record {
@@ -112,12 +114,16 @@ func (r *renderer) expand(t text, escapeLiteral, escapeValue func(string) string
 	var b strings.Builder
 	for _, p := range t {
 		b.WriteString(escapeLiteral(p.literal))
-		if f := p.field; f != nil {
+		if f := p.field; f != nil && r.err == nil {
 			value := r.value(f)
 			if value == "" && !f.hasFallback && !slices.Contains(r.Missing, f.name) {
 				r.Missing = append(r.Missing, f.name)
 			}
-			b.WriteString(escapeValue(cmp.Or(value, f.fallback)))
+			value = escapeValue(cmp.Or(value, f.fallback))
+			b.WriteString(value)
+			if r.valueBytes += len(value); r.valueBytes > maxValueBytes {
+				r.err = app.Invalid(f.in, "the merge fields have more than %d KiB of text; use fewer long fields", maxValueBytes>>10)
+			}
 		}
 	}
 	return b.String()
