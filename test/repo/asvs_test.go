@@ -43,7 +43,7 @@ func TestDocs_ASVS(t *testing.T) {
 
 // restrictedImports maps risky packages to the only packages of the product that may import them.
 var restrictedImports = map[string][]string{
-	"os/exec": {"cmd/tradepost", "app/plugin/gobuild"}, "unsafe": {"internal/fscrypt", "app/plugin/kit"}, "C": nil,
+	"os/exec": {"cmd/tradepost", "app/plugin/gobuild", "app/plugin/sandbox"}, "unsafe": {"internal/fscrypt", "app/plugin/kit"}, "C": nil,
 	"crypto/md5": nil, "crypto/sha1": {"app/channel/phone"}, "crypto/des": nil, "crypto/rc4": nil,
 }
 
@@ -53,4 +53,20 @@ func TestRestrictedImports(t *testing.T) {
 			t.Errorf("%s imports %s; avoid it, or update restrictedImports and docs/administration/asvs.md", file, imported)
 		}
 	})
+}
+
+func TestDocs_FuzzTargets(t *testing.T) {
+	page, files := readFile(t, "docs/administration/input-limits.md"), repoFiles(t, "_test.go")
+	targets := regexp.MustCompile("`([\\w/]+)\\.(Fuzz\\w+)`").FindAllStringSubmatch(page, -1)
+	if len(targets) == 0 {
+		t.Fatal("the page names no fuzz target")
+	}
+	for _, m := range targets {
+		declares := func(file string) bool {
+			return strings.HasPrefix(file, m[1]+"/") && strings.Contains(readFile(t, file), "func "+m[2]+"(")
+		}
+		if !slices.ContainsFunc(files, declares) {
+			t.Errorf("there is no %s", m[0])
+		}
+	}
 }
