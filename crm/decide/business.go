@@ -73,6 +73,9 @@ func (dr *Draft) Changes() iter.Seq2[*crm.Record, *crm.Record] {
 	}
 }
 
+// Written returns the new states that [Draft.Changes] yields. Later writes append to them. Do not modify the slice.
+func (dr *Draft) Written() []*crm.Record { return dr.d.written }
+
 // Record returns the record or its tombstone, nil if neither is known here.
 func (dr *Draft) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return dr.d.record(e, id)

@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // Business computes the derived fields of sales documents, their lines, payments and credit notes. It
@@ -43,50 +44,71 @@ func (e entity) totalFields() []string {
 	return documentTotals
 }
 
+var documentsAndLines = func() (names []string) {
+	for _, name := range documentEntities {
+		names = append(names, name, name+lineSuffix)
+	}
+	return names
+}()
+
 // steps lists the derivations. Each one may depend on the results of those before it.
-var steps = []func(*decide.Draft) error{
-	assignCurrencies,
-	checkMinorUnits,
-	invariant.MarkImported,
-	inheritValues,
-	checkPayments,
-	checkPaymentTerms,
-	keepOneDefault,
-	updateDueDates,
-	deriveLineTaxes,
-	alignLineTaxes,
-	followConversions,
-	assignAccounts,
-	applyMessages,
-	clearStaleHTML,
-	updateSLAs,
-	moveDeadlines,
-	repeatTasks,
-	convertDocuments,
-	updateTotals,
-	updateDocumentCurrencies,
-	applyStageChanges,
-	classifyFeedback,
-	updateBalances,
-	updateFulfillment,
-	updateQuotas,
-	validateRates,
-	updateConsents,
-	followTemplateRenames,
-	shareTemplateOwners,
-	recordFormerEmails,
-	assignOwners,
-	updateLetterheads,
-	snapshotIssued,
-	snapshotImportedLines,
+var steps = []struct {
+	run      func(*decide.Draft) error
+	entities []string // the step runs only if a record of one of these has changed; nil: always
+}{
+	{assignCurrencies, nil},
+	{checkMinorUnits, nil},
+	{invariant.MarkImported, nil},
+	{inheritValues, nil},
+	{checkPayments, []string{"payment", "invoice"}},
+	{checkPaymentTerms, []string{"payment_term"}},
+	{keepOneDefault, []string{"payment_term", "tax_rate"}},
+	{updateDueDates, []string{"invoice"}},
+	{deriveLineTaxes, documentsAndLines},
+	{alignLineTaxes, documentsAndLines},
+	{followConversions, nil},
+	{assignAccounts, nil},
+	{applyMessages, []string{"message"}},
+	{clearStaleHTML, []string{"activity"}},
+	{updateSLAs, []string{"calendar", "service_level", "activity", "case"}},
+	{moveDeadlines, []string{"calendar", "case"}},
+	{repeatTasks, []string{"activity"}},
+	{convertDocuments, documentEntities},
+	{updateTotals, documentsAndLines},
+	{updateDocumentCurrencies, documentEntities},
+	{applyStageChanges, []string{"opportunity", "stage", "stage_change"}},
+	{classifyFeedback, []string{"feedback"}},
+	{updateBalances, []string{"invoice", "credit_note", "payment"}},
+	{updateFulfillment, fulfillmentEntities},
+	{updateQuotas, nil},
+	{validateRates, []string{money.RateEntity}},
+	{updateConsents, nil},
+	{followTemplateRenames, nil},
+	{shareTemplateOwners, nil},
+	{recordFormerEmails, []string{"user"}},
+	{assignOwners, nil},
+	{updateLetterheads, []string{"letterhead"}},
+	{snapshotIssued, documentEntities},
+	{snapshotImportedLines, documentsAndLines},
 }
 
 // Derive runs all derivations in order. Among other things, it assigns records to accounts, records stage
 // changes, and recomputes document totals, invoice balances and the shipped and invoiced quantities of
 // orders.
 func (Business) Derive(d *decide.Draft) error {
+	changed, seen := make([]string, 0, 8), 0
+	isChanged := func(name string) bool { return slices.Contains(changed, name) }
 	for _, step := range steps {
-		if err := step(d); err != nil {
+		for _, r := range d.Written()[seen:] { // including those of earlier steps
+			if name := entityOf(d, r).name(); !isChanged(name) {
+				changed = append(changed, name)
+			}
+			seen++
+		}
+		if step.entities != nil && !slices.ContainsFunc(step.entities, isChanged) {
+			continue
+		}
+		if err := step.run(d); err != nil {
 			return err
 		}
 	}

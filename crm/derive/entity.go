@@ -16,16 +16,6 @@ type entity struct{ *crm.Entity }
 
 func entityOf(d *decide.Draft, r *crm.Record) entity { return entity{d.Schema().EntityByID(r.Entity)} }
 
-// changesAny reports whether the mutation has written a record of one of the named entities.
-func changesAny(d *decide.Draft, names []string) bool {
-	for _, now := range d.Changes() {
-		if slices.Contains(names, entityOf(d, now).name()) {
-			return true
-		}
-	}
-	return false
-}
-
 func (e entity) entityNamed(d *decide.Draft, name string) entity {
 	return entity{d.Schema().Entity(name)}
 }

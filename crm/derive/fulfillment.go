@@ -34,7 +34,7 @@ func (f fulfillmentKind) counts(doc entity, r *crm.Record) bool {
 // quantity is kept until a shipment line refers to the order line.
 func updateFulfillment(d *decide.Draft) error {
 	line := entity{d.Schema().Entity("order_line")}
-	if !changesAny(d, fulfillmentEntities) || !line.isChildOf("order") {
+	if !line.isChildOf("order") {
 		return nil
 	}
 	for _, f := range fulfillmentKinds {
