@@ -47,6 +47,16 @@ type Caller struct {
 	// MembershipOperation is set by the use cases that manage nodes, sites, territories and join tokens. No
 	// other request may edit those records.
 	MembershipOperation bool
+	// Tenant is set for everyone in a hosted organization except its provider.
+	Tenant bool
+}
+
+// RequireProvider protects the masters of a hosted organization. The error has crm.CodeForbidden.
+func (c Caller) RequireProvider() error {
+	if !c.Tenant {
+		return nil
+	}
+	return &crm.Error{Code: crm.CodeForbidden, Item: "masters", Message: "your provider operates the masters of this organization; ask the provider to make this change"}
 }
 
 // RecentLoginWindow is how long an authentication counts as recent.

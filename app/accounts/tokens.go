@@ -22,7 +22,11 @@ func actorOf(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
 	if entity == "contact" {
 		return access.CustomerActor(rec.ID), nil
 	}
-	return rec.Value(e.Field("email").ID).Str(), nil
+	actor := rec.Value(e.Field("email").ID).Str()
+	if !access.NeedsAuthorization(actor) { // the token would be an operator's
+		return "", app.Invalid("email", "%q is not an email address such as ana@example.com", app.Truncate(actor))
+	}
+	return actor, nil
 }
 
 // removeToken removes the token of a user or contact, and reports whether there was one.

@@ -74,6 +74,9 @@ func applyNodeChange(ctx context.Context, c *app.Call, node Node, verb string, u
 	if err != nil || c.Replayed {
 		return toAPINodeServices(n), err
 	}
+	if n.Master && c.Tenant {
+		return out, c.RequireProvider()
+	}
 	op, err := update.Op(n.Record, version)
 	if err != nil {
 		return out, err

@@ -76,6 +76,9 @@ func RevokeJoinToken(ctx context.Context, c *app.Call, in JoinTokenRef) (none ap
 		if err != nil {
 			return err
 		}
+		if rec.Value(crm.JoinTokenRole).Str() == "master" && c.Tenant {
+			return c.RequireProvider()
+		}
 		switch status := rec.Value(crm.JoinTokenStatus); status.Str() {
 		case "used":
 			return &crm.Error{Code: crm.CodeGuard, Op: op, Item: in.ID, Message: "the token was already used and cannot be used again; find the node that joined with `tradepost node list`, and remove it if necessary"}

@@ -111,6 +111,8 @@ func RemoveReplica(ctx context.Context, c *app.Call, in Node) (app.Written, erro
 			return nil, err
 		case node.Value(crm.NodeStatus).Str() == "removed":
 			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: "the node was already removed"}
+		case node.Value(crm.NodeRole).Str() == "master" && c.Tenant:
+			return nil, c.RequireProvider()
 		case node.Value(crm.NodeRole).Str() == "master":
 			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: fmt.Sprintf("the node is a master; remove it with `tradepost operator raft remove-peer node-%d`", in.Node)}
 		}

@@ -56,6 +56,10 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 			return c, err
 		}
 	}
+	c.Tenant = s.cfg.Hosted && (c.Session != "" || access.NeedsAuthorization(c.Actor))
+	if c.Tenant && rt.has(operatesMasters) {
+		return c, c.RequireProvider()
+	}
 	if rt.allow != admins {
 		return c, nil
 	}

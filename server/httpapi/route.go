@@ -62,6 +62,7 @@ const (
 	parsesUpload       // reads an import file; see concurrencyLimits
 	scansEntity        // may examine every record of an entity, so it is limited like a report
 	longPoll           // waits for changes, so it is limited like an event stream
+	operatesMasters    // in a hosted organization, only the provider may use it
 )
 
 func (r *route) has(o routeOption) bool { return r.options&o != 0 }
