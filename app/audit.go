@@ -18,6 +18,7 @@ const (
 	KindRead    = "read"
 	KindEdit    = "edit"
 	KindExport  = "export"
+	KindSend    = "send"
 	KindReveal  = "reveal"
 	KindSession = "session"
 	KindAction  = "action"
@@ -68,6 +69,10 @@ type auditState struct {
 	exempt         int  // number of the entry's records that the quota does not count
 	routine        bool
 	edited         bool // the call has committed an edit
+
+	namedEntity string         // the entity in the request, until resolveEntity has checked it
+	messages    []audit.Record // disclosed records whose subjects are not in the entry yet
+	logged      []audit.Record // records in the entries of the call's edits
 }
 
 // BeginAudit starts the audit entry of the call.
@@ -75,9 +80,13 @@ func (c *Call) BeginAudit(op Operation, at time.Time) {
 	if c.App.cfg.Audit == nil {
 		return
 	}
-	c.auditState = auditState{policy: op.Policy, entry: audit.Entry{Time: at, Kind: auditKinds[op.Policy], Action: op.Action, Route: op.Route, Request: op.Request, Entity: Truncate(op.Entity), Reason: Truncate(c.Reason)}}
+	c.auditState = auditState{policy: op.Policy, namedEntity: op.Entity,
+		entry: audit.Entry{Time: at, Kind: auditKinds[op.Policy], Action: op.Action, Route: op.Route, Request: op.Request, Reason: Truncate(RedactReason(c.Reason))}}
 	if !op.Record.ID.IsZero() {
-		c.disclose(Truncate(op.Record.Entity), op.Record.ID)
+		c.disclose(op.Record.Entity, op.Record.ID)
+		if op.Record.Entity == op.Entity && op.Policy != 0 {
+			c.auditState.entry.Records[0].Entity = "" // see resolveEntity
+		}
 		c.auditState.requested = 1
 	}
 }
@@ -101,12 +110,12 @@ func (c *Call) AuditSignIn(actor string) error {
 
 // AuditReveal durably logs that the caller is about to view an encrypted field, and why. It fails if the
 // node has no audit log.
-func (c *Call) AuditReveal(field, reason string) error {
+func (c *Call) AuditReveal(entity *crm.Entity, r *crm.Record, field, reason string) error {
 	if c.auditState.policy == 0 {
 		return &crm.Error{Code: audit.CodeUnavailable, Op: "reveal", Message: "encrypted values cannot be revealed because this node has no audit log"}
 	}
 	e := &c.auditState.entry
-	e.Kind, e.Action, e.Reason = KindReveal, "reveal."+field, reason
+	e.Kind, e.Action, e.Reason = KindReveal, "reveal."+field, redactName(RedactReason(reason), entity, r)
 	err := c.writeAuditDurably()
 	c.auditState.exempt = 0
 	return err
@@ -135,6 +144,10 @@ func (c *Call) AuditExport(entity string, records []*crm.Record) error {
 	for i, rec := range records {
 		all[i] = audit.Record{Entity: entity, ID: rec.ID}
 		listed[all[i]] = true
+		state.noteMessage(entity, rec.ID)
+	}
+	if err := c.discloseSubjects(); err != nil {
+		return err
 	}
 	for _, r := range state.entry.Records {
 		if !listed[r] {
@@ -198,13 +211,21 @@ func (c *Call) DiscloseIDString(entity, text string) {
 }
 
 func (c *Call) disclose(entity string, id crm.RecordID) {
-	listed := c.auditState.entry.Records
+	if c.auditState.add(entity, id) {
+		c.auditState.noteMessage(entity, id)
+	}
+}
+
+// add adds a record to the entry, and reports whether it was new.
+func (s *auditState) add(entity string, id crm.RecordID) bool {
+	listed := s.entry.Records
 	// Compare the ID first, because it differs more often.
 	same := func(r audit.Record) bool { return r.ID == id && r.Entity == entity }
-	if c.auditState.policy == 0 || len(listed) > 0 && same(listed[0]) || slices.ContainsFunc(listed[max(0, len(listed)-dedupeWindow):], same) {
-		return
+	if s.policy == 0 || len(listed) > 0 && same(listed[0]) || slices.ContainsFunc(listed[max(0, len(listed)-dedupeWindow):], same) {
+		return false
 	}
-	c.auditState.entry.Records = append(listed, audit.Record{Entity: entity, ID: id})
+	s.entry.Records = append(listed, audit.Record{Entity: entity, ID: id})
+	return true
 }
 
 // FinishAudit logs the call with the records that it disclosed. outcome is the call's error code, or ""
@@ -215,6 +236,11 @@ func (c *Call) FinishAudit(outcome crm.Code) error {
 	denied := outcome == crm.CodeUnauthorized || outcome == crm.CodeForbidden
 	if state.policy == 0 || state.policy == AuditDenials && !denied {
 		return nil
+	}
+	if outcome == "" {
+		if err := c.discloseSubjects(); err != nil {
+			return err
+		}
 	}
 	e := c.auditEntry()
 	e.Outcome = string(outcome)
@@ -232,14 +258,33 @@ func (c *Call) FinishAudit(outcome crm.Code) error {
 		return nil
 	case state.policy == AuditExport:
 		return c.App.cfg.Audit.Write(e)
-	case state.routine || state.edited: // the edit has an entry of its own
+	case state.routine || state.edited && state.repeatsEdits():
 		e.Kind = ""
-	case len(e.Records) > 0 && (state.policy == AuditEdit || state.policy == AuditAction): // a dry run or a replayed request changed nothing, so log it as a read
+	case len(e.Records) > 0 && (state.policy == AuditEdit || state.policy == AuditAction): // a dry run, a replayed request, or an edit that also read records
 		e.Kind = KindRead
 	case state.policy == AuditEdit || state.policy == AuditRead && len(e.Records) == 0 && e.Entity == "":
 		e.Kind = ""
 	}
 	return c.App.cfg.Audit.Add(e)
+}
+
+// repeatsEdits reports whether the entries of the call's edits list every record that the call has disclosed.
+func (s *auditState) repeatsEdits() bool {
+	logged := make(map[audit.Record]bool, len(s.logged))
+	for _, r := range s.logged {
+		logged[r] = true
+	}
+	disclosed := s.entry.Records[min(s.requested, len(s.entry.Records)):]
+	return !slices.ContainsFunc(disclosed, func(r audit.Record) bool { return !logged[r] })
+}
+
+// editor returns the Caller for the call's edits.
+func (c *Call) editor() Caller {
+	caller := c.Caller
+	if c.auditState.policy != 0 {
+		caller.request = &c.auditState
+	}
+	return caller
 }
 
 // countsAgainstQuota reports whether the call has disclosed records that the quota must count. Sign-ins are
@@ -254,6 +299,7 @@ func (s *auditState) countsAgainstQuota(outcome crm.Code) bool {
 }
 
 func (c *Call) auditEntry() audit.Entry {
+	c.resolveEntity()
 	e := c.auditState.entry
 	e.Actor = c.Actor
 	if c.BreakGlass != nil {

@@ -124,6 +124,7 @@ func (c *Call) ReadAt(ctx context.Context, consistency crm.Consistency, fn func(
 
 func (c *Call) reader(rd *store.Reader) *Reader {
 	c.BreakGlass = rd.BreakGlass()
+	c.auditState.resolveEntity(rd)
 	return &Reader{rd, c}
 }
 

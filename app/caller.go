@@ -49,6 +49,8 @@ type Caller struct {
 	MembershipOperation bool
 	// Tenant is set for everyone in a hosted organization except its provider.
 	Tenant bool
+
+	request *auditState // of the Call that makes an edit; may be nil
 }
 
 // RequireProvider protects the masters of a hosted organization. The error has crm.CodeForbidden.

@@ -76,9 +76,9 @@ func (c *Call) write(ctx context.Context, fill Filler) (Written, []Subject, erro
 	if err != nil {
 		return Written{}, nil, err
 	}
-	receipt, err := c.App.Write(ctx, c.Caller, c.Consistency, build)
+	receipt, err := c.App.Write(ctx, c.editor(), c.Consistency, build)
 	for err == nil && receipt.Result.HasMoreEdits {
-		receipt, err = c.App.Write(ctx, c.Caller, Local, build)
+		receipt, err = c.App.Write(ctx, c.editor(), Local, build)
 	}
 	c.Replayed, c.auditState.edited = receipt.Replayed, err == nil && !receipt.Replayed
 	if err != nil {
@@ -130,7 +130,7 @@ func (c *Call) Plan(ctx context.Context, fill Filler) (ed Edit, err error) {
 
 // Commit is [App.Commit] for the caller.
 func (c *Call) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	receipt, err := c.App.Commit(ctx, c.Caller, req)
+	receipt, err := c.App.Commit(ctx, c.editor(), req)
 	c.auditState.edited = c.auditState.edited || err == nil && !receipt.Replayed
 	return receipt, err
 }

@@ -36,12 +36,13 @@ type Encoder struct {
 	Truncate  int   // if positive, long text fields are cut to this many bytes and an ellipsis
 	Err       error // the first failure to read a title
 
-	titles map[crm.RecordRef]string
+	titles      map[crm.RecordRef]string
+	hasSubjects bool // the records were read with FieldsToRead
 }
 
 // Record appends a record as a flat object.
 func (v *Encoder) Record(dst []byte, e *crm.Entity, r *crm.Record) []byte {
-	v.Reader.disclose(e.Name, r.ID)
+	v.disclose(e, r)
 	dst = append(dst, `{"id":"`...)
 	dst = appendID(dst, r.ID)
 	dst = append(dst, `","`...)

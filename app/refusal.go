@@ -57,7 +57,7 @@ func (l *refusalLog) add(key refusalKey, message string, now time.Time) *refusal
 }
 
 // RecordRefusal counts input that a channel has refused. Within limits, it also adds it to the audit log and, if alert is
-// set, to the review queue. It does not wait for the disk.
+// set, to the review queue. The audit log gets no message, which may quote the input. It does not wait for the disk.
 func (a *App) RecordRefusal(channel, source string, code crm.Code, message string, alert bool) {
 	now := a.Now()
 	a.metrics.refusals.WithLabelValues(channel).Inc()
@@ -69,7 +69,7 @@ func (a *App) RecordRefusal(channel, source string, code crm.Code, message strin
 	if a.cfg.Audit == nil || !g.audits.AllowN(now, 1) {
 		return
 	}
-	if err := a.cfg.Audit.Add(audit.Entry{Time: now, Actor: ClusterActor, Kind: KindAction, Action: channel + ".refuse", Outcome: string(code), Reason: source + ": " + message}); err != nil {
+	if err := a.cfg.Audit.Add(audit.Entry{Time: now, Actor: ClusterActor, Kind: KindAction, Action: channel + ".refuse", Outcome: string(code), Reason: source}); err != nil {
 		a.cfg.Logger.Warn("failed to log a refusal", "channel", channel, "error", err)
 	}
 }

@@ -79,17 +79,16 @@ func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, 
 	if len(req.Result.Records) == 0 {
 		req.Result.Records = recordsOf(req.Ops)
 	}
-	if a.cfg.Audit != nil {
-		if err := a.cfg.Audit.Write(a.auditEntry(c, schema, req)); err != nil {
-			return crm.Receipt{}, err
-		}
+	sends, err := a.auditEdit(ctx, c, schema, req)
+	if err != nil {
+		return crm.Receipt{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
 	defer cancel()
 	receipt, err := a.cfg.Node.Commit(ctx, req)
 	receipt.Intent, receipt.Result = req.Intent, req.Result
 	if err = cmp.Or(RejectionError(req.Intent, receipt.Outcome), err); err != nil {
-		return receipt, a.auditFailure(c, schema, req, nameKeyHolder(ctx, a, c, err))
+		return receipt, a.auditFailure(c, schema, req, nameKeyHolder(ctx, a, c, err), sends...)
 	}
 	return receipt, nil
 }
@@ -305,13 +304,40 @@ func (a *App) auditEntry(c Caller, schema *crm.Schema, req crm.Request) audit.En
 	return e
 }
 
+// auditEdit durably logs an edit and the messages that it sends. It returns the entries of the messages.
+func (a *App) auditEdit(ctx context.Context, c Caller, schema *crm.Schema, req crm.Request) ([]audit.Entry, error) {
+	if a.cfg.Audit == nil {
+		return nil, nil
+	}
+	sends, err := a.sendEntries(ctx, c, schema, req.Ops)
+	if err != nil {
+		return nil, err
+	}
+	edit := a.auditEntry(c, schema, req)
+	logged := slices.Clip(edit.Records)
+	for _, e := range sends {
+		if err := a.cfg.Audit.Add(e); err != nil {
+			return nil, err
+		}
+		logged = append(logged, e.Records...)
+	}
+	if c.request != nil {
+		c.request.logged = append(c.request.logged, logged...)
+	}
+	return sends, a.cfg.Audit.Write(edit)
+}
+
 // auditFailure writes a failed edit to the audit log and returns cause, or the log's error if that write
 // fails. An edit that has no ops, because it could not be built, is not logged.
-func (a *App) auditFailure(c Caller, schema *crm.Schema, req crm.Request, cause error) error {
+func (a *App) auditFailure(c Caller, schema *crm.Schema, req crm.Request, cause error, sends ...audit.Entry) error {
 	if a.cfg.Audit == nil || len(req.Ops) == 0 {
 		return cause
 	}
-	e := a.auditEntry(c, schema, req)
-	e.Outcome = string(ErrorOf(cause).Code)
-	return cmp.Or(a.cfg.Audit.Add(e), cause)
+	for _, e := range append(sends, a.auditEntry(c, schema, req)) {
+		e.Outcome = string(ErrorOf(cause).Code)
+		if err := a.cfg.Audit.Add(e); err != nil {
+			return err
+		}
+	}
+	return cause
 }

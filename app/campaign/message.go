@@ -91,7 +91,7 @@ func (c composer) compose(a audience, person record, language, link string) (msg
 	if err != nil {
 		return msg, err
 	}
-	r, err := c[language].Render(a.rd.Reader, a.entity, person.Record, now)
+	r, err := c[language].Render(a.rd, a.entity, person.Record, now)
 	if err != nil {
 		return msg, err
 	}
@@ -115,7 +115,6 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 	if len(page.Records) == 0 {
 		return nil, app.Invalid("filter", "no record matches the filter, so there are no values for the test; change the filter")
 	}
-	rd.DiscloseRefs(page.Records[0].Ref())
 	settings, err := company.MailOf(campaign.rd, rd.App.Env())
 	if err != nil {
 		return nil, err

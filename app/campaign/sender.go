@@ -117,7 +117,10 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	case len(s.pool.conns) == 0:
 		return queue.Result{}, errNotConnected
 	default:
-		return queue.Result{Running: true}, b.claim(req, a, s.composer, members)
+		if err = b.claim(req, a, s.composer, members); err == nil && len(b.emails) > 0 {
+			err = author.AuditSend()
+		}
+		return queue.Result{Running: true}, err
 	}
 }
 

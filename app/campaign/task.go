@@ -105,7 +105,9 @@ func asAuthor(a *app.App, campaign record, field string) (*app.Reader, error) {
 	if !ok && err == nil {
 		err = &crm.Error{Code: crm.CodeForbidden, Item: "campaign", Message: author.Actor + " may no longer send this campaign; an administrator can resume it"}
 	}
-	return &app.Reader{Reader: rd, Call: &app.Call{App: a, Caller: app.DeferredCaller(author)}}, err
+	call := a.BeginSend(app.DeferredCaller(author), "campaign")
+	call.Disclose("campaign", campaign.ID)
+	return &app.Reader{Reader: rd, Call: call}, err
 }
 
 // runTest sends a test. A failure is shown to the user instead of retried.
@@ -120,6 +122,9 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 		author, err := asAuthor(job.Call.App, campaign, "test_to")
 		if err == nil {
 			messages, err = testMessages(author, campaign, to)
+		}
+		if err == nil {
+			err = author.AuditSend()
 		}
 		return err
 	})

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,7 +53,7 @@ type AuditFilter struct {
 	Record  crm.RecordID `query:"record" doc:"ID of a record that was read or changed"`
 	Entity  string       `query:"entity" doc:"The entity in the request or, with record, the entity of that record"`
 	Action  string       `query:"action" doc:"An action, or a prefix of it that ends before a dot"`
-	Kind    string       `query:"kind" enum:"read,edit,export,reveal,session,action"`
+	Kind    string       `query:"kind" enum:"read,edit,export,send,reveal,session,action"`
 	Outcome string       `query:"outcome" doc:"An error code, or the word any to match all errors"`
 	Since   time.Time    `query:"since" doc:"Inclusive"`
 	Until   time.Time    `query:"until" doc:"Exclusive"`
@@ -103,11 +104,23 @@ func auditEventOf(rd *app.Reader, f *audit.NumberedEntry) (api.AuditEvent, error
 	if name, _, _ := strings.Cut(f.Action, "."); event.Entity == "" && rd.Schema().Entity(name) != nil {
 		event.Entity = name
 	}
+	records := f.Records
+	switch {
+	case len(records) == 0:
+	case f.Kind == app.KindSend && f.Entity == "activity":
+		err := addMessage(rd, &event, records[0].ID)
+		return event, err
+	case f.Kind == app.KindSend: // the campaign, or the record of the workflow
+		event.Entity, records = records[0].Entity, records[:1]
+	case event.Entity == "activity" || f.Action == "emails": // leave out what the messages are about
+		records = slices.DeleteFunc(records, func(r audit.Record) bool { return r.Entity != "activity" })
+		event.Entity, event.Count = "activity", len(records)
+	}
 	e := rd.Schema().Entity(event.Entity)
-	if e == nil || len(f.Records) > maxTitlesPerEntry {
+	if e == nil || len(records) > maxTitlesPerEntry {
 		return event, nil
 	}
-	for _, r := range f.Records {
+	for _, r := range records {
 		if r.Entity != e.Name {
 			continue
 		}
@@ -120,6 +133,22 @@ func auditEventOf(rd *app.Reader, f *audit.NumberedEntry) (api.AuditEvent, error
 		}
 	}
 	return event, nil
+}
+
+// addMessage adds the subject and the recipients of an email or fax to its event, even if it is in the recycle bin.
+func addMessage(rd *app.Reader, event *api.AuditEvent, id crm.RecordID) error {
+	event.Activity, event.Count = id.String(), 1
+	e := rd.Schema().Entity("activity")
+	if e == nil {
+		return nil
+	}
+	r, err := rd.Record(e.ID, id)
+	if r == nil || r.Erased() {
+		return err
+	}
+	event.Records = []api.RecordRef{{ID: rd.Disclose(e.Name, id), Title: e.TitleOf(r)}}
+	event.Recipients, err = app.QueuedRecipients(rd.Reader, e, r)
+	return err
 }
 
 // ExportAudit writes the entries of this node's audit log as JSON lines, the oldest first. It writes

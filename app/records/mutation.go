@@ -17,7 +17,7 @@ var guardKinds = map[string]crm.GuardKind{"equals": crm.GuardEquals, "exists": c
 
 // Mutate applies several ops atomically.
 func Mutate(ctx context.Context, c *app.Call, m api.MutationRequest) (app.Written, error) {
-	c.EditLabel = m.Intent
+	c.EditLabel = app.RedactReason(m.Intent)
 	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error { return buildMutationEdit(rd, m, ed) })
 }
 

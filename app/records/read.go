@@ -144,7 +144,7 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 	if err != nil {
 		return nil, err
 	}
-	l.Fields = enc.Fields
+	l.Fields = enc.FieldsToRead(e)
 	if in.Per != "" {
 		page, err := listPerChoice(rd, l, in.Per, in.Filter, find)
 		rd.RecordsScanned += page.Scanned

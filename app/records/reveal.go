@@ -46,7 +46,7 @@ func Reveal(ctx context.Context, c *app.Call, in Input[api.RevealRequest]) (out 
 		return out, err
 	}
 	out = api.RevealResponse{ID: c.Disclose(in.Entity, rec.ID), Field: f.Name}
-	if err := c.AuditReveal(f.Name, reason); err != nil {
+	if err := c.AuditReveal(e, rec, f.Name, reason); err != nil {
 		return out, err
 	}
 	if v := rec.Value(f.ID); !v.IsNull() {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -291,7 +290,6 @@ func (s *Service) composeEmails(ctx context.Context, sched schedule, baseURL str
 	format := cmp.Or(sched.format, formatPDF)
 	call := &app.Call{App: s.app, Caller: app.DeferredCaller(sched.author), Consistency: app.Local}
 	call.RequestZone, call.Languages = sched.zone, sched.language
-	call.Reason = strings.Join(sched.recipients, " ")
 	call.BeginAudit(app.Operation{Policy: app.AuditExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String()}, s.app.Now())
 	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, web.AppTexts(sched.language))
 	if err != nil {

@@ -68,6 +68,7 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 	var req crm.Request
 	err = queue.Read(ctx, sim.call, func(rd *store.Reader) error {
 		x := execution{scope: sim.scope(rd, sim.record, a.Now()), req: &req, program: sim.program, workflow: sim.workflow, run: sim.run, state: &sim.state, step: s}
+		x.audit = sim.call
 		_, stepErr := x.execute(ctx, sim.plugins)
 		preview, err := previewOf(&x)
 		out = preview

@@ -161,6 +161,7 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (outdated bool, err error
 		if outdated, err = isOutdated(x); outdated || err != nil {
 			return err
 		}
+		x.audit = a.Call.App.BeginSend(a.Call.Caller, "workflow")
 		err = x.resolve()
 		for i := 0; i < len(x.to) && err == nil; i++ {
 			emails[x.to[i]], err = composeEmail(x, x.to[i])
@@ -178,6 +179,9 @@ func sendEmails(ctx context.Context, a *queue.Attempt) (outdated bool, err error
 func sendOnce(ctx context.Context, a *queue.Attempt, x *execution, emails map[recipient]mail.Message) (failure error) {
 	sender, err := company.MailSender(ctx, a.Call.App)
 	if err != nil {
+		return err
+	}
+	if err := x.audit.AuditSend(); err != nil {
 		return err
 	}
 	if x.state.Mail == nil {

@@ -50,6 +50,12 @@ func (x *execution) resolve() (err error) {
 	body, bodyErr := x.render(x.step.body, x.display)
 	x.subject, x.body = subjectLine(subject), body
 	x.to, err = recipientsOf(x.scope, x.step)
+	x.disclose(x.record.Entity, x.record.ID)
+	for _, r := range x.to {
+		if r.record != nil {
+			x.disclose(r.record.Entity, r.record.ID)
+		}
+	}
 	return cmp.Or(err, subjectErr, bodyErr)
 }
 

@@ -121,6 +121,21 @@ type scope struct {
 	record *crm.Record
 	was    *crm.Record // for a changed trigger
 	now    time.Time   // in the workflow's time zone
+	audit  *app.Call   // its audit entry gets the records that expressions read; may be nil
+}
+
+func (s scope) disclose(e crm.EntityID, id crm.RecordID) {
+	if s.audit != nil {
+		s.audit.Disclose(s.rd.FullSchema().EntityByID(e).Name, id)
+	}
+}
+
+func (s scope) linked(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	r, err := s.rd.Record(e, id)
+	if r != nil {
+		s.disclose(e, id)
+	}
+	return r, err
 }
 
 func (p *program) scope(rd *store.Reader, r *crm.Record, now time.Time) scope {
@@ -128,7 +143,7 @@ func (p *program) scope(rd *store.Reader, r *crm.Record, now time.Time) scope {
 }
 
 func (s scope) evaluate(x *rule.Expr) (crm.Value, error) {
-	return x.Value(rule.Records{Now: s.record, Was: s.was, Linked: s.rd.Record, UTCOffset: crm.UTCOffsetOf(s.now),
+	return x.Value(rule.Records{Now: s.record, Was: s.was, Linked: s.linked, UTCOffset: crm.UTCOffsetOf(s.now),
 		View: s.rd, Filter: app.FilterOptions(s.rd, s.now.Location())})
 }
 
@@ -175,6 +190,7 @@ func (s scope) display(f *crm.Field, v crm.Value) (string, error) {
 	case v.Kind() == crm.Choices:
 		return strings.Join(v.Set(), ", "), nil
 	case v.Kind() == crm.Link && f != nil && s.rd.Schema().Entity(f.Target) != nil:
+		s.disclose(s.rd.Schema().Entity(f.Target).ID, v.Link())
 		title, err := s.rd.Title(s.rd.Schema().Entity(f.Target).ID, v.Link())
 		return cmp.Or(title, v.String()), err
 	}

@@ -6,7 +6,7 @@ import "time"
 type AuditEvent struct {
 	Number  int64       `json:"number"`
 	Time    time.Time   `json:"time"`
-	Kind    string      `json:"kind" enum:"read,edit,export,reveal,session,action"`
+	Kind    string      `json:"kind" enum:"read,edit,export,send,reveal,session,action"`
 	Actor   string      `json:"actor,omitempty"`
 	Action  string      `json:"action"`
 	Entity  string      `json:"entity,omitempty"`
@@ -14,6 +14,9 @@ type AuditEvent struct {
 	Records []RecordRef `json:"records,omitempty"` // the affected records that still exist; omitted if the event affected many
 	Outcome string      `json:"outcome,omitempty"` // error code, if the request was refused
 	Reason  string      `json:"reason,omitempty"`
+
+	Activity   string   `json:"activity,omitempty"`   // ID of the email or fax that was sent
+	Recipients []string `json:"recipients,omitempty"` // from the history of that activity; the log does not store them
 }
 
 // A RecordRef is a record's id and title.

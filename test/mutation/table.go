@@ -16,7 +16,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "records returned without an audit entry", File: "app/encode.go", Package: "server/httpapi", Test: "TestAudit_EveryRoute",
-		Old: "v.Reader.disclose(e.Name, r.ID)", New: "_ = r.ID",
+		Old: "v.disclose(e, r)", New: "_ = r.ID",
 	},
 	{
 		Name: "hidden fields exposed", File: "crm/access/role.go", Package: "server/httpapi", Test: "TestPermissions_EnforcedOnEveryChannel",

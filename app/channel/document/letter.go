@@ -60,10 +60,9 @@ func (c *composer) compose(r merge.Record) (out merge.Result, err error) {
 			return out, err
 		}
 	}
-	if out, err = c.translations[language].Render(c.rd.Reader, r.Entity, r.Data, c.now); len(out.Subject)+len(out.HTML) > maxLetter {
+	if out, err = c.translations[language].Render(c.rd, r.Entity, r.Data, c.now); len(out.Subject)+len(out.HTML) > maxLetter {
 		return out, app.Invalid("html", "the text for %q is longer than %d KiB with its merge fields filled in; shorten it", app.Truncate(r.Title()), maxLetter>>10)
 	}
-	c.rd.DiscloseRefs(out.Records...)
 	out.HTML = mailhtml.Sanitize(out.HTML)
 	return out, err
 }

@@ -77,12 +77,16 @@ func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc merge.Record, li
 	}
 	r, err := unrestricted.Record(e.ID, id)
 	if r == nil || err != nil {
+		rd.Disclose(e.Name, id) // the snapshot still has its values
 		return false, err
 	}
 	if r.Erased() && cmp.Or(e.TitleOf(r), crm.ErasedText) == crm.ErasedText {
 		return true, nil
 	}
 	visible, err := rd.FilterRecord(r)
-	disclose(rd, merge.Record{Entity: e, Data: visible})
-	return visible == nil && (!isIssued || r.Territory == doc.Data.Territory), err
+	withheld := visible == nil && (!isIssued || r.Territory == doc.Data.Territory)
+	if !withheld {
+		rd.Disclose(e.Name, id)
+	}
+	return withheld, err
 }

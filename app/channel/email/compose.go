@@ -218,7 +218,7 @@ func addTemplate(out *api.EmailDraft, rd *app.Reader, name string, r *crm.Record
 	if err != nil {
 		return err
 	}
-	text, err := merge.Render(rd.Reader, t, rd.Schema().EntityByID(r.Entity), r, rd.App.Now().In(zone))
+	text, err := merge.Render(rd, t, rd.Schema().EntityByID(r.Entity), r, rd.App.Now().In(zone))
 	out.Subject, out.HTML, out.Missing = cmp.Or(out.Subject, text.Subject), text.HTML, text.Missing
 	return err
 }

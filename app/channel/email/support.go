@@ -154,7 +154,7 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 		if err != nil {
 			return err
 		}
-		text, err := s.box.renderAcknowledgment(rd, e, c, now)
+		text, err := s.box.renderAcknowledgment(s.call, rd, e, c, now)
 		if err != nil {
 			return err
 		}
@@ -170,7 +170,7 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 
 // renderAcknowledgment reads with the permissions of the template's last editor. Otherwise, whoever may edit or
 // translate the template could have hidden values sent to them.
-func (box *mailbox) renderAcknowledgment(rd *store.Reader, e *crm.Entity, c *crm.Record, now time.Time) (merge.Result, error) {
+func (box *mailbox) renderAcknowledgment(call *app.Call, rd *store.Reader, e *crm.Entity, c *crm.Record, now time.Time) (merge.Result, error) {
 	language, err := merge.Language(rd, e, c)
 	if err != nil {
 		return merge.Result{}, err
@@ -189,5 +189,7 @@ func (box *mailbox) renderAcknowledgment(rd *store.Reader, e *crm.Entity, c *crm
 	if e, c, err = app.LiveRecord(rd, e.Name, c.ID); err != nil {
 		return merge.Result{}, err
 	}
-	return merge.Render(rd, t, e, c, now)
+	call = call.App.BeginSend(call.Caller, "acknowledgment")
+	text, err := merge.Render(&app.Reader{Reader: rd, Call: call}, t, e, c, now)
+	return text, cmp.Or(err, call.AuditSend())
 }

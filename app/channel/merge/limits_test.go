@@ -17,7 +17,7 @@ func FuzzRender(f *testing.F) {
 		e, rec, err := app.LiveRecord(rd, "account", crm.ImportedID("long"))
 		must(f, err)
 		f.Fuzz(func(t *testing.T, html string) {
-			out, _ := Render(rd, Template{HTML: html}, e, rec, noon)
+			out, _ := Render(&app.Reader{Reader: rd, Call: &app.Call{App: new(app.App)}}, Template{HTML: html}, e, rec, noon)
 			if len(out.HTML) > 8*maxValueBytes+10*len(html) {
 				t.Errorf("%d bytes were expanded to %d", len(html), len(out.HTML))
 			}

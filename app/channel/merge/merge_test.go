@@ -99,7 +99,7 @@ func render(rd *store.Reader, entity string, t Template) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return Render(rd, t, e, rec, noon)
+	return Render(&app.Reader{Reader: rd, Call: &app.Call{App: new(app.App)}}, t, e, rec, noon)
 }
 
 func TestRender(t *testing.T) {

@@ -14,21 +14,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/postal"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/web"
 )
 
 // A Result is a template with its merge fields filled in.
 type Result struct {
-	Subject string          // one line
-	HTML    string          // values are escaped, but the template's own markup is not sanitized
-	Missing []string        // merge fields that have neither a value nor a fallback, and were left empty
-	Records []crm.RecordRef // records whose values were used, for the audit log
-	Locale  locale.Locale   // in which the values are formatted
+	Subject string        // one line
+	HTML    string        // values are escaped, but the template's own markup is not sanitized
+	Missing []string      // merge fields that have neither a value nor a fallback, and were left empty
+	Locale  locale.Locale // in which the values are formatted
 }
 
 // Render is [Compile] followed by [Compiled.Render].
-func Render(rd *store.Reader, t Template, e *crm.Entity, rec *crm.Record, now time.Time) (Result, error) {
+func Render(rd *app.Reader, t Template, e *crm.Entity, rec *crm.Record, now time.Time) (Result, error) {
 	c, err := Compile(t)
 	if err != nil {
 		return Result{}, err
@@ -37,15 +35,16 @@ func Render(rd *store.Reader, t Template, e *crm.Entity, rec *crm.Record, now ti
 }
 
 // Render fills in the merge fields for a record with what rd may read. Times are shown in the time zone of now. A
-// value is never searched for merge fields. Render returns the errors of [Compiled.Check] and of rd.
-func (c *Compiled) Render(rd *store.Reader, e *crm.Entity, rec *crm.Record, now time.Time) (Result, error) {
-	if err := c.Check(rd, e); err != nil {
+// value is never searched for merge fields. Render adds each record that it uses to the audit entry of rd's call; background
+// work needs [app.App.BeginSend]. It returns the errors of [Compiled.Check], [app.Call.RequireAudit] and rd.
+func (c *Compiled) Render(rd *app.Reader, e *crm.Entity, rec *crm.Record, now time.Time) (Result, error) {
+	if err := cmp.Or(rd.RequireAudit(), c.Check(rd, e)); err != nil {
 		return Result{}, err
 	}
 	r := renderer{rd: rd, entity: rd.FullSchema().Entity(e.Name), now: now, roots: map[root]Record{rootRecord: {}}}
 	if visible := rd.Schema().Entity(e.Name); visible != nil {
 		rec, r.err = rd.FilterRecord(rec)
-		r.roots[rootRecord] = Record{visible, rec}
+		r.roots[rootRecord] = r.disclose(Record{visible, rec})
 	}
 	if r.Locale = c.locale; r.Locale == "" {
 		r.Locale = cmp.Or(locale.Parse(r.root(rootSender).Text("locale")), locale.English)
@@ -83,7 +82,7 @@ func oneLine(s string) string {
 // A renderer builds one Result, and keeps the first error.
 type renderer struct {
 	Result
-	rd         *store.Reader
+	rd         *app.Reader
 	entity     *crm.Entity // with its hidden fields
 	now        time.Time
 	roots      map[root]Record // read on first use
@@ -96,6 +95,13 @@ func (r *renderer) keep(rec Record, err error) Record {
 	return rec
 }
 
+func (r *renderer) disclose(rec Record) Record {
+	if rec.Exists() {
+		r.rd.DiscloseRefs(rec.Data.Ref())
+	}
+	return rec
+}
+
 func (r *renderer) root(name root) Record {
 	if _, ok := r.roots[name]; !ok {
 		read := r.roots[rootRecord].Addressee
@@ -105,7 +111,7 @@ func (r *renderer) root(name root) Record {
 		case rootLetterhead:
 			read = Letterhead
 		}
-		r.roots[name] = r.keep(read(r.rd))
+		r.roots[name] = r.keep(read(r.rd.Reader))
 	}
 	return r.roots[name]
 }
@@ -151,15 +157,12 @@ func (r *renderer) value(f *field) string {
 	if from == rootToday {
 		return r.Locale.Date(r.now)
 	}
-	rec := r.root(from)
+	rec := r.disclose(r.root(from))
 	for ; len(path) > 0 && rec.Value(path[0]).Kind() == crm.Link; path = path[1:] {
-		rec = r.keep(rec.Linked(r.rd, path[0]))
+		rec = r.disclose(r.keep(rec.Linked(r.rd.Reader, path[0])))
 	}
 	if !rec.Exists() {
 		return ""
-	}
-	if ref := rec.Data.Ref(); !slices.Contains(r.Records, ref) {
-		r.Records = append(r.Records, ref)
 	}
 	if len(path) == 0 || path[0] == "name" && rec.field("name") == nil {
 		return rec.Title()

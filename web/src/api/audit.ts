@@ -10,6 +10,7 @@ export interface AuditQuery {
   record?: string;
   entity?: string;
   kind?: string;
+  action?: string;
   outcome?: string;
   since?: string;
   until?: string;

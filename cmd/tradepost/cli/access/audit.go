@@ -29,9 +29,9 @@ func auditCommand(c *cli.Env) *cobra.Command {
 		Long: `Query and verify the audit log. Each node keeps its own log of who read, changed or
 exported records on that node, and of every request that it denied.
 
-These commands read the log from the node's data directory, or from a copy of it. The node
+Most commands read the log from the node's data directory, or from a copy of it. The node
 can keep running. See docs/administration/audit.md for what the log contains and what it proves.`}
-	cli.CommandGroup(cmd, auditQuery(c), auditExport(c), auditVerify(c), auditProve(c), auditCosign(c))
+	cli.CommandGroup(cmd, auditQuery(c), auditSent(c), auditExport(c), auditVerify(c), auditProve(c), auditCosign(c))
 	return cmd
 }
 
@@ -126,6 +126,8 @@ entries: one written before the edit is made, and one for the request.`,
 			switch {
 			case len(f.Records) == 1:
 				records = f.Records[0].String()
+			case len(f.Records) > 1 && f.Kind == "send":
+				records = fmt.Sprintf("%s +%d", f.Records[0], len(f.Records)-1)
 			case len(f.Records) > 1:
 				records = fmt.Sprintf("%d records", len(f.Records))
 			}

@@ -42,6 +42,11 @@ const startOfDay = (day: string | undefined, offsetDays: number) => {
   return date.toISOString();
 };
 
+function filterOfType(type: string | undefined): AuditQuery {
+  if (type === "refused") return { outcome: "any" };
+  return type === "send.elsewhere" ? { action: type } : { kind: type };
+}
+
 // AuditPage shows this node's audit log: who viewed, changed, exported or revealed which records, and
 // when.
 export function AuditPage() {
@@ -52,7 +57,7 @@ export function AuditPage() {
   const query: AuditQuery = {
     actor: search.actor,
     record: search.record,
-    ...(search.kind === "refused" ? { outcome: "any" } : { kind: search.kind }),
+    ...filterOfType(search.kind),
     since: startOfDay(search.from, 0),
     until: startOfDay(search.to, 1),
   };
@@ -83,6 +88,8 @@ export function AuditPage() {
             { value: "read", label: i18n.t("Viewed") },
             { value: "edit", label: i18n.t("Changed") },
             { value: "export", label: i18n.t("Exported") },
+            { value: "send", label: i18n.t("Sent") },
+            { value: "send.elsewhere", label: i18n.t("Sent to a third party") },
             { value: "reveal", label: i18n.t("Revealed") },
             { value: "session", label: i18n.t("Sign-in and sign-out") },
             { value: "action", label: i18n.t("Admin actions") },
@@ -164,6 +171,11 @@ function EventTable({ list }: { list: AuditEvent[] }) {
             </Table.Td>
             <Table.Td style={{ overflowWrap: "anywhere" }}>
               <b>{event.actor ? userNameOf(event.actor) : i18n.t("Unknown user")}</b> {describeEvent(event, entities)}{" "}
+              {event.action === "send.elsewhere" && (
+                <Badge color="red.9" tt="none" mr="xs">
+                  {i18n.t("Sent to a third party")}
+                </Badge>
+              )}
               {event.outcome && (
                 <Badge color="red.9" tt="none" title={event.outcome}>
                   {i18n.t("Denied")}

@@ -20,6 +20,11 @@ export function describeEvent(event: AuditEvent, entities: Entity[]): string {
       return describeEdit(verb || prefix, subject);
     case "export":
       return i18n.t("exported {what}", { what: subject });
+    case "send":
+      if (!event.activity) return i18n.t("sent email for {what}", { what: subject });
+      return event.recipients
+        ? i18n.t("sent {what} to {recipients}", { what: subject, recipients: event.recipients.join(", ") })
+        : i18n.t("sent a message whose recipients are not available");
     case "reveal": {
       const field = entity?.fields.find((f) => f.name === verb)?.label ?? verb;
       return i18n.t("revealed {field} of {what}", { field, what: subject });
