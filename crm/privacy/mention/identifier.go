@@ -83,6 +83,7 @@ func nameForms(first, middle, last string) (ids []Identifier) {
 	case unspaced:
 		add(Name, first, last)
 		add(Name, last, first)
+		add(ReversedName, last, first) // an address book adds a comma in any script
 	default:
 		add(Name, first, last)
 		add(ReversedName, last, first)

@@ -12,7 +12,7 @@ import (
 func annLee() *Matcher {
 	m := NewMatcher(slices.Concat(OfName("Ann", "Beth", "Lee"), OfName("Zoë", "", "O'Müller"), OfName("伟", "", "王"),
 		OfName("太郎", "", "山田"), OfName("Анна", "", "Иванова"), OfName("e", "", "t"), OfName("Kim", "", "Roe"),
-		OfValue(crm.EmailValue("ann@x.example")), OfValue(crm.EmailValue("info@x.example")),
+		OfName("하은", "", "김"), OfValue(crm.EmailValue("ann@x.example")), OfValue(crm.EmailValue("info@x.example")),
 		OfValue(crm.PhoneValue("+351 21 000 0100")), OfValue(crm.PhoneValue("+61855571234")),
 		OfValue(crm.AddressValue(crm.PostalAddress{Street: "14 Kiln Lane", City: "Perth", PostalCode: "6000"}))))
 	m.AddOthers(colleagues)
@@ -51,6 +51,8 @@ var examples = map[string]string{
 	`{"a":"Hi\nAnn \u003cb\u003eLee"}`:            `{"a":"Hi\n#\u003cb\u003e"}`,
 	"Ann Lee <Ann@X.example>, 'ann@x.example'.":   "# <#>, '#'.",
 	"请写信ann@x.example谢谢 ann@x.example.pdf":        "请写信#谢谢 #.pdf",
+
+	"山田, 太郎 and \u1100\u1175\u11b7\u1112\u1161\u110b\u1173\u11ab.pdf": "# and #.pdf",
 
 	"joann@x.example jo.ann@x.example o'ann@x.example ann@x.example.au ann.lee@y.example": "",
 

@@ -5,6 +5,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -20,7 +22,7 @@ func splitWords(s string) []word {
 	for i, r := range s {
 		switch end := i + utf8.RuneLen(r); {
 		case isInvisible(r):
-		case inWord && (r >= utf8.RuneSelf && unicode.IsMark(r) || !inUnspaced && isSpaced(r)):
+		case inWord && (isCombining(r) || !inUnspaced && isSpaced(r)):
 			words[len(words)-1].end = end
 		default:
 			if inWord, inUnspaced = isAlphanumeric(r), isUnspaced(r); inWord {
@@ -43,7 +45,7 @@ func phrase(parts ...string) string {
 	return strings.Join(folded, " ")
 }
 
-func fold(s string) string { return crm.FoldText(without(s, isInvisible)) }
+func fold(s string) string { return crm.FoldText(norm.NFC.String(without(s, isInvisible))) }
 
 func without(s string, drop func(rune) bool) string {
 	return strings.Map(func(r rune) rune {
@@ -57,6 +59,11 @@ func without(s string, drop func(rune) bool) string {
 func isAlphanumeric(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 func isSpaced(r rune) bool       { return isAlphanumeric(r) && !isUnspaced(r) }
 func isBlank(r rune) bool        { return unicode.IsSpace(r) || isInvisible(r) }
+
+// isCombining reports whether r is a mark, or the vowel or final consonant of a decomposed Hangul syllable.
+func isCombining(r rune) bool {
+	return r >= utf8.RuneSelf && (unicode.IsMark(r) || r >= '\u1160' && r <= '\u11ff')
+}
 
 // isInvisible reports whether r is a format character, such as a soft hyphen.
 func isInvisible(r rune) bool { return r >= utf8.RuneSelf && unicode.Is(unicode.Cf, r) }
