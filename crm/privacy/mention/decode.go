@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // A span is a range of bytes.
@@ -44,7 +45,6 @@ var (
 	jsonEscape    = regexp.MustCompile(`\\(u[dD][89abAB][[:xdigit:]]{2}\\u[[:xdigit:]]{4}|u[[:xdigit:]]{4}|["\\/bfnrt])`)
 	charReference = regexp.MustCompile(`&(#[xX][[:xdigit:]]{1,6};?|#[0-9]{1,7};?|[[:alnum:]]{2,32};)`)
 	percentEscape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
-	tagPattern    = regexp.MustCompile(`<(?:/?([[:alpha:]][[:alnum:]:]*)(?:[\s/][^<>]*)?|![^<>]*)>`)
 )
 
 // nestedEncodings is how many levels of one encoding are removed. A link inside a tracking link has two.
@@ -90,12 +90,13 @@ func (d *decoded) moveTags() {
 	if !strings.Contains(d.text, "<") {
 		return
 	}
-	tags := tagPattern.FindAllStringSubmatchIndex(d.text, -1)
-	t, at := new(step), 0
+	tags := findTags(d.text)
+	t, at := &step{pieces: make([]piece, 0, 4*len(tags)+1)}, 0
+	t.out.Grow(len(d.text))
 	for _, m := range tags {
-		t.write(d.text[at:m[0]], span{at, m[0]})
-		at = m[1]
-		space := spaceFor(strings.ToLower(d.text[max(m[2], 0):max(m[3], 0)]))
+		t.write(d.text[at:m.start], span{at, m.start})
+		at = m.end
+		space := spaceFor(m.folded)
 		if space == "" && startsWord(lastRune(t.out.String()), firstRune(d.text[at:])) {
 			space = " " // a style sheet can separate inline elements
 		}
@@ -104,9 +105,29 @@ func (d *decoded) moveTags() {
 	t.write(d.text[at:], span{at, len(d.text)})
 	for _, m := range tags {
 		t.write(tagSeparator, span{})
-		t.write(d.text[m[0]+1:m[1]-1], span{m[0] + 1, m[1] - 1})
+		t.write(d.text[m.start+1:m.end-1], span{m.start + 1, m.end - 1})
 	}
 	d.text, d.steps = t.out.String(), append(d.steps, t.pieces)
+}
+
+// findTags returns the tags and comments in s, each with its name in lower case. An address in angle brackets is not a tag.
+func findTags(s string) (tags []word) {
+	open := -1
+	for i := range len(s) {
+		if s[i] == '<' {
+			open = i
+		}
+		if s[i] != '>' || open < 0 {
+			continue
+		}
+		content := strings.TrimPrefix(s[open+1:i+1], "/")
+		rest := strings.TrimLeftFunc(content, func(r rune) bool { return r == ':' || isASCIIAlphanumeric(r) })
+		if content[0] == '!' || unicode.IsLetter(rune(content[0])) && strings.IndexByte(" \t\r\n/>", rest[0]) >= 0 {
+			tags = append(tags, word{span{open, i + 1}, strings.ToLower(content[:len(content)-len(rest)])})
+		}
+		open = -1
+	}
+	return tags
 }
 
 // spaceFor returns the white space that a tag of HTML or of an office document shows as.

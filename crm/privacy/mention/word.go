@@ -21,8 +21,10 @@ func splitWords(s string) []word {
 	inWord, inUnspaced := false, false
 	for i, r := range s {
 		switch end := i + utf8.RuneLen(r); {
+		case r < utf8.RuneSelf && !isASCIIAlphanumeric(r):
+			inWord = false
 		case isInvisible(r):
-		case inWord && (isCombining(r) || !inUnspaced && isSpaced(r)):
+		case inWord && !inUnspaced && r < utf8.RuneSelf, inWord && (isCombining(r) || !inUnspaced && isSpaced(r)):
 			words[len(words)-1].end = end
 		default:
 			if inWord, inUnspaced = isAlphanumeric(r), isUnspaced(r); inWord {
@@ -45,7 +47,19 @@ func phrase(parts ...string) string {
 	return strings.Join(folded, " ")
 }
 
-func fold(s string) string { return crm.FoldText(norm.NFC.String(without(s, isInvisible))) }
+// fold normalizes a text without spaces.
+func fold(s string) string {
+	for i := range len(s) {
+		if s[i] >= utf8.RuneSelf {
+			return crm.FoldText(norm.NFC.String(without(s, isInvisible)))
+		}
+	}
+	return strings.ToLower(s)
+}
+
+func isASCIIAlphanumeric(r rune) bool {
+	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9'
+}
 
 func without(s string, drop func(rune) bool) string {
 	return strings.Map(func(r rune) rune {
