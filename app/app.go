@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
@@ -40,6 +41,7 @@ type Config struct {
 	Keys         *keyring.Keeper      // encrypts the values of encrypted fields; nil: values pass unchanged
 	Audit        *audit.Log           // nil: nothing is logged
 	Anomalies    *anomaly.Detector    // enforces the hourly read quota of each user; nil: no quota
+	Background   *crashloop.Guard     // nil: background work is never suspended
 	Mail         MailConfig
 	EgressAllow  []netip.Prefix   // private networks that the node may call
 	Logger       *slog.Logger     // nil: slog.Default
@@ -89,7 +91,7 @@ func (a *App) Env() Env {
 	c := &a.cfg
 	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
 		Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
-		Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
+		Background: c.Background, Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
 
 // Env is the part of a [Config] that use cases may use. It lacks the Node, so that they cannot
@@ -108,6 +110,7 @@ type Env struct {
 	EgressAllow  []netip.Prefix
 	Blobs        *blobsync.Replicator // checks no permissions, so read the record first
 	MaxFileBytes int64
+	Background   *crashloop.Guard // runs all background work
 }
 
 var noKeys = new(keyring.Keeper)

@@ -23,6 +23,7 @@ const (
 	QueueNode     FieldID = 16 // the master that runs the jobs; empty: the leader
 	QueueTimeline FieldID = 17 // the timeline in which jobs may run; 0: an admin has paused them
 	QueueLastJob  FieldID = 19 // the last number that a master gave to an import or mass update
+	QueueCrashes  FieldID = 20 // the background work that was running when a master crashed
 )
 
 // Fields of a queued job.
@@ -72,7 +73,7 @@ func queueEntity(id EntityID, name, label string, indexes []Index, fields ...*Fi
 
 func jobQueueEntity() *Entity {
 	return queueEntity(EntityJobQueue, "job_queue", "Job queue", nil, field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer),
-		field(QueueLastJob, "last_job", "Last job number", Integer))
+		field(QueueLastJob, "last_job", "Last job number", Integer), field(QueueCrashes, "crashes", "Crashes", Text))
 }
 
 func queuedJobEntity() *Entity {

@@ -38,6 +38,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
@@ -82,6 +83,7 @@ type Node struct {
 	prober             *probe.Prober
 	jobs               *jobs.Jobs
 	jobsLoaded         atomic.Bool
+	background         *crashloop.Guard
 	workflows          workflow.Engine
 	queue              *queue.Runner // masters only
 	reports            *reports.Service
@@ -202,6 +204,8 @@ func (n *Node) open() error {
 		versions, err = plugin.OpenVersions(n.settings.DataPath("plugins.json"))
 	}
 	if err == nil {
+		n.background = crashloop.Open(crashloop.Config{Path: n.settings.Path("crashes"), Trials: n.env.Trials, Now: n.env.Now,
+			Logger: n.log(), Alert: func(code crm.Code, message string) { n.app.RaiseAlert(code, message) }})
 		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Versions: versions,
 			Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
 		n.workflows.Plugins = n.plugins
@@ -369,6 +373,7 @@ func (n *Node) Close() error {
 			errs = append(errs, err)
 		}
 	}
+	n.background.Close()
 	if n.plugins != nil {
 		n.plugins.Close()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -207,5 +208,58 @@ func TestJobQueue_InterruptsAttempts(t *testing.T) {
 			must(t, m.api.JobQueue().Cancel(t.Context(), m.awaitJob(t, "test", api.QueuedWaiting).ID))
 		}
 		wantRunning(0)
+	})
+}
+
+func TestJobQueue_SuspendsAJobAfterCrashes(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s, _ := newStoppedMaster(t)
+		var starts atomic.Int32
+		scan := func(context.Context, *app.Call) ([]queue.Work, error) { return []queue.Work{{Key: "only"}}, nil }
+		task := queue.Task{Kind: "test", NewScanner: func() queue.Scanner { return scan }}
+		task.Run = func(ctx context.Context, _ *queue.Attempt) error {
+			starts.Add(1)
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		run := func(then func(*testNode)) {
+			m := startNode(t, s)
+			defer m.stop()
+			runner := queue.NewRunner(m.app, m.master)
+			runner.AddTasks(task)
+			runner.AddService(func(context.Context, *app.App) { panic("test") })
+			ctx, cancel := context.WithCancel(t.Context())
+			var wg sync.WaitGroup
+			defer wg.Wait()
+			defer cancel()
+			wg.Go(func() { _ = runner.Run(ctx) })
+			passTime(20 * time.Second)
+			then(m)
+		}
+		for range 3 {
+			run(func(*testNode) {}) // a clean stop does not count
+			var atCrash []byte
+			run(func(*testNode) { atCrash, _ = os.ReadFile(s.Path("crashes")) })
+			must(t, os.WriteFile(s.Path("crashes"), atCrash, 0o600))
+		}
+		m := startNode(t, s) // it does not have the task, like a follower
+		passTime(20 * time.Second)
+		m.stop()
+		must(t, os.Remove(s.Path("crashes"))) // the next leader has only the replicated state
+		starts.Store(0)
+		run(func(m *testNode) {
+			job := m.awaitJob(t, "test", api.QueuedWaiting)
+			if starts.Load() != 0 || len(job.Attempts) != 1 || !strings.Contains(job.Attempts[0].Error, "suspended") {
+				t.Fatalf("the job %+v started %d times, want only a suspension", job, starts.Load())
+			}
+			alerts, _, err := m.api.Page(t.Context(), "review", client.Query{Filter: `code == "work_suspended"`})
+			if must(t, err); len(alerts.Items) != 1 {
+				t.Errorf("got %d alerts, want 1", len(alerts.Items))
+			}
+			must(t, m.api.JobQueue().Retry(t.Context(), job.ID))
+			if passTime(5 * time.Second); starts.Load() != 1 {
+				t.Error("a retry did not resume the job")
+			}
+		})
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -100,6 +101,7 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 	err = plan.Run(ctx, mass.Run{Node: j.nodeOf(entry).inZone(plan.Zone), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Logger: j.cfg.Logger, Progress: func(n api.JobCounts) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
+		crashloop.Progress(ctx)
 		progress.Add(n)
 		entry.Counts = progress
 	}})

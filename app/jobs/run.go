@@ -17,7 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -131,6 +131,8 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 		entry.State = api.JobRunning
 	}
 	entry.cancel, entry.running, entry.Error, entry.RetryAt = cancel, true, nil, time.Time{}
+	work := crashloop.Work{Name: fmt.Sprint("the import or mass update ", entry.ID), Version: string(queue.JSON(entry.Attempts)),
+		Resume: fmt.Sprintf("run `tradepost job resume %d`", entry.ID)}
 	doneBefore := entry.Counts.Rows() + entry.UndoneBlocks
 	j.notifyChanged()
 	j.mu.Unlock()
@@ -141,7 +143,7 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 		err = j.cluster.replicate(jobCtx, entry.ID)
 	}
 	if err == nil {
-		err = concurrency.CatchPanic(j.cfg.Logger, func() error { return runFn(jobCtx, entry) })
+		err = j.cfg.App.Env().Background.Do(jobCtx, work, func(ctx context.Context) error { return runFn(ctx, entry) })
 	}
 	if cerr := j.closeWindow(context.WithoutCancel(ctx), entry); err == nil {
 		err = cerr
@@ -193,7 +195,7 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 func (e *jobEntry) fail(err error, now time.Time) {
 	failures := e.FailedAttempts
 	e.State, e.plan = api.JobStopped, nil
-	if delay := queue.Backoff(err, failures); delay > 0 && e.isQueued() && app.ErrorOf(err).Code != crm.CodeInternal {
+	if delay := queue.Backoff(err, failures, now); delay > 0 && e.isQueued() && app.ErrorOf(err).Code != crm.CodeInternal {
 		e.enqueue(e.Actor)
 		e.RetryAt = now.Add(delay)
 	}
@@ -261,12 +263,14 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 	run := importer.Run{Node: j.nodeOf(entry).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset, Logger: j.cfg.Logger,
 		MayOverwrite: entry.Windows.predatesOrBelongsToJob, Log: func([]importer.Edit) error { return nil }}
 	var edits *editLog
+	var replayedLogSize int64
 	if !entry.DryRun {
 		var err error
 		if edits, run.PriorEdits, err = j.openEditLog(j.path(entry.ID, editLogFile), entry.EditLogBytes); err != nil {
 			return diskError("import", err)
 		}
 		defer edits.f.Close()
+		replayedLogSize = edits.size
 		if err := j.markRewritten(entry); err != nil {
 			return err
 		}
@@ -298,6 +302,9 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 		hasNewFailures := failedBytes > entry.FailedRowsBytes
 		*progress, entry.FailedRowsBytes, entry.TentativeResultsBytes = offset, failedBytes, pendingBytes
 		if edits != nil {
+			if edits.size > max(entry.EditLogBytes, replayedLogSize) {
+				crashloop.Progress(ctx)
+			}
 			entry.EditLogBytes = edits.size
 		}
 		countRows(&entry.Job, results)
@@ -311,6 +318,7 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 			return nil
 		}
 		lastSave = time.Now()
+		crashloop.Progress(ctx)
 		return j.save(entry)
 	}
 	if entry.TentativeResultsBytes > 0 {
@@ -421,6 +429,7 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 		entry.UndoneBlocks++
 		if time.Since(lastSave) > checkpointInterval {
 			lastSave = time.Now()
+			crashloop.Progress(ctx)
 			err = j.save(entry)
 		}
 		j.mu.Unlock()

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -52,7 +53,7 @@ func (c *cluster) run(ctx context.Context) {
 			if err == nil && q.connected && running[i].CompareAndSwap(false, true) {
 				wg.Go(func() {
 					defer running[i].Store(false)
-					report(step(ctx, q))
+					report(concurrency.CatchPanic(c.cfg.Logger, func() error { return step(ctx, q) }))
 				})
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -76,6 +77,7 @@ func (a *Attempt) Save(ctx context.Context, build func(*store.Reader, *crm.Reque
 		}
 		switch _, err = a.Call.Commit(ctx, req); {
 		case err == nil:
+			crashloop.Progress(ctx)
 			a.Record, a.ended = a.WithMutation(&crm.Mutation{Ops: req.Ops[:1]}), ends
 			return nil
 		case crm.CodeOf(err) == crm.CodeGuard && tries < maxConflicts:
@@ -142,10 +144,15 @@ func (a *Attempt) valuesAfter(r Result, now time.Time) Values {
 }
 
 // Backoff returns the default delay before a retry after err, or 0 if err is permanent or no retries are left.
-func (a *Attempt) Backoff(err error) time.Duration { return Backoff(err, a.Failures()) }
+func (a *Attempt) Backoff(err error) time.Duration {
+	return Backoff(err, a.Failures(), a.Call.App.Now())
+}
 
 // Backoff is like [Attempt.Backoff] for a job with the given number of earlier failures.
-func Backoff(err error, failures int) time.Duration {
+func Backoff(err error, failures int, now time.Time) time.Duration {
+	if until, suspended := crashloop.SuspendedUntil(err); suspended {
+		return max(until.Sub(now), pollInterval)
+	}
 	if !isTemporary(err) || failures >= len(retryDelays) {
 		return 0
 	}

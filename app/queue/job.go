@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -141,6 +142,17 @@ func (j Job) ToAPI() api.QueuedJob {
 	_ = json.Unmarshal([]byte(j.Value(crm.JobAttempts).Str()), &out.Attempts) // empty before the first attempt
 	_ = json.Unmarshal([]byte(j.Value(crm.JobProgress).Str()), &out.Progress)
 	return out
+}
+
+// asWork describes the job for crash detection. A retry by a user ends its suspension, and exempts it from its group's.
+func (j Job) asWork() crashloop.Work {
+	q := j.ToAPI()
+	w := crashloop.Work{Name: fmt.Sprintf("the %s job %s", q.Kind, q.ID), Version: fmt.Sprint(q.Time.UnixNano()),
+		Resume: "run it under Settings > Jobs, or with `tradepost job queue retry`"}
+	if retried := j.Failures() == 0 && len(q.Attempts) > 0 && q.Attempts[len(q.Attempts)-1].Error != ""; !retried {
+		w.Group = fmt.Sprintf("each %s job of the group %s", q.Kind, q.Group)
+	}
+	return w
 }
 
 // A Filter selects jobs. Zero fields match all.

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -129,7 +130,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		for range len(r.ended) {
 			r.release(<-r.ended)
 		}
-		r.logFailure(ctx, r.step(ctx, polling))
+		r.logFailure(ctx, concurrency.CatchPanic(r.app.Env().Logger, func() error { return r.step(ctx, polling) }))
 	}
 }
 
@@ -162,7 +163,7 @@ func (r *Runner) setAssigned(ctx context.Context, assigned bool) {
 			r.workers.Go(func() { t.keepScanning(ctx, r.call()) })
 		}
 		for _, serve := range r.services {
-			r.workers.Go(func() { serve(ctx, r.app) })
+			r.workers.Go(func() { concurrency.RestartOnPanic(ctx, r.app.Env().Logger, func() { serve(ctx, r.app) }) })
 		}
 	case !assigned && r.assignment != nil:
 		r.setSubscribed(ctx, false)
@@ -189,13 +190,20 @@ func (r *Runner) step(ctx context.Context, polling bool) error {
 	if err != nil {
 		return err
 	}
+	crashes := r.app.Env().Background.Merge(s.crashes) // before any work starts
 	leading := r.masters.Leading()
 	r.setAssigned(ctx, s.node == r.app.Env().Self || s.node == 0 && leading)
 	if s.record == nil || !f.Connected {
 		return nil
 	}
+	if crashes != s.crashes && polling {
+		err = Edit(ctx, r.call(), "job.crashes", func(rd *store.Reader, req *crm.Request) error {
+			s.set(rd, req, Values{crm.QueueCrashes: crm.TextValue(crashes)})
+			return nil
+		})
+	}
 	if leading && polling {
-		err = errors.Join(r.assign(ctx), r.prune(ctx))
+		err = errors.Join(err, r.assign(ctx), r.prune(ctx))
 	}
 	due, dueErr := r.mayHaveDueJobs(ctx)
 	if err = errors.Join(err, dueErr); due && polling {
@@ -262,13 +270,28 @@ func (r *Runner) stepHandlers(ctx context.Context, start bool) (err error) {
 		for _, group := range groups {
 			inUse = true
 			r.setSubscribed(ctx, true) // before Enqueue reads, so that no change is missed
-			enqueue := func(rd *store.Reader, req *crm.Request) error { return h.Enqueue(rd, req, group, r.app.Now()) }
-			if err = errors.Join(err, Edit(ctx, r.call(), "job.enqueue", enqueue)); start {
+			if err = errors.Join(err, enqueueGroup(ctx, r.call(), h, group)); start {
 				err = errors.Join(err, r.startDue(ctx, h.Run, group))
 			}
 		}
 	}
 	r.setSubscribed(ctx, inUse) // unused handlers must add no work to a commit
+	return err
+}
+
+func enqueueGroup(ctx context.Context, c *app.Call, h Handler, group crm.RecordID) error {
+	build := func(rd *store.Reader, req *crm.Request) error { return h.Enqueue(rd, req, group, c.App.Now()) }
+	return findWork(ctx, c, "the trigger of the workflow or webhook "+group.String(), func(ctx context.Context) error {
+		return Edit(ctx, c, "job.enqueue", build)
+	})
+}
+
+// findWork runs a search for new jobs, unless it is suspended, which an alert reports.
+func findWork(ctx context.Context, c *app.Call, name string, find func(context.Context) error) error {
+	err := c.App.Env().Background.Do(ctx, crashloop.Work{Name: name, Routine: true}, find)
+	if crm.CodeOf(err) == crashloop.CodeSuspended {
+		return nil
+	}
 	return err
 }
 
@@ -375,7 +398,8 @@ func (r *Runner) start(ctx context.Context, run func(context.Context, *Attempt) 
 // attempt runs a job and frees its slot.
 func (r *Runner) attempt(ctx context.Context, run func(context.Context, *Attempt) error, j Job) {
 	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", start: r.app.Now()}
-	if err := concurrency.CatchPanic(r.app.Env().Logger, func() error { return run(ctx, a) }); err != nil && !a.ended {
+	err := r.app.Env().Background.Do(ctx, j.asWork(), func(ctx context.Context) error { return run(ctx, a) })
+	if err != nil && !a.ended {
 		a.Call, a.Intent = r.call(), "job.attempt"
 		_ = a.End(ctx, Result{Err: err, RetryAfter: a.Backoff(err)}) // fails only if ctx has ended or the job has changed
 	}

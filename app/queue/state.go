@@ -17,6 +17,7 @@ type state struct {
 	timeline crm.Value   // the cluster's current timeline
 	allowed  crm.Value   // see crm.QueueTimeline
 	node     crm.NodeID  // see crm.QueueNode
+	crashes  string      // see crm.QueueCrashes
 	paused   string      // the reason; "" if outbound jobs may run
 }
 
@@ -31,6 +32,7 @@ func readState(rd *store.Reader) (s state, err error) {
 		return s, err
 	case s.record != nil:
 		s.node, s.allowed = crm.NodeID(s.record.Value(crm.QueueNode).Int()), s.record.Value(crm.QueueTimeline)
+		s.crashes = s.record.Value(crm.QueueCrashes).Str()
 	case len(lineage.Forks) > 0: // restored from a backup that was taken before the first job
 		s.allowed = crm.IntegerValue(int64(lineage.Forks[0].Timeline))
 	default:

@@ -10,7 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -88,7 +87,7 @@ func (t Task) keepScanning(ctx context.Context, c *app.Call) {
 		delay := pollInterval
 		if now := c.App.Now(); now.Sub(last).Abs() >= t.Interval && c.App.Ready() == nil {
 			last = now
-			err := concurrency.CatchPanic(c.App.Env().Logger, func() error { return t.enqueue(ctx, c, scan) })
+			err := findWork(ctx, c, "the scan for "+t.Kind+" jobs", func(ctx context.Context) error { return t.enqueue(ctx, c, scan) })
 			if err != nil && ctx.Err() == nil {
 				c.App.Env().Logger.Warn("failed to scan for background work; will retry", "kind", t.Kind, "error", err)
 				scan, last, delay = t.NewScanner(), time.Time{}, scanRetryDelay

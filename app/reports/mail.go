@@ -13,6 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/web"
 )
@@ -161,7 +163,8 @@ func (s *Service) RunAtBranch(ctx context.Context) error {
 	defer tick.Stop()
 	lastFailure := map[crm.RecordID]time.Time{}
 	for {
-		if err := s.SendDue(ctx, lastFailure); err != nil && ctx.Err() == nil {
+		err := concurrency.CatchPanic(s.app.Env().Logger, func() error { return s.SendDue(ctx, lastFailure) })
+		if err != nil && ctx.Err() == nil {
 			s.app.Env().Logger.Warn("failed to send scheduled reports; will retry", "error", err)
 		}
 		select {
@@ -213,7 +216,8 @@ func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time
 		if sched.sender != s.app.Env().Self || now.Sub(lastFailure[sched.id]) < retryAfter {
 			continue
 		}
-		if _, err := s.mailReport(ctx, sched); err != nil {
+		send := func(ctx context.Context) error { _, err := s.mailReport(ctx, sched); return err }
+		if s.app.Env().Background.Do(ctx, crashloop.Work{Name: "the report schedule " + sched.id.String()}, send) != nil {
 			lastFailure[sched.id] = now
 		}
 	}

@@ -273,6 +273,8 @@ var Catalog = []Group{
 			"Run `tradepost status` on the replica, and follow the runbook SyncStalled."},
 		{"automation_stopped", 0, 0, "A workflow, webhook, campaign, scheduled report or retention rule has stopped working.",
 			"Fix the cause that the alert names. Then enable the workflow or webhook, or resume the campaign."},
+		{"work_suspended", 503, ExitUnavailable, "Background work was running during repeated crashes, and is suspended.",
+			"Wait until the time in the message, or resume it as the message says. If this repeats, cancel or remove the work, and report a bug."},
 		{"break_glass", 0, 0, "A user was granted break-glass access.",
 			"Check in the audit log what the user did, then dismiss the alert."},
 		{"secret_in_text", 0, 0, "A text field appears to contain a key, a password or a card number.",

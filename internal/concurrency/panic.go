@@ -2,9 +2,11 @@ package concurrency
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"runtime/debug"
+	"time"
 )
 
 // ErrPanic means that an operation panicked.
@@ -26,5 +28,16 @@ func Recover(log *slog.Logger, fail func(error)) {
 	if p := recover(); p != nil {
 		cmp.Or(log, slog.Default()).Error("background task panicked", "panic", p, "stack", string(debug.Stack()))
 		fail(ErrPanic)
+	}
+}
+
+// RestartOnPanic calls fn, and calls it again 10 seconds after each panic until ctx ends. It logs like [CatchPanic].
+func RestartOnPanic(ctx context.Context, log *slog.Logger, fn func()) {
+	for CatchPanic(log, func() error { fn(); return nil }) != nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(10 * time.Second):
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -38,7 +39,8 @@ type Env struct {
 	Hosted bool         // the node is a master that shares its process with other organizations
 	Quota  api.OrgQuota // limits of a hosted node
 
-	Passwords *auth.Passwords // hashes the passwords of users and portal customers; hosted nodes share one limit
+	Passwords *auth.Passwords  // hashes the passwords of users and portal customers; hosted nodes share one limit
+	Trials    crashloop.Trials // hosted nodes share it, because they crash together
 
 	InterpretPlugins bool // run plug-ins in the interpreter even if the compiler is available
 }
@@ -64,6 +66,9 @@ func (e Env) WithDefaults() Env {
 	}
 	if e.Passwords == nil {
 		e.Passwords = auth.NewPasswords(auth.DefaultConcurrentHashes)
+	}
+	if e.Trials == nil {
+		e.Trials = crashloop.NewTrials()
 	}
 	if e.Version == "" {
 		e.Version = "unknown"

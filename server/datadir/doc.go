@@ -10,6 +10,7 @@
 //	admin.token           the first bearer token, for the CLI on this machine
 //	lease.json            replicas: the offline lease, which limits how long cached permissions are valid
 //	uses.json             when each service account last used this node
+//	crashes               the background work that is running, or that crashes have interrupted
 //	columns.json          the report columns to load at start
 //	erased                the list of erased persons, whom a restore erases again
 //	blobs/                file content
