@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
@@ -28,6 +29,9 @@ type Provider struct {
 	mu   sync.Mutex
 	oidc *oidc.Provider // discovered lazily, because the provider may be unreachable at startup
 }
+
+// maxIDTokenBytes bounds the nesting of a token's JSON and the size of its signature, which go-jose does not limit.
+const maxIDTokenBytes = 32 << 10
 
 // discover fetches and caches the provider's discovery document.
 func (p *Provider) discover(ctx context.Context) (*oidc.Provider, error) {
@@ -150,6 +154,9 @@ func (p *Provider) exchange(ctx context.Context, client Client, req authRequest,
 		return c, openIDError(err)
 	}
 	raw, _ := token.Extra("id_token").(string)
+	if len(raw) > maxIDTokenBytes {
+		return c, openIDError(errors.New("the ID token is too large"))
+	}
 	idToken, err := discovery.Verifier(&oidc.Config{ClientID: p.ClientID, Now: now}).Verify(ctx, raw)
 	if err != nil || subtle.ConstantTimeCompare([]byte(idToken.Nonce), []byte(req.nonce)) != 1 {
 		return c, openIDError(err)

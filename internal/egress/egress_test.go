@@ -1,6 +1,8 @@
 package egress
 
 import (
+	"bytes"
+	"compress/gzip"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -77,4 +79,29 @@ func TestClient(t *testing.T) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
+}
+
+func FuzzCompressedResponse(f *testing.F) {
+	var bomb bytes.Buffer
+	z := gzip.NewWriter(&bomb)
+	_, _ = z.Write(bytes.Repeat([]byte("["), 2*maxBody))
+	_ = z.Close()
+	f.Add(bomb.Bytes())
+	echo := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		w.Header().Set("Content-Encoding", "gzip")
+		_, _ = w.Write(body)
+	}))
+	defer echo.Close()
+	client := Client([]netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")})
+	f.Fuzz(func(t *testing.T, body []byte) {
+		resp, err := client.Post(echo.URL, "", bytes.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if n, _ := io.Copy(io.Discard, resp.Body); n > maxBody {
+			t.Errorf("read %d bytes", n)
+		}
+	})
 }

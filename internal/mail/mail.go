@@ -42,6 +42,26 @@ const (
 	quitTimeout    = 2 * time.Second
 )
 
+// maxReplyBytes limits what a server may send while connecting, including its certificates, and for each email.
+const maxReplyBytes = 256 << 10
+
+var errReplyTooLarge = errors.New("the mail server's reply is too large")
+
+// A limitedConn fails once it has read maxReplyBytes. go-mail reads a reply of any length.
+type limitedConn struct {
+	net.Conn
+	read *atomic.Int64
+}
+
+func (c limitedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.read.Add(int64(n)) > maxReplyBytes {
+		c.Close()
+		return 0, errReplyTooLarge
+	}
+	return n, err
+}
+
 // implicitTLSPort is the port on which TLS starts with the first byte. Other ports use STARTTLS.
 const implicitTLSPort = 465
 
@@ -74,6 +94,7 @@ type Conn struct {
 	client  *gomail.Client
 	dkimKey crypto.Signer // nil without DKIM
 	abort   func()        // closes the socket
+	read    atomic.Int64  // bytes since the last email began
 }
 
 // Dial opens a session, which lasts until it is closed or ctx ends. The error has code [CodeUnavailable], or
@@ -84,11 +105,13 @@ func (s *Sender) Dial(ctx context.Context) (*Conn, error) {
 	c := &Conn{sender: s, abort: abort}
 	var err error
 	if c.dkimKey, err = s.dkimKey(); err == nil {
-		c.client, err = s.connect(ctx)
+		c.client, err = s.connect(ctx, &c.read)
 	}
 	if err != nil {
 		if ctx.Err() != nil {
 			err = errors.New("the mail server did not answer in time")
+		} else if c.read.Load() > maxReplyBytes { // go-mail takes the start of a line for a reply
+			err = errReplyTooLarge
 		}
 		abort()
 		s.token.Store(nil) // it may have been revoked
@@ -113,6 +136,7 @@ func (c *Conn) Send(msg Message) error {
 			return c.sender.unavailable(err)
 		}
 	}
+	c.read.Store(0)
 	if err = c.client.Send(m); err == nil || m.IsDelivered() { // an error after the server has accepted the email does not matter
 		return nil
 	}
@@ -164,10 +188,10 @@ func MayBeDelivered(err error) bool {
 	return ok && sendErr.ErrorCode() == 0 && (sendErr.Reason == gomail.ErrSMTPDataClose || sendErr.Reason == gomail.ErrWriteContent)
 }
 
-// oneLine returns the error message on a single line.
+// oneLine returns the start of the error message on a single line.
 func oneLine(err error) string {
 	text, _, _ := strings.Cut(err.Error(), ", affected message ID")
-	return strings.Join(strings.Fields(text), " ")
+	return strings.Join(strings.Fields(fmt.Sprintf("%.2000s", text)), " ")
 }
 
 // ParseDKIMKey parses an RSA or Ed25519 private key in PEM format.
@@ -188,7 +212,7 @@ func (s *Sender) dkimKey() (key crypto.Signer, err error) {
 }
 
 // connect returns a client whose socket is closed when ctx ends.
-func (s *Sender) connect(ctx context.Context) (*gomail.Client, error) {
+func (s *Sender) connect(ctx context.Context, read *atomic.Int64) (*gomail.Client, error) {
 	host, portText, err := net.SplitHostPort(s.Server)
 	if err != nil {
 		return nil, err
@@ -204,6 +228,7 @@ func (s *Sender) connect(ctx context.Context) (*gomail.Client, error) {
 		if err != nil {
 			return nil, err
 		}
+		conn = limitedConn{conn, read}
 		context.AfterFunc(ctx, func() { conn.Close() })
 		if implicitTLS {
 			return tls.Client(conn, tlsConfig), nil

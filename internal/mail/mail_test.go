@@ -5,11 +5,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
+	"io"
+	"net"
 	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -150,4 +153,36 @@ func TestCompose(t *testing.T) {
 			t.Errorf("%q: %v %v", preferred, msg, err)
 		}
 	}
+}
+
+// FuzzReplies has a server send start, and then 1 MiB of the repeated text.
+func FuzzReplies(f *testing.F) {
+	f.Add("220 ", "x")
+	f.Add("", "220-x\r\n")
+	f.Add("220 a\r\n250-a\r\n250 AUTH LOGIN\r\n", "334 AAAA\r\n")
+	f.Add("220 a\r\n250 a\r\n", "550-x\r\n")
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		f.Fatal(err)
+	}
+	defer ln.Close()
+	f.Fuzz(func(t *testing.T, start, repeated string) {
+		var server sync.WaitGroup
+		defer server.Wait()
+		server.Go(func() {
+			if conn, err := ln.Accept(); err == nil {
+				defer conn.Close()
+				_, _ = io.WriteString(conn, start+strings.Repeat(repeated, 1<<20/max(len(repeated), 1)))
+				_ = conn.(*net.TCPConn).CloseWrite()
+				_, _ = io.Copy(io.Discard, conn)
+			}
+		})
+		s := &Sender{Settings: Settings{Server: ln.Addr().String(), Plain: true, From: "a@a.example"}, AllowedNetworks: loopback}
+		err := s.Send(t.Context(), Message{To: []string{"b@b.example"}, Text: "Hello"})
+		if endless := start == "" && repeated == "220-x\r\n"; endless && Reason(err) != errReplyTooLarge.Error() {
+			t.Errorf("got %.200v", err)
+		} else if err != nil && len(err.Error()) > 8*maxReplyBytes {
+			t.Errorf("the error has %d bytes", len(err.Error()))
+		}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"iter"
 	"net"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -24,6 +25,25 @@ import (
 
 // stallTimeout is how long a request may move no bytes.
 const stallTimeout = 2 * time.Minute
+
+const (
+	maxDocumentBytes = 4 << 20  // of a response other than an object; a page of a listing has at most 1,000 names
+	maxListBytes     = 32 << 20 // memory for the result of List
+)
+
+// limitedTransport limits the responses that the client parses as XML.
+type limitedTransport struct{ http.RoundTripper }
+
+func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.RoundTripper.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if isObject := r.Method == http.MethodGet && r.URL.RawQuery == "" && resp.StatusCode/100 == 2; !isObject {
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxDocumentBytes)
+	}
+	return resp, nil
+}
 
 // A Bucket is a prefix in a bucket. It is safe for concurrent use. The error for a missing object is [fs.ErrNotExist].
 type Bucket struct {
@@ -55,6 +75,7 @@ func Open(location, credentialsFile string, allowed []netip.Prefix) (Bucket, err
 		keys = credentials.NewFileAWSCredentials(credentialsFile, "")
 	}
 	transport := egress.Transport(allowed)
+	transport.DisableCompression = true
 	dial := transport.DialContext
 	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := dial(ctx, network, addr)
@@ -64,7 +85,7 @@ func Open(location, credentialsFile string, allowed []netip.Prefix) (Bucket, err
 		return flow.Watch(c, stallTimeout), nil
 	}
 	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds: keys, Secure: endpoint.Scheme == "https", Region: q.Get("region"), Transport: transport, MaxRetries: 3,
+		Creds: keys, Secure: endpoint.Scheme == "https", Region: q.Get("region"), Transport: limitedTransport{transport}, MaxRetries: 3,
 	})
 	return Bucket{client, u.Host, strings.TrimLeft(strings.TrimRight(u.Path, "/")+"/", "/")}, err
 }
@@ -131,11 +152,16 @@ func (b Bucket) Objects(ctx context.Context, dir string) iter.Seq2[Object, error
 	}
 }
 
-// List returns the names that Objects yields.
+// List returns the names that Objects yields, or an error if they need more than 32 MiB.
 func (b Bucket) List(ctx context.Context, dir string) (names []string, err error) {
+	const overhead = 32 // bytes for each name
+	size := 0
 	for o, err := range b.Objects(ctx, dir) {
 		if err != nil {
 			return nil, err
+		}
+		if size += len(o.Name) + overhead; size > maxListBytes {
+			return nil, fmt.Errorf("%s/%s has too many objects to list; use a prefix that holds nothing else", b, dir)
 		}
 		names = append(names, o.Name)
 	}

@@ -2,7 +2,7 @@ package email
 
 import (
 	"context"
-	"slices"
+	"runtime"
 	"sync"
 	"time"
 
@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 	"github.com/tradepost-crm/tradepost/store"
@@ -27,10 +28,30 @@ const (
 	maxRetryDelay = 5 * time.Minute
 	// A fetch has at most fetchCount messages and fetchBytes, or one larger message.
 	fetchCount = 100
-	fetchBytes = 4 << 20
-	// maxLargeFetches limits the memory for larger messages across all mailboxes.
-	maxLargeFetches = 2
+	fetchBytes = 512 << 10
+	// maxStoring limits the fetches that are being parsed and stored, across all mailboxes.
+	maxStoring = 2
+	// collectBytes is the size of a fetch after which its memory is freed at once. The collector would otherwise let
+	// the heap grow to a multiple of it.
+	collectBytes = 16 << 20
 )
+
+// largeMessageBytes limits the memory for larger messages across all organizations of the process.
+var largeMessageBytes = semaphore.NewWeighted(mailfetch.MaxMessageBytes)
+
+// slots are shared by the mailboxes of one organization.
+type slots struct {
+	large   *semaphore.Weighted // so that an organization has one place in the line for largeMessageBytes
+	storing *semaphore.Weighted
+}
+
+func withSlot(ctx context.Context, sem *semaphore.Weighted, n int64, fn func() error) error {
+	if err := sem.Acquire(ctx, n); err != nil {
+		return err
+	}
+	defer sem.Release(n)
+	return fn()
+}
 
 // A Receiver copies email from the mailboxes to the timelines.
 type Receiver struct {
@@ -45,7 +66,10 @@ type Receiver struct {
 func (r Receiver) Run(ctx context.Context, a *app.App) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	running, large := map[mailboxVersion]context.CancelFunc{}, semaphore.NewWeighted(maxLargeFetches)
+	ctx, stopAll := context.WithCancel(ctx)
+	defer stopAll()
+	running := map[mailboxVersion]context.CancelFunc{}
+	shared := slots{large: semaphore.NewWeighted(1), storing: semaphore.NewWeighted(maxStoring)}
 	for ; ctx.Err() == nil; pause(ctx, time.Second) {
 		current, err := mailboxVersions(ctx, a)
 		if err != nil {
@@ -61,7 +85,8 @@ func (r Receiver) Run(ctx context.Context, a *app.App) {
 			if running[v] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				running[v] = stop
-				workers.Go(func() { (&syncer{Receiver: r, call: systemCall(a), large: large}).run(ctx, v.id) })
+				s := &syncer{Receiver: r, call: systemCall(a), slots: shared}
+				workers.Go(func() { concurrency.RestartOnPanic(ctx, a.Env().Logger, func() { s.run(ctx, v.id) }) })
 			}
 		}
 	}
@@ -100,7 +125,7 @@ func mailboxVersions(ctx context.Context, a *app.App) (map[mailboxVersion]bool, 
 type syncer struct {
 	Receiver
 	call  *app.Call
-	large *semaphore.Weighted
+	slots slots
 	box   *mailbox // with the progress that was saved last
 }
 
@@ -122,7 +147,7 @@ func (s *syncer) run(ctx context.Context, id crm.RecordID) {
 			if worked { // servers close old connections, so only a repeated error is reported
 				delay = time.Second
 			} else if p := s.box.progress(); ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard && p.Error != describe(err) {
-				if p.Error == "" {
+				if p.Error == "" && crm.CodeOf(err) != crashloop.CodeSuspended { // a suspension has its own alert
 					channel.Refuse(s.call, "email", s.box.Address, &crm.Error{Code: CodeConnection, Message: describe(err)})
 				}
 				p.Error = describe(err)
@@ -136,18 +161,26 @@ func (s *syncer) run(ctx context.Context, id crm.RecordID) {
 // follow stores new email until an error occurs, and reports whether it had read all folders by then.
 func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 	defer concurrency.Recover(s.call.App.Env().Logger, func(cause error) { worked, err = false, cause })
-	login, err := s.box.login(ctx, s.call.App)
-	if err != nil {
-		return false, err
-	}
-	server, err := dialIMAP(ctx, s.call.App.Env(), s.box.connection(), login)
-	if err != nil {
-		return false, err
-	}
-	defer server.Close()
+	work := crashloop.Work{Name: "the mailbox " + s.box.Address, Version: s.box.state.Value(crm.MailboxEdits).String(),
+		Resume: "save its settings or sync it again"}
+	var server *mailfetch.Session
+	defer func() {
+		if server != nil {
+			server.Close()
+		}
+	}()
 	for ; err == nil; pause(ctx, minInterval) {
 		var changed bool
-		if changed, err = s.readFolders(ctx, server); err != nil {
+		err = s.call.App.Env().Background.Do(ctx, work, func(ctx context.Context) (err error) {
+			if server == nil {
+				if server, err = s.connect(ctx); err != nil {
+					return err
+				}
+			}
+			changed, err = s.readFolders(ctx, server)
+			return err
+		})
+		if err != nil {
 			break
 		}
 		if worked = true; !changed {
@@ -155,6 +188,14 @@ func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 		}
 	}
 	return worked, err
+}
+
+func (s *syncer) connect(ctx context.Context) (*mailfetch.Session, error) {
+	login, err := s.box.login(ctx, s.call.App)
+	if err != nil {
+		return nil, err
+	}
+	return dialIMAP(ctx, s.call.App.Env(), s.box.connection(), login)
 }
 
 // readFolders stores the new email of all folders. It leaves the first one open, and reports whether that has changed
@@ -189,25 +230,27 @@ func (s *syncer) readFolder(ctx context.Context, server *mailfetch.Session, f ma
 	if status.Messages == 0 {
 		return s.save(ctx, p, crm.Request{})
 	}
-	entries, err := server.List(p.Folders[f.Name].UID)
-	if err != nil || len(entries) == 0 {
-		return err
-	}
-	last := entries[len(entries)-1].UID
 	since, _ := time.Parse(time.DateOnly, s.box.connection().Since) // zero if there is none
-	entries = slices.DeleteFunc(entries, func(e mailfetch.Entry) bool { return e.Arrived.Before(since) && !e.Arrived.IsZero() })
-	p.Remaining = len(entries)
-	for err = s.save(ctx, p, crm.Request{}); len(entries) > 0 && err == nil; {
-		n := fetchLength(entries)
-		err, entries = s.fetch(ctx, server, f, entries[:n]), entries[n:]
+	for more := true; more; {
+		list, err := server.List(p.Folders[f.Name].UID, since)
+		if err != nil || list.Last == p.Folders[f.Name].UID {
+			return err
+		}
+		entries := list.Entries
+		p.Remaining, more = len(entries)+list.More, list.More > 0
+		for err = s.save(ctx, p, crm.Request{}); len(entries) > 0 && err == nil; {
+			var n int
+			n, err = s.fetch(ctx, server, f, entries[:fetchLength(entries)])
+			entries = entries[n:]
+		}
+		if err != nil {
+			return err
+		}
+		p = s.box.progress()
+		at := p.Folders[f.Name]
+		at.UID = list.Last
+		p.Folders[f.Name] = at
 	}
-	if err != nil {
-		return err
-	}
-	p = s.box.progress()
-	at := p.Folders[f.Name]
-	at.UID = last
-	p.Folders[f.Name] = at
 	return s.save(ctx, p, crm.Request{})
 }
 
@@ -218,23 +261,41 @@ func fetchLength(entries []mailfetch.Entry) (n int) {
 	return max(n, 1)
 }
 
-func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfetch.Folder, entries []mailfetch.Entry) error {
-	if entries[0].Size > fetchBytes {
-		if err := s.large.Acquire(ctx, 1); err != nil {
+// fetch stores the messages up to the first that is much larger than announced, and returns their number. It corrects
+// the size in that message's entry.
+func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfetch.Folder, entries []mailfetch.Entry) (n int, err error) {
+	room := 2 * min(max(entries[0].Size, fetchBytes), mailfetch.MaxMessageBytes/2) // sizes are estimates
+	fetchAndStore := func() error {
+		contents, err := server.Fetch(entries, room)
+		if err != nil {
 			return err
 		}
-		defer s.large.Release(1)
+		return withSlot(ctx, s.slots.storing, 1, func() error {
+			var messages []*incoming
+			for ; n < len(entries); n++ {
+				if contents[n].Truncated && room < mailfetch.MaxMessageBytes {
+					entries[n].Size = mailfetch.MaxMessageBytes
+					break
+				}
+				messages = append(messages, newIncoming(f, entries[n], contents[n].Raw, s.call.App.Now()))
+			}
+			s.call = systemCall(s.call.App) // a call accumulates the IDs that it has read
+			return s.store(ctx, messages)
+		})
 	}
-	contents, err := server.Fetch(entries)
-	if err != nil {
-		return err
+	if entries[0].Size <= fetchBytes {
+		err = fetchAndStore()
+		return n, err
 	}
-	messages := make([]*incoming, len(entries))
-	for i, e := range entries {
-		messages[i] = newIncoming(f, e, contents[i], s.call.App.Now())
-	}
-	s.call = systemCall(s.call.App) // a call accumulates the IDs that it has read
-	return s.store(ctx, messages)
+	err = withSlot(ctx, s.slots.large, 1, func() error {
+		return withSlot(ctx, largeMessageBytes, room, func() error {
+			if room > collectBytes {
+				defer runtime.GC()
+			}
+			return fetchAndStore()
+		})
+	})
+	return n, err
 }
 
 // save commits the progress together with the effects, unless nothing has changed. It fails with crm.CodeGuard if another

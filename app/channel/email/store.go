@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -42,6 +43,7 @@ func (s *syncer) store(ctx context.Context, messages []*incoming) error {
 		if err != nil {
 			return err
 		}
+		crashloop.Progress(ctx)
 		messages = messages[len(plans):]
 	}
 	return nil

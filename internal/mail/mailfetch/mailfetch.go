@@ -1,19 +1,20 @@
 // Package mailfetch reads a mailbox by IMAP. It changes nothing on the server, not even the flags of a message. The
-// server is not trusted: each command has a time limit and a size limit.
+// server is not trusted: each command has a time limit and a size limit, and the memory of a session is bounded.
 package mailfetch
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/emersion/go-imap/v2"
@@ -26,11 +27,14 @@ import (
 const (
 	implicitTLSPort = "993"
 	commandTimeout  = 5 * time.Minute
-	// maxResponseBytes limits a response, not counting the messages that were asked for. It allows a listing of about
-	// 700,000 messages.
-	maxResponseBytes = 64 << 20
-	// MaxMessageBytes is how much of a message Fetch returns: 100 MiB in base64, and some text.
-	MaxMessageBytes = 150 << 20
+	// maxCommandBytes limits the responses to a command other than FETCH. It allows about 50,000 folders.
+	maxCommandBytes = 4 << 20
+	// maxFetchBytes allows a listing of about 1.5 million messages, or a message that is far larger than announced.
+	maxFetchBytes = 160 << 20
+	// maxListed is the number of entries that List returns at once.
+	maxListed = 10_000
+	// MaxMessageBytes is how much of a message Fetch can return: 50 MiB in base64, and some text.
+	MaxMessageBytes = 72 << 20
 )
 
 // A Server is an IMAP server.
@@ -44,28 +48,23 @@ type Server struct {
 // A Session is an authenticated connection. It is not safe for concurrent use. After an error, close it.
 type Session struct {
 	client  *imapclient.Client
-	conn    *limitedConn
+	conn    *filter
 	abort   context.CancelFunc
 	changed chan struct{} // the open folder has a new message
 }
 
-type limitedConn struct {
-	net.Conn
-	remaining atomic.Int64
-}
-
-func (c *limitedConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if c.remaining.Add(-int64(n)) < 0 {
-		return 0, errors.New("the server's response is too large")
-	}
-	return n, err
-}
-
 // limit applies the limits to a command until the returned function is called.
-func (s *Session) limit(messageBytes int64) (done func() bool) {
-	s.conn.remaining.Store(maxResponseBytes + messageBytes)
+func (s *Session) limit() (done func() bool) {
+	s.conn.allow(allowance{bytes: maxCommandBytes})
 	return time.AfterFunc(commandTimeout, s.abort).Stop
+}
+
+// fetch calls each for the responses to a FETCH command, and keeps at most contentBytes of their messages.
+func (s *Session) fetch(uids imap.UIDSet, options *imap.FetchOptions, contentBytes int64, each func(fetched)) error {
+	defer s.limit()()
+	s.conn.allow(allowance{bytes: maxFetchBytes, content: contentBytes, onFetch: each})
+	defer s.conn.allow(allowance{bytes: maxCommandBytes})
+	return s.client.Fetch(uids, options).Close()
 }
 
 // Dial connects through package egress and signs in. The session lasts until it is closed or ctx ends.
@@ -76,8 +75,8 @@ func Dial(ctx context.Context, server Server, login mail.Login) (*Session, error
 	}
 	ctx, abort := context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { conn.Close() })
-	s := &Session{conn: &limitedConn{Conn: conn}, abort: abort, changed: make(chan struct{}, 1)}
-	defer s.limit(0)()
+	s := &Session{conn: newFilter(conn), abort: abort, changed: make(chan struct{}, 1)}
+	defer s.limit()()
 	if err = s.start(server); err == nil {
 		err = s.signIn(login)
 	}
@@ -91,26 +90,59 @@ func Dial(ctx context.Context, server Server, login mail.Login) (*Session, error
 	return s, nil
 }
 
-func (s *Session) start(server Server) (err error) {
-	host, port, _ := net.SplitHostPort(server.Address) // it was dialed
-	options := &imapclient.Options{TLSConfig: &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, RootCAs: server.RootCAs},
-		UnilateralDataHandler: &imapclient.UnilateralDataHandler{Mailbox: func(*imapclient.UnilateralDataMailbox) {
-			select {
-			case s.changed <- struct{}{}:
-			default:
-			}
-		}}}
-	switch {
-	case server.Plain:
-		s.client = imapclient.New(s.conn, options)
-	case port == implicitTLSPort:
-		s.client = imapclient.New(tls.Client(s.conn, options.TLSConfig), options)
-	default:
-		if s.client, err = imapclient.NewStartTLS(s.conn, options); err != nil {
+func (s *Session) start(server Server) error {
+	if !server.Plain {
+		if err := s.startTLS(server); err != nil {
 			return fmt.Errorf("cannot start TLS with the IMAP server: %w", err)
 		}
 	}
+	notify := func(*imapclient.UnilateralDataMailbox) {
+		select {
+		case s.changed <- struct{}{}:
+		default:
+		}
+	}
+	s.client = imapclient.New(s.conn, &imapclient.Options{UnilateralDataHandler: &imapclient.UnilateralDataHandler{Mailbox: notify}})
 	return s.client.WaitGreeting()
+}
+
+// startTLS puts TLS below the filter, and discards any plaintext that is left. go-imap would put it above.
+func (s *Session) startTLS(server Server) error {
+	host, port, _ := net.SplitHostPort(server.Address) // it was dialed
+	secure := tls.Client(s.conn.Conn, &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, RootCAs: server.RootCAs})
+	plain := s.conn
+	if s.conn = newFilter(secure); port != implicitTLSPort {
+		if err := requestTLS(plain); err != nil {
+			return err
+		}
+		s.conn.pending = []byte("* OK\r\n") // the server does not repeat its greeting
+	}
+	return secure.Handshake()
+}
+
+// requestTLS reads the greeting, and runs the STARTTLS command.
+func requestTLS(conn *filter) error {
+	expectOK := func(tag string) error {
+		for {
+			line, err := conn.next()
+			if err != nil {
+				return err
+			}
+			if status, ok := bytes.CutPrefix(bytes.ToUpper(line), []byte(tag+" ")); ok {
+				if !bytes.HasPrefix(status, []byte("OK")) {
+					return fmt.Errorf("it answered %.200q", bytes.TrimSpace(line))
+				}
+				return nil
+			}
+		}
+	}
+	if err := expectOK("*"); err != nil {
+		return err
+	}
+	if _, err := io.WriteString(conn, "T0 STARTTLS\r\n"); err != nil {
+		return err
+	}
+	return expectOK("T0")
 }
 
 func (s *Session) signIn(login mail.Login) (err error) {
@@ -140,6 +172,7 @@ func (xoauth2) Next([]byte) ([]byte, error) { return []byte{1}, nil }
 func (s *Session) Close() {
 	if s.abort(); s.client != nil {
 		s.client.Close()
+		<-s.client.Closed()
 	}
 }
 
@@ -155,20 +188,24 @@ var sentNames = []string{"sent", "sent items", "sent messages", "inbox.sent", "i
 // Folders returns the folders with the given names, or an error if one does not exist. Without names, it returns the
 // inbox and then up to three folders of sent email.
 func (s *Session) Folders(names []string) (found []Folder, err error) {
-	defer s.limit(0)()
-	list, err := s.client.List("", "*", nil).Collect()
-	if err != nil {
-		return nil, err
-	}
-	all := []Folder{{Name: "INBOX"}}
-	for _, f := range list {
-		if !slices.Contains(f.Attrs, imap.MailboxAttrNoSelect) && len(f.Mailbox) <= 255 {
-			all = append(all, Folder{f.Mailbox, slices.Contains(f.Attrs, imap.MailboxAttrSent) || slices.Contains(sentNames, strings.ToLower(f.Mailbox))})
+	defer s.limit()()
+	all, list := []Folder{{Name: "INBOX"}}, s.client.List("", "*", nil)
+	for f := list.Next(); f != nil; f = list.Next() {
+		if slices.Contains(f.Attrs, imap.MailboxAttrNoSelect) || len(f.Mailbox) > 255 {
+			continue
+		}
+		sent := slices.Contains(f.Attrs, imap.MailboxAttrSent) || slices.Contains(sentNames, strings.ToLower(f.Mailbox))
+		matches := func(name string) bool { return strings.EqualFold(name, f.Mailbox) }
+		wanted := slices.ContainsFunc(names, matches) || len(names) == 0 && sent && len(all) <= 3
+		if wanted && !slices.ContainsFunc(all, func(f Folder) bool { return matches(f.Name) }) {
+			all = append(all, Folder{f.Mailbox, sent})
 		}
 	}
+	if err := list.Close(); err != nil {
+		return nil, err
+	}
 	if len(names) == 0 {
-		sent := slices.DeleteFunc(all[1:], func(f Folder) bool { return !f.Sent })
-		return all[:1+min(len(sent), 3)], nil
+		return all, nil
 	}
 	for _, name := range names {
 		i := slices.IndexFunc(all, func(f Folder) bool { return strings.EqualFold(f.Name, name) })
@@ -189,7 +226,7 @@ type Status struct {
 
 // Open selects the folder for List, Fetch and Wait.
 func (s *Session) Open(f Folder) (Status, error) {
-	defer s.limit(0)()
+	defer s.limit()()
 	data, err := s.client.Select(f.Name, &imap.SelectOptions{ReadOnly: true}).Wait()
 	if err != nil {
 		return Status{}, fmt.Errorf("cannot open the folder %q: %w", f.Name, err)
@@ -204,47 +241,69 @@ type Entry struct {
 	Arrived time.Time
 }
 
-// List returns the messages after a UID, in order, except drafts. The folder must not be empty.
-func (s *Session) List(after uint32) (entries []Entry, err error) {
-	defer s.limit(0)()
-	cmd := s.client.Fetch(imap.UIDSet{{Start: imap.UID(after + 1)}}, &imap.FetchOptions{UID: true, RFC822Size: true, InternalDate: true, Flags: true})
-	for data := cmd.Next(); data != nil; data = cmd.Next() {
-		m, err := data.Collect()
-		if err != nil {
-			return nil, errors.Join(err, cmd.Close())
-		}
-		if uint32(m.UID) > after && !slices.Contains(m.Flags, imap.FlagDraft) { // n:* always includes the last message
-			entries = append(entries, Entry{uint32(m.UID), m.RFC822Size, m.InternalDate})
-		}
-	}
-	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.UID, b.UID) })
-	return entries, cmd.Close()
+// A Listing describes the next messages of a folder.
+type Listing struct {
+	Entries []Entry // the first 10,000, in order
+	More    int     // the number of further messages
+	Last    uint32  // the UID after which the next listing starts
 }
 
-// Fetch returns the first MaxMessageBytes of each message, in the order of entries. It fails if one is missing, so that
+// List lists the messages after a UID, except drafts and those that arrived before since. The folder must not be empty.
+func (s *Session) List(after uint32, since time.Time) (Listing, error) {
+	l := Listing{Last: after}
+	keepFirst := func() {
+		slices.SortStableFunc(l.Entries, func(a, b Entry) int { return cmp.Compare(a.UID, b.UID) })
+		l.Entries = slices.CompactFunc(l.Entries, func(a, b Entry) bool { return a.UID == b.UID })
+		n := min(len(l.Entries), maxListed)
+		l.Entries, l.More = l.Entries[:n], l.More+len(l.Entries)-n
+	}
+	options := &imap.FetchOptions{UID: true, RFC822Size: true, InternalDate: true, Flags: true}
+	err := s.fetch(imap.UIDSet{{Start: imap.UID(after + 1)}}, options, 0, func(m fetched) {
+		if m.UID <= after || m.draft { // n:* always includes the last message
+			return
+		}
+		if l.Last = max(l.Last, m.UID); m.Arrived.Before(since) && !m.Arrived.IsZero() {
+			return
+		}
+		if l.Entries = append(l.Entries, m.Entry); len(l.Entries) == 2*maxListed {
+			keepFirst()
+		}
+	})
+	if keepFirst(); l.More > 0 {
+		l.Last = l.Entries[maxListed-1].UID
+	}
+	return l, err
+}
+
+// Content is a message, or its start.
+type Content struct {
+	Raw       []byte
+	Truncated bool // it did not fit in the limit that was given to Fetch
+}
+
+// Fetch returns the messages in the order of entries, with at most maxBytes in all. It fails if one is missing, so that
 // a fault of the server is not mistaken for a deletion. A message that the server cannot read is empty.
-func (s *Session) Fetch(entries []Entry) ([][]byte, error) {
+func (s *Session) Fetch(entries []Entry, maxBytes int64) ([]*Content, error) {
 	var uids imap.UIDSet
-	var size int64
 	section := &imap.FetchItemBodySection{Peek: true}
 	for _, e := range entries {
-		uids.AddNum(imap.UID(e.UID))
-		if size += min(e.Size, MaxMessageBytes); e.Size > MaxMessageBytes {
+		if uids.AddNum(imap.UID(e.UID)); e.Size > MaxMessageBytes {
 			section.Partial = &imap.SectionPartial{Size: MaxMessageBytes}
 		}
 	}
-	defer s.limit(size)()
-	messages, err := s.client.Fetch(uids, &imap.FetchOptions{UID: true, BodySection: []*imap.FetchItemBodySection{section}}).Collect()
+	contents := make([]*Content, len(entries))
+	options := &imap.FetchOptions{UID: true, BodySection: []*imap.FetchItemBodySection{section}}
+	err := s.fetch(uids, options, maxBytes, func(m fetched) {
+		if i := slices.IndexFunc(entries, func(e Entry) bool { return e.UID == m.UID }); i >= 0 {
+			contents[i] = cmp.Or(contents[i], m.content)
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
-	contents := make([][]byte, len(entries))
-	for i, e := range entries {
-		j := slices.IndexFunc(messages, func(m *imapclient.FetchMessageBuffer) bool { return uint32(m.UID) == e.UID && len(m.BodySection) > 0 })
-		if j < 0 {
-			return nil, fmt.Errorf("the IMAP server did not return the message that arrived at %s; if this persists, move it to another folder", e.Arrived.Format(time.RFC3339))
-		}
-		contents[i] = messages[j].BodySection[0].Bytes
+	if i := slices.Index(contents, nil); i >= 0 {
+		const format = "the IMAP server did not return the message that arrived at %s; if this persists, move it to another folder"
+		return nil, fmt.Errorf(format, entries[i].Arrived.Format(time.RFC3339))
 	}
 	return contents, nil
 }
@@ -252,7 +311,7 @@ func (s *Session) Fetch(entries []Entry) ([][]byte, error) {
 // Wait returns when the server reports a new message (RFC 2177), the session ends, or the timeout of at most a few
 // minutes has passed.
 func (s *Session) Wait(timeout time.Duration) (err error) {
-	defer s.limit(0)()
+	defer s.limit()()
 	var idle *imapclient.IdleCommand
 	if s.client.Caps().Has(imap.CapIdle) {
 		if idle, err = s.client.Idle(); err != nil {

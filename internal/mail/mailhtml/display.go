@@ -26,7 +26,7 @@ func ForDisplay(source string) Display {
 			d.BlockedImages++
 		}
 	}
-	safe := displayPolicy().Sanitize(source)
+	safe := sanitize(displayPolicy(), source)
 	text := render(safe)
 	split := len(safe)
 	if i := quoting.Trailing(text.lines); i < len(text.lines) {
@@ -88,9 +88,9 @@ func balance(parents []html.Token, source string) (string, []html.Token) {
 func tokens(source string) iter.Seq2[int, html.Token] {
 	return func(yield func(int, html.Token) bool) {
 		z := html.NewTokenizer(strings.NewReader(source))
-		for end := 0; z.Next() != html.ErrorToken; {
+		for end, kind := 0, z.Next(); kind != html.ErrorToken; kind = z.Next() {
 			end += len(z.Raw())
-			if t := z.Token(); t.Type != html.CommentToken && t.Type != html.DoctypeToken && !yield(end, t) {
+			if kind != html.CommentToken && kind != html.DoctypeToken && !yield(end, currentToken(z, kind)) {
 				return
 			}
 		}

@@ -1,6 +1,7 @@
 package mailhtml
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 )
 
 var attacks = []string{
+	strings.Repeat("<b>", maxDepth+1) + `&lt;script&gt; <a href='http://a.example/"onclick=x'>x</a>`,
 	`<script>alert(1)</script><scr<script>ipt>alert(1)</script>`,
 	`<img src=x onerror=alert(1)><p onclick="alert(1)" id=root class=dialog>x`,
 	`<a href="javascript:alert(1)">x</a><a href=" jAva&#9;script&colon;alert(1)">x</a>`,
@@ -99,5 +101,34 @@ func TestTextSurvivesRoundTrip(t *testing.T) {
 	const text = "1 < 2 & <b>\nsee https://a.example/?a=1&b=2.\n\n> one\n>\n>> two\n\nBye"
 	if got := ToText(FromText(text)); got != text {
 		t.Errorf("got %q from %s", got, FromText(text))
+	}
+}
+
+func TestCostlyHTMLKeepsOnlyItsText(t *testing.T) {
+	var attributes, formatting strings.Builder
+	for i := range 400 {
+		fmt.Fprintf(&attributes, " a%d", i)
+		fmt.Fprintf(&formatting, "<b color=c%d>", i)
+	}
+	for name, source := range map[string]string{
+		"depth":           strings.Repeat("<table><tr><td>", 5000),
+		"hidden end tags": strings.Repeat("<div><object></div></object>", 5000),
+		"formatting":      "<p>" + formatting.String() + strings.Repeat("<p> ", 1000),
+		"attributes":      "<div" + attributes.String() + ">",
+		"one style":       `<div style="color:` + strings.Repeat(`\61`, 20_000) + `">`,
+		"many styles":     strings.Repeat(`<hr style="color:`+strings.Repeat("a,", 2000)+`">`, 20),
+	} {
+		for _, got := range []string{ForDisplay(source + "Hello").HTML, Sanitize(source + "Hello")} {
+			if got != "<p>Hello</p>" {
+				t.Errorf("%s: got %.100q", name, got)
+			}
+		}
+	}
+	newsletter := strings.Repeat(`<tr><td style="color: red; font-family: arial, sans-serif"><p><b>Offer</b><br>`, 3000)
+	if got := Sanitize(newsletter); got != newsletter {
+		t.Errorf("a newsletter became %.100q", got)
+	}
+	if text := strings.Repeat(">>>>>>>>x\n\n", 100_000); len(FromText(text)) > 5*len(text) {
+		t.Error("quotes expand without limit")
 	}
 }

@@ -1,7 +1,8 @@
 // Package mailhtml sanitizes the HTML of email, and converts between HTML and plain text.
 //
 // All functions work on a token stream. They build no document tree, because HTML's error recovery can turn
-// a small hostile input into a tree of millions of nodes.
+// a small hostile input into a tree of millions of nodes. HTML that would be too costly to sanitize or to show
+// keeps only its text and links.
 package mailhtml
 
 import (
@@ -16,7 +17,7 @@ import (
 // Sanitize returns rich text that is safe to send. It keeps formatting, tables, absolute http, https, mailto
 // and tel links, and images. It removes scripts, forms, frames, style sheets and positioning. Fill in merge
 // fields first: a link whose target is still a merge field is not a valid URL, and is removed.
-func Sanitize(html string) string { return outgoingPolicy().Sanitize(html) }
+func Sanitize(html string) string { return sanitize(outgoingPolicy(), html) }
 
 var (
 	embeddedImage = regexp.MustCompile(`^data:image/(png|jpeg|gif|webp);base64,`)

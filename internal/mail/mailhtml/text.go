@@ -12,6 +12,9 @@ import (
 // maxQuoteDepth bounds the prefix of a quoted line, and so the size of the output.
 const maxQuoteDepth = 8
 
+// maxQuotes bounds the block quotes that FromText makes, because each turns one byte into 25.
+const maxQuotes = 10_000
+
 // ToText returns the plain text of HTML. Paragraphs are separated by a blank line, list items start with "- "
 // or a number, quoted lines start with ">", and a link is followed by its target in parentheses.
 func ToText(source string) string {
@@ -24,12 +27,12 @@ var webLink = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:!?)\]']`)
 // that start with ">" into block quotes.
 func FromText(text string) string {
 	var out strings.Builder
-	depth, inParagraph := 0, false
+	depth, quotes, inParagraph := 0, 0, false
 	// The added blank line closes all elements.
 	for line := range strings.SplitSeq(text+"\n", "\n") {
 		line = strings.TrimRight(line, " \t\r")
 		level := 0
-		for ; level < maxQuoteDepth && strings.HasPrefix(line, ">"); level++ {
+		for ; level < maxQuoteDepth && quotes < maxQuotes && strings.HasPrefix(line, ">"); level++ {
 			line = strings.TrimPrefix(line[1:], " ")
 		}
 		if inParagraph && (line == "" || level != depth) {
@@ -37,7 +40,7 @@ func FromText(text string) string {
 			inParagraph = false
 		}
 		out.WriteString(strings.Repeat("<blockquote>", max(0, level-depth)) + strings.Repeat("</blockquote>", max(0, depth-level)))
-		depth = level
+		depth, quotes = level, quotes+max(0, level-depth)
 		switch {
 		case line == "":
 			continue

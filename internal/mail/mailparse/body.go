@@ -3,7 +3,6 @@ package mailparse
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -11,7 +10,6 @@ import (
 	"unicode"
 
 	"github.com/jhillyerd/enmime/v2"
-	"github.com/jhillyerd/enmime/v2/mediatype"
 
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
@@ -19,68 +17,15 @@ import (
 
 const binaryType = "application/octet-stream"
 
-// readParts returns the MIME tree of raw with its content still encoded. If the structure is unreadable, the
-// tree is a single text part.
-func (m *Message) readParts(raw []byte) *enmime.Part {
-	raw = bytes.TrimPrefix(raw, []byte("\ufeff"))
-	if !bytes.Contains(raw, []byte("\n")) {
-		raw = bytes.ReplaceAll(raw, []byte("\r"), []byte("\n"))
-	}
-	if bytes.HasPrefix(raw, []byte("From ")) && !bytes.HasPrefix(raw, []byte("From :")) { // an mbox separator
-		_, raw, _ = bytes.Cut(raw, []byte("\n"))
-	}
-	read := func(parseType enmime.CustomParseMediaType) (*enmime.Part, error) {
-		return enmime.NewParser(enmime.RawContent(true), enmime.SkipMalformedParts(true), enmime.MaxMIMEParts(maxParts),
-			enmime.MaxStoredPartErrors(10), enmime.MultipartWOBoundaryAsSinglePart(true),
-			enmime.SetCustomParseMediaType(parseType)).ReadParts(bytes.NewReader(raw))
-	}
-	root, err := read(m.boundedTypeParser(len(raw)))
-	if err == nil && root.FirstChild == nil && strings.HasPrefix(root.ContentType, "multipart/") {
-		err = errors.New("no part has the declared boundary")
-	}
-	if err == nil {
-		return root
-	}
-	m.report("invalid MIME structure: " + err.Error())
-	root, err = read(func(string) (string, map[string]string, []string, error) { return "text/plain", nil, nil, nil })
-	if err != nil {
-		return &enmime.Part{Content: raw}
-	}
-	return root
-}
-
-// boundedTypeParser returns a parser of Content-Type and Content-Disposition for a message of size bytes. It
-// bounds enmime's work: enmime scans the content once for every level of nesting, and never finishes if a
-// boundary is longer than its buffer.
-func (m *Message) boundedTypeParser(size int) enmime.CustomParseMediaType {
-	containers := min(max((128<<20)/(size+1), 8), 100)
-	return func(value string) (string, map[string]string, []string, error) {
-		if value == "" {
-			return "", nil, nil, nil
-		}
-		name, params, invalid, err := mediatype.Parse(m.limit(repairUTF8(value), 4096, "a MIME header"))
-		if err != nil {
-			m.report("invalid MIME header: " + err.Error())
-			return keyword(value), nil, nil, nil
-		}
-		if !strings.HasPrefix(name, "multipart/") {
-			delete(params, "boundary")
-		} else if containers--; containers < 0 || len(params["boundary"]) > 256 {
-			m.report("too many nested MIME parts, or a boundary that is too long")
-			return binaryType, nil, nil, nil
-		}
-		return name, params, invalid, nil
-	}
-}
-
 // A body is the readable content of a part and its descendants.
 type body struct {
 	text, html string
 	derived    bool // text was converted from html
 }
 
-// readBody returns the body of p, and adds all other parts to the attachments.
-func (m *Message) readBody(p *enmime.Part) body {
+// readBody returns the body of p, and adds all other parts to the attachments. It subtracts the bytes of text that
+// it decodes from room.
+func (m *Message) readBody(p *enmime.Part, room *int) body {
 	for _, e := range p.Errors {
 		if e.Severe || e.Name == enmime.ErrorMalformedHeader {
 			m.report(e.Name + ": " + e.Detail)
@@ -90,11 +35,11 @@ func (m *Message) readBody(p *enmime.Part) body {
 		m.report("there is content after the last MIME part")
 	}
 	if p.FirstChild == nil {
-		return m.readLeaf(p)
+		return m.readLeaf(p, room)
 	}
 	var bodies []body
 	for child := p.FirstChild; child != nil; child = child.NextSibling {
-		if b := m.readBody(child); strings.TrimSpace(b.text) != "" || b.html != "" {
+		if b := m.readBody(child, room); strings.TrimSpace(b.text) != "" || b.html != "" {
 			bodies = append(bodies, b)
 		}
 	}
@@ -104,25 +49,27 @@ func (m *Message) readBody(p *enmime.Part) body {
 	return m.joinBodies(bodies)
 }
 
-func (m *Message) readLeaf(p *enmime.Part) body {
+func (m *Message) readLeaf(p *enmime.Part, room *int) body {
 	contentType := p.ContentType
 	switch {
 	case p.Boundary != "":
 		m.report("invalid MIME structure: no part has the declared boundary")
 		return body{}
-	case contentType == "" && p.Parent != nil && p.Parent.ContentType == "multipart/digest":
+	case p.Header.Get("Content-Type") == "" && p.Parent != nil && p.Parent.ContentType == "multipart/digest":
 		contentType = "message/rfc822"
 	case !validType.MatchString(contentType):
 		contentType = "text/plain" // RFC 2045 section 5.2
 	}
-	disposition, name := p.Disposition, p.FileName
-	if p.ContentType == "" { // enmime has skipped the other headers
-		var params map[string]string
-		disposition, params, _, _ = m.boundedTypeParser(0)(p.Header.Get("Content-Disposition"))
-		name = decodeWords(params["filename"])
+	data, name := m.decodeTransfer(p), p.FileName
+	isFile := p.Disposition == "attachment" || name != ""
+	if !isFile && (contentType == "text/plain" || contentType == "text/html") {
+		if len(data) > min(*room, maxBodyBytes) {
+			m.report("the body is too long")
+			data = data[:min(*room, maxBodyBytes)]
+		}
+		*room -= len(data)
 	}
-	data := m.decodeTransfer(p)
-	switch isFile := disposition == "attachment" || name != ""; {
+	switch {
 	case !isFile && contentType == "text/plain":
 		return body{text: m.decodeCharset(data, p.Charset)}
 	case !isFile && contentType == "text/html":
@@ -167,7 +114,7 @@ func (m *Message) joinBodies(parts []body) body {
 		text.WriteString(strings.TrimRight(b.text, "\r\n") + "\n\n")
 		html.WriteString(b.html)
 	}
-	return body{text.String(), html.String(), derived}
+	return body{m.limit(text.String(), maxBodyBytes, "the text"), m.limit(html.String(), maxBodyBytes, "the HTML"), derived}
 }
 
 var (

@@ -36,11 +36,9 @@ func (m *Message) decodeTransfer(p *enmime.Part) []byte {
 	switch encoding := keyword(p.Header.Get("Content-Transfer-Encoding")); encoding {
 	case "", "7bit", "8bit", "binary":
 	case "quoted-printable":
-		return m.decode("Content-Type: "+binaryType+"\nContent-Transfer-Encoding: "+encoding, p.Content)
+		return m.decodeQuotedPrintable(p.Content)
 	case "base64":
-		// enmime would allocate an error with a stack trace for each invalid byte.
-		encoded := slices.DeleteFunc(p.Content, func(c byte) bool { return c <= ' ' })
-		data, err := base64.RawStdEncoding.AppendDecode(nil, bytes.TrimRight(encoded, "="))
+		data, err := decodeBase64(p.Content)
 		if err != nil {
 			m.report("cannot decode a part: " + err.Error())
 		}
@@ -51,12 +49,44 @@ func (m *Message) decodeTransfer(p *enmime.Part) []byte {
 	return p.Content
 }
 
+// chunkBytes is how much is decoded at once, so that only the result needs memory. It is a multiple of 4, for base64.
+const chunkBytes = 64 << 10
+
+func (m *Message) decodeQuotedPrintable(encoded []byte) []byte {
+	const header = "Content-Type: " + binaryType + "\nContent-Transfer-Encoding: quoted-printable"
+	data := make([]byte, 0, len(encoded))
+	for len(encoded) > chunkBytes {
+		n, softBreak := bytes.LastIndexByte(encoded[:chunkBytes], '\n')+1, ""
+		if n == 0 { // divide the line, but not an escape
+			n, softBreak = chunkBytes, "=\r\n"
+			if i := bytes.LastIndexByte(encoded[:n], '='); i >= n-2 {
+				n = i
+			}
+		}
+		data, encoded = append(data, m.decode(header, append(encoded[:n:n], softBreak...))...), encoded[n:]
+	}
+	return append(data, m.decode(header, encoded)...)
+}
+
+// decodeBase64 returns the data up to the first invalid byte. enmime would allocate a stack trace for each one.
+func decodeBase64(encoded []byte) (data []byte, err error) {
+	encoded = bytes.TrimRightFunc(encoded, func(c rune) bool { return c <= ' ' || c == '=' })
+	data = make([]byte, 0, base64.RawStdEncoding.DecodedLen(len(encoded)))
+	chunk := make([]byte, 0, min(len(encoded), chunkBytes))
+	for i := 0; i < len(encoded) && err == nil; i++ {
+		if encoded[i] > ' ' {
+			chunk = append(chunk, encoded[i])
+		}
+		if len(chunk) == chunkBytes || i == len(encoded)-1 {
+			data, err = base64.RawStdEncoding.AppendDecode(data, chunk)
+			chunk = chunk[:0]
+		}
+	}
+	return data, err
+}
+
 // decodeCharset converts text to UTF-8. It overrides a declared charset that is evidently wrong.
 func (m *Message) decodeCharset(data []byte, charset string) string {
-	if len(data) > maxBodyBytes {
-		m.report("the body is too long")
-		data = data[:maxBodyBytes]
-	}
 	charset = strings.TrimPrefix(strings.ToLower(charset), "unicode-1-1-")
 	claimsUTF8 := slices.Contains([]string{"", "us-ascii", "utf-8", "utf8"}, charset)
 	params := map[string]string{"charset": charset}

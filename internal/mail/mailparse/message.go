@@ -23,7 +23,6 @@ const (
 	maxAddressBytes = 254
 	maxAddresses    = 500
 	maxReferences   = 100
-	maxParts        = 1000
 )
 
 // Message is a parsed email. Every string is valid UTF-8 without control characters, except that Text and HTML
@@ -56,7 +55,7 @@ type Message struct {
 }
 
 // Parse parses an RFC 5322 message, in time and memory proportional to its size. It never fails: it returns
-// what it could read, and sets [Message.Problem]. The result does not refer to raw.
+// what it could read, and sets [Message.Problem]. The data of an attachment may refer to raw.
 func Parse(raw []byte) (m *Message) {
 	m = &Message{}
 	defer func() {
@@ -67,7 +66,7 @@ func Parse(raw []byte) (m *Message) {
 	}()
 	root := m.readParts(raw)
 	m.readHeader(root.Header)
-	b := m.readBody(root)
+	b := m.readBody(root, new(2*maxBodyBytes))
 	m.Text = strings.TrimSpace(m.limit(clean(b.text), maxBodyBytes, "the text"))
 	m.HTML = strings.TrimSpace(m.limit(clean(b.html), maxBodyBytes, "the HTML"))
 	m.Bounce = readBounce(m, root.Header)

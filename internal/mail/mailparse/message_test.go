@@ -1,6 +1,8 @@
 package mailparse
 
 import (
+	"bytes"
+	"encoding/base64"
 	"fmt"
 	netmail "net/mail"
 	"runtime"
@@ -215,7 +217,45 @@ func TestHostileInputIsBounded(t *testing.T) {
 	}
 }
 
+// Beyond a fixed amount for the text, a message needs memory only for its decoded attachments.
+func TestLargeMessageIsNotCopied(t *testing.T) {
+	const size, multipart = 24 << 20, "Content-Type: multipart/mixed; boundary=b\n\n"
+	for name, c := range map[string][2]string{
+		"header":      {"", "a:\n"},
+		"part header": {multipart + "--b\n", "a:\n"},
+		"preamble":    {multipart, "x"},
+		"base64":      {multipart + "--b\nContent-Type: a/b\nContent-Transfer-Encoding: base64\n\n", "AAAA"},
+		"messages":    {"", "Content-Type: message/rfc822\n\n"},
+		"texts":       {multipart, "--b\n\n" + strings.Repeat("x", 1<<20) + "\n"},
+	} {
+		raw := []byte(c[0] + strings.Repeat(c[1], size/len(c[1])))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		Parse(raw)
+		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > size {
+			t.Errorf("%s: allocated %d MiB", name, (after.TotalAlloc-before.TotalAlloc)>>20)
+		}
+	}
+}
+
+func TestLongAttachmentsAreIntact(t *testing.T) {
+	const n = chunkBytes + 1
+	want := bytes.Repeat([]byte("a\xff "), n)
+	for _, encoded := range []string{
+		"base64\n\n" + strings.Repeat(base64.StdEncoding.EncodeToString(want[:3])+"\r\n", n),
+		"quoted-printable\n\n" + strings.Repeat("a=FF=20", n),
+		"quoted-printable\n\n" + strings.Repeat("a=FF =\r\n", n),
+	} {
+		m := Parse([]byte("Content-Type: a/b\nContent-Transfer-Encoding: " + encoded))
+		if m.Problem != "" || !bytes.Equal(m.Attachments[0].Data, want) {
+			t.Errorf("%.30q: got %d bytes, want %d; problem %q", encoded, len(m.Attachments[0].Data), len(want), m.Problem)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
+	f.Add(bytes.Repeat([]byte("Content-Type: multipart/digest; boundary=b\n\n--b\n"), maxDepth+1))
+	f.Add([]byte("To: " + strings.Repeat("a:(", 100) + "\nContent-Transfer-Encoding: quoted-printable\n\n=\r=="))
 	f.Add([]byte(reply))
 	f.Add(fmt.Appendf(nil, report, "failed", "5.1.1", "550 No"))
 	for _, c := range damaged {
