@@ -26,10 +26,8 @@ import (
 // stallTimeout is how long a request may move no bytes.
 const stallTimeout = 2 * time.Minute
 
-const (
-	maxDocumentBytes = 4 << 20  // of a response other than an object; a page of a listing has at most 1,000 names
-	maxListBytes     = 32 << 20 // memory for the result of List
-)
+// maxDocumentBytes limits a response other than an object. A page of a listing has at most 1,000 names.
+const maxDocumentBytes = 4 << 20
 
 // limitedTransport limits the responses that the client parses as XML.
 type limitedTransport struct{ http.RoundTripper }
@@ -152,16 +150,11 @@ func (b Bucket) Objects(ctx context.Context, dir string) iter.Seq2[Object, error
 	}
 }
 
-// List returns the names that Objects yields, or an error if they need more than 32 MiB.
+// List returns the names that Objects yields.
 func (b Bucket) List(ctx context.Context, dir string) (names []string, err error) {
-	const overhead = 32 // bytes for each name
-	size := 0
 	for o, err := range b.Objects(ctx, dir) {
 		if err != nil {
 			return nil, err
-		}
-		if size += len(o.Name) + overhead; size > maxListBytes {
-			return nil, fmt.Errorf("%s/%s has too many objects to list; use a prefix that holds nothing else", b, dir)
 		}
 		names = append(names, o.Name)
 	}
