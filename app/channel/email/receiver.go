@@ -36,14 +36,18 @@ const (
 	collectBytes = 16 << 20
 )
 
-// largeMessageBytes limits the memory for larger messages across all organizations of the process.
-var largeMessageBytes = semaphore.NewWeighted(mailfetch.MaxMessageBytes)
+// maxMediumBytes separates common attachments from the largest messages, so that they do not wait for those.
+const maxMediumBytes = 24 << 20
 
-// slots are shared by the mailboxes of one organization.
-type slots struct {
-	large   *semaphore.Weighted // so that an organization has one place in the line for largeMessageBytes
-	storing *semaphore.Weighted
-}
+// These limit the memory for messages above fetchBytes across all organizations of the process. One organization's slow
+// server can hold at most half of mediumBytes.
+var (
+	mediumBytes = semaphore.NewWeighted(2 * maxMediumBytes)
+	largeBytes  = semaphore.NewWeighted(mailfetch.MaxMessageBytes)
+)
+
+// slots are shared by the mailboxes of one organization. It fetches one medium and one large message at a time.
+type slots struct{ medium, large, storing *semaphore.Weighted }
 
 func withSlot(ctx context.Context, sem *semaphore.Weighted, n int64, fn func() error) error {
 	if err := sem.Acquire(ctx, n); err != nil {
@@ -69,7 +73,7 @@ func (r Receiver) Run(ctx context.Context, a *app.App) {
 	ctx, stopAll := context.WithCancel(ctx)
 	defer stopAll()
 	running := map[mailboxVersion]context.CancelFunc{}
-	shared := slots{large: semaphore.NewWeighted(1), storing: semaphore.NewWeighted(maxStoring)}
+	shared := slots{medium: semaphore.NewWeighted(1), large: semaphore.NewWeighted(1), storing: semaphore.NewWeighted(maxStoring)}
 	for ; ctx.Err() == nil; pause(ctx, time.Second) {
 		current, err := mailboxVersions(ctx, a)
 		if err != nil {
@@ -264,7 +268,8 @@ func fetchLength(entries []mailfetch.Entry) (n int) {
 // fetch stores the messages up to the first that is much larger than announced, and returns their number. It corrects
 // the size in that message's entry.
 func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfetch.Folder, entries []mailfetch.Entry) (n int, err error) {
-	room := 2 * min(max(entries[0].Size, fetchBytes), mailfetch.MaxMessageBytes/2) // sizes are estimates
+	size := min(entries[0].Size, mailfetch.MaxMessageBytes)
+	room := min(max(size*3/2, 2*fetchBytes), mailfetch.MaxMessageBytes) // sizes are estimates
 	fetchAndStore := func() error {
 		contents, err := server.Fetch(entries, room)
 		if err != nil {
@@ -283,12 +288,16 @@ func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfet
 			return s.store(ctx, messages)
 		})
 	}
-	if entries[0].Size <= fetchBytes {
+	if size <= fetchBytes {
 		err = fetchAndStore()
 		return n, err
 	}
-	err = withSlot(ctx, s.slots.large, 1, func() error {
-		return withSlot(ctx, largeMessageBytes, room, func() error {
+	slot, memory := s.slots.medium, mediumBytes
+	if room > maxMediumBytes {
+		slot, memory = s.slots.large, largeBytes
+	}
+	err = withSlot(ctx, slot, 1, func() error {
+		return withSlot(ctx, memory, room, func() error {
 			if room > collectBytes {
 				defer runtime.GC()
 			}

@@ -17,6 +17,8 @@ const (
 	// maxStyleCost limits the sum of the squared lengths of the style attributes, because the CSS parser takes
 	// quadratic time. It allows one of 16 KiB, or 1,000 of 500 bytes.
 	maxStyleCost = 256 << 20
+	// maxStyleURLs applies to one style. The parser matches a regular expression against the whole rest for each.
+	maxStyleURLs = 4
 )
 
 var (
@@ -60,7 +62,9 @@ func withinLimits(source string) bool {
 		elements += max(change, 0) + formatting
 		for _, a := range t.Attr {
 			if n := int64(len(a.Val)); a.Key == "style" {
-				styleCost += n * n
+				if styleCost += n * n; strings.Count(strings.ToLower(a.Val), "url(") > maxStyleURLs {
+					return false
+				}
 			}
 		}
 		if len(t.Attr) > maxAttributes || depth > maxDepth || elements > maxElements || styleCost > maxStyleCost {

@@ -116,6 +116,7 @@ func TestCostlyHTMLKeepsOnlyItsText(t *testing.T) {
 		"formatting":      "<p>" + formatting.String() + strings.Repeat("<p> ", 1000),
 		"attributes":      "<div" + attributes.String() + ">",
 		"one style":       `<div style="color:` + strings.Repeat(`\61`, 20_000) + `">`,
+		"URLs":            `<div style="a:` + strings.Repeat("url(", 4000) + `">`,
 		"many styles":     strings.Repeat(`<hr style="color:`+strings.Repeat("a,", 2000)+`">`, 20),
 	} {
 		for _, got := range []string{ForDisplay(source + "Hello").HTML, Sanitize(source + "Hello")} {
