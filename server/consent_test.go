@@ -28,10 +28,11 @@ func (n *testNode) addConsentForm(t *testing.T) string {
 
 var consentLink = regexp.MustCompile(`/forms/confirm/[\w-]+`)
 
-func (n *testNode) openConsentLink(t *testing.T, method, link string, want int) string {
+func (n *testNode) openConsentLink(t *testing.T, method, link string, want int, inputs ...string) string {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, n.api.BaseURL+link, nil)
+	r, err := http.NewRequestWithContext(t.Context(), method, n.api.BaseURL+link, strings.NewReader(strings.Join(inputs, "&")))
 	must(t, err)
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	resp, err := http.DefaultClient.Do(r)
 	must(t, err)
 	defer resp.Body.Close()
@@ -86,17 +87,23 @@ func TestWebForm_ConsentLinks(t *testing.T) {
 		return consentLink.FindString(w.mail.Next(t).Text)
 	}
 
-	// Only the confirmation ends an opt-out, and only once.
+	// Only the checkbox of the confirmation ends an opt-out, and only once.
 	dias := w.mustCreate(t, "contact", api.Fields{"email": "dias@example.com", "has_opted_out_of_email": true})
 	w.mustCreate(t, "suppression", api.Fields{"email": "dias@example.com", "reason": "unsubscribed"})
 	link := linkFor("dias")
 	wantCount(t, w.testNode, "contact", "has_opted_out_of_email && consents == null", 1)
-	wantCount(t, w.testNode, "suppression", "", 1)
+	if page := w.openConsentLink(t, "GET", link, 200); !strings.Contains(page, `name="resubscribe">`) {
+		t.Errorf("the page lacks an unchecked box to resubscribe: %s", page)
+	}
 	w.openConsentLink(t, "POST", link, 200)
+	wantCount(t, w.testNode, "contact", "has_opted_out_of_email", 1)
+	wantCount(t, w.testNode, "suppression", "", 1)
+	link = linkFor("dias")
+	w.openConsentLink(t, "POST", link, 200, "resubscribe=on")
 	w.wantColumn(t, "contact", "has_opted_out_of_email != true", "consents", "news:email")
 	wantCount(t, w.testNode, "suppression", "", 0)
 	w.mustPatch(t, "contact", dias, api.Fields{"has_opted_out_of_email": true})
-	w.openConsentLink(t, "POST", link, 200)
+	w.openConsentLink(t, "POST", link, 200, "resubscribe=on")
 	wantCount(t, w.testNode, "contact", "has_opted_out_of_email", 1)
 
 	// A link is for one address.
@@ -124,5 +131,5 @@ func TestWebForm_ConsentLinks(t *testing.T) {
 	}
 	w.advance(8 * 24 * time.Hour)
 	w.openConsentLink(t, "POST", link, 404)
-	wantCount(t, w.testNode, "consent", "", 1)
+	wantCount(t, w.testNode, "consent", "", 2)
 }

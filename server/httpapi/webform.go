@@ -117,11 +117,14 @@ func (s *Server) submitForm(x *exchange, page *formPage) (err error) {
 
 // confirmConsent shows the consent on GET, because link scanners open every link, and records it on POST.
 func (s *Server) confirmConsent(x *exchange, r *http.Request) error {
-	status, action := http.StatusOK, webform.OpenLink
-	if r.Method == http.MethodPost {
-		action = webform.Confirm
+	status, token := http.StatusOK, r.PathValue("token")
+	link, err := webform.OpenLink(x.ctx(), s.cfg.App, token)
+	if err == nil && r.Method == http.MethodPost {
+		r.Body = http.MaxBytesReader(x.ResponseWriter, r.Body, webform.MaxBodyBytes)
+		if err = r.ParseForm(); err == nil {
+			link, err = webform.Confirm(x.ctx(), s.cfg.App, token, r.PostForm.Has("resubscribe"))
+		}
 	}
-	link, err := action(x.ctx(), s.cfg.App, r.PathValue("token"))
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		status = http.StatusNotFound
 	} else if err != nil {

@@ -40,6 +40,7 @@ func (c confirmation) consentID() crm.RecordID { return crm.RecordID{}.Derive("c
 type Link struct {
 	Text, Language string // of the consent
 	Confirmed      bool
+	OptedOut       bool // the address has an opt-out that the visitor can end
 
 	confirmation confirmation
 	person       *crm.Record
@@ -62,7 +63,9 @@ func parseLink(rd *store.Reader, token string, now time.Time) (Link, error) {
 		return Link{}, cmp.Or(err, error(errBadLink))
 	}
 	consent, err := rd.Record(catalog.Consent, c.consentID())
-	return Link{c.Text, c.Language, consent != nil, c, person, address}, err
+	var optOuts crm.Request
+	err = cmp.Or(err, endOptOuts(rd, &optOuts, address))
+	return Link{c.Text, c.Language, consent != nil, len(optOuts.Ops) > 0, c, person, address}, err
 }
 
 // OpenLink returns what a link asks for, and changes nothing. The error has crm.CodeNotFound unless this node is a master
@@ -75,9 +78,9 @@ func OpenLink(ctx context.Context, a *app.App, token string) (l Link, err error)
 	return l, err
 }
 
-// Confirm records the consent of a link and ends the opt-outs of its address. A link takes effect once. The errors are
-// those of [OpenLink] and of app.App.Write.
-func Confirm(ctx context.Context, a *app.App, token string) (Link, error) {
+// Confirm records the consent of a link, and with resubscribe ends the opt-outs of its address. A link takes effect once.
+// The errors are those of [OpenLink] and of app.App.Write.
+func Confirm(ctx context.Context, a *app.App, token string, resubscribe bool) (Link, error) {
 	link, err := OpenLink(ctx, a, token)
 	if err != nil {
 		return link, err
@@ -93,6 +96,9 @@ func Confirm(ctx context.Context, a *app.App, token string) (Link, error) {
 		v[rd.Schema().EntityByID(l.person.Entity).Name] = crm.LinkValue(l.person.ID)
 		req.Ops = append(req.Ops, v.Create(rd, catalog.Consent, c.consentID()))
 		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: catalog.Consent, Record: c.consentID()})
+		if !resubscribe {
+			return nil
+		}
 		return endOptOuts(rd, req, l.address)
 	})
 	link.Confirmed = err == nil
