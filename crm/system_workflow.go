@@ -41,7 +41,7 @@ const (
 // Fields of a workflow approval.
 const (
 	ApprovalWorkflow FieldID = 16 // ID
-	ApprovalCoverage FieldID = 17 // JSON without field values; empty: the approval no longer applies
+	ApprovalCoverage FieldID = 17 // JSON without field values
 )
 
 func workflowEntities() []*Entity {

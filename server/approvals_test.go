@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -66,7 +67,7 @@ func TestWorkflow_ApprovalCoversWhatWasSeenOffline(t *testing.T) {
 		branch.mustPatch(t, "opportunity", deal, api.Fields{"amount": "999.00 EUR"})
 		master = startNode(t, master.settings)
 		wantApprovalChanges(t, awaitRuns(t, manager, "opportunity", deal, "big approval", done)[0], "amount: 800.00 EUR > 999.00 EUR")
-		master.wantColumn(t, "opportunity", "", "next_step", "800.00 EUR")
+		master.wantColumn(t, "opportunity", "", "next_step", "")
 	})
 }
 
@@ -180,4 +181,132 @@ func TestWorkflow_OutputRevealsNoHiddenField(t *testing.T) {
 	deal := w.mustCreate(t, "opportunity", api.Fields{"name": "Ovens", "account": account, "amount": "5 EUR"})
 	awaitRuns(t, w.api, "opportunity", deal, "deal done notify")
 	w.wantColumn(t, "activity", "opportunity != null", "subject", "Ovens [hidden] [hidden] true")
+}
+
+func TestWorkflow_RevokedApprovalResetsMarksAndKeepsAsking(t *testing.T) {
+	w := newWebhookTest(t)
+	_, manager := w.userAtSite(t, "manager", "hq")
+	w.applyWorkflow(t, `{name: big, entity: opportunity, trigger: {type: matches, condition: amount > 50}, steps: [
+		{type: approval, to: ["role:manager"], subject: Deal, duration: 1h},
+		{type: update, set: {next_step: almost}}, {type: update, set: {next_step: approved, description: approved}}]}`)
+	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
+	deal := w.mustCreate(t, "opportunity", api.Fields{"name": "Ovens", "account": account, "amount": "60 EUR", "next_step": "Call"})
+	await := func(want ...string) api.WorkflowRun {
+		t.Helper()
+		return awaitRuns(t, manager, "opportunity", deal, want...)[0]
+	}
+	const asking, done = "big approval", "big done approval:approved update update"
+	const expired, rejected = "big done approval:expired", "big done approval:rejected"
+	must(t, approveAsSeen(t, manager, await(asking)))
+	await(done)
+	w.mustPatch(t, "opportunity", deal, api.Fields{"amount": "61 EUR", "description": "Mine"})
+	run := await(asking, done)
+	w.wantColumn(t, "opportunity", `description == "Mine"`, "next_step", "Call")
+
+	must(t, manager.WorkflowRuns().Decide(t.Context(), run.ID, api.WorkflowDecision{Decision: "rejected"}))
+	await(done, rejected)
+	w.mustPatch(t, "opportunity", deal, api.Fields{"amount": "62 EUR"})
+	await(asking, done, rejected)
+	w.advance(time.Hour)
+	await(done, expired, rejected)
+	w.mustPatch(t, "opportunity", deal, api.Fields{"amount": "900 EUR"})
+	must(t, approveAsSeen(t, manager, await(asking, done, expired, rejected)))
+	await(done, done, expired, rejected)
+	w.wantColumn(t, "opportunity", "", "next_step", "approved")
+
+	// Another run is already asking when the approval is revoked.
+	w.applyWorkflow(t, `{name: big, entity: opportunity, trigger: {type: changed, fields: [name]}, steps: [
+		{type: approval, to: ["role:manager"], subject: Deal}]}`)
+	w.mustPatch(t, "opportunity", deal, api.Fields{"name": "Stoves"})
+	await(asking, done, done, expired, rejected)
+	w.mustPatch(t, "opportunity", deal, api.Fields{"amount": "901 EUR"})
+	await(asking, done, done, expired, "big done approval:outdated", rejected)
+	w.wantColumn(t, "opportunity", "", "next_step", "Call")
+}
+
+func TestWorkflow_ApprovalCoversTermsAndRecipients(t *testing.T) {
+	w := newWebhookTest(t)
+	_, manager := w.userAtSite(t, "manager", "hq")
+	w.applyWorkflow(t, `{name: ask, entity: order, trigger: {type: created}, steps: [
+		{type: approval, to: ["role:manager"], subject: Offer}, {type: update, set: {status: confirmed, description: Approved}},
+		{type: branch, condition: region == "North"}, {type: wait, duration: 1h}, {type: email, to: [contact], subject: Offer, body: Hi}]}`)
+	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
+	contact := w.mustCreate(t, "contact", api.Fields{"account": account, "email": "costa@example.com"})
+	order := w.mustCreate(t, "order", api.Fields{"account": account, "contact": contact, "order_date": "2026-01-01", "currency": "EUR"})
+	w.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "1", "unit_price": "60.00 EUR"})
+	const asking, steps = "ask approval", " approval:approved update branch:false wait"
+	for field, value := range (api.Fields{"region": "South", "payment_terms": "Net 90", "shipping_address": api.Fields{"city": "Faro"}}) {
+		stale := awaitRuns(t, manager, "order", order, asking)[0]
+		w.mustPatch(t, "order", order, api.Fields{field: value})
+		wantCode(t, approveAsSeen(t, manager, stale), crm.CodeConflict)
+	}
+	must(t, approveAsSeen(t, manager, awaitRuns(t, manager, "order", order, asking)[0]))
+	awaitRuns(t, manager, "order", order, "ask waiting"+steps)
+	setEmailAs(t, w.api, contact, "other@example.com")
+	w.advance(time.Hour)
+	run := awaitRuns(t, manager, "order", order, asking, "ask done"+steps+" approval:outdated")[0]
+	wantApprovalChanges(t, run, "email: costa@example.com > other@example.com")
+
+	// A confirmed order cannot become a draft again.
+	w.wantColumn(t, "order", "description == null", "status", "confirmed")
+	wantCount(t, w.testNode, "activity", `subject == "No longer approved, but could not be reset: Status"`, 1)
+}
+
+func setEmailAs(t *testing.T, cl *client.Client, contact, address string) {
+	t.Helper()
+	_, err := cl.Patch(t.Context(), "contact", contact, "", api.Fields{"email": address}, 0)
+	must(t, err)
+}
+
+func TestWorkflow_HiddenValuesStayInTheCompany(t *testing.T) {
+	w := newWebhookTest(t)
+	_, agent := w.userAtSite(t, "service", "hq")
+	owner, manager := w.userAtSite(t, "manager", "hq")
+	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis", "annual_revenue": "777.00 EUR"})
+	contact := w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "account": account})
+	start := func(entity, step string, fields api.Fields, want string) api.WorkflowRun {
+		t.Helper()
+		w.applyWorkflow(t, fmt.Sprintf(`{name: %s, entity: %[1]s, trigger: {type: created}, steps: [%s]}`, entity, step))
+		return awaitRuns(t, w.api, entity, w.mustCreate(t, entity, fields), entity+" "+want)[0]
+	}
+	const email = `{type: email, to: [contact], subject: "{{ payment_terms }}", body: "{{ %s }}"}`
+	order := api.Fields{"account": account, "contact": contact, "order_date": "2026-01-01", "currency": "EUR", "payment_terms": "Net 90"}
+	setEmailAs(t, agent, contact, "service+x@example.com")
+	run := start("order", fmt.Sprintf(email, "account.annual_revenue"), order, "failed")
+	wantRunError(t, run, "account.annual_revenue is hidden from the user who set contact.email")
+	start("order", fmt.Sprintf(email, "total"), order, "done email")
+	if m := w.mail.Next(t); !strings.Contains(m.Subject, "90") || strings.Contains(m.Text, "777") {
+		t.Errorf("got %+v, want only the terms, which customers may see", m)
+	}
+	setEmailAs(t, manager, contact, "costa@example.com")
+	w.mustPatch(t, "user", owner, api.Fields{"active": false})
+	start("order", fmt.Sprintf(email, "account.annual_revenue"), order, "done email")
+	if m := w.mail.Next(t); !strings.Contains(m.Text, "777") {
+		t.Errorf("got %+v, want the value", m)
+	}
+	const queued = `{type: create, entity: activity, set: {kind: email, delivery: queued, body: "{{ account.annual_revenue }}"}}`
+	wantRunError(t, start("order", queued, order, "failed"), "account.annual_revenue is hidden")
+
+	const toCase = `{type: create, entity: case, set: {account: "{{ account }}", subject: "{{ subject }}", description: "{{ %s }}"}}`
+	note := api.Fields{"account": account, "subject": "Visit", "body": "Internal", "at": time.Now()}
+	wantRunError(t, start("activity", fmt.Sprintf(toCase, "body"), note, "failed"), "activity.body is hidden from customers")
+	start("activity", fmt.Sprintf(toCase, "account.name"), note, "done create")
+}
+
+func TestWorkflow_DocumentedExample(t *testing.T) {
+	w := newWebhookTest(t)
+	owner, manager := w.userAtSite(t, "manager", "hq")
+	for _, role := range strings.Fields("sales service billing shipping auditor data_protection") {
+		w.userAtSite(t, role, "hq")
+	}
+	page, err := os.ReadFile("../docs/administration/workflows.md")
+	must(t, err)
+	_, example, _ := strings.Cut(string(page), "```yaml")
+	example, _, _ = strings.Cut(example, "```")
+	w.applyWorkflow(t, example)
+	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
+	deal := w.mustCreate(t, "opportunity", api.Fields{"name": "Ovens", "account": account, "amount": "60000 EUR", "owner": owner})
+	must(t, approveAsSeen(t, manager, awaitRuns(t, manager, "opportunity", deal, "large-deal approval")[0]))
+	awaitRuns(t, manager, "opportunity", deal, "large-deal done approval:approved create")
+	w.wantColumn(t, "activity", `kind == "task"`, "subject", "Approve Ovens for Borealis", "Send the contract for Ovens")
 }

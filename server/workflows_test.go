@@ -310,8 +310,10 @@ func TestWorkflow_Templates(t *testing.T) {
 	ana, rui := user("ana", "sales"), user("rui", "sales")
 	user("max", "manager")
 	user("bea", "billing")
+	_, agent := w.userAtSite(t, "service", "hq")
 	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
-	contact := w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "account": account, "email": "costa@example.com"})
+	contact := w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "account": account, "email": "old@example.com"})
+	setEmailAs(t, agent, contact, "costa@example.com")
 	quiet := w.mustCreate(t, "opportunity", api.Fields{"name": "Quiet", "account": account, "owner": ana}) // older than the workflow
 	templates, err := w.api.Workflows().Templates(t.Context())
 	must(t, err)

@@ -34,10 +34,7 @@ func awaitApproval(x *execution) (result string, err error) {
 	case a.Decision != "" || !x.now.Before(a.Until):
 		result = cmp.Or(a.Decision, resultExpired)
 		// A completed task alone would look like an approval.
-		note := map[string]crm.Value{}
-		if owner := fieldValue(x.rd, x.record, "owner"); !owner.IsNull() {
-			note["mentions"] = crm.ChoicesValue(owner.String())
-		}
+		note := mentionOwner(x.scope)
 		if result == resultApproved {
 			err = saveApproval(x)
 		}
@@ -72,6 +69,15 @@ func awaitApproval(x *execution) (result string, err error) {
 		}
 	}
 	return "", completeTasks(x.rd, x.req, x.run, runState{Step: x.step.path, Approval: &approval{Users: former}})
+}
+
+// mentionOwner returns the values of a note that notifies the record's owner, if it has one.
+func mentionOwner(s scope) map[string]crm.Value {
+	note := map[string]crm.Value{}
+	if owner := fieldValue(s.rd, s.record, "owner"); !owner.IsNull() {
+		note["mentions"] = crm.ChoicesValue(owner.String())
+	}
+	return note
 }
 
 // setTaskDone completes or reopens a task, unless it is deleted.

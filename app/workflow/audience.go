@@ -83,9 +83,11 @@ func (a audience) check(s scope, c cell) error {
 	if role, found := a.roleHiding(c); found {
 		return stepError(refusal, c.entity.Name, c.field.Name, "users with the role "+role)
 	}
-	isReference := slices.Contains(c.entity.Title, c.field.Name) || c.field.Kind == crm.Link || isTime(c.field)
-	if c.field.ID == crm.FieldIDField || c.isOf(a.output) || c.isOf(s.record) && isReference {
+	if c.isOf(a.output) || c.identifies(s.record) {
 		return nil
+	}
+	if portal := a.schemas[access.Customer]; portal != nil && !c.isIn(portal) { // customers are not among the users
+		return stepError(refusal, c.entity.Name, c.field.Name, "customers in the portal")
 	}
 	users, err := a.users()
 	for _, rd := range users {
@@ -96,18 +98,23 @@ func (a audience) check(s scope, c cell) error {
 	return err
 }
 
-// checkPart is like check for all that a part of a template reveals. In a text, a link reveals the title of its record.
+// checkPart is like check for all that a part of a template reveals.
 func (a audience) checkPart(s scope, part templatePart, asText bool) error {
-	cells, err := s.cellsOf(part.expr.Paths())
-	if err == nil && asText && part.field != nil && len(cells) > 0 {
-		var title []cell
-		title, err = titleCells(s.rd, cells[len(cells)-1])
-		cells = append(cells, title...)
-	}
+	cells, err := part.reveals(s, asText)
 	for _, c := range cells {
 		err = cmp.Or(err, a.check(s, c))
 	}
 	return err
+}
+
+// reveals returns the cells that the part reads. In a text, a link also reveals the title of its record.
+func (part templatePart) reveals(s scope, asText bool) ([]cell, error) {
+	cells, err := s.cellsOf(part.expr.Paths())
+	if err != nil || !asText || part.field == nil || len(cells) == 0 {
+		return cells, err
+	}
+	title, err := titleCells(s.rd, cells[len(cells)-1])
+	return append(cells, title...), err
 }
 
 // titleCells returns the cells that make up the title of the record that a cell links to, if any.
@@ -140,14 +147,15 @@ func (a audience) render(s scope, t template) (string, error) {
 }
 
 // restrictValues keeps hidden values out of those that a step sets on r. The text of a new activity is a message, so it
-// gets hiddenText. Any other field fails the step, because a placeholder would be stored as data.
+// gets hiddenText. Any other field fails the step, because a placeholder would be stored as data, and so does
+// an activity that is to be sent.
 func restrictValues(x *execution, r *crm.Record) error {
 	for _, set := range x.step.set {
 		if set.value.isConstant() {
 			continue
 		}
 		a, isText := audienceOfCell(x.scope, cell{x.step.target, set.field, r}), set.field.Kind == crm.Text
-		if isText && x.step.Type == "create" && r.Entity == catalog.Activity {
+		if isText && x.step.Type == "create" && r.Entity == catalog.Activity && fieldValue(x.rd, r, "delivery").IsNull() {
 			text, err := a.render(x.scope, set.value)
 			v, parseErr := set.field.ParseText(text)
 			if err = cmp.Or(err, parseErr); err != nil {

@@ -1,6 +1,8 @@
 package workflow
 
 import (
+	"slices"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -23,6 +25,12 @@ func (c cell) value() crm.Value {
 
 func (c cell) isOf(r *crm.Record) bool {
 	return c.record != nil && r != nil && c.record.Ref() == r.Ref()
+}
+
+// identifies reports whether the cell is an ID, or the title, a link or a date of r.
+func (c cell) identifies(r *crm.Record) bool {
+	isReference := slices.Contains(c.entity.Title, c.field.Name) || c.field.Kind == crm.Link || isTime(c.field)
+	return c.field.ID == crm.FieldIDField || c.isOf(r) && isReference
 }
 
 func (c cell) isIn(schema *crm.Schema) bool {

@@ -114,7 +114,7 @@ func compile(schema *crm.Schema, d api.WorkflowDefinition) (*program, error) {
 	c.require(len(c.steps) <= maxSteps, "steps", "a workflow can have at most %d steps; split it", maxSteps)
 	for _, s := range c.steps {
 		if s.Type == "approval" && c.err == nil {
-			s.coverage, c.hasApproval = c.coverageOf(s), true
+			s.coverage, c.hasApproval = c.coverageOf(c.schema, s), true
 		}
 	}
 	return c.program, c.err

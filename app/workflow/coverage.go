@@ -15,6 +15,8 @@ import (
 var (
 	// lineTerms are the fields of a document's lines that an approval covers.
 	lineTerms = []string{"product", "description", "quantity", "unit_price", "discount", "tax_rate"}
+	// documentTerms are the fields of a document that it covers, in addition to amounts.
+	documentTerms = []string{"payment_terms", "valid_until", "billing_address", "shipping_address", "ship_name"}
 	// resultingAmounts follow from other amounts, or from payments and orders after the approval.
 	resultingAmounts = strings.Fields("subtotal discount_amount tax_amount paid credited balance credit_used used free moved")
 )
@@ -27,7 +29,7 @@ type coverage struct {
 
 // coverageOf returns the coverage of an approval step. A status that only a condition reads is not lasting, because the
 // record is expected to move on after its approval.
-func (p *program) coverageOf(approval *step) (c coverage) {
+func (p *program) coverageOf(schema *crm.Schema, approval *step) (c coverage) {
 	add := func(lasting bool, paths ...*query.Path) {
 		for _, path := range paths {
 			c.paths = append(c.paths, path)
@@ -40,17 +42,22 @@ func (p *program) coverageOf(approval *step) (c coverage) {
 	conditions := p.condition.Paths()
 	for _, f := range p.entity.ActiveFields() {
 		path, isAmount := &query.Path{Entity: p.entity, Field: f}, f.Money && !slices.Contains(resultingAmounts, f.Name)
-		if isAmount || f.Name == "discount" || f.Name == p.entity.Parent {
+		isTerm := slices.Contains(documentTerms, f.Name) && linesOf(schema, p.entity) != nil
+		if isAmount || isTerm || f.Name == "discount" || f.Name == p.entity.Parent {
 			add(true, path)
 		} else if slices.Contains(p.fields, f.ID) {
 			conditions = append(conditions, path)
 		}
 	}
-	later := p.reachableFrom(approval.next)
+	later, beforeWait := p.reachableFrom(approval.next), p.reachableFrom(approval.next, "wait")
 	for _, path := range slices.Sorted(maps.Keys(p.steps)) {
 		s := p.steps[path]
 		if later[path] {
 			add(false, slices.Concat(s.subject, s.body).paths()...)
+			add(false, s.outsideAddresses()...)
+			if beforeWait[path] { // a branch after a wait is there to notice changes
+				add(false, s.condition.Paths()...)
+			}
 			for _, a := range s.set {
 				add(false, a.value.paths()...)
 			}
@@ -64,11 +71,11 @@ func (p *program) coverageOf(approval *step) (c coverage) {
 	return c
 }
 
-// reachableFrom returns the paths of a step and of all that can follow it.
-func (p *program) reachableFrom(path string) map[string]bool {
+// reachableFrom returns the paths of a step and of all that can follow it, up to steps of the given types.
+func (p *program) reachableFrom(path string, stopAt ...string) map[string]bool {
 	seen := map[string]bool{}
 	for todo := []string{path}; len(todo) > 0; todo = todo[1:] {
-		if s := p.steps[todo[0]]; s != nil && !seen[s.path] {
+		if s := p.steps[todo[0]]; s != nil && !seen[s.path] && !slices.Contains(stopAt, s.Type) {
 			seen[s.path], todo = true, append(todo, s.next, s.otherwise)
 		}
 	}

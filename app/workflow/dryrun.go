@@ -70,6 +70,9 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 		x := execution{scope: sim.scope(rd, sim.record, a.Now()), req: &req, program: sim.program, workflow: sim.workflow, run: sim.run, state: &sim.state, step: s}
 		x.audit = sim.call
 		_, stepErr := x.execute(ctx, sim.plugins)
+		for i := 0; s.Type == "email" && i < len(x.to) && stepErr == nil; i++ {
+			_, stepErr = composeEmail(&x, x.to[i])
+		}
 		preview, err := previewOf(&x)
 		out = preview
 		return cmp.Or(stepErr, err)

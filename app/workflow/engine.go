@@ -81,24 +81,32 @@ func (e *Engine) Run(ctx context.Context, a *queue.Attempt) (err error) {
 	return err
 }
 
-// runStep commits the current step of a run.
+// runStep commits the current step of a run, unless a revoked approval of its record has marks to reset first.
 func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 	state := payloadOf[runState](a.Job)
-	if state.Step == "" {
-		return a.End(ctx, queue.Result{})
-	}
 	defer func() {
 		if err != nil && !errors.Is(err, queue.ErrSuperseded) {
 			err = storedError(state.Step, err)
 		}
 	}()
 	var p *program
+	var approval lastingApproval
 	err = queue.Read(ctx, a.Call, func(rd *store.Reader) (err error) {
-		p, err = programOfRun(rd, a.Group(), state)
+		subject, _ := crm.SubjectOfJob(a.Record)
+		approval, err = readApproval(rd, a.Group(), subject.ID)
+		if err == nil && (state.Step != "" || approval.needsReset()) {
+			p, err = programOfRun(rd, a.Group(), state)
+		}
 		return err
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case approval.needsReset():
+		a.Call.Caller, a.Intent = p.caller(), "workflow.update"
+		return resetMarks(ctx, a)
+	case state.Step == "":
+		return a.End(ctx, queue.Result{})
 	}
 	s := p.steps[state.Step]
 	a.Call.Caller, a.Intent = p.caller(), "workflow."+s.Type

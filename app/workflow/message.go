@@ -130,11 +130,12 @@ func mailKey(run crm.RecordID, r recipient) string {
 }
 
 // composeEmail returns the step's email for one recipient. A user gets only the values that they may see.
+// Anyone else gets the whole text or no email.
 func composeEmail(x *execution, r recipient) (mail.Message, error) {
 	m := mail.Message{To: []string{r.address}, Subject: x.subject, Text: x.body}
 	user, err := userByEmail(x.rd, r.address)
 	if user == nil {
-		return m, err
+		return m, cmp.Or(err, checkAddress(x, r.address))
 	}
 	rd, err := x.rd.As(fieldValue(x.rd, user, "email").Str(), access.Read, x.now)
 	if err == nil {

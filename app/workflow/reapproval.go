@@ -76,15 +76,47 @@ func endOutdated(s scope, req *crm.Request, run crm.RecordID, state *runState) e
 
 // startOver ends an outdated run and starts its successor.
 func startOver(x *execution) error {
-	a := lastingApprovalOf(x)
-	return cmp.Or(endOutdated(x.scope, x.req, x.run, x.state), a.askAgain(x.scope, x.req, x.workflow, x.state.Version))
+	a, err := readApproval(x.rd, x.workflow, x.record.ID)
+	if err == nil && a.Run == x.run.String() {
+		err = a.saveRevoked(x.scope, x.req)
+	}
+	own := lastingApprovalOf(x)
+	own.Marks = a.Marks
+	return cmp.Or(err, endOutdated(x.scope, x.req, x.run, x.state), own.askAgain(x.scope, x.req, x.workflow, x.state.Version))
 }
 
 // A lastingApproval is the coverage of a crm.EntityWorkflowApproval.
 type lastingApproval struct {
-	Run    string        `json:"run"`
+	Run    string        `json:"run"` // once revoked, the latest successor, which may not have been needed
 	Fields []crm.FieldID `json:"fields,omitempty"`
 	baseline
+	Marks   []mark    `json:"marks,omitempty"`
+	Revoked *baseline `json:"revoked,omitempty"` // the latest change that asked again
+
+	stored *crm.Record // nil if the record was never approved
+}
+
+func readApproval(rd *store.Reader, workflow, record crm.RecordID) (a lastingApproval, err error) {
+	stored, err := rd.Record(crm.EntityWorkflowApproval, approvalID(workflow, record))
+	if stored != nil && !stored.Deleted {
+		a.stored = stored
+		err = json.Unmarshal([]byte(stored.Value(crm.ApprovalCoverage).Str()), &a)
+	}
+	return a, err
+}
+
+func (a lastingApproval) values() queue.Values {
+	return queue.Values{crm.ApprovalCoverage: crm.TextValue(string(queue.JSON(a)))}
+}
+
+func (a lastingApproval) successor() crm.RecordID { return parseID(a.Run).Derive("successor") }
+
+// saveRevoked keeps the coverage, so that a change also asks again after the successor is rejected or expires.
+func (a lastingApproval) saveRevoked(s scope, req *crm.Request) error {
+	now, err := baselineOf(s)
+	a.Run, a.Revoked = a.successor().String(), &now
+	queue.Update(s.rd, req, a.stored, a.values())
+	return err
 }
 
 // lastingApprovalOf combines the approvals of a run, which must have one.
@@ -105,14 +137,14 @@ func approvalID(workflow, record crm.RecordID) crm.RecordID {
 
 // saveApproval replaces the lasting approval of the run's record.
 func saveApproval(x *execution) error {
-	id := approvalID(x.workflow, x.record.ID)
-	v := queue.Values{crm.ApprovalWorkflow: crm.TextValue(x.workflow.String()),
-		crm.ApprovalCoverage: crm.TextValue(string(queue.JSON(lastingApprovalOf(x))))}
-	stored, err := x.rd.Record(crm.EntityWorkflowApproval, id)
-	if stored != nil {
-		queue.Update(x.rd, x.req, stored, v)
-		return nil
+	previous, err := readApproval(x.rd, x.workflow, x.record.ID)
+	a := lastingApprovalOf(x)
+	if a.Marks = previous.Marks; previous.stored != nil {
+		queue.Update(x.rd, x.req, previous.stored, a.values())
+		return err
 	}
+	id, v := approvalID(x.workflow, x.record.ID), a.values()
+	v[crm.ApprovalWorkflow] = crm.TextValue(x.workflow.String())
 	x.req.Ops = append(x.req.Ops, v.Op(crm.OpCreate, crm.EntityWorkflowApproval, id))
 	x.req.Guards = append(x.req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: crm.EntityWorkflowApproval, Record: id})
 	return err
@@ -120,23 +152,41 @@ func saveApproval(x *execution) error {
 
 // askAgain starts the successor of the approval's run, unless another run is about to ask or has a later approval.
 func (a lastingApproval) askAgain(s scope, req *crm.Request, workflow crm.RecordID, version int) error {
-	run := newRun(workflow, version, parseID(a.Run).Derive("successor"), s.record.Ref(), s.now)
+	run := newRun(workflow, version, a.successor(), s.record.Ref(), s.now)
 	if started, err := s.rd.Record(crm.EntityQueuedJob, run.ID); started != nil || err != nil {
 		return err
 	}
 	page, err := queue.Find(s.rd, queue.Filter{Group: workflow, Kind: kindRun, Subject: s.record.ID, LatestFirst: true})
-	for _, rec := range page.Records {
-		j := queue.Job{Record: rec}
-		state := payloadOf[runState](j)
-		asks := j.State() == api.QueuedWaiting && len(state.Grants) == 0 && (state.Approval != nil || startOf(j) > a.Rev)
-		if asks || len(state.Grants) > 0 && state.Grants[0].Rev > a.Rev {
-			return nil
+	next := runState{Version: version, Step: firstStep, Since: a.Rev}
+	if slices.ContainsFunc(page.Records, a.isReplacedBy) {
+		if len(a.Marks) == 0 {
+			return err
 		}
+		next.Step = "" // it only resets the marks, because the other run may wait for days
+		next.logOutdated(firstStep, "", s.now)
 	}
-	run.Payload = queue.JSON(runState{Version: version, Step: firstStep, Since: a.Rev})
+	run.Payload = queue.JSON(next)
 	req.Ops = append(req.Ops, run.Op())
 	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: crm.EntityQueuedJob, Record: run.ID})
 	return err
+}
+
+// isReplacedBy reports whether a run is about to ask, or has a later approval.
+func (a lastingApproval) isReplacedBy(run *crm.Record) bool {
+	j := queue.Job{Record: run}
+	state := payloadOf[runState](j)
+	isRefusal := func(r api.WorkflowStepResult) bool { return r.Result == resultRejected || r.Result == resultExpired }
+	switch {
+	case j.State() != api.QueuedWaiting && a.Revoked != nil:
+		return false
+	case len(state.Grants) > 0:
+		return state.Grants[0].Rev > a.Rev
+	case j.State() != api.QueuedWaiting:
+		return false
+	case state.Approval != nil:
+		return state.Approval.Decision != resultRejected
+	}
+	return startOf(j) > a.Rev && !slices.ContainsFunc(state.Log, isRefusal)
 }
 
 // startOf returns the revision at which a run was queued.
@@ -145,8 +195,7 @@ func startOf(j queue.Job) crm.Rev { return j.Cell(crm.JobKind).Stamp.Rev }
 // An outdatedApproval is a lasting approval whose record has changed.
 type outdatedApproval struct {
 	lastingApproval
-	scope  scope
-	stored *crm.Record
+	scope scope
 }
 
 // findOutdated returns the approval of an event's record, or of its document, if a covered value has changed.
@@ -162,11 +211,12 @@ func findOutdated(t *trigger, p *program, ev store.Event) (*outdatedApproval, er
 		return nil, err
 	}
 	a := &outdatedApproval{scope: p.scope(t.rd, r, t.now)}
-	a.stored, err = t.rd.Record(crm.EntityWorkflowApproval, approvalID(t.ID, r.ID))
-	if a.stored == nil || a.stored.Deleted || a.stored.Value(crm.ApprovalCoverage).IsNull() {
+	if a.lastingApproval, err = readApproval(t.rd, t.ID, r.ID); a.stored == nil || err != nil {
 		return nil, err
 	}
-	jsonErr := json.Unmarshal([]byte(a.stored.Value(crm.ApprovalCoverage).Str()), &a.lastingApproval)
+	if a.Revoked != nil && ev.Depth > 0 { // workflows could otherwise restart each other without end
+		return nil, nil
+	}
 	var paths []*query.Path
 	for _, id := range a.Fields {
 		if f := p.entity.FieldByID(id); f != nil {
@@ -174,18 +224,20 @@ func findOutdated(t *trigger, p *program, ev store.Event) (*outdatedApproval, er
 		}
 	}
 	cells, cellsErr := coveredCells(a.scope, paths)
-	changed, err := a.differs(a.scope, cells, p.Name)
-	if err = cmp.Or(err, jsonErr, cellsErr); err != nil || !changed {
+	changed, err := cmp.Or(a.Revoked, &a.baseline).differs(a.scope, cells, p.Name)
+	if err = cmp.Or(err, cellsErr); err != nil || !changed {
 		return nil, err
 	}
 	return a, nil
 }
 
-// revoke clears the approval, ends its run if that is still active, and asks again unless the trigger already does.
+// revoke ends the approval, and its run if that is still active, and asks again unless the trigger already does.
 func (a *outdatedApproval) revoke(t *trigger) error {
-	queue.Update(t.rd, t.req, a.stored, queue.Values{crm.ApprovalCoverage: {}})
+	if err := a.saveRevoked(a.scope, t.req); err != nil {
+		return err
+	}
 	j, err := readRun(t.rd, parseID(a.Run))
-	if err == nil && j.State() == api.QueuedWaiting && !t.changed[j.ID] { // otherwise its next step ends it
+	if err == nil && a.Revoked == nil && j.State() == api.QueuedWaiting && !t.changed[j.ID] { // otherwise its next step ends it
 		state := payloadOf[runState](j)
 		err = endOutdated(a.scope, t.req, j.ID, &state)
 		j.Update(t.rd, t.req, queue.InState(api.QueuedDone, t.now).WithPayload(queue.JSON(state)))

@@ -39,10 +39,28 @@ func (c *compiler) compileRecipient(item, text string, forEmail bool) recipientS
 	if target := linkTarget(c.schema, p); forEmail {
 		c.require(p.Kind() == crm.Email || target != nil && target.Field("email") != nil && target.Field("email").Kind == crm.Email,
 			item, "%s is neither an email address nor a link to a record that has one", text)
+		if c.err == nil && p.Kind() != crm.Email && target.ID != catalog.User {
+			prefix := strings.TrimSpace(text) + "."
+			if p.Field.ID == crm.FieldIDField {
+				prefix = strings.TrimSuffix(prefix, "id.")
+			}
+			p, err = query.ParsePath(c.schema, c.entity, prefix+"email")
+			c.check(item, err)
+		}
 	} else {
 		c.require(target != nil && target.ID == catalog.User, item, "%s is not a link to a user", text)
 	}
 	return recipientSource{path: p}
+}
+
+// outsideAddresses returns the paths of the step's recipients that come from records other than users.
+func (s *step) outsideAddresses() (out []*query.Path) {
+	for _, source := range s.to {
+		if p := source.path; p != nil && p.Kind() == crm.Email && p.Entity.ID != catalog.User {
+			out = append(out, p)
+		}
+	}
+	return out
 }
 
 // linkTarget returns the entity of the record whose ID is at p, or nil if p holds no ID.
@@ -157,7 +175,7 @@ func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipie
 	p, r := source.path, s.record
 	if p.Link != nil {
 		ev := query.Evaluator{View: s.rd}
-		if r = ev.Follow(p.Link, r.Value); r == nil {
+		if r = ev.Follow(p.Link, r.Value); r == nil || r.Deleted {
 			return nil, ev.Err
 		}
 	}

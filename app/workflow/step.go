@@ -76,7 +76,7 @@ func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Ti
 	s, result := x.step, ""
 	switch s.Type {
 	case "update":
-		err = restrictValues(x, x.record)
+		err = cmp.Or(restrictValues(x, x.record), saveMarks(x))
 		x.update(x.values)
 	case "create":
 		draft, draftErr := draftOf(x, s.target, x.values)
