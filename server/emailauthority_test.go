@@ -40,6 +40,7 @@ func TestEmail_OnlyParticipantsJoinACase(t *testing.T) {
 		joins, attributed bool
 	}{
 		{rui, nil, true, true},
+		{rui, []string{"Reply-To: home@rui.test"}, true, true},
 		{"buyer@acme.test", []string{cites}, true, false},
 		{"forwarded@other.test", []string{citesOurs}, true, false},
 		{rui, []string{citesOurs, failedDMARC, "Cc: copied@evil.test"}, true, false},
@@ -104,4 +105,69 @@ func TestEmail_OnlyItsOwnerSharesAMailbox(t *testing.T) {
 	e.wantCode("")(e.sales.Mailboxes().Resync(ctx, ana))
 	e.awaitSync(ana, 3, 4, 0)
 	e.wantColumn(t, "activity", `direction == "in"`, "subject", "Reply", "Entered", "Emailed")
+}
+
+func TestEmail_VisitorsOfARelayCannotJoinACase(t *testing.T) {
+	e := newEmailTest(t, "")
+	const support, relay, eva = "help@example.com", "wordpress@example.com", "eva@new.test"
+	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	e.deliver(support, relay, "Leak", "Reply-To: "+eva)
+	c, first := e.one("case", ""), e.one("activity", "")
+	for entity, id := range map[string]string{"case": c.ID, "activity": first.ID} {
+		if reply, err := e.sales.Emails().Compose(t.Context(), entity, id, ""); reply.ReplyTo != eva {
+			t.Errorf("%s: got %+v, %v, want the choice of %s", entity, reply, err, eva)
+		}
+	}
+	e.awaitDelivery(e.send(api.NewEmail{Entity: "activity", Record: first.ID, From: support}, eva), "sent", "")
+	for i, test := range []struct{ from, replyTo string }{{relay, "kit@evil.test"}, {relay, eva}, {relay, relay}, {eva, eva}} {
+		subject := fmt.Sprintf("%d [%s]", i, c.Text("number"))
+		e.deliver(support, test.from, subject, "Reply-To: "+test.replyTo)
+		r := e.one("activity", fmt.Sprintf("subject == %q", subject))
+		if joins := r.Text("case") == c.ID; joins != (test.from == eva) {
+			t.Errorf("%+v: joins: %v", test, joins)
+		}
+	}
+}
+
+func TestEmail_ConvertingAColleaguesLeadSharesNothing(t *testing.T) {
+	e := newEmailTest(t, "")
+	e.mustPatch(t, "account", e.account, api.Fields{"owner": e.salesID})
+	const ana = "ana@example.com"
+	_, colleague := e.user("bea@example.com", "manager")
+	for _, test := range []struct {
+		author           *client.Client
+		address, contact string
+	}{{colleague, "lawyer@law.test", api.NewRecord}, {e.sales, "own@b.test", api.NewRecord}, {colleague, "rui@acme.test", e.contact}} {
+		lead := e.createAs(test.author, "lead", api.Fields{"last_name": test.address, "email": test.address, "owner": e.salesID})
+		req := api.ConvertLeadRequest{Account: e.account, Contact: test.contact, NoOpportunity: true}
+		e.wantCode("")(e.sales.Convert(t.Context(), lead, req, 0))
+		e.deliver(ana, test.address, "Hello")
+	}
+	e.connect(e.sales, api.MailboxSettings{Address: ana, Visibility: "full"})
+	e.awaitSync(ana, 2, 1, 0)
+	e.wantColumn(t, "activity", `direction == "in"`, "sender", "own@b.test", "rui@acme.test")
+}
+
+func TestEmail_AuthorChangesAddress(t *testing.T) {
+	e := newEmailTest(t, "")
+	const ana = "ana@example.com"
+	e.awaitDelivery(e.send(api.NewEmail{}, "buyer@acme.test"), "sent", "")
+	draft := e.send(api.NewEmail{Draft: true}, "rui@acme.test")
+	e.connect(e.sales, api.MailboxSettings{Address: ana, Visibility: "full"})
+	e.awaitSync(ana, 0, 0, 0)
+	e.mustPatch(t, "user", e.salesID, api.Fields{"email": "ana.new@example.com"})
+	token, err := e.api.CreateUserToken(t.Context(), "user", e.salesID)
+	must(t, err)
+	renamed := &client.Client{BaseURL: e.api.BaseURL, Token: token.Token}
+	e.createAs(renamed, "lead", api.Fields{"last_name": "Later", "email": "later@b.test"})
+	e.deliver(ana, "later@b.test", "Entered later")
+	e.deliver(ana, "rui@acme.test", "Entered earlier")
+	e.deliver(ana, "buyer@acme.test", "Reply", "References: <"+e.mail.CaughtFor("buyer@acme.test")[0].Parse().ID+">")
+	e.awaitSync(ana, 3, 0, 0)
+	e.wantCode("")(renamed.Patch(t.Context(), "activity", draft, "", api.Fields{"subject": "Mine"}, 0))
+
+	_, successor := e.user(ana, "sales")
+	theirs := e.createAs(successor, "activity", api.Fields{"kind": "email", "at": "2026-01-05T10:00:00Z", "delivery": "draft",
+		"contact": e.contact, "owner": e.salesID})
+	e.wantCode(crm.CodeForbidden)(renamed.Patch(t.Context(), "activity", theirs, "", api.Fields{"subject": "Mine"}, 0))
 }

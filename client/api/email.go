@@ -46,6 +46,7 @@ type EmailDraft struct {
 	Signature string   `json:"signature,omitempty" doc:"The signature field of the caller's user record, as safe HTML"`
 	Language  string   `json:"language,omitempty" doc:"The recipient's language"`
 	Missing   []string `json:"missing,omitempty" doc:"Merge fields of the template that have no value"`
+	ReplyTo   string   `json:"reply_to,omitempty" doc:"Unverified Reply-To address of the email that is answered, which the user may choose as the recipient"`
 	OptedOut  bool     `json:"opted_out,omitempty" doc:"The recipient has opted out of email"`
 	NoServer  bool     `json:"no_server,omitempty" doc:"There is no mail server to send it. Only a master knows this."`
 }

@@ -84,3 +84,49 @@ func TestTranslationsHaveOneOwner(t *testing.T) {
 		t.Errorf("a translation of a reassigned template belongs to %q", got)
 	}
 }
+
+func TestAWorkflowsDraftBelongsToItsFirstOwner(t *testing.T) {
+	fx := newFixture(t)
+	refused := func(out crm.Outcome) { t.Helper(); fx.assertRefused(out, "rejected forbidden", "only its author") }
+	draft := fields{"kind": "email", "at": "2026-11-20T10:00:00Z", "delivery": "draft"}
+	edit, send := fields{"body": "Changed"}, fields{"delivery": "queued"}
+	fx.assertAccepted(fx.decide("workflow:offer", 0, fx.op("create", "activity", "unowned", draft)))
+	refused(fx.editAs("admin", "patch", "activity", "unowned", edit))
+	fx.assertAccepted(fx.editAs("admin", "patch", "activity", "unowned", send))
+
+	draft["owner"] = link("sales")
+	fx.assertAccepted(fx.decide("workflow:offer", 0, fx.op("create", "activity", "owned", draft)))
+	refused(fx.editAs("admin", "patch", "activity", "owned", send))
+	fx.assertAccepted(fx.editAs("sales", "patch", "activity", "owned", edit))
+	fx.assertAccepted(fx.editAs("sales", "patch", "activity", "owned", send))
+	for _, owner := range []any{link("admin"), nil} {
+		fx.assertAccepted(fx.editAs("admin", "patch", "activity", "owned", fields{"owner": owner}))
+		refused(fx.editAs("admin", "patch", "activity", "owned", fields{"delivery": "draft"}))
+	}
+
+	fx.assertAccepted(fx.editAs("admin", "create", "activity", "personal", draft))
+	refused(fx.editAs("sales", "patch", "activity", "personal", edit))
+}
+
+func TestATemplateNameCannotBeTakenOver(t *testing.T) {
+	const e = "message_template"
+	text := func(name string) fields { return fields{"name": name, "body": "Pay"} }
+	for entity, reference := range map[string]fields{
+		"campaign": {"name": "News", "template": "Thanks"},
+		"mailbox":  {"address": "help@example.com", "template": "Thanks"},
+	} {
+		fx := newFixture(t)
+		refused := func(out crm.Outcome) { t.Helper(); fx.assertRefused(out, "rejected forbidden", "still in use") }
+		fx.assertAccepted(fx.editAs("sales", "create", e, "original", text("Thanks")))
+		fx.assertAccepted(fx.editAs("cluster", "create", entity, "reference", reference))
+		fx.assertAccepted(fx.editAs("sales", "delete", e, "original", nil))
+		fx.assertAccepted(fx.editAs("rival", "create", e, "other", text("Other")))
+		refused(fx.editAs("rival", "create", e, "new", text("THANKS")))
+		refused(fx.editAs("rival", "patch", e, "other", text("Thanks")))
+		fx.assertAccepted(fx.editAs("sales", "restore", e, "original", nil))
+		fx.assertAccepted(fx.editAs("sales", "create", e, "translation", text("Thanks")))
+		for _, name := range []string{"Thanks\u200b", "Tha\u00adnks", "Thanks\u3164"} {
+			fx.assertRefused(fx.editAs("rival", "create", e, "new", text(name)), "rejected "+string(crm.CodeInvalid), "invisible")
+		}
+	}
+}

@@ -2,6 +2,8 @@ package access
 
 import (
 	"fmt"
+	"strings"
+	"unicode"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
@@ -18,6 +20,9 @@ func checkTranslations(d *decide.Draft, s *Scope) error {
 		}
 		if was != nil && !was.Deleted && !differ(schema, was, now, "name", "language", "owner") {
 			continue
+		}
+		if err := checkNewTemplateName(d, s, now); err != nil {
+			return err
 		}
 		for other, err := range d.HavingNow(e, name, now.Value(name.ID)) {
 			if err != nil {
@@ -38,4 +43,48 @@ func checkTranslations(d *decide.Draft, s *Scope) error {
 		}
 	}
 	return nil
+}
+
+// checkNewTemplateName checks a name that no template had before the mutation. Mailboxes and campaigns keep the name of a
+// deleted template, so reusing it needs permission to edit them. Restoring the template that they named does not.
+func checkNewTemplateName(d *decide.Draft, s *Scope, template *crm.Record) error {
+	templates, field := d.Schema().LookupTarget(crm.LookupTemplate)
+	name := template.Cell(field.ID)
+	if name == nil {
+		return nil
+	}
+	for _, err := range d.Having(templates, field, name.Value) {
+		return err
+	}
+	if strings.ContainsFunc(name.Value.Str(), isInvisible) {
+		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "name", Message: "the name has an invisible character; type it again"})
+	}
+	for _, e := range d.Schema().Entities {
+		for _, f := range e.Fields {
+			if s == nil || f.Lookup != crm.LookupTemplate || !f.Indexed {
+				continue
+			}
+			for r, err := range d.Having(e, f, name.Value) {
+				if err != nil {
+					return err
+				}
+				if !d.IsOwn(name.Stamp) && name.Stamp.Rev <= r.Cell(f.ID).Stamp.Rev {
+					continue
+				}
+				if ok, err := s.May(Edit, r); err != nil {
+					return err
+				} else if !ok {
+					return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: "name",
+						Message: "a deleted template with this name is still in use; restore it, or choose another name"})
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// isInvisible reports whether r can make two names differ that look the same.
+func isInvisible(r rune) bool {
+	const brailleBlank = '\u2800'
+	return r == brailleBlank || !unicode.IsSpace(r) && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Other_Default_Ignorable_Code_Point)
 }

@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
@@ -20,7 +21,7 @@ var (
 	unsentStates   = []string{"draft", "queued", "failed", "unknown"} // each can still lead to a delivery
 )
 
-// checkUnsentMessages lets only its creator change or send an unsent email or fax, whatever the roles allow. It compares
+// checkUnsentMessages lets only its author change or send an unsent email or fax, whatever the roles allow. It compares
 // records instead of ops, and so also covers merges. Linking and deleting the message follow the roles.
 func checkUnsentMessages(d *decide.Draft) error {
 	if actor := d.Mutation().Actor; d.AtMaster() && (actor == MailActor || actor == "cluster") {
@@ -35,7 +36,7 @@ func checkUnsentMessages(d *decide.Draft) error {
 			if !slices.Contains(unsentStates, namedValue(d.Schema(), m, "delivery").Str()) {
 				continue
 			}
-			if ok, err := isByCreator(d, m); err != nil {
+			if ok, err := isByAuthor(d, m); err != nil {
 				return err
 			} else if !ok {
 				return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: "activity",
@@ -52,10 +53,9 @@ func changedMessages(d *decide.Draft, was, now *crm.Record) (messages []*crm.Rec
 	switch e := schema.EntityByID(now.Entity); {
 	case e == nil:
 	case e.Name == "activity" && was != nil:
-		isAutomatic := was.Value(crm.FieldCreatedBy).Str() == MailActor // no author could send it again
 		requeued := was.Deleted && !now.Deleted && namedValue(schema, now, "delivery").Str() == "queued"
 		if differ(schema, was, now, MessageContent...) || differ(schema, was, now, messageHeaders...) ||
-			!isAutomatic && (requeued || differ(schema, was, now, messageState...)) {
+			!isAutomatic(schema, was) && (requeued || differ(schema, was, now, messageState...)) {
 			return []*crm.Record{was, now}, nil
 		}
 	case e.Name == attachmentEntity:
@@ -80,18 +80,51 @@ func changedMessages(d *decide.Draft, was, now *crm.Record) (messages []*crm.Rec
 	return messages, nil
 }
 
-// isByCreator reports whether the creator of r makes the mutation. A branch can claim any actor, so it must be the one
-// where r was created, or one where the creator may sign in.
-func isByCreator(d *decide.Draft, r *crm.Record) (bool, error) {
-	author, created := Author{d.Mutation().Actor, d.Mutation().Node}, r.Cell(crm.FieldCreatedBy)
+// isAutomatic reports whether no person is the author of a message. The roles then decide who can cancel or send it.
+func isAutomatic(s *crm.Schema, r *crm.Record) bool {
+	creator := r.Value(crm.FieldCreatedBy).Str()
+	isProgram := strings.HasPrefix(creator, "workflow:") || IsServiceAccount(creator)
+	return creator == MailActor || isProgram && ownerCell(s, r) == nil
+}
+
+func ownerCell(s *crm.Schema, r *crm.Record) *crm.Cell {
+	if f := s.EntityByID(r.Entity).Field("owner"); f != nil {
+		return r.Cell(f.ID)
+	}
+	return nil
+}
+
+// isAuthor reports whether the actor created r, or is the owner for whom a program created it.
+func isAuthor(v crm.View, r *crm.Record, actor string) (bool, error) {
+	created := r.Cell(crm.FieldCreatedBy)
 	if created == nil {
 		return false, nil
 	}
-	if creator := crm.FoldCase(created.Value.Str()); creator != crm.FoldCase(author.Actor) {
-		user, err := (&Scope{view: d.Before()}).userOf(d.Schema().Entity("user"), author.Actor)
-		if !slices.Contains(namedValue(d.Schema(), user, "former_emails").Set(), creator) {
-			return false, err
-		}
+	creator := crm.FoldCase(created.Value.Str())
+	if creator == crm.FoldCase(actor) {
+		return true, nil
+	}
+	scope, users := &Scope{view: v}, v.Schema().Entity("user")
+	user, err := scope.userOf(users, actor)
+	if user == nil {
+		return false, err
+	}
+	if !strings.Contains(creator, "@") {
+		owner := ownerCell(v.Schema(), r)
+		return owner != nil && owner.Stamp == created.Stamp && owner.Value.Link() == user.ID, nil
+	}
+	if holder, err := scope.userOf(users, creator); holder != nil || err != nil { // an address can be reused
+		return false, err
+	}
+	return slices.Contains(namedValue(v.Schema(), user, "former_emails").Set(), creator), nil
+}
+
+// isByAuthor reports whether the author of r makes the mutation. A branch can claim any actor, so it must be the one
+// where r was created, or one where the author may sign in.
+func isByAuthor(d *decide.Draft, r *crm.Record) (bool, error) {
+	author, created := Author{d.Mutation().Actor, d.Mutation().Node}, r.Cell(crm.FieldCreatedBy)
+	if ok, err := isAuthor(d.Before(), r, author.Actor); !ok {
+		return false, err
 	}
 	if d.AtMaster() || d.Optimistic() || created.Stamp.Node == author.Node {
 		return true, nil

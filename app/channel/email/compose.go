@@ -107,7 +107,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			}
 			if first != nil {
 				c.Disclose("activity", first.ID)
-				out.To = replyAddress(rd, first, ours)
+				out.To, out.ReplyTo = replyAddress(rd, first, ours)
 			}
 		}
 		if in.Template != "" {
@@ -163,15 +163,18 @@ func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Recor
 	return first, nil
 }
 
-// replyAddress returns the address, if any, that gets the replies to a received email. Nothing authenticates Reply-To,
-// so it counts only if the sender is one of our own addresses, as with a website's form.
-func replyAddress(rd *store.Reader, r *crm.Record, ours []string) []string {
+// replyAddress returns the address, if any, that gets the replies to a received email, and another that the user may
+// choose. Nothing authenticates Reply-To, so it is the default only if the sender is one of our own addresses.
+func replyAddress(rd *store.Reader, r *crm.Record, ours []string) (to []string, alternative string) {
 	isSender := func(address string) bool { return involves(rd, r, address, "sender") }
-	to := splitAddresses(channel.Get(rd, r, "reply_to"))
-	if len(to) > 0 && (isSender(channel.Get(rd, r, "mailbox").Str()) || slices.ContainsFunc(ours, isSender)) {
-		return to
+	sender, replyTo := splitAddresses(channel.Get(rd, r, "sender")), channel.Get(rd, r, "reply_to").Str()
+	switch {
+	case replyTo == "" || isSender(replyTo):
+		return sender, ""
+	case isSender(channel.Get(rd, r, "mailbox").Str()) || slices.ContainsFunc(ours, isSender):
+		return []string{replyTo}, ""
 	}
-	return splitAddresses(channel.Get(rd, r, "sender"))
+	return sender, replyTo
 }
 
 func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string, ours []string) {
@@ -179,7 +182,7 @@ func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, ac
 	addresses := func(field string) []string { return splitAddresses(channel.Get(rd, r, field)) }
 	to := addresses("recipients")
 	if channel.Get(rd, r, "direction").Str() == "in" {
-		to = replyAddress(rd, r, ours)
+		to, out.ReplyTo = replyAddress(rd, r, ours)
 	}
 	if len(to) > 0 && channel.Get(rd, r, "automatic").Str() != "bounce" {
 		out.To = to

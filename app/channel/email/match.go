@@ -37,7 +37,7 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 	}
 	about := found.parent
 	if about == nil {
-		if about, err = p.findCaseBySubject(m, found.party); err != nil {
+		if about, err = p.findCaseBySubject(m, found); err != nil {
 			return found, err
 		}
 	}

@@ -3,6 +3,7 @@ package email
 import (
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -30,9 +31,10 @@ func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 	}
 	answers := !found.outbound && wasSentAs(s.rd, parent, m.earlierIDs()[0])
 	continues := !private && slices.ContainsFunc(found.external, func(a string) bool { return tookPart(s.rd, parent, a) })
-	isOwn := s.box.isOwner(parent.Value(crm.FieldCreatedBy).Str()) || channel.Get(s.rd, parent, "mailbox").Str() == s.box.Address
-	if !isOwn || !answers && !continues {
-		return false, nil
+	creator, err := app.CurrentEmail(s.rd, parent.Value(crm.FieldCreatedBy).Str())
+	isOwn := s.box.isOwner(creator) || channel.Get(s.rd, parent, "mailbox").Str() == s.box.Address
+	if err != nil || !isOwn || !answers && !continues {
+		return false, err
 	}
 	return s.trusts(parent, "mailbox", "message_id", "delivery", "sender", "recipients", "copies")
 }
@@ -44,10 +46,11 @@ func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 		if c == nil {
 			continue
 		}
-		if c.Stamp.Actor != actor && !s.box.isOwner(c.Stamp.Actor) {
-			return false, nil
+		writer, err := app.CurrentEmail(s.rd, c.Stamp.Actor)
+		if err != nil || writer != actor && !s.box.isOwner(writer) {
+			return false, err
 		}
-		if ok, err := access.AuthorOf(c.Stamp).IsPlausible(s.rd); !ok {
+		if ok, err := (access.Author{Actor: writer, Node: c.Stamp.Node}).IsPlausible(s.rd); !ok {
 			return false, err
 		}
 	}
@@ -86,7 +89,7 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if ok, err := s.trusts(person, "email"); ok || err != nil {
+	if ok, err := s.enteredAddress(person); ok || err != nil {
 		return ok, err
 	}
 	address := s.cell(person, "email")
@@ -97,11 +100,33 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !involves(s.rd, r, address.Value.Str(), "recipients") {
 			continue
 		}
-		if written := s.cell(r, "recipients").Stamp; s.box.isOwner(written.Actor) && written.Rev > address.Stamp.Rev {
+		if written := s.cell(r, "recipients").Stamp; written.Actor != actor && written.Rev > address.Stamp.Rev {
 			if ok, err := s.trusts(r, "recipients", "delivery"); ok || err != nil {
 				return ok, err
 			}
 		}
 	}
 	return false, nil
+}
+
+// enteredAddress reports whether the owner entered the address of a contact or lead. A conversion only copies the
+// address, so the owner must have chosen the lead.
+func (s sharingPolicy) enteredAddress(person *crm.Record) (bool, error) {
+	if ok, err := s.trusts(person, "email"); !ok || person.Entity != catalog.Contact {
+		return ok, err
+	}
+	leads, address := s.rd.Schema().EntityByID(catalog.Lead), s.cell(person, "email")
+	for lead, err := range s.rd.Having(leads, leads.Field("converted_contact"), crm.LinkValue(person.ID)) {
+		if err != nil {
+			return false, err
+		}
+		if s.cell(lead, "converted_contact").Stamp.Rev != address.Stamp.Rev {
+			continue
+		}
+		if !involves(s.rd, lead, address.Value.Str(), "email") {
+			return false, nil
+		}
+		return s.isChosen(lead.Ref())
+	}
+	return true, nil
 }

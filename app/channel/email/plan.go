@@ -68,6 +68,7 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 	}
 	current, err := loadMailbox(rd, box.record)
 	if err == nil && current.Owner != "" {
+		p.box = current // the owner's address can change during a sync
 		p.visible, err = rd.As(current.Owner, access.Read, p.now)
 	}
 	if err == nil && (current.Owner == "" || p.visible.PrecheckOps([]crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity}}) != nil) {

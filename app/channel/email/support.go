@@ -41,9 +41,9 @@ func withCaseToken(subject, number string) string {
 	return channel.Clip(subject, maxSubject-len(token)) + token
 }
 
-// findCaseBySubject returns the case whose number is in the subject. Numbers can be guessed, so party must take part in
-// the case.
-func (p *planner) findCaseBySubject(m *incoming, party string) (*crm.Record, error) {
+// findCaseBySubject returns the case whose number is in the subject. Numbers can be guessed, so the party must take part
+// in the case, and must have written the subject itself.
+func (p *planner) findCaseBySubject(m *incoming, found match) (*crm.Record, error) {
 	e := p.visible.Schema().EntityByID(catalog.Case)
 	if e == nil || e.Field("number") == nil {
 		return nil, nil
@@ -53,12 +53,37 @@ func (p *planner) findCaseBySubject(m *incoming, party string) (*crm.Record, err
 			if err != nil {
 				return nil, err
 			}
-			if ok, err := takesPart(p.all, c, party); ok || err != nil {
+			ok, err := takesPart(p.all, c, found.party)
+			if ok && err == nil && !found.outbound {
+				ok, err = writesForItself(p.all, c, m)
+			}
+			if ok || err != nil {
 				return c, err
 			}
 		}
 	}
 	return nil, nil
+}
+
+// writesForItself is false if the sender of m may be a relay, such as a website's form, whose visitors choose the
+// subject and Reply-To. That is any sender that uses Reply-To in the case, except its contact with a single one.
+func writesForItself(rd *store.Reader, c *crm.Record, m *incoming) (bool, error) {
+	from := strings.ToLower(m.From.Address)
+	replyTo := map[string]bool{strings.ToLower(m.ReplyTo.Address): true}
+	for r, err := range activitiesWith(rd, "case", crm.LinkValue(c.ID)) {
+		if err != nil {
+			return false, err
+		}
+		if tookPart(rd, r, from) && involves(rd, r, from, "sender") {
+			replyTo[strings.ToLower(channel.Get(rd, r, "reply_to").Str())] = true
+		}
+	}
+	delete(replyTo, "")
+	delete(replyTo, from)
+	if len(replyTo) == 1 {
+		return isContact(rd, channel.Get(rd, c, "contact"), from)
+	}
+	return len(replyTo) == 0, nil
 }
 
 // isNew reports whether a message arrived after the mailbox was connected.

@@ -195,6 +195,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
           contact={contact.data}
           replyHint={channel.hint}
           emailOption={channel.emailOption}
+          replyTo={channel.replyTo}
           reply={draft}
           note={noteDraft}
           replyActions={replyActions}
@@ -211,8 +212,11 @@ function Conversation({ supportCase }: { supportCase: Item }) {
   const messages = useConversation(id).entries;
   const openedByEmail =
     messages[0]?.kind === "customer" && messages[0].email && messages[0].text.startsWith(String(description));
+  const form = messages.find((m) => m.isWebForm);
   const entries: ConversationEntry[] =
-    description && !openedByEmail ? [{ id, at, kind: "customer", text: String(description) }, ...messages] : messages;
+    description && !openedByEmail
+      ? [{ id, at, author: form?.author, kind: "customer", text: String(description) }, ...messages]
+      : messages;
   const list = useRef<HTMLOListElement>(null);
   const count = entries.length;
   useLayoutEffect(() => {

@@ -10,6 +10,7 @@ import type { DraftState } from "../../ui/draft";
 import { MentionTextarea } from "../../ui/form/MentionTextarea";
 import { useQuickCreate } from "../../ui/form/NewButton";
 import { Icon } from "../../ui/Icon";
+import { type ReplyToChoice, ReplyToOption } from "../email/ReplyToOption";
 import { ArticlePicker } from "./ArticlePicker";
 import { fillPlaceholders } from "./cases";
 import css from "./desk.module.css";
@@ -21,6 +22,7 @@ interface Props {
   contact?: Item;
   replyHint: string; // how a reply reaches the customer
   emailOption?: { checked: boolean; onChange: () => void }; // set if the reply can be emailed
+  replyTo?: ReplyToChoice;
   // Each has its own draft, so that switching can never turn a note into a reply.
   reply: DraftState;
   note: DraftState;
@@ -34,6 +36,7 @@ export function ReplyForm({
   contact,
   replyHint,
   emailOption,
+  replyTo,
   reply,
   note,
   replyActions,
@@ -73,6 +76,7 @@ export function ReplyForm({
         />
       ) : (
         <>
+          {replyTo && <ReplyToOption {...replyTo} />}
           <Textarea
             aria-label={i18n.t("Your reply")}
             placeholder={i18n.t("Your reply")}

@@ -13,7 +13,16 @@ export interface ConversationEntry {
   author?: string;
   kind: "customer" | "reply" | "internal"; // internal: a note, task or meeting, which the customer never sees
   text: string;
+  isWebForm?: boolean;
   email?: Item; // the activity, if Tradepost sends or has received it
+}
+
+// authorOf names the author of an activity. It names the contact only if a user logged the activity.
+export function authorOf(a: Item): string | undefined {
+  if (a.kind === "web_form") return i18n.t("Web form, unverified");
+  const sender = a.sender as string | undefined;
+  if (a.direction !== "in") return (a.owner as RecordRef | undefined)?.title ?? sender;
+  return sender ?? (isMessage(a) ? i18n.t("Unknown sender") : (a.contact as RecordRef | undefined)?.title);
 }
 
 // useConversation returns the latest activities and messages of a case, oldest first.
@@ -30,9 +39,8 @@ export function useConversation(id: string): { entries: ConversationEntry[]; isL
     (a): ConversationEntry => ({
       id: a.id,
       at: String(a.at),
-      author: (a.direction === "in"
-        ? (a.sender ?? (isMessage(a) ? i18n.t("Unknown sender") : (a.contact as RecordRef | undefined)?.title))
-        : ((a.owner as RecordRef | undefined)?.title ?? a.sender)) as string | undefined,
+      author: authorOf(a),
+      isWebForm: a.kind === "web_form",
       kind: a.direction === "in" ? "customer" : a.direction === "out" && a.kind !== "note" ? "reply" : "internal",
       email: isMessage(a) ? a : undefined,
       text: String(a.body ?? a.subject ?? ""),

@@ -21,12 +21,17 @@ export function useReplyChannel(caseID: string, contactID = "") {
   const proposal = useQuery({ ...proposalQuery(target), enabled: !portal && !isLoading });
   const offlineNotice = useOfflineNotice();
   const [byEmail, setByEmail] = useState(true);
+  const [chosen, setChosen] = useState(""); // an address, so that a new email cannot redirect the reply
   const loaded = !isLoading && !contact.isLoading;
   if (portal) return { portal, ready: loaded, hint: i18n.t("The customer will see this reply in the portal.") };
   if (!loaded || !proposal.data) return { ready: false, hint: proposal.error?.message ?? "" };
-  const { from, to, cc = [], subject, signature = "" } = proposal.data;
+  const { from, cc = [], subject, signature = "", reply_to: address } = proposal.data;
+  const replyTo = address
+    ? { address, checked: chosen === address, onChange: (checked: boolean) => setChosen(checked ? address : "") }
+    : undefined;
+  const to = replyTo?.checked ? [chosen] : proposal.data.to;
   if (!to?.length)
-    return { ready: true, hint: i18n.t("The customer has no email address, so this reply is only logged.") };
+    return { ready: true, replyTo, hint: i18n.t("The customer has no email address, so this reply is only logged.") };
   if (proposal.data.no_server)
     return { ready: true, hint: i18n.t("Email is not set up, so this reply is only logged.") };
   const emailOption = { checked: byEmail, onChange: () => setByEmail(!byEmail) };
@@ -34,6 +39,7 @@ export function useReplyChannel(caseID: string, contactID = "") {
   return {
     ready: true,
     emailOption,
+    replyTo,
     hint: `${i18n.t("This reply is emailed to {recipients}.", { recipients: [...to, ...cc].join(", ") })} ${offlineNotice ?? ""}`,
     sendEmail: (text: string) =>
       callApi("POST", "emails", {

@@ -34,6 +34,7 @@ import { hasPdf } from "../letters/entities";
 import { useOfflineNotice } from "./Delivery";
 import css from "./email.module.css";
 import { Recipients } from "./Recipients";
+import { ReplyToOption } from "./ReplyToOption";
 import { Signature } from "./Signature";
 import { TemplateMenu } from "./TemplateMenu";
 
@@ -136,6 +137,9 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
     event.stopPropagation(); // the record page would attach them to the record
     changeFiles([...files, ...data.files]);
   };
+  const replyTo = proposal.reply_to;
+  const chooseRecipients = (chosen: string[]) =>
+    change({ to: [...chosen, ...email.to.filter((a) => a !== replyTo && !proposal.to?.includes(a))] });
   const warnings = [
     proposal.opted_out && i18n.t("This person has opted out of email. Send only what they asked for or need to know."),
     missing.length > 0 &&
@@ -204,6 +208,13 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
           error={required(email.subject.trim())}
         />
       </div>
+      {replyTo && (
+        <ReplyToOption
+          address={replyTo}
+          checked={email.to.includes(replyTo)}
+          onChange={(checked) => chooseRecipients(checked ? [replyTo] : (proposal.to ?? []))}
+        />
+      )}
       <RichText
         label={i18n.t("Message")}
         hideLabel

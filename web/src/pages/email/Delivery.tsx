@@ -4,10 +4,10 @@ import { useDisclosure } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { Suspense } from "react";
 import { callApi } from "../../api/client";
-import { currentActor, useCanCreate } from "../../api/currentUser";
+import { currentActor, useCanCreate, useSession } from "../../api/currentUser";
 import { refreshEmails } from "../../api/email";
 import { serverText } from "../../api/errorText";
-import { useEntity, useStatus } from "../../api/hooks";
+import { useEntity, useItem, useStatus } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
 import type { Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -15,6 +15,7 @@ import { ActionDialog } from "../../ui/form/ActionDialog";
 import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { ChoiceTag, Tag } from "../../ui/Tag";
+import { isAuthoredBy, isAutomatic } from "./author";
 
 const EditDialog = lazy(() => import("./EditDialog").then((m) => ({ default: m.EditDialog })));
 
@@ -54,7 +55,9 @@ export function Delivery({ item }: { item: Item }) {
   const run = useMutation({ mutationFn: (request: () => Promise<unknown>) => request(), onSettled: refreshEmails });
   const send = () => callApi("POST", `emails/${item.id}/send`);
   const cancel = () => callApi("POST", `emails/${item.id}/cancel`);
-  const isAuthor = String(item.created_by).toLowerCase() === currentActor().toLowerCase();
+  const userID = useSession().data?.user?.id ?? "";
+  const user = useItem("user", item.delivery && state !== "sent" ? userID : "").data;
+  const isAuthor = isAuthoredBy(item, currentActor(), user);
   const remove: Action = [
     i18n.t("Delete draft"),
     () => run.mutate(() => removeRecord("activity", item.id, etagOf(item))),
@@ -66,8 +69,7 @@ export function Delivery({ item }: { item: Item }) {
     failed: [[i18n.t("Send again"), () => run.mutate(send)], ...edit],
     unknown: [[i18n.t("Send again"), confirmation.open]],
   };
-  const isAutomatic = item.created_by === "mail";
-  const actions: typeof authorActions = isAuthor || isAutomatic ? authorActions : { draft: [remove] };
+  const actions: typeof authorActions = isAuthor || isAutomatic(item) ? authorActions : { draft: [remove] };
   const note = serverText(String(item.delivery_note ?? ((state === "queued" && offlineNotice) || "")));
   if (!note && !actions[state] && !run.error) return null;
   return (
