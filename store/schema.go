@@ -280,7 +280,7 @@ func wordLayout(e *crm.Entity) string {
 // rowVersion is the version of the code that derives rows from records: rows.go and the index keys and
 // search words of package crm. Increment it when that code produces different rows, so that files rebuild
 // their rows when opened.
-const rowVersion = 4
+const rowVersion = 5
 
 // rowLayout returns a fingerprint of everything that determines a file's rows.
 func rowLayout(s *crm.Schema) uint64 {
