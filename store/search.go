@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -35,6 +36,9 @@ const (
 	maxDirectMatchRecords  = 200   // with this many candidates or fewer, further words are matched against the records instead of the index
 	wordRowsPerRecordMatch = 200   // index rows that can be skipped in the time it takes to match one record
 )
+
+// maxDirectMatchBytes limits the text that is split into words to match candidates. The index matches the other ones.
+const maxDirectMatchBytes = 1 << 20
 
 // A SearchQuery is a search text, with its meaning as a phone number at the user's location.
 type SearchQuery struct {
@@ -133,14 +137,17 @@ func (r *Reader) rescoreVisible(candidates matchList, alternatives [][]term, lim
 		if betterCount >= limit {
 			break
 		}
+		rec, err := r.Record(k.Entity, k.ID)
+		if err != nil {
+			return nil, err
+		}
+		if liveCount(rec) > 0 && !r.scope.HidesFields(k.Entity) {
+			scores[k] = max(scores[k], c.score)
+			continue
+		}
+		rows := wordRowsOf(r.Schema().EntityByID(k.Entity), rec)
 		for _, words := range alternatives {
-			rescored := map[RecordKey]int{k: 0}
-			for _, w := range words {
-				if err := r.searchRecords(w, rescored); err != nil {
-					return nil, err
-				}
-			}
-			if n := rescored[k]; n > 0 {
+			if n := scoreTerms(words, rows); n > 0 {
 				scores[k] = max(scores[k], n)
 			}
 		}
@@ -165,16 +172,20 @@ func (r *Reader) matchAllTerms(words []term, wanted map[crm.EntityID]bool, out *
 	defer first.release()
 	r.searchTerm(words[0], wanted, first)
 	scores := first.bestScores()
-	for _, w := range words[1:] {
-		if len(scores) > maxDirectMatchRecords {
-			if narrowed, ok := r.narrowByIndex(w, scores); ok {
-				scores = narrowed
-				continue
-			}
+	for words = words[1:]; len(words) > 0 && len(scores) > maxDirectMatchRecords; words = words[1:] {
+		narrowed, ok := r.narrowByIndex(words[0], scores, len(scores)*wordRowsPerRecordMatch)
+		if !ok {
+			break
 		}
-		if err := r.searchRecords(w, scores); err != nil {
+		scores = narrowed
+	}
+	if len(words) > 0 {
+		if err := r.matchRecords(words, scores, out); err != nil {
 			return err
 		}
+	}
+	for ; len(words) > 0 && len(scores) > 0; words = words[1:] {
+		scores, _ = r.narrowByIndex(words[0], scores, math.MaxInt)
 	}
 	out.addAll(scores)
 	return nil
@@ -219,10 +230,10 @@ func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, out *matchList
 }
 
 // narrowByIndex returns the records in scores that match the term, with the term's score added. It gives
-// up and returns false once matching the records themselves would have been faster, so that its cost does
+// up and returns false once it has skipped maxSkips rows of other records, so that its cost does
 // not depend on how common the term is.
-func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int) (map[RecordKey]int, bool) {
-	filter := &idFilter{skipsLeft: len(scores) * wordRowsPerRecordMatch}
+func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int, maxSkips int) (map[RecordKey]int, bool) {
+	filter := &idFilter{skipsLeft: maxSkips}
 	for k := range scores {
 		filter.add(k.ID)
 	}
@@ -302,30 +313,64 @@ func (f *idFilter) mayContain(id crm.RecordID) bool {
 	return false
 }
 
-// searchRecords adds the term's score to each record in scores and removes the records that do not match
-// it.
-func (r *Reader) searchRecords(t term, scores map[RecordKey]int) error {
-	for k := range scores {
+// matchRecords removes records from scores until it has read maxDirectMatchBytes of text. It adds those that match
+// all terms to out, with the score of the terms added.
+func (r *Reader) matchRecords(terms []term, scores map[RecordKey]int, out *matchList) error {
+	size := 0
+	for k, previous := range scores {
 		rec, err := r.Record(k.Entity, k.ID)
 		if err != nil {
 			return err
 		}
+		e := r.Schema().EntityByID(k.Entity)
+		if size += searchableBytes(e, rec); size > maxDirectMatchBytes {
+			break
+		}
+		if n := scoreTerms(terms, wordRowsOf(e, rec)); n > 0 {
+			out.add(k, previous+n)
+		}
+		delete(scores, k)
+	}
+	return nil
+}
+
+func searchableBytes(e *crm.Entity, rec *crm.Record) (n int) {
+	if e == nil || rec == nil {
+		return 0
+	}
+	for _, f := range e.Fields {
+		if f.Search {
+			n += rec.Value(f.ID).Len()
+		}
+	}
+	return n
+}
+
+// wordRowsOf returns the rows that a record has in the word index, unsorted.
+func wordRowsOf(e *crm.Entity, rec *crm.Record) []row {
+	if e == nil || liveCount(rec) == 0 {
+		return nil
+	}
+	return new(rowMaker).wordRows(nil, e, rec)
+}
+
+// scoreTerms returns the score of a record with the given word rows, or 0 unless it matches all terms.
+func scoreTerms(terms []term, rows []row) (sum int) {
+	for _, t := range terms {
 		best := 0
-		for _, row := range rowsOf(r.Schema().EntityByID(k.Entity), rec) {
-			if row.space != spaceWords {
-				continue
-			}
+		for _, row := range rows {
 			for _, word := range t {
 				if bytes.HasPrefix(row.key, []byte(word)) {
 					best = max(best, rowScore(word, row.key, row.value))
 				}
 			}
 		}
-		if scores[k] += best; best == 0 {
-			delete(scores, k)
+		if best == 0 {
+			return 0
 		}
+		sum += best
 	}
-	return nil
+	return sum
 }
 
 // rowScore returns the score of a query word that is a prefix of the row's word.

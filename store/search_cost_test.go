@@ -2,6 +2,8 @@ package store
 
 import (
 	"fmt"
+	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -27,12 +29,41 @@ func TestSearchSkipsCommonWord(t *testing.T) {
 	read(t, db, openJournal(t), func(r *Reader) error {
 		var zebras matchList
 		r.searchTerm(term{"zebra"}, r.entitySet(nil), &zebras)
-		if _, ok := r.narrowByIndex(term{"ltd"}, zebras.bestScores()); ok {
+		if _, ok := r.narrowByIndex(term{"ltd"}, zebras.bestScores(), rare*wordRowsPerRecordMatch); ok {
 			t.Error("all rows of the common word were read")
 		}
 		hits, err := r.Search("zebra ltd", nil, 10)
 		if len(hits) != 1 || hits[0].Record.ID != recordID(0) {
 			t.Errorf("got %v, want only the first account", hits)
+		}
+		return err
+	})
+}
+
+// A search reads only a few of its long candidates, and matches the others through the index.
+func TestSearchLongTexts(t *testing.T) {
+	const records, size = 60, 200_000
+	db := openBaseWithSchema(t)
+	for n := range records {
+		a := account(n, 16, 2, "Acme")
+		text := strings.Repeat("word ", size/5) + []string{"red green", "red blue", "green blue", "red green blue"}[n%4]
+		setCell(a, accountCity, crm.TextValue(text))
+		put(t, db, a)
+	}
+	read(t, db, openJournal(t), func(r *Reader) error {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		hits, err := r.Search("acme word red green blu", nil, records)
+		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > records*size*3/4 {
+			t.Errorf("allocated %d bytes for %d bytes of text", after.TotalAlloc-before.TotalAlloc, records*size)
+		}
+		if len(hits) != records/4 {
+			t.Errorf("got %d hits, want %d", len(hits), records/4)
+		}
+		for _, h := range hits {
+			if want := scoreTitleWhole + 3*scoreOtherWhole + scoreOther; h.Score != want {
+				t.Errorf("got score %d, want %d", h.Score, want)
+			}
 		}
 		return err
 	})
