@@ -348,8 +348,9 @@ func TestBusiness_EnforcesCostLimits(t *testing.T) {
 	}
 	fx.wantFailure(fx.rule("big", "validation", "", "pieces in ["+strings.Repeat("1, ", 1340)+"1]", ""), "rejected too_large", "the maximum is 100 rules and 32768 bytes")
 	fx.wantAccepted(fx.rule("text", "computed", "reason", strings.Repeat(`name + `, 30)+`""`, ""))
-	fx.wantAccepted(fx.create("deal", "b", fields{"name": strings.Repeat("x", 30_000)}))
+	fx.wantAccepted(fx.create("deal", "b", fields{"name": strings.Repeat("x", 10_000)}))
 	fx.want("deal", "b", "reason", "")
+	fx.wantFailure(fx.create("deal", "c", fields{"name": strings.Repeat("x", 30_000)}), "rejected rule", `the rule "text" cannot be evaluated`)
 }
 
 func BenchmarkBusiness_TenRules(b *testing.B) {

@@ -26,9 +26,10 @@ func (lengthCost) CallCost(_, _ string, args []ref.Val, _ ref.Val) *uint64 {
 	return &steps
 }
 
-// comparedBytes estimates how many bytes are read to compare the value.
+// comparedBytes estimates how many bytes are read to compare the value. A long text counts as an ordinary one of the
+// largest size, so that a rule that can read any ordinary text can also read any email.
 func comparedBytes(v crm.Value) int {
-	n := len(v.Str())
+	n := min(len(v.Str()), crm.MaxText)
 	for _, e := range v.Set() {
 		n += stepBytes + len(e)
 	}

@@ -118,8 +118,8 @@ type Records struct {
 	Filter query.Options
 }
 
-// ErrCostLimit is returned when an expression takes more than MaxCost steps in a loop or reads more than
-// MaxReadBytes.
+// ErrCostLimit is returned when an expression takes more than MaxCost steps in a loop, reads more than
+// MaxReadBytes, or joins too much text.
 var ErrCostLimit = &crm.Error{Code: crm.CodeTooLarge, Op: "evaluate", Message: "the expression takes too long on this record because it has long text or list values"}
 
 // Value evaluates the expression and returns Null if the result is undefined. The error is ErrCostLimit, comes
@@ -130,7 +130,7 @@ func (x *Expr) Value(r Records) (crm.Value, error) {
 	switch {
 	case ev.err != nil:
 		return crm.Value{}, ev.err
-	case errors.As(err, new(interpreter.EvalCancelledError)):
+	case errors.As(err, new(interpreter.EvalCancelledError)), errors.Is(err, ErrCostLimit):
 		return crm.Value{}, ErrCostLimit
 	case err != nil && ev.unrated != "":
 		return crm.Value{}, ev.noRateError()

@@ -57,3 +57,24 @@ func TestExpr_LongRecords(t *testing.T) {
 		}
 	}
 }
+
+// Padding a text neither makes an ordinary rule fail nor hides a word from it.
+func TestExpr_LongText(t *testing.T) {
+	schema, deal := testSchema(t)
+	long := crm.TextValue(strings.Repeat("X", crm.MaxLongText-6) + "refund")
+	r := record(deal.ID, otherID, map[crm.FieldID]crm.Value{16: crm.TextValue("Hello"), 33: long})
+	for text, want := range map[string]error{
+		strings.Repeat(`reason.contains("a") || `, 20) + `reason.contains("refund")`:  nil,
+		`[` + strings.Repeat(`"a", `, 20) + `"refund"].exists(w, reason.contains(w))`: nil,
+		`(name + " " + reason).contains("refund")`:                                    nil,
+		`(reason + reason + reason).contains("refund")`:                               ErrCostLimit,
+	} {
+		x, err := Compile(schema, deal, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if holds, err := x.Holds(Records{Now: r}); err != want || holds != (want == nil) {
+			t.Errorf("%.60s: got %t, %v, want error %v", text, holds, err, want)
+		}
+	}
+}

@@ -121,11 +121,14 @@ func nullSafe(f func(v, w crm.Value) crm.Value) func(v, w crm.Value) ref.Val {
 	}
 }
 
+// maxJoinedText limits the result of a concatenation, in bytes. It allows two long texts and an ordinary one.
+const maxJoinedText = 2*crm.MaxLongText + crm.MaxText
+
 // plus adds two numbers, adds days to a date, or concatenates two texts, either of which may be empty.
 func plus(v, w crm.Value) ref.Val {
 	if !isNumber(v) && !isNumber(w) && v.Kind() != crm.Date {
-		if len(v.Str())+len(w.Str()) > crm.MaxText {
-			return types.NullValue
+		if len(v.Str())+len(w.Str()) > maxJoinedText {
+			return types.WrapErr(ErrCostLimit)
 		}
 		return toCEL(crm.TextValue(v.Str() + w.Str()))
 	}
