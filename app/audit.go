@@ -134,17 +134,17 @@ func (c *Call) AuditDetail(action, detail string) error {
 
 // AuditExport durably logs that the entity's records are about to be exported, together with the records disclosed
 // since the previous AuditExport. It fails if the caller has exceeded the export quota.
-func (c *Call) AuditExport(entity string, records []*crm.Record) error {
+func (c *Call) AuditExport(entity string, records []crm.RecordID) error {
 	state := &c.auditState
 	if state.policy == 0 {
 		return nil
 	}
 	all := make([]audit.Record, len(records), len(records)+len(state.entry.Records))
 	listed := make(map[audit.Record]bool, len(records))
-	for i, rec := range records {
-		all[i] = audit.Record{Entity: entity, ID: rec.ID}
+	for i, id := range records {
+		all[i] = audit.Record{Entity: entity, ID: id}
 		listed[all[i]] = true
-		state.noteMessage(entity, rec.ID)
+		state.noteMessage(entity, id)
 	}
 	if err := c.discloseSubjects(); err != nil {
 		return err

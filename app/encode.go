@@ -36,6 +36,8 @@ type Encoder struct {
 	Truncate  int   // if positive, long text fields are cut to this many bytes and an ellipsis
 	Err       error // the first failure to read a title
 
+	LongTextBytes int // encoded size of the long text fields so far
+
 	titles      map[crm.RecordRef]string
 	hasSubjects bool // the records were read with FieldsToRead
 }
@@ -87,7 +89,11 @@ func appendField(dst []byte, f *crm.Field, value crm.Value, v *Encoder) []byte {
 	dst = append(dst, ',', '"')
 	dst = append(dst, f.Name...)
 	dst = append(dst, '"', ':')
-	return v.Value(dst, f, value)
+	start := len(dst)
+	if dst = v.Value(dst, f, value); f.IsLongText() {
+		v.LongTextBytes += len(dst) - start
+	}
+	return dst
 }
 
 // Value appends a value of f. An expanded link becomes an object with its id and title.

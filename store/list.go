@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -29,7 +30,14 @@ type Page struct {
 // all records that the best index selects. An offset costs about 0.1 µs per skipped record, plus reading
 // the record if the index does not decide the filter. The error has code invalid if the cursor belongs to
 // another list, or if the offset exceeds MaxOffset and no index serves the order.
-func (r *Reader) List(q query.List) (Page, error) {
+func (r *Reader) List(q query.List) (Page, error) { return r.ListFunc(q, nil) }
+
+// ErrPageFull is returned by the function given to [Reader.ListFunc] to end the page after the current record.
+var ErrPageFull = errors.New("the page is full")
+
+// ListFunc is like List, but if visit is not nil, it passes each record to visit instead of adding it to the page.
+// It then holds only one large record in memory at a time. It returns the first error of visit, except [ErrPageFull].
+func (r *Reader) ListFunc(q query.List, visit func(*crm.Record) error) (Page, error) {
 	q.Rates = r.ratesForSort(q)
 	o := orderOf(q, r.base.Schema().EntityByID(q.Entity.ID))
 	from, err := o.parseCursor(q.Cursor)
@@ -45,7 +53,7 @@ func (r *Reader) List(q query.List) (Page, error) {
 	if done, err := l.collectBySetting(p); err != nil {
 		return Page{}, err
 	} else if done {
-		return l.page()
+		return l.page(visit)
 	}
 	if !p.ordered && q.Offset > MaxOffset {
 		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset", Message: "the offset is too large for a sort order without an index; add a filter or sort by another field"}
@@ -58,7 +66,7 @@ func (r *Reader) List(q query.List) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	return l.page()
+	return l.page(visit)
 }
 
 // MaxOffset is the largest offset for an order that no index serves, because the skipped records are held
@@ -187,6 +195,13 @@ func (h *hit) encoded() string {
 	return h.bodyCopy
 }
 
+// dropLargeCopy frees the copy of a large body. Those of a whole page could take hundreds of megabytes.
+func (h *hit) dropLargeCopy() {
+	if len(h.body) > maxCachedRecordBytes {
+		h.bodyCopy = ""
+	}
+}
+
 // collectInOrder collects the first matching records of a plan that yields them in order.
 func (l *lister) collectInOrder(p plan) error {
 	l.hits = slices.Grow(l.hits, min(l.pageSize, 128)+1) // a large page is often nearly empty
@@ -200,6 +215,7 @@ func (l *lister) collectInOrder(p plan) error {
 			return err
 		}
 		if ok {
+			h.dropLargeCopy()
 			l.hits = append(l.hits, h)
 		}
 	}
@@ -248,6 +264,7 @@ func (l *lister) collectAndSort(p plan) error {
 			h.bodyCopy = "" // most will be skipped, so free the copy
 		}
 		if bytes.Compare(h.sortKey, l.from) > 0 {
+			h.dropLargeCopy()
 			l.addHit(h)
 		}
 	}
@@ -352,14 +369,14 @@ func (l *lister) wrapCorrupt(h *hit, err error) error {
 }
 
 // page decodes the records of the page.
-func (l *lister) page() (Page, error) {
+func (l *lister) page(visit func(*crm.Record) error) (Page, error) {
 	p := Page{Scanned: l.scanned + l.evaluator.Scanned}
 	n := min(len(l.hits), l.pageSize)
-	if n > 0 {
+	if n > 0 && visit == nil {
 		p.Records = make([]*crm.Record, n)
 	}
 	fields := l.neededFields()
-	for i := range p.Records {
+	for i := range n {
 		rec, err := l.decode(&l.hits[i], fields)
 		if err != nil {
 			return Page{}, err
@@ -367,11 +384,19 @@ func (l *lister) page() (Page, error) {
 		if s := l.r.scope; s != nil && s.HidesFields(rec.Entity) {
 			rec = s.StripHidden(rec.Clone())
 		}
-		p.Records[i] = rec
-	}
-	if len(l.hits) > n && n > 0 {
-		last := p.Records[n-1]
-		p.Next = l.order.cursor(l.order.sortKey(last.ID, last.Value))
+		l.hits[i].dropLargeCopy()
+		full := i == n-1
+		if visit == nil {
+			p.Records[i] = rec
+		} else if err := visit(rec); errors.Is(err, ErrPageFull) {
+			full = true
+		} else if err != nil {
+			return Page{}, err
+		}
+		if full && i+1 < len(l.hits) {
+			p.Next = l.order.cursor(l.order.sortKey(rec.ID, rec.Value))
+			break
+		}
 	}
 	return p, nil
 }

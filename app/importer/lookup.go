@@ -112,12 +112,9 @@ func findByValues(rd *store.Reader, e *crm.Entity, field *crm.Field, values []cr
 // findAll calls fn with each live record of the entity that matches the filter.
 func findAll(rd *store.Reader, e *crm.Entity, where *query.Expr, fn func(*crm.Record)) error {
 	for l := (query.List{Entity: e, Where: where, Limit: query.MaxLimit}); ; {
-		page, err := rd.List(l)
+		page, err := rd.ListFunc(l, func(rec *crm.Record) error { fn(rec); return nil })
 		if err != nil {
 			return err
-		}
-		for _, rec := range page.Records {
-			fn(rec)
 		}
 		if l.Cursor = page.Next; l.Cursor == "" {
 			return nil

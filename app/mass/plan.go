@@ -155,12 +155,9 @@ func notFound(id crm.RecordID) error {
 
 func (p *Plan) addMatching(rd *store.Reader, c change) error {
 	for list := (query.List{Entity: c.entity, Where: c.where, Limit: query.MaxLimit}); ; {
-		page, err := rd.List(list)
+		page, err := rd.ListFunc(list, func(rec *crm.Record) error { p.add(rd, rec); return nil })
 		if err != nil {
 			return err
-		}
-		for _, rec := range page.Records {
-			p.add(rd, rec)
 		}
 		if list.Cursor = page.Next; page.Next == "" {
 			return nil

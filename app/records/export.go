@@ -117,7 +117,8 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 			return err
 		}
 		var page store.Page
-		if err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) { page, err = x.writePage(rd); return err }); err != nil {
+		var ids []crm.RecordID
+		if err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) { ids, page, err = x.writePage(rd); return err }); err != nil {
 			return err
 		}
 		if x.list.Cursor = page.Next; first && page.Next != "" {
@@ -125,11 +126,11 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 				return err
 			}
 		}
-		c.AddCost(costPerExportedRecord * len(page.Records))
+		c.AddCost(costPerExportedRecord * len(ids))
 		if first { // later pages may rescan the same records, which is not charged to the caller
 			c.AddCost(page.Scanned)
 		}
-		if err := c.AuditExport(x.list.Entity.Name, page.Records); err != nil {
+		if err := c.AuditExport(x.list.Entity.Name, ids); err != nil {
 			return err
 		}
 		if page.Next == "" {
@@ -144,41 +145,45 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// writePage writes the next page into buf. The export permission determines which records are included, but
+// maxExportPageBytes is the size of the output after which a page ends early.
+const maxExportPageBytes = 8 << 20
+
+// writePage writes the next page into buf, and returns the IDs of its records.
+//
+// The export permission determines which records are included, but
 // their values are read with the caller's read permission. Reading them in the export scope would drop links to
 // entities that the caller may read but not export, and an import of the file would then clear those links.
-func (x *Export) writePage(rd *app.Reader) (store.Page, error) {
+func (x *Export) writePage(rd *app.Reader) ([]crm.RecordID, store.Page, error) {
 	x.rd = rd
 	exportable, err := app.ExportReader(rd.Reader, x.list.Entity)
 	if err != nil {
-		return store.Page{}, err
+		return nil, store.Page{}, err
 	}
 	e := rd.Schema().EntityByID(x.list.Entity.ID)
 	for _, f := range x.list.Entity.Fields {
 		if e.FieldByID(f.ID) == nil { // the column would be empty in the remaining rows
-			return store.Page{}, &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "you lost access to the field during the export; start the export again"}
+			return nil, store.Page{}, &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "you lost access to the field during the export; start the export again"}
 		}
 	}
-	page, err := exportable.List(x.list)
-	if err != nil {
-		return page, err
-	}
-	for _, rec := range page.Records {
+	var written []crm.RecordID
+	page, err := exportable.ListFunc(x.list, func(rec *crm.Record) (err error) {
 		if exportable.Restricted() {
 			if rec, err = rd.Record(e.ID, rec.ID); err != nil {
-				return page, err
+				return err
 			}
 		}
 		if x.reveal {
 			if rec, err = x.decrypted(rd.Reader, rec); err != nil {
-				return page, err
+				return err
 			}
 		}
-		if err := x.out.Add(rec); err != nil {
-			return page, err
+		written = append(written, rec.ID)
+		if err = x.out.Add(rec); err == nil && x.buf.Len() >= maxExportPageBytes {
+			return store.ErrPageFull
 		}
-	}
-	return page, nil
+		return err
+	})
+	return written, page, err
 }
 
 // decrypted returns a copy of the record with its encrypted values decrypted, or rec itself if the user may

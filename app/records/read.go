@@ -116,6 +116,9 @@ func ParseList(rd *app.Reader, in ListInput) (query.List, error) {
 	return in.parse(rd, e, nil)
 }
 
+// maxPageText is the number of bytes in long text fields after which a page ends early.
+const maxPageText = 4 << 20
+
 // List returns a page of the records of an entity.
 func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 	e, err := app.EntityOf(rd.Schema(), in.Entity)
@@ -145,22 +148,21 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 		return nil, err
 	}
 	l.Fields = enc.FieldsToRead(e)
+	items := itemWriter{enc: enc, entity: e, out: append(rd.Buffer, `{"items":[`...)}
 	if in.Per != "" {
-		page, err := listPerChoice(rd, l, in.Per, in.Filter, find)
-		rd.RecordsScanned += page.Scanned
-		out := append(appendItems(rd.Buffer, e, page.Records, enc), '}')
-		return out, cmp.Or(err, enc.Err)
+		err := listPerChoice(rd, l, in.Per, in.Filter, find, &items)
+		return append(items.out, "]}"...), cmp.Or(err, enc.Err)
 	}
-	page, err := rd.List(l)
+	page, err := rd.ListFunc(l, items.add)
 	if err != nil {
 		return nil, err
 	}
 	rd.RecordsScanned += page.Scanned
-	out := appendItems(rd.Buffer, e, page.Records, enc)
+	out := append(items.out, ']')
 	if page.Next != "" {
 		out = app.AppendString(append(out, `,"next":`...), page.Next)
 	}
-	n, known, err := totalCount(rd, l, page)
+	n, known, err := totalCount(rd, l, items.count, page.Next)
 	if known {
 		out = strconv.AppendInt(append(out, `,"count":`...), int64(n), 10)
 	}
@@ -169,10 +171,10 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 
 // totalCount returns the total length of a list if it is cheap to compute: for an unfiltered entity, or
 // for a list that fits on one page.
-func totalCount(rd *app.Reader, l query.List, page store.Page) (n int, known bool, err error) {
+func totalCount(rd *app.Reader, l query.List, listed int, next string) (n int, known bool, err error) {
 	switch {
-	case page.Next == "" && l.Cursor == "" && (l.Offset == 0 || len(page.Records) > 0):
-		return l.Offset + len(page.Records), true, nil
+	case next == "" && l.Cursor == "" && (l.Offset == 0 || listed > 0):
+		return l.Offset + listed, true, nil
 	case l.Where == nil && rd.ShowsAll(l.Entity.ID):
 		n, err = rd.Count(l.Entity.ID)
 		return n, true, err
@@ -180,48 +182,60 @@ func totalCount(rd *app.Reader, l query.List, page store.Page) (n int, known boo
 	return 0, false, nil
 }
 
-// listPerChoice returns the first page of records for each value of a choice field, including the empty
+// listPerChoice writes the first page of records for each value of a choice field, including the empty
 // value. A board view loads its columns this way.
-func listPerChoice(rd *app.Reader, l query.List, fieldName, filter string, find query.Finder) (all store.Page, err error) {
+func listPerChoice(rd *app.Reader, l query.List, fieldName, filter string, find query.Finder, items *itemWriter) (err error) {
 	f := l.Entity.Field(fieldName)
 	if f == nil || f.Kind != crm.Choice {
-		return all, app.Invalid("per", "%q is not a choice field of %s", app.Truncate(fieldName), l.Entity.Name)
+		return app.Invalid("per", "%q is not a choice field of %s", app.Truncate(fieldName), l.Entity.Name)
 	}
 	conditions := []string{fieldName + " == null"}
 	for _, o := range f.Options {
 		conditions = append(conditions, fieldName+" == "+strconv.Quote(o.Value))
 	}
 	listed := map[crm.RecordID]bool{}
+	add := func(rec *crm.Record) error {
+		if listed[rec.ID] { // one stage's name can be the former name of another
+			return nil
+		}
+		if listed[rec.ID] = true; items.add(rec) != nil { // there is no cursor to continue with
+			return app.Invalid("per", "the records contain too much text; use fields, truncate or a lower limit")
+		}
+		return nil
+	}
 	for _, condition := range conditions {
 		if filter != "" {
 			condition = "(" + filter + ") && " + condition
 		}
 		if l.Where, err = rd.ParseFilter(l.Entity, condition, find); err != nil {
-			return all, err
+			return err
 		}
-		page, err := rd.List(l)
+		page, err := rd.ListFunc(l, add)
 		if err != nil {
-			return all, err
+			return err
 		}
-		all.Scanned += page.Scanned
-		for _, rec := range page.Records {
-			if !listed[rec.ID] { // one stage's name can be the former name of another
-				all.Records, listed[rec.ID] = append(all.Records, rec), true
-			}
-		}
+		rd.RecordsScanned += page.Scanned
 	}
-	return all, nil
+	return nil
 }
 
-func appendItems(dst []byte, e *crm.Entity, records []*crm.Record, enc *app.Encoder) []byte {
-	dst = append(dst, `{"items":[`...)
-	for i, rec := range records {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = enc.Record(dst, e, rec)
+// An itemWriter writes records as the elements of a JSON array.
+type itemWriter struct {
+	enc    *app.Encoder
+	entity *crm.Entity
+	out    []byte
+	count  int
+}
+
+// add writes a record. The error is [store.ErrPageFull] if no other may follow.
+func (w *itemWriter) add(rec *crm.Record) error {
+	if w.count++; w.count > 1 {
+		w.out = append(w.out, ',')
 	}
-	return append(dst, ']')
+	if w.out = w.enc.Record(w.out, w.entity, rec); w.enc.LongTextBytes >= maxPageText {
+		return store.ErrPageFull
+	}
+	return nil
 }
 
 // SearchInput is the input of Search.

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/rule"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // maxExamples is the maximum number of violating records that TestRule lists.
@@ -94,15 +95,15 @@ func recordsToTest(in api.TestRuleRequest, rd *app.Reader, e *crm.Entity) iter.S
 			yield(nil, app.Invalid("last", "must be between 1 and %d", query.MaxLimit))
 			return
 		}
-		page, err := rd.List(query.List{Entity: e, Sort: []query.Key{{Field: e.FieldByID(crm.FieldIDField), Desc: true}}, Limit: in.Last})
+		latest := query.List{Entity: e, Sort: []query.Key{{Field: e.FieldByID(crm.FieldIDField), Desc: true}}, Limit: in.Last}
+		_, err := rd.ListFunc(latest, func(rec *crm.Record) error {
+			if !yield(rec, nil) {
+				return store.ErrPageFull
+			}
+			return nil
+		})
 		if err != nil {
 			yield(nil, err)
-			return
-		}
-		for _, rec := range page.Records {
-			if !yield(rec, nil) {
-				return
-			}
 		}
 	}
 }

@@ -224,15 +224,15 @@ func checkExportable(ctx context.Context, rd *app.Reader, exportable *store.Read
 	}
 	l := query.List{Entity: def.Entity, Where: def.Where, Limit: query.MaxLimit}
 	for ctx.Err() == nil {
-		page, err := rd.List(l)
-		if err != nil {
-			return err
-		}
-		for _, rec := range page.Records {
+		page, err := rd.ListFunc(l, func(rec *crm.Record) error {
 			if allowed, err := exportable.Record(rec.Entity, rec.ID); allowed == nil {
 				return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: def.Entity.Name,
 					Message: "the report includes records that you do not have permission to export; filter it to your own records, or contact an administrator"}))
 			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 		if l.Cursor = page.Next; l.Cursor == "" {
 			return nil

@@ -148,14 +148,11 @@ func (m *mailMerge) selectRecords(rd *app.Reader) (selected []merge.Record, err 
 	}
 	ids := m.in.Records
 	if list.Limit = api.MaxLetters + 1; ids == nil {
-		page, err := rd.List(list)
+		page, err := rd.ListFunc(list, func(rec *crm.Record) error { ids = append(ids, rec.ID.String()); return nil })
 		if err != nil {
 			return nil, err
 		}
 		rd.RecordsScanned += page.Scanned
-		for _, rec := range page.Records {
-			ids = append(ids, rec.ID.String())
-		}
 	}
 	if len(ids) > api.MaxLetters {
 		return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: fmt.Sprintf("a mail merge takes at most %d records; select fewer, or add a filter", api.MaxLetters)}

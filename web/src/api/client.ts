@@ -129,6 +129,18 @@ export async function getWithRevision<Path extends string>(
   return { data, ...revision };
 }
 
+const defaultPageSize = 50;
+
 // fetchPage returns one page of an entity's records. Parameters include filter, sort, fields, expand,
-// limit and cursor.
-export const fetchPage = (entity: string, params: Params, signal?: AbortSignal) => get(entity, params, signal);
+// limit and cursor. If the server ends the page early because of long texts, it fetches the rest.
+export async function fetchPage(entity: string, params: Params, signal?: AbortSignal) {
+  const page = await get(entity, params, signal);
+  const limit = Number(params.limit ?? defaultPageSize);
+  while (page.next && page.items.length < limit) {
+    const remainder = { offset: undefined, cursor: page.next, limit: limit - page.items.length };
+    const rest = await get(entity, { ...params, ...remainder }, signal);
+    page.items.push(...rest.items);
+    page.next = rest.next;
+  }
+  return page;
+}

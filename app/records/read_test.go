@@ -1,0 +1,72 @@
+package records
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Only the long text that a list returns can end its page early.
+func TestList_LongText(t *testing.T) {
+	const records, size = 30, 100_000
+	must := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	e := &crm.Entity{ID: 16, Name: "note", Label: "Note", Home: crm.HomeRoot,
+		Fields: []*crm.Field{{ID: 16, Name: "body", Kind: crm.Text, Max: crm.MaxLongText}}}
+	db, err := store.Open(filepath.Join(t.TempDir(), "base.db"), store.Options{NoSync: true})
+	must(err)
+	defer db.Close()
+	put := func(tx *store.Tx, entity crm.EntityID, id crm.RecordID, cells ...crm.Cell) {
+		slices.SortFunc(cells, func(a, b crm.Cell) int { return int(a.Field) - int(b.Field) })
+		must(tx.Put(&crm.Record{Entity: entity, ID: id, Territory: crm.Shared, Stamp: crm.Stamp{Rev: 1}, Cells: cells}))
+	}
+	must(db.Update(func(tx *store.Tx) error {
+		for _, op := range crm.MetadataOps(e) {
+			var cells []crm.Cell
+			for _, c := range op.Cells {
+				cells = append(cells, crm.Cell{Field: c.Field, Value: c.Value, Elems: make([]crm.Stamp, len(c.Value.Set()))})
+			}
+			put(tx, op.Entity, op.Record, cells...)
+		}
+		return nil
+	}))
+	must(db.Update(func(tx *store.Tx) error {
+		for n := range byte(records) {
+			put(tx, e.ID, crm.RecordID{1, n}, crm.Cell{Field: 16, Value: crm.TextValue(strings.Repeat(`"`, size))})
+		}
+		return nil
+	}))
+	must(db.View(func(tx *store.Tx) error {
+		r, err := store.NewReader(tx, nil)
+		must(err)
+		for p, want := range map[Projection][]int{{}: {21, 9}, {Fields: "id"}: {records}, {Truncate: 100}: {records}} {
+			var got []int
+			for in := (ListInput{Entity: "note", Projection: p}); got == nil || in.Cursor != ""; {
+				out, err := List(&app.Reader{Reader: r, Call: new(app.Call)}, in)
+				must(err)
+				var page struct {
+					Items []struct{}
+					Next  string
+					Count int
+				}
+				if must(json.Unmarshal(out, &page)); page.Count != records {
+					t.Errorf("%+v: got count %d, want %d", p, page.Count, records)
+				}
+				got, in.Cursor = append(got, len(page.Items)), page.Next
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%+v: got pages of %v records, want %v", p, got, want)
+			}
+		}
+		return nil
+	}))
+}
