@@ -1,15 +1,13 @@
 package email
 
 import (
-	"encoding/base64"
-	"fmt"
-	"regexp"
 	"sort"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -44,7 +42,8 @@ func fitBody(text, html string) storedBody {
 	if bodyFits(b.text, b.html) {
 		return b
 	}
-	if b.html, b.images = extractImages(b.html); bodyFits(b.text, b.html) {
+	rest, images := mailparse.ExtractImages([]byte(b.html), nil)
+	if b.html, b.images = string(rest), images; bodyFits(b.text, b.html) {
 		return b
 	}
 	if shown := mailhtml.ToText(b.html); len(shown) > 2*len(text) { // the text is a stub, such as "View this email in a browser"
@@ -66,22 +65,4 @@ func withoutControls(s string) string {
 		}
 		return r
 	}, s)
-}
-
-var embeddedImage = regexp.MustCompile(` src="data:image/(png|jpeg|gif|webp);base64,([^"]*)"`)
-
-// extractImages moves up to maxAttachments embedded images out of sanitized HTML.
-func extractImages(html string) (string, []mail.Attachment) {
-	var rest strings.Builder
-	var images []mail.Attachment
-	done := 0
-	for _, at := range embeddedImage.FindAllStringSubmatchIndex(html, maxAttachments) {
-		format, encoded := html[at[2]:at[3]], html[at[4]:at[5]]
-		if data, err := base64.StdEncoding.DecodeString(encoded); err == nil {
-			images = append(images, mail.Attachment{Name: fmt.Sprintf("image-%d.%s", len(images)+1, format), Data: data})
-			rest.WriteString(html[done:at[0]])
-			done = at[1]
-		}
-	}
-	return rest.String() + html[done:], images
 }

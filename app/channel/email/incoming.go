@@ -65,7 +65,7 @@ func activityID(m *mailparse.Message, raw []byte) crm.RecordID {
 		h.Write(raw)
 	} else {
 		fmt.Fprintf(h, "%q %d", []string{m.ID, m.From.Address, joinAddresses(m.To), m.Subject, strings.TrimSpace(m.Text), strings.TrimSpace(m.HTML)}, m.Date.Unix())
-		for _, f := range m.Attachments {
+		for _, f := range slices.Concat(m.Attachments, m.Images) {
 			fmt.Fprintf(h, " %q %x", f.Name, sha256.Sum256(f.Data))
 		}
 	}
@@ -189,7 +189,7 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		notes = append(notes, "This email may be incomplete ("+m.Problem+"). The original is on the mail server.")
 		p.refusals = append(p.refusals, &crm.Error{Code: CodeUnparsed, Message: "it could not be read completely; compare the activity " + m.activity.String() + " with the original on the mail server"})
 	}
-	for i, f := range slices.Concat(m.Attachments, b.images) {
+	for i, f := range slices.Concat(m.Attachments, m.Images, b.images) {
 		attach(strconv.Itoa(i), f.Name, f.Data)
 	}
 	v["delivery_note"] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))

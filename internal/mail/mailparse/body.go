@@ -62,6 +62,9 @@ func (m *Message) readLeaf(p *enmime.Part, room *int) body {
 	}
 	data, name := m.decodeTransfer(p), p.FileName
 	isFile := p.Disposition == "attachment" || name != ""
+	if !isFile && contentType == "text/html" && len(data) > maxHTMLWithImages {
+		data, m.Images = ExtractImages(data, m.Images)
+	}
 	if !isFile && (contentType == "text/plain" || contentType == "text/html") {
 		if len(data) > min(*room, maxBodyBytes) {
 			m.report("the body is too long")

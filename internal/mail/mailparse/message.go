@@ -41,6 +41,8 @@ type Message struct {
 	// Attachments holds every part that is not the body, including inline images and attached messages. Data is
 	// never converted to another charset. A name has 1 to 200 bytes and no directory.
 	Attachments []mail.Attachment
+	// Images were moved out of long HTML, so that they do not count toward its limit; see [ExtractImages].
+	Images []mail.Attachment
 
 	AutoReply bool    // an automatic response other than a bounce, such as an out-of-office notice
 	Automated bool    // must not be answered automatically (RFC 3834): auto-replies, bounces, lists, no-reply senders
