@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -14,15 +15,20 @@ import (
 
 // This file logs who reads and sends messages: emails, letters, faxes, chats and form submissions.
 
-// The actions of an entry for a queued email or fax. Its first record is the activity.
+// The actions of an entry for a queued email or fax, or a scheduled report. Its first record is the activity or schedule.
 const (
 	ActionSend = "send"
 	// ActionSendElsewhere means that a recipient is neither a user nor the customer that the message is about.
 	ActionSendElsewhere = "send.elsewhere"
+	// ActionSendNewAddress means that only a recent edit by the sender makes a recipient a user or that customer.
+	ActionSendNewAddress = ActionSendElsewhere + ".new_address"
 )
+
+const newAddressAge = 7 * 24 * time.Hour
 
 var (
 	messageKinds = []string{"email", "letter", "fax", "chat", "web_form"}
+	mailFields   = []string{"mailbox", "delivery", "message_id"} // mark an email even if its kind was changed
 	// subjectLinks are the links from a message to what it is about. Each is named after its entity.
 	subjectLinks    = []string{"account", "contact", "lead", "case", "quote", "order", "invoice"}
 	recipientFields = []string{"recipients", "copies", "blind_copies", "number"}
@@ -48,7 +54,8 @@ func (s *auditState) addLinks(e *crm.Entity, r *crm.Record) {
 
 // addSubjects adds the records that an activity is about, if it is a message.
 func (s *auditState) addSubjects(e *crm.Entity, activity *crm.Record) {
-	if slices.Contains(messageKinds, valueOf(e, activity, "kind").Str()) {
+	isSet := func(field string) bool { return !valueOf(e, activity, field).IsNull() }
+	if slices.Contains(messageKinds, valueOf(e, activity, "kind").Str()) || slices.ContainsFunc(mailFields, isSet) {
 		s.addLinks(e, activity)
 	}
 }
@@ -60,7 +67,7 @@ func (v *Encoder) FieldsToRead(e *crm.Entity) []*crm.Field {
 	}
 	v.hasSubjects = true
 	fields := slices.Clone(v.Fields)
-	for _, name := range append([]string{"kind"}, subjectLinks...) {
+	for _, name := range slices.Concat([]string{"kind"}, mailFields, subjectLinks) {
 		if f := e.Field(name); f != nil && !slices.Contains(fields, f) {
 			fields = append(fields, f)
 		}
@@ -176,7 +183,11 @@ func (a *App) sendEntries(ctx context.Context, c Caller, schema *crm.Schema, ops
 			}
 			s := auditState{policy: AuditRead,
 				entry: audit.Entry{Time: a.Now(), Actor: c.Actor, Kind: KindSend, Route: string(c.Channel), Entity: e.Name}}
-			if s.entry.Action, err = sendAction(rd, e, r); err != nil {
+			var to []string
+			for _, field := range recipientFields {
+				to = append(to, addressesIn(valueOf(e, r, field))...)
+			}
+			if s.entry.Action, err = a.sendAction(rd, c.Actor, e, r, to); err != nil {
 				return err
 			}
 			s.add(e.Name, r.ID)
@@ -208,15 +219,22 @@ func (s *auditState) addPastLinks(rd *store.Reader, e *crm.Entity, draft *crm.Re
 }
 
 // sendAction classifies the recipients of a message, so that the log keeps this much without storing an address.
-func sendAction(rd *store.Reader, e *crm.Entity, message *crm.Record) (string, error) {
-	var unknown []string
-	for _, field := range recipientFields {
-		unknown = append(unknown, addressesIn(valueOf(e, message, field))...)
-	}
+func (a *App) sendAction(rd *store.Reader, sender string, e *crm.Entity, message *crm.Record, to []string) (string, error) {
+	unknown, unproven := slices.Clone(to), slices.Clone(to)
 	recognize := func(r *crm.Record) {
+		entity := rd.Schema().EntityByID(r.Entity)
+		isNew := func(field string) bool {
+			if valueOf(entity, r, field).IsNull() {
+				return false
+			}
+			s := r.Cell(entity.Field(field).ID).Stamp
+			return strings.EqualFold(s.Actor, sender) && a.Now().Sub(s.HLC.Time()) < newAddressAge
+		}
 		for _, field := range []string{"email", "fax"} {
-			known := valueOf(rd.Schema().EntityByID(r.Entity), r, field).Str()
-			unknown = slices.DeleteFunc(unknown, func(address string) bool { return strings.EqualFold(address, known) })
+			matches := func(address string) bool { return strings.EqualFold(address, valueOf(entity, r, field).Str()) }
+			if unknown = slices.DeleteFunc(unknown, matches); !isNew(field) && !isNew("account") {
+				unproven = slices.DeleteFunc(unproven, matches)
+			}
 		}
 	}
 	for _, link := range []string{"contact", "lead", "account"} {
@@ -231,7 +249,7 @@ func sendAction(rd *store.Reader, e *crm.Entity, message *crm.Record) (string, e
 		if people == nil || !slices.ContainsFunc(people.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{"email"}) }) {
 			continue
 		}
-		for _, address := range slices.Clone(unknown) {
+		for _, address := range slices.Clone(unproven) {
 			for r, err := range rd.Having(people, people.Field("email"), crm.EmailValue(address)) {
 				if err != nil {
 					return "", err
@@ -245,7 +263,43 @@ func sendAction(rd *store.Reader, e *crm.Entity, message *crm.Record) (string, e
 	if len(unknown) > 0 {
 		return ActionSendElsewhere, nil
 	}
+	if len(unproven) > 0 {
+		return ActionSendNewAddress, nil
+	}
 	return ActionSend, nil
+}
+
+// AuditScheduledExport is [Call.AuditExport] for the disclosed records, and also logs that a schedule emails them.
+func (c *Call) AuditScheduledExport(ctx context.Context, schedule *crm.Record, to []string) error {
+	send := c.auditEntry()
+	if err := c.AuditExport("", nil); err != nil || c.auditState.policy == 0 {
+		return err
+	}
+	_, err := c.App.cfg.Node.Read(ctx, Local, func(rd *store.Reader) (err error) {
+		e := rd.Schema().EntityByID(schedule.Entity)
+		send.Kind, send.Entity = KindSend, e.Name
+		send.Records = slices.Insert(send.Records, 0, audit.Record{Entity: e.Name, ID: schedule.ID})
+		send.Action, err = c.App.sendAction(rd, c.Actor, e, schedule, to)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return c.App.cfg.Audit.Write(send)
+}
+
+// ScheduledRecipients returns the recipients that a report schedule had at a time, or nil if its history starts later.
+func ScheduledRecipients(rd *store.Reader, e *crm.Entity, r *crm.Record, at time.Time) ([]string, error) {
+	past, err := rd.History(r)
+	for ; err == nil; r, past = r.BeforeLastChange(past[0]), past[1:] {
+		if to := valueOf(e, r, "to"); !to.IsNull() && !r.Cell(e.Field("to").ID).Stamp.HLC.Time().After(at) {
+			return addressesIn(to), nil
+		}
+		if len(past) == 0 {
+			break
+		}
+	}
+	return nil, err
 }
 
 func addressesIn(list crm.Value) (out []string) {

@@ -32,5 +32,12 @@ func TestAudit_CampaignAndWorkflowEmail(t *testing.T) {
 		c.send(campaign)
 		c.wantState(campaign, "completed", "", "sent:1")
 		c.hq.wantAudited(c.T, "send.campaign", campaign, contact, account)
+
+		c.hq.applyWorkflow(c.T, `{name: draft, entity: case, trigger: {type: created}, steps: [{type: create, entity: activity,
+  set: {kind: email, delivery: draft, subject: "{{ account.parent.name }}"}}]}`)
+		parent := c.create("account", api.Fields{"name": "Holding"})
+		must(c, c.patch("account", account, api.Fields{"parent": parent}))
+		awaitRuns(c.T, c.hq.api, "case", c.create("case", api.Fields{"subject": "Help", "account": account}), "draft done create")
+		c.hq.wantAudited(c.T, "send.workflow", parent)
 	})
 }

@@ -107,7 +107,7 @@ func auditEventOf(rd *app.Reader, f *audit.NumberedEntry) (api.AuditEvent, error
 	records := f.Records
 	switch {
 	case len(records) == 0:
-	case f.Kind == app.KindSend && f.Entity == "activity":
+	case f.Kind == app.KindSend && f.Entity != "":
 		err := addMessage(rd, &event, records[0].ID)
 		return event, err
 	case f.Kind == app.KindSend: // the campaign, or the record of the workflow
@@ -135,10 +135,12 @@ func auditEventOf(rd *app.Reader, f *audit.NumberedEntry) (api.AuditEvent, error
 	return event, nil
 }
 
-// addMessage adds the subject and the recipients of an email or fax to its event, even if it is in the recycle bin.
+// addMessage adds the subject and the recipients of an activity or a report schedule to its event, even if it is in the recycle bin.
 func addMessage(rd *app.Reader, event *api.AuditEvent, id crm.RecordID) error {
-	event.Activity, event.Count = id.String(), 1
-	e := rd.Schema().Entity("activity")
+	if event.Count = 1; event.Entity == "activity" {
+		event.Activity = id.String()
+	}
+	e := rd.Schema().Entity(event.Entity)
 	if e == nil {
 		return nil
 	}
@@ -147,7 +149,11 @@ func addMessage(rd *app.Reader, event *api.AuditEvent, id crm.RecordID) error {
 		return err
 	}
 	event.Records = []api.RecordRef{{ID: rd.Disclose(e.Name, id), Title: e.TitleOf(r)}}
-	event.Recipients, err = app.QueuedRecipients(rd.Reader, e, r)
+	if event.Activity != "" {
+		event.Recipients, err = app.QueuedRecipients(rd.Reader, e, r)
+	} else {
+		event.Recipients, err = app.ScheduledRecipients(rd.Reader, e, r, event.Time)
+	}
 	return err
 }
 

@@ -299,7 +299,7 @@ func (s *Service) composeEmails(ctx context.Context, sched schedule, baseURL str
 	if err != nil {
 		return nil, err
 	}
-	if err := call.AuditExport("", nil); err != nil {
+	if err := call.AuditScheduledExport(ctx, sched.record, sched.recipients); err != nil {
 		return nil, err
 	}
 	for _, to := range sched.recipients {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -132,7 +133,11 @@ func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 			err = startOver(x)
 			return queue.Result{Payload: queue.JSON(x.state)}, err
 		}
+		x.audit = a.Call.App.BeginSend(a.Call.Caller, "workflow")
 		until, err := x.execute(ctx, e.Plugins)
+		if err == nil && slices.ContainsFunc(req.Ops, setsDelivery) {
+			err = x.audit.AuditSend()
+		}
 		return queue.Result{Payload: queue.JSON(x.state), ContinueAt: until, Running: until.IsZero() && x.state.Step != ""}, err
 	})
 }

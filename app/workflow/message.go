@@ -115,6 +115,11 @@ func mention(x *execution, m message) error {
 	return nil
 }
 
+// setsDelivery reports whether op writes a draft or queues a message.
+func setsDelivery(op crm.Op) bool {
+	return op.Entity == catalog.Activity && !op.Draft().Value(catalog.ActivityDelivery).IsNull()
+}
+
 // A mailState is what is known about the email to one recipient.
 type mailState string
 

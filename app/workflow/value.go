@@ -130,10 +130,17 @@ func (s scope) disclose(e crm.EntityID, id crm.RecordID) {
 	}
 }
 
-func (s scope) linked(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	r, err := s.rd.Record(e, id)
+// An auditedView discloses the records that an expression reaches through links.
+type auditedView struct {
+	*store.Reader
+	scope scope
+}
+
+// Record implements [crm.View].
+func (v auditedView) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	r, err := v.Reader.Record(e, id)
 	if r != nil {
-		s.disclose(e, id)
+		v.scope.disclose(e, id)
 	}
 	return r, err
 }
@@ -143,8 +150,9 @@ func (p *program) scope(rd *store.Reader, r *crm.Record, now time.Time) scope {
 }
 
 func (s scope) evaluate(x *rule.Expr) (crm.Value, error) {
-	return x.Value(rule.Records{Now: s.record, Was: s.was, Linked: s.linked, UTCOffset: crm.UTCOffsetOf(s.now),
-		View: s.rd, Filter: app.FilterOptions(s.rd, s.now.Location())})
+	view := auditedView{s.rd, s}
+	return x.Value(rule.Records{Now: s.record, Was: s.was, Linked: view.Record, UTCOffset: crm.UTCOffsetOf(s.now),
+		View: view, Filter: app.FilterOptions(s.rd, s.now.Location())})
 }
 
 // holds evaluates a condition. A nil condition is true.

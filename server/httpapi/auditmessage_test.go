@@ -40,7 +40,8 @@ func TestAudit_ReadingEmailIsReadingTheCustomer(t *testing.T) {
 	m.create(t, "system", "permission", `{"role":"intern","entity":"activity","read":"all","export":"all","hidden":["contact"]}`)
 	m.create(t, "system", "permission", `{"role":"intern","entity":"account","read":"all"}`)
 	m.create(t, "system", "user", `{"name":"Ivo","email":"ivo@example.com","roles":["intern"],"site":"lisbon"}`)
-	for _, actor := range []string{"system", "ivo@example.com"} {
+	for actor, change := range map[string]string{"system": `{"kind":"note","message_id":"1@example.com"}`, "ivo@example.com": `{"kind":"email","message_id":null}`} {
+		m.do(t, "system", "PATCH", "/api/v1/activity/"+email, change, 200)
 		for _, path := range []string{"emails/" + email, "activity/" + email, "activity/" + email + "/history", "activity?fields=body",
 			"search?q=Quokka", "export?entity=activity&fields=body", "reports?entity=activity&group=subject"} {
 			events := startAudit(t, m)
@@ -105,6 +106,11 @@ func TestAudit_ShowsWhoSentAnInvoiceElsewhere(t *testing.T) {
 		m.do(t, letterWriter, "POST", "/api/v1/emails/"+id+"/send", "", 200)
 		wantLast(app.ActionSend, id, bcc)
 	}
+
+	m.create(t, letterWriter, "contact", `{"last_name":"Me","email":"me@outside.example","account":%q}`, account)
+	own := draft("me@outside.example")
+	m.do(t, letterWriter, "POST", "/api/v1/emails/"+own+"/send", "", 200)
+	wantLast(app.ActionSendNewAddress, own, "me@outside.example")
 
 	// The sender unlinks the invoice, avoids the email routes, and then changes and deletes the email.
 	id := draft("home@outside.example")

@@ -22,6 +22,7 @@ func TestSchedule(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	s := newTestServer(t, func(c *setup) {
+		c.Core.Audit = openAudit(t, t.TempDir())
 		c.Core.Self, c.Core.Mail = testNodeID, app.MailConfig{Provider: sender, WebAddress: "https://lisbon.example.com"}
 	})
 	s.addMasters()
@@ -66,6 +67,11 @@ func TestSchedule(t *testing.T) {
 	}
 	sender.Server = sink.Addr
 	wantSent(0, 2)
+
+	s.advance(time.Hour)
+	s.run(t, scenario{name: "change", method: "PATCH", path: "/api/v1/report_schedule/" + page.Items[0].ID, body: `{"to":"eva@example.com"}`, status: 200})
+	s.run(t, scenario{name: "audit", method: "GET", path: "/api/v1/audit?action=send.elsewhere", status: 200,
+		want: []string{`"recipients":["ana@example.com","rui@example.com"]`}})
 }
 
 // newMailServer starts a server with the admins Ana and Rui. sendNextDay advances the clock by one day and

@@ -21,7 +21,7 @@ export function describeEvent(event: AuditEvent, entities: Entity[]): string {
     case "export":
       return i18n.t("exported {what}", { what: subject });
     case "send":
-      if (!event.activity) return i18n.t("sent email for {what}", { what: subject });
+      if (!event.activity && !event.recipients) return i18n.t("sent email for {what}", { what: subject });
       return event.recipients
         ? i18n.t("sent {what} to {recipients}", { what: subject, recipients: event.recipients.join(", ") })
         : i18n.t("sent a message whose recipients are not available");
