@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -16,9 +17,10 @@ import (
 )
 
 const (
-	callTimeout = 2 * time.Second
-	maxFound    = 1000 // records in the answer to a query
-	maxRows     = 100  // in a panel
+	callTimeout   = 2 * time.Second
+	maxFound      = 1000    // records in the answer to a query
+	maxFoundBytes = 4 << 20 // of those records, as JSON
+	maxRows       = 100     // in a panel
 )
 
 // A call is one run of a plug-in's handler. It enforces the permissions of both the manifest and the actor.
@@ -147,47 +149,62 @@ func (c call) answer(message []byte) ([]byte, error) {
 	if err := decodeJSON(message, &q); err != nil {
 		return nil, invalidOutput(err)
 	}
-	found, err := c.find(q)
-	if err != nil {
+	var result queryResult
+	if err := c.find(q, func(r *crm.Record) error { return result.add(c.visible(r)) }); err != nil {
 		return nil, err
 	}
-	if len(found) > maxFound {
-		return nil, failuref("its query matches more than %d records", maxFound)
-	}
-	out := make([]values, len(found))
-	for i, r := range found {
-		out[i] = c.visible(r)
-	}
-	return json.Marshal(out)
+	return result.encode(), nil
 }
 
-func (c call) find(q query) ([]*crm.Record, error) {
+// A queryResult encodes each record when it is found, so that a query stops reading at its limits.
+type queryResult struct {
+	records [][]byte
+	size    int
+}
+
+func (r *queryResult) add(record values) error {
+	b, err := json.Marshal(record)
+	r.records, r.size = append(r.records, b), r.size+len(b)
+	switch {
+	case len(r.records) > maxFound:
+		return failuref("its query matches more than %d records", maxFound)
+	case r.size > maxFoundBytes:
+		return failuref("its query returns more than %d MiB", maxFoundBytes>>20)
+	}
+	return err
+}
+
+func (r *queryResult) encode() []byte {
+	return slices.Concat([]byte("["), bytes.Join(r.records, []byte(",")), []byte("]"))
+}
+
+func (c call) find(q query, visit func(*crm.Record) error) error {
 	if p, ok := c.plugin.Permissions[q.Entity]; !ok || q.Field != "id" && !slices.Contains(readable(p), q.Field) {
-		return nil, failuref("it has no permission to read %.64s.%.64s", q.Entity, q.Field)
+		return failuref("it has no permission to read %.64s.%.64s", q.Entity, q.Field)
 	}
 	e := c.rd.Schema().Entity(q.Entity)
 	if e == nil || q.Value == "" {
-		return nil, nil
+		return nil
 	}
 	if q.Field == "id" {
 		r, err := c.byID(e, q.Value)
-		if r == nil {
-			return nil, err
+		if r == nil || err != nil {
+			return err
 		}
-		return []*crm.Record{r}, err
+		return visit(r)
 	}
 	f := e.Field(q.Field)
 	switch {
 	case f == nil: // hidden from the actor
-		return nil, nil
+		return nil
 	case !f.Indexed && !f.Unique && f.Kind != crm.Link, f.Kind.Opaque(), f.Kind == crm.Choices, f.Kind == crm.Address:
-		return nil, failuref("it queried %s.%s, which is not a link or an indexed field with a single value", e.Name, f.Name)
+		return failuref("it queried %s.%s, which is not a link or an indexed field with a single value", e.Name, f.Name)
 	}
 	v, err := f.ParseText(q.Value)
 	if err != nil {
-		return nil, invalidOutput(err)
+		return invalidOutput(err)
 	}
-	return c.having(e, f, v, maxFound)
+	return c.having(e, f, v, visit)
 }
 
 func (c call) byID(e *crm.Entity, text string) (*crm.Record, error) {

@@ -119,21 +119,22 @@ func (d *draft) record(e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
 	return r, err
 }
 
-// having returns the records in which the draft leaves an indexed field with the value. It stops reading when it has
-// more than limit.
-func (d *draft) having(e *crm.Entity, f *crm.Field, v crm.Value, limit int) (out []*crm.Record, err error) {
+// having calls visit with each record in which the draft leaves an indexed field with the value, until visit fails.
+func (d *draft) having(e *crm.Entity, f *crm.Field, v crm.Value, visit func(*crm.Record) error) error {
 	for r, err := range d.rd.Having(e, f, v) {
-		if err != nil || len(out) > limit {
-			return out, err
+		if err == nil && d.byRef[r.Ref()] == nil {
+			err = visit(r)
 		}
-		if d.byRef[r.Ref()] == nil {
-			out = append(out, r)
+		if err != nil {
+			return err
 		}
 	}
 	for _, c := range d.changes {
 		if r := c.after; r.Entity == e.ID && !r.Deleted && f.EqualityKey(r.Value(f.ID)) == f.EqualityKey(v) {
-			out = append(out, r)
+			if err := visit(r); err != nil {
+				return err
+			}
 		}
 	}
-	return out, nil
+	return nil
 }
