@@ -207,7 +207,7 @@ func (n *Node) open() error {
 		n.background = crashloop.Open(crashloop.Config{Path: n.settings.Path("crashes"), Trials: n.env.Trials, Now: n.env.Now,
 			Logger: n.log(), Alert: func(code crm.Code, message string) { n.app.RaiseAlert(code, message) }})
 		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Versions: versions,
-			Interpret: n.env.InterpretPlugins, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
+			Interpret: n.env.InterpretPlugins, Hosted: n.env.Hosted, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
 		n.workflows.Plugins = n.plugins
 		n.registry.MustRegister(n.plugins.Metrics())
 		n.app = app.New(n.appConfig())

@@ -10,6 +10,7 @@ import (
 // A moduleCache holds compiled modules by the hash of their package.
 type moduleCache struct {
 	engine sandbox.Engine
+	group  *sandbox.Group
 
 	mu     sync.Mutex // guards byHash and the users of each module
 	byHash map[string]*cachedModule
@@ -36,7 +37,7 @@ func (c *moduleCache) acquire(hash string, load func() ([]byte, error)) (*cached
 	m := c.byHash[hash]
 	if m == nil {
 		source := func(w io.Writer) error { return unpack(w, pkg, moduleFile, maxModule) }
-		m = &cachedModule{Module: sandbox.New(source, c.engine)}
+		m = &cachedModule{Module: c.group.New(source, c.engine)}
 		c.byHash[hash] = m
 	}
 	m.users++

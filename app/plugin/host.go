@@ -29,12 +29,16 @@ import (
 // preloadInterval is how often a node looks for modules to compile. A subscription would add work to every edit.
 const preloadInterval = time.Second
 
-// Config holds the dependencies of a Host. All but Versions are required.
+// maxHostedMemory limits the processes of all plug-ins of a hosted organization, in bytes.
+const maxHostedMemory = 300 << 20
+
+// Config holds the dependencies of a Host. Versions, Interpret and Hosted are optional.
 type Config struct {
 	Node      app.Node // only read
 	Blobs     *blobsync.Replicator
 	Versions  *Versions // nil at a master, which runs only the version in the record
 	Interpret bool      // use the interpreter even if the compiler is available
+	Hosted    bool      // other organizations share the machine, so maxHostedMemory applies
 	Logger    *slog.Logger
 	Now       func() time.Time
 	Rand      io.Reader
@@ -56,7 +60,11 @@ func NewHost(cfg Config) *Host {
 	if cfg.Interpret {
 		engine = sandbox.Interpreter
 	}
-	return &Host{cfg: cfg, modules: moduleCache{engine: engine, byHash: map[string]*cachedModule{}},
+	group := new(sandbox.Group)
+	if cfg.Hosted {
+		group.MaxMemory = maxHostedMemory
+	}
+	return &Host{cfg: cfg, modules: moduleCache{engine: engine, group: group, byHash: map[string]*cachedModule{}},
 		installing: make(chan struct{}, 1),
 		calls:      meter.InitSeries(meter.Counters("plugin_calls_total", "Calls of plug-in hooks, actions and panels, by result.", "result"), "ok", "rejected", "failed")}
 }
@@ -101,9 +109,7 @@ func (h *Host) preload(ctx context.Context) {
 		h.modules.closeUnused()
 	}
 	for _, m := range enabled {
-		if ctx.Err() == nil {
-			_ = m.Load(ctx)
-		}
+		m.Preload(ctx)
 		h.modules.release(m)
 	}
 }

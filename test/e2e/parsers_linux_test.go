@@ -123,7 +123,8 @@ func monitorMemory(ctx context.Context, t *testing.T, h *Host) (peak int) {
 		processes, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
 		for _, dir := range processes {
 			if child := filepath.Base(dir); processStatus(child, "PPid") == h.PID() && processStatus(child, "Threads") > 1 {
-				total += processStatus(child, "VmRSS") // until exec, a child has one thread and its parent's memory
+				// Until exec, a child has one thread and its parent's memory. Afterward, they share the pages of the binary.
+				total += processStatus(child, "RssAnon")
 			}
 		}
 		peak = max(peak, total>>10, processStatus(pid, "VmHWM")>>10)

@@ -39,6 +39,15 @@ func TestParsers_Plugins(t *testing.T) {
 		installed := install(manifest+hook, wasmtest.Module(wasmtest.GetSize+wasmtest.CallSelf, ""))(t, org)
 		return copiesAtOnce(8, postJSON("lead", api.Fields{"last_name": "Roy"}))(t, org) + installed
 	}
+	many := func(t *testing.T, org parserTarget) string {
+		const hook = "version: 1.0.0\npermissions: {contact: {}}\nhooks: [{entity: contact, events: [create]}]"
+		for i := range 19 { // with the one above, the most that an organization can have
+			if got := install(fmt.Sprintf("name: p%d\n%s", i, hook), wasmtest.Retain(31))(t, org); !strings.Contains(got, `"enabled":true`) {
+				return got
+			}
+		}
+		return postJSON("contact", api.Fields{"last_name": "Roy"})(t, org)
+	}
 	aliases := "a: &a " + rep("x", 20_000) + "\nb: &b [" + rep("*a,", 2000) + "]\nc: [" + rep("*b,", 40) + "]"
 	runParserCases(t, nil, append(cases, []parserCase{
 		{"WebAssembly, 5 packages at once", allAtOnce(together...), "^(.*" + memoryLimit + ".*\n){5}$"},
@@ -47,6 +56,7 @@ func TestParsers_Plugins(t *testing.T) {
 		{"ZIP directory", postFile("plugins", zipOf(t, deepFiles(60))), "not a plug-in package"},
 		{"YAML aliases", install(aliases, nil), "expands to more than"},
 		{"YAML equal keys", postJSON("workflows", api.Fields{"yaml": "{" + rep("a,", 30_000) + "}"}), "already defined"},
+		{"WebAssembly, 19 plug-ins that keep memory", many, `"last_name":"Roy"`},
 	}...))
 }
 

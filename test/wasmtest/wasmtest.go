@@ -62,6 +62,13 @@ func Reply(response string) []byte {
 	return Module(Const(0)+Const(len(response))+CallOutput, response)
 }
 
+// Retain returns a module that accepts every call. Each instance fills and keeps the given memory.
+func Retain(mib int) []byte {
+	const memorySize, fill = "\x3f\x00", "\xfc\x0b\x00"
+	growOnce := memorySize + Const(4) + Equal + If + Const(mib*16) + GrowMemory + setSize + End
+	return Module(growOnce+Const(2)+Const(1)+Const(mib<<20)+fill+Const(0)+Const(2)+CallOutput, "{}")
+}
+
 // Echo returns a module that rejects every call. Its message is the answer to the query, or the request if query is
 // empty, with single instead of double quotes.
 func Echo(query string) []byte {

@@ -79,7 +79,7 @@ func (c *child) serve(requests <-chan request) {
 		if err != nil && !ok {
 			failure = &Failure{Cause: fmt.Sprintf("%.300v", err)}
 		}
-		c.send(reply{Slot: req.Slot, Data: output, Failure: failure})
+		c.send(reply{Slot: req.Slot, Data: output, Failure: failure, Memory: newMemoryGauge().bytes()})
 		if err != nil {
 			debug.FreeOSMemory() // that of the discarded instance
 		}

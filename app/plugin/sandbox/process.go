@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"encoding/gob"
 	"fmt"
 	"os"
@@ -28,11 +29,14 @@ type reply struct {
 	Data    []byte
 	IsQuery bool
 	Failure *Failure
+	Memory  int // bytes that the child uses; 0 in a query
 }
 
 // A process is the node's side of a child process. The callers take turns reading the replies.
 type process struct {
-	cmd *exec.Cmd
+	cmd            *exec.Cmd
+	module         *Module
+	reportedMemory atomic.Int64 // from the last result
 
 	writing  sync.Mutex
 	requests *gob.Encoder
@@ -52,7 +56,7 @@ var (
 )
 
 // startProcess starts this binary as a child process, without the node's environment. The caller must stop it.
-func startProcess() (*process, error) {
+func startProcess(m *Module) (*process, error) {
 	binary, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -69,7 +73,8 @@ func startProcess() (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, requests: gob.NewEncoder(stdin), replies: gob.NewDecoder(stdout), reading: make(chan struct{}, 1)}
+	p := &process{cmd: cmd, module: m, requests: gob.NewEncoder(stdin), replies: gob.NewDecoder(stdout),
+		reading: make(chan struct{}, 1)}
 	for slot := range p.unread {
 		p.unread[slot] = make(chan reply, 1)
 	}
@@ -86,6 +91,11 @@ func (p *process) stop(cause *Failure) *Failure {
 		p.failure.Store(cause)
 	})
 	return p.failure.Load()
+}
+
+// memory returns the bytes that the process uses, or what it last reported if the node cannot measure that.
+func (p *process) memory() int {
+	return cmp.Or(residentBytes(p.cmd.Process.Pid), int(p.reportedMemory.Load()))
 }
 
 // Write sends the next part of the module.
@@ -109,6 +119,7 @@ func (p *process) watch(timeout time.Duration, done <-chan struct{}) {
 			if residentBytes(p.cmd.Process.Pid) > maxProcessMemory {
 				p.stop(errProcessMemory)
 			}
+			p.module.group.enforceLimit(p)
 		}
 	}
 }
@@ -126,6 +137,10 @@ func (p *process) send(req request, timeout time.Duration) reply {
 	for err == nil {
 		select {
 		case r := <-p.unread[req.Slot]:
+			if !r.IsQuery {
+				p.reportedMemory.Store(int64(r.Memory))
+			}
+			p.module.group.enforceLimit(p)
 			return r
 		case p.reading <- struct{}{}:
 			if len(p.unread[req.Slot]) == 0 {

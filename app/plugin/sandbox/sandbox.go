@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"sync/atomic"
 	"time"
 )
 
@@ -67,6 +68,10 @@ type Module struct {
 	engine Engine
 	slots  chan int // the free ones
 
+	group      *Group
+	users      int // running calls and loads
+	wasEvicted atomic.Bool
+
 	loading  chan struct{} // has an element while a caller uses the fields below
 	process  *process      // nil until the module has been loaded
 	loadErr  error
@@ -74,8 +79,9 @@ type Module struct {
 }
 
 // New returns a Module that is not loaded yet. source writes its binary. The caller must close the Module.
-func New(source func(io.Writer) error, engine Engine) *Module {
-	m := &Module{source: source, engine: engine, slots: make(chan int, maxRunning), loading: make(chan struct{}, 1)}
+func (g *Group) New(source func(io.Writer) error, engine Engine) *Module {
+	m := &Module{source: source, engine: engine, group: g,
+		slots: make(chan int, maxRunning), loading: make(chan struct{}, 1)}
 	for slot := range maxRunning {
 		m.slots <- slot
 	}
@@ -85,8 +91,17 @@ func New(source func(io.Writer) error, engine Engine) *Module {
 // Load compiles the module and starts an instance, unless it is loaded. That can take seconds. The error is the cause
 // of ctx, or says why the module cannot be loaded.
 func (m *Module) Load(ctx context.Context) error {
+	defer m.group.use(m)()
 	_, err := m.runningProcess(ctx)
 	return err
+}
+
+// Preload is like Load, but leaves errors to the next call. It skips a module that has been evicted, which would only
+// evict another.
+func (m *Module) Preload(ctx context.Context) {
+	if ctx.Err() == nil && !m.wasEvicted.Load() {
+		_ = m.Load(ctx)
+	}
 }
 
 func (m *Module) runningProcess(ctx context.Context) (*process, error) {
@@ -99,19 +114,21 @@ func (m *Module) runningProcess(ctx context.Context) (*process, error) {
 	if m.process != nil && m.process.failure.Load() == nil || time.Now().Before(m.reloadAt) {
 		return m.process, m.loadErr
 	}
-	if m.process, m.loadErr = m.load(ctx); m.loadErr != nil && ctx.Err() == nil {
+	if m.process, m.loadErr = m.load(ctx); m.loadErr != nil && m.loadErr != errEvicted && ctx.Err() == nil {
 		m.reloadAt = time.Now().Add(reloadDelay)
 	}
 	return m.process, m.loadErr
 }
 
 func (m *Module) load(ctx context.Context) (*process, error) {
-	p, err := startProcess()
+	p, err := startProcess(m)
 	if err != nil {
 		return nil, fmt.Errorf("start its process: %w", err)
 	}
 	if err := m.source(p); err != nil {
-		p.stop(errExited)
+		if p.stop(errExited) == errEvicted {
+			err = errEvicted
+		}
 		return nil, err
 	}
 	keepRunning := context.AfterFunc(ctx, func() { p.stop(errExited) })
@@ -152,6 +169,7 @@ func (m *Module) Call(ctx context.Context, c Call) ([]byte, error) {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+	defer m.group.use(m)()
 	p, err := m.runningProcess(ctx)
 	switch {
 	case ctx.Err() != nil:

@@ -15,7 +15,7 @@ import (
 )
 
 func moduleOf(t *testing.T, wasm []byte, engine Engine) *Module {
-	m := New(func(dst io.Writer) error { _, err := dst.Write(wasm); return err }, engine)
+	m := new(Group).New(func(dst io.Writer) error { _, err := dst.Write(wasm); return err }, engine)
 	t.Cleanup(m.Close)
 	return m
 }
@@ -99,7 +99,7 @@ func TestLoad_LimitsMemory(t *testing.T) {
 
 func TestLoad_EndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	m := New(func(dst io.Writer) error { cancel(); _, err := dst.Write(w.Reply("{}")); return err }, Interpreter)
+	m := new(Group).New(func(dst io.Writer) error { cancel(); _, err := dst.Write(w.Reply("{}")); return err }, Interpreter)
 	defer m.Close()
 	if err := m.Load(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the context's error", err)
@@ -143,6 +143,48 @@ func TestCall_ConcurrentCallsGetTheirOwnAnswers(t *testing.T) {
 		})
 	}
 	calls.Wait()
+}
+
+// retaining returns a module that keeps 25 MiB for each actor.
+func retaining(t *testing.T, g *Group) *Module {
+	m := g.New(func(dst io.Writer) error { _, err := dst.Write(w.Retain(25)); return err }, Interpreter)
+	t.Cleanup(m.Close)
+	return m
+}
+
+func TestGroup_EvictsIdleProcesses(t *testing.T) {
+	g := &Group{MaxMemory: 100 << 20}
+	var modules []*Module
+	for range 5 {
+		modules = append(modules, retaining(t, g))
+	}
+	for i := range 2 * len(modules) {
+		if _, err := modules[i%len(modules)].Call(t.Context(), Call{Timeout: time.Minute}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	running := 0
+	for _, m := range modules {
+		if m.Preload(t.Context()); m.process.failure.Load() == nil {
+			running++
+		}
+	}
+	if running < 1 || running > 3 {
+		t.Errorf("%d processes are running, want 1 to 3", running)
+	}
+}
+
+func TestGroup_EvictsABusyProcessIfNoneIsIdle(t *testing.T) {
+	m := retaining(t, &Group{MaxMemory: 100 << 20})
+	for actor := 0; actor < 4 && !m.wasEvicted.Load(); actor++ {
+		_, err := m.Call(t.Context(), Call{Actor: fmt.Sprint(actor), Timeout: time.Minute})
+		if err != nil && err != errEvicted {
+			t.Fatal(err)
+		}
+	}
+	if got := m.process.failure.Load(); got != errEvicted {
+		t.Errorf("got %v, want %v", got, errEvicted)
+	}
 }
 
 func FuzzModule(f *testing.F) {
