@@ -130,7 +130,7 @@ func checkModule(ctx context.Context, m *cachedModule) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, errors.New("it exceeded the time limit of "+checkTimeout.String()))
 	defer cancel()
-	return m.Load(ctx)
+	return m.Check(ctx)
 }
 
 func readPackage(r io.Reader) (pkg []byte, m manifest, err error) {

@@ -15,6 +15,7 @@ const (
 	End        = "\x0b"
 	Continue   = "\x0c\x00"
 	ContinueIf = "\x0d\x00"
+	Drop       = "\x1a"
 	GetSize    = "\x20\x00" // the entry point's parameter
 	setSize    = "\x21\x00"
 	Load8      = "\x2d\x00\x00"

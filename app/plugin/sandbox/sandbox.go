@@ -96,6 +96,19 @@ func (m *Module) Load(ctx context.Context) error {
 	return err
 }
 
+// Check is like Load, and also tries the interpreter, which other nodes may use and which can need more memory.
+func (m *Module) Check(ctx context.Context) error {
+	if err := m.Load(ctx); err != nil || m.engine == Interpreter {
+		return err
+	}
+	interpreted := m.group.New(m.source, Interpreter)
+	defer interpreted.Close()
+	if err := interpreted.Load(ctx); err != nil {
+		return fmt.Errorf("with the interpreter, %w", err)
+	}
+	return nil
+}
+
 // Preload is like Load, but leaves errors to the next call. It skips a module that has been evicted, which would only
 // evict another.
 func (m *Module) Preload(ctx context.Context) {

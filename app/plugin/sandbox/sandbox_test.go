@@ -97,6 +97,20 @@ func TestLoad_LimitsMemory(t *testing.T) {
 	}
 }
 
+func TestCheck_AlsoTriesTheInterpreter(t *testing.T) {
+	if FastestEngine() != Compiler {
+		t.Skip("needs the compiler")
+	}
+	if err := moduleOf(t, w.Reply("{}"), Compiler).Check(t.Context()); err != nil {
+		t.Error(err)
+	}
+	// The compiler generates no code for these instructions.
+	m := compile(t, w.Module(strings.Repeat(w.GetSize+w.Drop, 2_000_000), ""), Compiler)
+	if err := m.Check(t.Context()); !errors.Is(err, errProcessMemory) {
+		t.Errorf("got %v, want %v", err, errProcessMemory)
+	}
+}
+
 func TestLoad_EndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	m := new(Group).New(func(dst io.Writer) error { cancel(); _, err := dst.Write(w.Reply("{}")); return err }, Interpreter)
