@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -176,6 +177,20 @@ func TestTable_CancellationEndsTheSearchForARow(t *testing.T) {
 		must(t, err)
 		if _, err := table.next(); !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: got %v, want the context's error", name, err)
+		}
+	}
+}
+
+func TestWorkbook_ALargeOneDoesNotBlockAnotherOrganization(t *testing.T) {
+	file := workbookOf(t, "", "", strings.Repeat("<si/>", largeSharedStrings/sharedStringOverhead+1), nameHeaderXML)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for _, limiter := range []Limiter{NewLimiter(), NewLimiter()} {
+		table, err := openWorkbook(ctx, "a.xlsx", strings.NewReader(file), fileOptions{limiter: limiter})
+		must(t, err)
+		t.Cleanup(func() { must(t, table.release()) })
+		if len(limiter) < cap(limiter) {
+			t.Error("the organization can open a second large workbook")
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 type File struct {
 	Name       string
 	Open       func() (io.ReadCloser, error)
+	Limiter    Limiter // of the organization; files without one share a default
 	Fixes      Fixes
 	UploadedAt time.Time // the present, for two-digit years and dates that must not be in the future
 	MaxRows    int       // maximum number of rows to analyze; 0 analyzes all
@@ -172,7 +173,7 @@ func (p *Plan) open(ctx context.Context) (*fileTable, func() error, error) {
 
 func (p *Plan) fileOptions() fileOptions {
 	return fileOptions{csvOptions: csvOptions{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site,
-		reopen: p.file.Open, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
+		reopen: p.file.Open, limiter: p.file.Limiter, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
 }
 
 // FailedRowColumns returns the original columns to copy into a file of failed rows. It omits generated

@@ -134,6 +134,7 @@ type fileOptions struct {
 	site string         // the importing site
 
 	reopen  func() (io.ReadCloser, error) // reads a large workbook again
+	limiter Limiter
 	fixes   Fixes
 	maxRows int // maximum number of rows to analyze; 0 analyzes all
 }
@@ -160,7 +161,7 @@ func openTable(ctx context.Context, name, entity string, r io.Reader, opts fileO
 	r = buffered
 	switch fileKind {
 	case kindWorkbook:
-		return openWorkbook(ctx, name, r, opts.reopen)
+		return openWorkbook(ctx, name, r, opts)
 	case kindCSV:
 		s, err := openCSV(name, r, opts.csvOptions)
 		if err != nil {

@@ -41,12 +41,8 @@ const (
 	maxTextRatio        = 10       // of the text in all rows to the limit on unpacked bytes
 )
 
-// largeSharedStrings is the memory for shared strings above which a workbook needs largeWorkbook.
+// largeSharedStrings is the memory for shared strings above which a workbook waits for its Limiter.
 const largeSharedStrings = 8 << 20
-
-// largeWorkbook has an element while a workbook with many shared strings is open. All organizations of a host share it,
-// as they share its memory.
-var largeWorkbook = make(chan struct{}, 1)
 
 // maxRowNumber is the highest row number that is used as a line number. With the rows that can follow it in
 // maxSheetXML, line numbers stay within an int32.
@@ -65,7 +61,8 @@ type workbook struct {
 	ctx          context.Context // ends reading
 	name         string
 	file         *randomAccess
-	isLarge      bool                 // it holds largeWorkbook
+	limiter      Limiter
+	isLarge      bool                 // it has acquired limiter
 	parts        map[string]*zip.File // by path in lower case
 	date1904     bool
 	uncalculated bool            // the program that wrote the file did not calculate its formulas
@@ -82,12 +79,15 @@ type workbook struct {
 
 // openWorkbook reads the first visible sheet of a workbook. See numberFormat.text for the text of numbers
 // and dates.
-func openWorkbook(ctx context.Context, name string, r io.Reader, reopen func() (io.ReadCloser, error)) (*fileTable, error) {
-	file, err := newRandomAccess(r, maxCompressed+1, reopen)
+func openWorkbook(ctx context.Context, name string, r io.Reader, opts fileOptions) (*fileTable, error) {
+	file, err := newRandomAccess(r, maxCompressed+1, opts.reopen)
 	if err != nil {
 		return nil, readError("read", name, err)
 	}
-	w := &workbook{ctx: ctx, name: name, file: file, parts: map[string]*zip.File{}}
+	w := &workbook{ctx: ctx, name: name, file: file, limiter: opts.limiter, parts: map[string]*zip.File{}}
+	if w.limiter == nil {
+		w.limiter = defaultLimiter
+	}
 	if err := w.open(); err != nil {
 		return nil, w.unreadable(errors.Join(err, w.close()))
 	}
@@ -116,7 +116,7 @@ func (w *workbook) close() error {
 	if w.isLarge {
 		w.shared, w.isLarge = nil, false
 		debug.FreeOSMemory() // or the heap would grow to a multiple of the strings before the next collection
-		<-largeWorkbook
+		w.limiter.release()
 	}
 	return w.file.close()
 }
@@ -309,12 +309,10 @@ func (w *workbook) readSharedStrings(part string) error {
 			return sizeError("it has more than %d MiB of distinct text", maxSharedStrings)
 		}
 		if size > largeSharedStrings && !w.isLarge {
-			select {
-			case largeWorkbook <- struct{}{}:
-				w.isLarge = true
-			case <-w.ctx.Done():
-				return w.ctx.Err()
+			if err := w.limiter.acquire(w.ctx); err != nil {
+				return err
 			}
+			w.isLarge = true
 		}
 		w.shared = append(w.shared, text)
 	}

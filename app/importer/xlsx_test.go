@@ -185,7 +185,7 @@ func TestWorkbook_TooLarge(t *testing.T) {
 			must(t, err)
 		}
 		must(t, z.Close())
-		if _, err := openWorkbook(t.Context(), "a.xlsx", &b, nil); crm.CodeOf(err) != crm.CodeTooLarge {
+		if _, err := openWorkbook(t.Context(), "a.xlsx", &b, fileOptions{}); crm.CodeOf(err) != crm.CodeTooLarge {
 			t.Errorf("%s: got %v, want code too_large", large, err)
 		}
 	}

@@ -51,6 +51,7 @@ type Jobs struct {
 	wake        chan struct{} // signaled when a job may be ready to run
 	cluster     *cluster      // nil at a branch
 	durations   *prometheus.HistogramVec
+	workbooks   importer.Limiter
 
 	filesMu sync.Mutex // held while the running job or Purge writes job files; lock before mu
 
@@ -128,7 +129,8 @@ func Open(c Config) (*Jobs, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), wake: make(chan struct{}, 1), nextID: 1, locked: map[int]bool{}, reservations: map[*reservation]bool{}, stateChanged: make(chan struct{})}
+	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), workbooks: importer.NewLimiter(),
+		wake: make(chan struct{}, 1), nextID: 1, locked: map[int]bool{}, reservations: map[*reservation]bool{}, stateChanged: make(chan struct{})}
 	if c.Masters != nil {
 		j.cluster = newCluster(j)
 	}
@@ -280,7 +282,8 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 	if err != nil {
 		return nil, node, err
 	}
-	file := importer.File{Name: name, UploadedAt: uploadedAt, Fixes: fixes, MaxRows: maxRows, Open: func() (io.ReadCloser, error) { return j.openUpload(upload) }}
+	file := importer.File{Name: name, UploadedAt: uploadedAt, Fixes: fixes, MaxRows: maxRows, Limiter: j.workbooks,
+		Open: func() (io.ReadCloser, error) { return j.openUpload(upload) }}
 	var schema *crm.Schema
 	if _, err := node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		schema = rd.Schema()
