@@ -1,7 +1,6 @@
 package privacy
 
 import (
-	"archive/zip"
 	"bufio"
 	"cmp"
 	"context"
@@ -23,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/bounded"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -95,11 +95,14 @@ type fileSearch struct {
 // search reads plain text, and the text in ZIP archives, which include office documents. It returns an error if it could
 // not read everything.
 func (s *fileSearch) search(content io.ReaderAt, size int64) error {
-	archive, err := zip.NewReader(content, size)
+	entries, err := bounded.ZIPFiles(content, size)
+	if errors.Is(err, bounded.ErrDirectory) {
+		return err
+	}
 	if err != nil {
 		return s.searchText(io.NewSectionReader(content, 0, size))
 	}
-	for _, entry := range archive.File {
+	for _, entry := range entries {
 		r, entryErr := entry.Open()
 		if entryErr == nil {
 			entryErr = errors.Join(s.searchText(r), r.Close())
