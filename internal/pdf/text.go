@@ -34,11 +34,12 @@ func (s Style) Em() float64 { return s.Points * 25.4 / 72 }
 // Other text is shaped here and drawn as outlines, under an invisible copy that readers can search and select.
 type Document struct {
 	*fpdf.Fpdf
-	operations int // texts and glyphs drawn so far
-	builtin    map[Weight]*font.Face
-	fallbacks  Fonts
-	faces      map[*font.Font]*font.Face // of the fallbacks used so far
-	Missing    map[rune]bool             // characters that were drawn as a box
+	MaxOperations int // limit on operations; New sets a default
+	operations    int // texts and glyphs drawn so far
+	builtin       map[Weight]*font.Face
+	fallbacks     Fonts
+	faces         map[*font.Font]*font.Face // of the fallbacks used so far
+	Missing       map[rune]bool             // characters that were drawn as a box
 
 	segmenter shaping.Segmenter
 	shaper    shaping.HarfbuzzShaper
@@ -59,6 +60,7 @@ func New(title, orientation string, fallbacks Fonts) (*Document, error) {
 		return nil, err
 	}
 	d := &Document{Fpdf: fpdf.New(orientation, "mm", "A4", ""), builtin: map[Weight]*font.Face{}, Missing: map[rune]bool{}, outlines: map[glyph]fpdf.Template{}}
+	d.MaxOperations = defaultMaxOperations
 	d.SetTitle(withinBMP(title), true)
 	for w, f := range builtin {
 		d.AddUTF8FontFromBytes(builtinFamily, string(w), slices.Clone(builtinFiles[w])) // fpdf writes padding into the bytes
@@ -234,14 +236,14 @@ func Fitting(advances []float64, width float64) int {
 	return len(advances)
 }
 
-// maxOperations limits the texts and shaped glyphs of a document, each of which takes over 100 bytes of memory. The
-// number of pages does not, because a glyph can have no width.
-const maxOperations = 250_000
+// defaultMaxOperations limits the texts and shaped glyphs of a document, each of which takes over 100 bytes of
+// memory. The number of pages does not, because a glyph can have no width.
+const defaultMaxOperations = 250_000
 
 // DrawLine draws a line whose baseline starts at x, y. If the document has too much text, it sets the document's error,
 // with crm.CodeTooLarge.
 func (d *Document) DrawLine(line []rune, s Style, x, y float64) {
-	if d.operations++; d.operations > maxOperations {
+	if d.operations++; d.operations > d.MaxOperations {
 		d.SetError(&crm.Error{Code: crm.CodeTooLarge, Message: "the PDF has too much text; select fewer records"})
 		return
 	}

@@ -137,7 +137,7 @@ func TestParsers_Requests(t *testing.T) {
 		{"filter depth", get("account?filter=", rep("(", 8000)), "64 levels"},
 		{"report formula depth", get("reports?entity=account&measure=", rep("(", 8000)), "64 levels"},
 		{"merge field expansion", letters(1, rep(`"`, 16_000), rep("{{description}}", 200)), "longer than 64 KiB"},
-		{"font shaping of combining marks", letters(10, rep("a"+rep("\u0316", 25), 300), rep("{{description}}", 4)), "too much text"},
+		{"font shaping of combining marks", letters(40, rep("a"+rep("\u0316", 25), 300), rep("{{description}}", 4)), "too much text"},
 	})
 }
 

@@ -26,7 +26,10 @@ var Entities = []string{"quote", "order", "invoice", "credit_note"}
 func Supports(entity string) bool { return slices.Contains(Entities, entity) }
 
 // A Renderer writes PDF files. The zero value uses only the built-in font. It is safe for concurrent use.
-type Renderer struct{ Fonts pdf.Fonts }
+type Renderer struct {
+	Fonts         pdf.Fonts
+	maxOperations int // raises the limit of a pdf.Document
+}
 
 // PDF returns a sales document in the language of its contact, or else of the seller. The error has crm.CodeForbidden
 // if the caller cannot see all of its amounts, and crm.CodeInvalid if no font has one of its characters.

@@ -104,6 +104,7 @@ func (r Renderer) file(title string, pages []*page) (app.File, error) {
 	if err != nil {
 		return app.File{}, err
 	}
+	d.MaxOperations = max(d.MaxOperations, r.maxOperations)
 	d.SetCatalogSort(true) // for a reproducible order of objects
 	for _, p := range pages {
 		d.AddPageFormat("P", p.size)

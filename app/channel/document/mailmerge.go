@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"runtime/debug"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
@@ -18,6 +19,15 @@ const (
 	maxPages     = 5 * api.MaxLetters
 	maxMergeText = 4 << 20 // bytes in all letters
 )
+
+const (
+	maxSmallMerge        = 5         // letters
+	largeMergeOperations = 1_000_000 // enough for api.MaxLetters pages in a script that needs shaping
+)
+
+// largeMerge has an element while more than maxSmallMerge letters are rendered. All organizations of a host share it,
+// as they share its memory.
+var largeMerge = make(chan struct{}, 1)
 
 // A mailMerge builds the result of one request.
 type mailMerge struct {
@@ -75,6 +85,17 @@ func (r Renderer) mailMerge(ctx context.Context, c *app.Call, in api.MailMergeRe
 	}
 	if err != nil {
 		return m, err
+	}
+	if len(m.drafts) > maxSmallMerge {
+		select {
+		case largeMerge <- struct{}{}:
+			defer func() { <-largeMerge }()
+		case <-ctx.Done():
+			return m, ctx.Err()
+		}
+		// The PDF library makes much garbage, and a host lets its heap grow to four times the live data.
+		defer debug.SetGCPercent(debug.SetGCPercent(50))
+		r.maxOperations = largeMergeOperations
 	}
 	t, err := r.typesetter()
 	if err != nil {
