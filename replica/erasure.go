@@ -61,13 +61,16 @@ func (r *Replica) acknowledgeErasures(ctx context.Context, pendingErasures []crm
 	return nil
 }
 
-// containsErasedData reports whether op, which was made at atMillis (Unix milliseconds), contains personal
-// data that has since been erased. rec is the record that op changes. If it is nil, the erasure records
-// are searched for it instead.
-func containsErasedData(tx *store.Tx, op *crm.Op, rec *crm.Record, atMillis int64) (bool, error) {
+// containsErasedData reports whether op, which is part of entry, contains personal data that has since been
+// erased. rec is the record that op changes. If it is nil, the erasure records are searched for it instead.
+func containsErasedData(tx *store.Tx, op *crm.Op, rec *crm.Record, entry store.Entry) (bool, error) {
 	if rec != nil {
 		c := rec.Cell(crm.FieldErasureStatus)
-		return c != nil && (rec.Erased() || atMillis <= c.Stamp.HLC.Millis()), nil
+		if c == nil {
+			return false, nil
+		}
+		committedBefore := entry.Rev != 0 && entry.Rev <= c.Stamp.Rev // holds even if this node's clock is fast
+		return rec.Erased() || committedBefore || entry.SavedAtMillis <= c.Stamp.HLC.Millis(), nil
 	}
 	e, erasure := tx.Schema().EntityByID(op.Entity), tx.Schema().EntityByID(crm.EntityErasure)
 	if e == nil {

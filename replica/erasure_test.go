@@ -95,3 +95,20 @@ func TestErasure_AcknowledgedWithoutHoldingRecord(t *testing.T) {
 		}
 	})
 }
+
+// By the branch's clock, its edit is newer than the erasure that removes the edit's value.
+func TestErasure_RemovesMentionDespiteFastClock(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScriptedMaster(t)
+		m.edit(account("acme", text(accTerritory, "north")))
+		m.edit(create(catalog.Contact, "ben", text(contactLast, "Ben"), crm.Input{Field: 18, Value: crm.LinkValue(id("acme"))}))
+		b := start(t, m, t.TempDir(), func(c *Config) { c.Now = func() time.Time { return time.Now().Add(time.Minute) } })
+		b.commit(patch(catalog.Contact, "ben", crm.Version{Rev: m.head()}, text(contactDescription, "ask CANARY")))
+		synctest.Wait()
+		redaction := patch(catalog.Contact, "ben", crm.Version{Rev: m.head()}, text(contactDescription, "ask"))
+		m.commitAt(m.now().UnixMilli(), crm.Request{Actor: "cluster", Intent: crm.IntentRedact, Ops: []crm.Op{redaction}})
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		b.want(filesContain(t, b.dir, "CANARY"), false)
+	})
+}

@@ -103,12 +103,17 @@ func (m *scriptedMaster) edit(ops ...crm.Op) crm.Rev {
 
 func (m *scriptedMaster) editAt(at int64, ops ...crm.Op) crm.Outcome {
 	m.tb.Helper()
+	return m.commitAt(at, crm.Request{Actor: "ana", Intent: "test", Ops: ops})
+}
+
+func (m *scriptedMaster) commitAt(at int64, req crm.Request) crm.Outcome {
+	m.tb.Helper()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.seq++
 	var lineage crm.Lineage
 	m.view(func(tx *store.Tx) { lineage, _ = tx.Lineage() })
-	mut := crm.Request{Actor: "ana", Intent: "test", Ops: ops}.Mutation(m.masterNode, lineage)
+	mut := req.Mutation(m.masterNode, lineage)
 	mut.Seq, mut.HLC = m.seq, crm.NewHLC(at)
 	return m.decide(mut, crm.AppendMutation(nil, mut), true)
 }

@@ -372,7 +372,7 @@ func redactionReasons(tx *store.Tx, e store.Entry) (orphan, hasErasedData bool, 
 		if err != nil {
 			return false, false, err
 		}
-		if hasErasedData, err = containsErasedData(tx, op, rec, e.SavedAtMillis); hasErasedData || err != nil {
+		if hasErasedData, err = containsErasedData(tx, op, rec, e); hasErasedData || err != nil {
 			return false, hasErasedData, err
 		}
 		orphan = orphan || rec == nil && op.Entity != crm.EntityPurge
