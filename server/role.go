@@ -125,9 +125,9 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 	return err
 }
 
-// purgeOutsideStore removes the data of purged or erased records that is kept outside the store: blobs, job files
-// and field encryption keys. A node that is not ready yet skips the keys. That is safe, because only a ready
-// node acknowledges an erasure, and it removes the keys first.
+// purgeOutsideStore removes the data of purged or erased records that is kept outside the store: blobs, job files,
+// field encryption keys and portal credentials. A node that is not ready yet skips the keys and credentials. That is
+// safe, because only a ready node acknowledges an erasure, and it removes them first.
 func (n *Node) purgeOutsideStore(ctx context.Context) error {
 	if n.replica != nil && n.keys.Ring().Empty() { // the replica has just started, and needs the keys to decrypt job files
 		if err := n.keySync.fetch(ctx, n.upstreamAddr()); err != nil { // not fatal: the node may have no job files
@@ -136,6 +136,11 @@ func (n *Node) purgeOutsideStore(ctx context.Context) error {
 	}
 	if n.keys != nil && n.backend().Ready() == nil {
 		if err := n.keySync.applyErasures(ctx); err != nil {
+			return err
+		}
+	}
+	if n.portal != nil && n.backend().Ready() == nil {
+		if err := n.portal.RevokeFormerCustomers(ctx); err != nil {
 			return err
 		}
 	}

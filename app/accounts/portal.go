@@ -16,7 +16,7 @@ import (
 
 const (
 	maxQueuedLinks = 200 // maximum number of queued sign-in links
-	// sweepInterval limits how long an erased customer's email address stays in the portal's credential store.
+	// sweepInterval limits how long a former customer's email address stays in the portal's credential store.
 	sweepInterval = time.Hour
 )
 
