@@ -314,7 +314,11 @@ func TestTakeover_ErasureReachesCopies(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		m, ctx := newMasterTrio(t), t.Context()
 		contact := m.nodes[2].mustCreate(t, "contact", api.Fields{"last_name": "Quintanilha", "external_id": "C"})
-		job := importCSV(t, m.nodes[2].jobs, api.ImportSpec{Entity: "contact"}, "external_id,last_name\nC,Costa\n")
+		const rows = "external_id,last_name,points\nC,Costa,1\nD,Quintanilha,Quintanilha\n"
+		job := importCSV(t, m.nodes[2].jobs, api.ImportSpec{Entity: "contact"}, rows)
+		if !job.HasFailedRows {
+			t.Fatalf("got %+v, want a failed row", job)
+		}
 		for _, n := range m.nodes {
 			eventually(t, func() error {
 				if !hasJobData(t, n, "Quintanilha") {

@@ -8,8 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/store"
@@ -81,6 +84,9 @@ func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) error {
 	}
 	if entry.Mass != nil {
 		return j.purgeMassPlan(ctx, entry)
+	}
+	if err := j.purgeFailedRows(ctx, entry); err != nil {
+		return err
 	}
 	path := j.path(entry.ID, editLogFile)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -168,6 +174,53 @@ func (j *Jobs) purgeSkippedList(ctx context.Context, entry *jobEntry) error {
 		entry.startGeneration() // earlier segments have the list too
 	}
 	return j.save(entry)
+}
+
+// failedRowsErased replaces the message of a failed row, which may quote it.
+const failedRowsErased = "the failed rows were deleted when a person was erased; import the file again to list them"
+
+// purgeFailedRows deletes the failed rows of a finished import if a person was erased after its upload. The rows belong
+// to no record and an erasure names no person, so a node cannot tell which of them to keep.
+func (j *Jobs) purgeFailedRows(ctx context.Context, entry *jobEntry) error {
+	erasedAt, err := j.lastRequestedErasure(ctx)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	finished := entry.State == api.JobDone || entry.State == api.JobUndone
+	if !finished || !entry.HasFailedRows || erasedAt.Before(entry.CreatedAt.Truncate(time.Millisecond)) {
+		return nil
+	}
+	if err := os.Remove(j.path(entry.ID, failedRowsFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for i := range entry.Failures {
+		entry.Failures[i].Error = failedRowsErased
+	}
+	if entry.HasFailedRows, entry.FailedRowsBytes = false, 0; entry.replicated() {
+		entry.startGeneration()
+	}
+	err = j.save(entry)
+	entry.HasFailedRows = err != nil // so that the next purge saves again
+	return err
+}
+
+// lastRequestedErasure returns when a user last erased a person, or the zero time. Retention rules do not count.
+func (j *Jobs) lastRequestedErasure(ctx context.Context) (last time.Time, err error) {
+	err = j.readLocal(ctx, func(rd *store.Reader) error {
+		for erasure, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityErasure)) {
+			if err != nil {
+				return err
+			}
+			at := erasure.Value(crm.ErasureRequestedAt).Time()
+			if erasure.Value(crm.FieldCreatedBy).Str() != app.ClusterActor && at.After(last) {
+				last = at
+			}
+		}
+		return nil
+	})
+	return last, err
 }
 
 // forEachBlock calls fn with the edits of each block and the block's size in bytes.
