@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -63,16 +62,7 @@ func (j *Jobs) save(entry *jobEntry) error {
 
 // encode returns the content of job.json.
 func (e *jobEntry) encode() ([]byte, error) {
-	job := e.Job
-	if job.Profile != nil { // sample cells are returned to the user but never stored
-		profile := *job.Profile
-		profile.Columns = slices.Clone(profile.Columns)
-		for i := range profile.Columns {
-			profile.Columns[i].Sample = ""
-		}
-		job.Profile = &profile
-	}
-	b, err := json.MarshalIndent(storedJob{stateVersion, job, e.checkpoint, e.idempotencyKeys, e.replication, e.upload}, "", "  ")
+	b, err := json.MarshalIndent(storedJob{stateVersion, e.Job, e.checkpoint, e.idempotencyKeys, e.replication, e.upload}, "", "  ")
 	return append(b, '\n'), err
 }
 

@@ -50,6 +50,15 @@ func countReason(j *api.Job, code crm.Code, subject string) {
 	j.Reasons[i].Rows++
 }
 
+// withoutSamples returns the profile that a job keeps. It has no sample cells, because an erasure would not reach them.
+func withoutSamples(profile api.FileProfile) *api.FileProfile {
+	profile.Columns = slices.Clone(profile.Columns)
+	for i := range profile.Columns {
+		profile.Columns[i].Sample = ""
+	}
+	return &profile
+}
+
 // cloneJob returns a copy that shares no mutable state.
 func cloneJob(j *api.Job) api.Job {
 	c := *j
