@@ -22,3 +22,21 @@ func TestFailedRows_LongCellIsEncrypted(t *testing.T) {
 		t.Error("the cell cannot be read back")
 	}
 }
+
+// A file whose key ended with an earlier process must not block erasures forever.
+func TestPurge_SkipsEditLogWhoseKeyIsGone(t *testing.T) {
+	j, stop := newTestNode(t).startJobs(t.TempDir())
+	id := startImport(t, j, "external_id,name\nA,Acme\n", accountSpec)
+	waitForJob(t, j, id)
+	stop()
+	raw, err := os.ReadFile(j.path(id, editLogFile))
+	must(t, err)
+	raw[len(fileMagic)]++ // the key's ID
+	must(t, os.WriteFile(j.path(id, editLogFile), raw, 0o600))
+	j.cfg.CheckEncryption = func() error { return os.ErrNotExist }
+	if j.Purge(t.Context()) == nil {
+		t.Error("the purge succeeded although the key may still arrive")
+	}
+	j.cfg.CheckEncryption = func() error { return nil }
+	must(t, j.Purge(t.Context()))
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -92,7 +93,11 @@ func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) error {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	hasClusterKeys := j.cfg.CheckEncryption != nil && j.cfg.CheckEncryption() == nil
 	l, _, err := j.openEditLog(path, entry.EditLogBytes)
+	if hasClusterKeys && crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
+		return nil // nobody can read it: a process without the cluster's keys wrote it with a temporary key
+	}
 	if err != nil {
 		return err
 	}
