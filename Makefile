@@ -145,7 +145,7 @@ screenshots: build
 # permissions are enforced on every channel (and an injected leak is detected), audit log tampering is detected, and
 # neither a hostile branch nor a built-in role reaches beyond its limits.
 test-security:
-	$(GO) test -count 1 -v -run 'TestEncryptedFields_NoPlaintextOnDisk|TestPermissions_EnforcedOnEveryChannel|TestVerify_Finds|TestAudit_Proof|TestParsers' ./test/e2e ./server/httpapi ./internal/audit ./cmd/tradepost
+	$(GO) test -count 1 -timeout 30m -v -run 'TestEncryptedFields_NoPlaintextOnDisk|TestErasure_RemovesOnePerson|TestPermissions_EnforcedOnEveryChannel|TestVerify_Finds|TestAudit_Proof|TestParsers' ./test/e2e ./server/httpapi ./internal/audit ./cmd/tradepost
 	$(GO) test -count 1 -v ./test/hostile
 
 check: format vet lint layers dashboards check-web check-sdk
