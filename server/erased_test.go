@@ -29,7 +29,7 @@ func testRestoreErasesAgain(t *testing.T) {
 	for _, name := range []string{"Xylandersson", "Silva"} {
 		var c client.EditResult
 		eventually(t, func() (err error) {
-			c, err = m.api.Create(ctx, "contact", api.Fields{"last_name": name}, client.Wait(10*time.Second))
+			c, err = m.api.Create(ctx, "contact", api.Fields{"first_name": "Bo", "last_name": name, "description": "Bo Xylandersson"}, client.Wait(10*time.Second))
 			return err
 		})
 		contactIDs = append(contactIDs, c.Item.ID)
@@ -57,6 +57,9 @@ func testRestoreErasesAgain(t *testing.T) {
 		}
 		if _, _, err := m.api.Get(ctx, "contact", contactIDs[1], client.ReadOptions{}); err != nil {
 			t.Errorf("get the contact that was not erased: %v", err)
+		}
+		if got := string(crm.AppendRecord(nil, m.record(t, "contact", contactIDs[1]))); strings.Contains(got, "Xylandersson") {
+			t.Errorf("a mention is back after the restore: %q", got)
 		}
 		backup = filepath.Join(t.TempDir(), "after.db")
 		_, err = SaveBackup(ctx, backup, func(w io.Writer) error { return m.WriteSnapshot(ctx, w) })

@@ -57,7 +57,7 @@ func (x *eraser) commit(ctx context.Context, edits ...crm.Request) error {
 
 // load reads the state of the erasure, and returns its record, which is nil before it is opened.
 func (x *eraser) load(rd *store.Reader) (*crm.Record, error) {
-	x.schema = rd.Schema()
+	x.schema, x.Timeline = rd.Schema(), rd.Version(new(crm.Record)).Timeline
 	erasure, err := rd.Record(crm.EntityErasure, x.ID)
 	if erasure == nil || err != nil {
 		return nil, err
@@ -147,7 +147,7 @@ func (x *eraser) storeOp(kind crm.OpKind, ids []mention.Identifier) crm.Op {
 	values := queue.Values{crm.ErasureSearchIdentifiers: crm.TextValue(string(queue.JSON(ids)))}
 	op := values.Op(kind, crm.EntityErasureSearch, x.SearchID())
 	if x.stored != nil {
-		op.BaseVersion = x.stored.VersionAt(uint64(x.version.Timeline))
+		op.BaseVersion = x.stored.VersionAt(uint64(x.Timeline))
 	}
 	return op
 }

@@ -13,6 +13,8 @@ type Erasure struct {
 	ID    crm.RecordID // of the erasure record that stands for the request
 	Now   func() time.Time
 	NewID func() crm.RecordID
+
+	Timeline uint32 // in which the plans were made; see crm.Version
 }
 
 // Open returns the edit that records the request. From then on the masters finish it, even after a crash.
@@ -47,7 +49,7 @@ func (x Erasure) Edits(p *Plan) (out []crm.Request) {
 		for _, s := range batch {
 			f := outcomeFields[s.Outcome]
 			if listed[f] = append(listed[f], s.Subject()); s.Outcome == Cleaned {
-				redactions = append(redactions, []crm.Op{redaction(s.Item)})
+				redactions = append(redactions, []crm.Op{x.redaction(s.Item)})
 			}
 		}
 		for _, ops := range crm.PackEdits(redactions) {
@@ -62,14 +64,15 @@ const maxRedactionBytes = crm.MaxMutation * 15 / 16
 
 // redaction returns the op that removes the matches from an item. It sets a field whose matches are all in its history to
 // its current value. Fields that do not fit in the edit are left to the next search.
-func redaction(i *Item) crm.Op {
+func (x Erasure) redaction(i *Item) crm.Op {
 	byCell := map[crm.FieldID][]Match{}
 	for _, m := range i.Matches {
 		if m.Applies() && m.Field != nil {
 			byCell[m.cell] = append(byCell[m.cell], m)
 		}
 	}
-	op := crm.Op{Kind: crm.OpPatch, Entity: i.Entity.ID, Record: i.Record.ID, BaseVersion: crm.Version{Rev: i.Record.Stamp.Rev}}
+	op := crm.Op{Kind: crm.OpPatch, Entity: i.Entity.ID, Record: i.Record.ID}
+	op.BaseVersion = crm.Version{Timeline: x.Timeline, Rev: i.Record.Stamp.Rev}
 	room := maxRedactionBytes
 	for _, cell := range slices.Sorted(maps.Keys(byCell)) {
 		v := redact(i.Row, byCell[cell])
