@@ -74,8 +74,13 @@ func (d document) phraseAt(first int, id *Identifier) (h hit, ok bool) {
 	}
 	last, ambiguous := first-1, false
 	for want := range strings.SplitSeq(id.Text, " ") {
-		if last++; last == len(d.words) || d.words[last].folded != want {
+		if last++; last == len(d.words) {
 			return h, false
+		}
+		if got := d.words[last].folded; got != want {
+			if ambiguous = id.Kind == Name && isVariant(got, want); !ambiguous {
+				return h, false
+			}
 		}
 		if last == first {
 			continue
@@ -93,6 +98,13 @@ func (d document) phraseAt(first int, id *Identifier) (h hit, ok bool) {
 		h.doubt = cmp.Or(h.doubt, Ambiguous)
 	}
 	return h, id.Kind != ShortName || !unicode.IsLower(firstRune(d.text[d.words[last].start:]))
+}
+
+var shortenVowels = strings.NewReplacer("aa", "a", "ae", "a", "oe", "o", "ue", "u")
+
+// isVariant reports whether a word may be a name in the genitive, or with its accents written in another way.
+func isVariant(word, name string) bool {
+	return len(name) >= minLastName && (word == name+"s" || shortenVowels.Replace(word) == shortenVowels.Replace(name))
 }
 
 // gapBefore returns the text between word i and the previous one, or a line break if either does not exist.

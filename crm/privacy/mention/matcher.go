@@ -14,8 +14,9 @@ import (
 type Matcher struct {
 	identifiers []Identifier
 	own         index
-	byWord      index // own, by each word
-	others      set   // other people's identifiers that can overlap the person's
+	byWord      index           // own, by each word
+	others      set             // other people's identifiers that can overlap the person's
+	firstNames  map[string]bool // of other people
 }
 
 // A set is an index without duplicates.
@@ -34,7 +35,7 @@ func (s set) add(id Identifier) {
 
 // NewMatcher returns a Matcher for the person with these identifiers.
 func NewMatcher(ids []Identifier) *Matcher {
-	m := &Matcher{own: index{}, byWord: index{}, others: newSet()}
+	m := &Matcher{own: index{}, byWord: index{}, others: newSet(), firstNames: map[string]bool{}}
 	for _, id := range ids {
 		if !slices.Contains(m.identifiers, id) {
 			m.identifiers = append(m.identifiers, id)
@@ -56,6 +57,9 @@ func (m *Matcher) Identifiers() []Identifier { return slices.Clone(m.identifiers
 // AddOthers tells m the identifiers of another person or a company. It keeps only those that resemble the person's.
 func (m *Matcher) AddOthers(ids []Identifier) {
 	for _, other := range ids {
+		if name := other.Text[strings.LastIndexByte(other.Text, ' ')+1:]; other.Kind == ReversedName && !m.firstNames[name] {
+			m.firstNames[strings.Clone(name)] = true
+		}
 		for _, w := range other.words() {
 			for _, id := range m.byWord[w] {
 				if id.isSharedWith(other) {
@@ -153,11 +157,20 @@ func (m *Matcher) find(d document) []hit {
 				h.doubt = Shared
 			}
 		}
+		if h.doubt == "" && h.id.Kind == Name && m.followsFirstName(d, h) {
+			h.doubt = Ambiguous
+		}
 		if !isOthers {
 			out = append(out, h)
 		}
 	}
 	return longest(out)
+}
+
+// followsFirstName reports whether the word before a hit is known as a first name, as in "Mary Ann Lee".
+func (m *Matcher) followsFirstName(d document, h hit) bool {
+	i, _ := slices.BinarySearchFunc(d.words, h.start, func(w word, at int) int { return w.start - at })
+	return d.gapBefore(i) == " " && m.firstNames[d.words[i-1].folded] && unicode.IsUpper(firstRune(d.text[d.words[i-1].start:]))
 }
 
 // sortHits sorts hits by position. At the same position, the longest and then the most certain is first.

@@ -32,6 +32,8 @@ var examples = map[string]string{
 	"Mary Ann Lee of Ann Lee Consulting":          "Mary ? of ? Consulting",
 	"Jo-Ann Lee; Ann Lee-Smith":                   "Jo-?; ?-Smith",
 	"I called Ann. Lee answered":                  "I called ? answered",
+	"Kim Ann Lee":                                 "Kim ?",
+	"Ann Lees ordre":                              "? ordre",
 	"Kim Roe":                                     "?",
 	"Ms O'Müller and A. Lee, but not Mr Lee":      "Ms ? and ?, but not Mr Lee",
 	"the time that we took":                       "",
