@@ -182,15 +182,27 @@ func (s *search) refine(i *Item) {
 			continue
 		case isSnapshot(f):
 			*m.whole = s.redactSnapshot(i)
-		case i.isCustomer && f.Kind == crm.Address:
-			m.Text = v.String()
-		case !i.isCustomer || f.Kind != crm.Encrypted: // an encrypted value cannot be searched
+		case !i.isCustomer || !isPersonalDetail(i.Entity, f):
 			continue
+		case f.Required:
+			m.Text, *m.whole = v.String(), crm.TextValue(crm.ErasedText)
+		case f.Kind != crm.Encrypted:
+			m.Text = v.String()
 		}
 		if !m.whole.Equal(v) {
-			i.Matches = append(i.Matches, m)
+			i.Matches = append(slices.DeleteFunc(i.Matches, func(part Match) bool { return part.cell == f.ID }), m)
 		}
 	}
+}
+
+// isPersonalDetail reports whether a field of a private customer's document can describe them, rather than what was sold.
+func isPersonalDetail(e *crm.Entity, f *crm.Field) bool {
+	if f.Kind != crm.Text {
+		return !f.Required && slices.Contains([]crm.Kind{crm.Address, crm.Email, crm.Phone, crm.URL, crm.Encrypted}, f.Kind)
+	}
+	isKey := f.ID < crm.FirstField || f.Unique || f.ReadOnly || f.Lookup != "" || f.Series != ""
+	return !isKey && !slices.Contains([]string{"currency", "site", "territory", "region", "carrier"}, f.Name) &&
+		!(f.Name == "description" && strings.HasSuffix(e.Name, "_line"))
 }
 
 func isSnapshot(f *crm.Field) bool { return f.Internal && f.Name == "snapshot" }

@@ -19,7 +19,7 @@ func TestErase_APrivateCustomerAndTheirInvoice(t *testing.T) {
 		"contact/anna first_name=Anna last_name=Xylander email=a@xylander.example account=anna",
 		"account/best name=Best", "contact/otto first_name=Otto last_name=Best account=best description=Married~to~Anna~Xylander,~021~000~0100",
 		"invoice/1 account=anna contact=anna invoice_date=2026-01-05 status=issued total=10~EUR billing_address={\"street\":\"Rua~Xis~1\",\"postal_code\":\"1000\"}",
-		"order/1 account=anna order_date=2026-01-04 total=10~EUR ship_name=Anna~Xylander",
+		"order/1 account=anna order_date=2026-01-04 total=10~EUR ship_name=Anna~Xylander description=Wheelchair",
 		"activity/1 at=2026-01-05T10:00:00Z contact=anna subject=Anna~calls",
 		"payment/1 invoice=1 payment_date=2026-01-06 amount=10~EUR",
 		"invoice/2 account=best contact=anna invoice_date=2026-01-05 status=issued total=10~EUR", "payment/2 invoice=2 payment_date=2026-01-06 amount=10~EUR")
@@ -53,7 +53,7 @@ func TestErase_APrivateCustomerAndTheirInvoice(t *testing.T) {
 	if tm.entitiesContaining("ITS-SEALED") == nil {
 		t.Error("a company's bank account was erased with one of its contacts")
 	}
-	for _, text := range []string{"Xylander", "Rua Xis", "HER-SEALED"} {
+	for _, text := range []string{"Xylander", "Rua Xis", "Wheelchair", "HER-SEALED"} {
 		if got := tm.entitiesContaining(text); got != nil {
 			t.Errorf("after ten years %q remains in %v, want it erased", text, got)
 		}
