@@ -57,7 +57,8 @@ func TestErase_FindsFormerIdentifiersInEveryKindOfField(t *testing.T) {
 	tm.create("case/1 subject=Pallets account=acme", "message/1 case=1 body=Ann~Torvik,~ann@acme.example,~torvik@home.example",
 		"account/acme tags=Ann~Vexholm;gold", "activity/1"+at+"subject=Visit page=https://x.example/?e=vexholm%40acme.example",
 		"suppression/1 email=torvik@home.example")
-	tm.erase("vexholm@acme.example")
+	tm.identify("torvik@home.example")
+	tm.erase("Ann Torvik")
 	tm.want(map[string]string{"message/1.body": "(erased), (erased), (erased)", "account/acme.tags": "gold"})
 	if got := slices.Concat(tm.entitiesContaining("orvik"), tm.entitiesContaining("exholm")); len(got) > 0 {
 		t.Errorf("the person remains in %v", got)

@@ -15,7 +15,7 @@ import (
 var personEntities = []string{"contact", "lead"}
 
 // Find returns the contacts and leads, including deleted ones, whose email address, phone number, name or
-// ID matches text.
+// ID matches text. Former names and email addresses count too.
 func Find(r Records, text string) ([]*crm.Record, error) {
 	text = strings.TrimSpace(text)
 	if text == "" {
@@ -27,20 +27,24 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 	email, phone, name := dedupe.NormalizeEmail(text), crm.SplitPhone(text), dedupe.NormalizePersonName(text)
 	isPhone := dedupe.PhoneSuffix(text) != "" && phone.Label == "" && (phone.Rest == "" || phone.Extension() != "")
 	var out []*crm.Record
+	var failed error
+	wanted := slices.Concat(mention.OfName("", "", text), mention.OfValue(crm.EmailValue(text)))
+	isWanted := func(id mention.Identifier) bool { return id.Kind != mention.ShortName && slices.Contains(wanted, id) }
 	err := r.forEachPerson(func(e *crm.Entity, rec *crm.Record) {
 		found := rec.ID == id && (namedEntity < 0 || e.Name == personEntities[namedEntity]) || name != "" && dedupe.NameOf(e, rec) == name
 		for _, f := range e.Fields {
 			v := rec.Value(f.ID)
 			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email || f.Kind == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
 		}
-		if found {
+		former, err := everyIdentifier(r, Row{e, rec})
+		if failed = cmp.Or(failed, err); found || slices.ContainsFunc(former, isWanted) {
 			out = append(out, rec)
 		}
 	})
 	slices.SortFunc(out, func(a, b *crm.Record) int {
 		return cmp.Or(int(a.Entity)-int(b.Entity), bytes.Compare(a.ID[:], b.ID[:]))
 	})
-	return out, err
+	return out, cmp.Or(err, failed)
 }
 
 // forEachPerson calls fn for each contact and lead, except empty tombstones.
@@ -151,7 +155,8 @@ func comparePeople(v Records, a, b Row) (same, similar bool, err error) {
 		dismissal, err := v.Record(e.ID, dedupe.DismissalID(a.Record.ID, b.Record.ID))
 		return dismissal == nil || dismissal.Deleted, true, err
 	}
-	return false, sameName || sameEmail || similarity.Score >= dedupe.MinLikelyScore, nil
+	similarName := slices.Contains(similarity.Reasons, "similar name") // colleagues have much else in common
+	return false, sameName || sameEmail || similarity.Score >= dedupe.MinLikelyScore && similarName, nil
 }
 
 // addPersonalAccounts adds the accounts that have the person's name and no other contact.

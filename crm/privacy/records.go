@@ -66,6 +66,9 @@ func (v Records) linking(e *crm.Entity, f *crm.Field, id crm.RecordID) iter.Seq2
 // mergedInto returns the records that were merged into r, as they were before the merge.
 func (v Records) mergedInto(r *crm.Record) (out []*crm.Record, err error) {
 	e := v.Schema().EntityByID(crm.EntityMerge)
+	if e == nil { // hidden from the caller
+		return nil, nil
+	}
 	for merge, err := range v.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(r.ID.String())) {
 		if err != nil {
 			return nil, err
