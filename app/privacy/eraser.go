@@ -176,7 +176,7 @@ func (x *eraser) resume(ctx context.Context) error {
 		}
 		known, err := x.storedIdentifiers()
 		if err == nil {
-			x.person, err = privacy.Recall(recordsOf(rd), erasure.Value(crm.ErasurePerson).Set(), known)
+			x.person, err = privacy.Recall(recordsOf(rd), erasure, known)
 		}
 		return err
 	})

@@ -86,11 +86,11 @@ func Identify(v Records, records ...*crm.Record) (*Person, error) {
 	return p, p.setMatcher(v, nil)
 }
 
-// Recall returns the person of an earlier erasure. subjects lists their records as "entity:id", and known has their
-// identifiers. If known is empty, the identifiers are taken from what is left of the records.
-func Recall(v Records, subjects []string, known []mention.Identifier) (*Person, error) {
+// Recall returns the person of an earlier erasure. known has their identifiers. If it is empty, they are
+// taken from what is left of the records.
+func Recall(v Records, erasure *crm.Record, known []mention.Identifier) (*Person, error) {
 	p := new(Person)
-	for _, subject := range subjects {
+	for _, subject := range erasure.Value(crm.ErasurePerson).Set() {
 		e, id, err := v.Schema().ParseSubject(subject)
 		if err != nil {
 			return nil, err
@@ -103,7 +103,43 @@ func Recall(v Records, subjects []string, known []mention.Identifier) (*Person, 
 			p.add(r)
 		}
 	}
-	return p, p.setMatcher(v, known)
+	added, err := p.addOfflineDuplicates(v, erasure, known)
+	if err != nil {
+		return nil, err
+	}
+	return p, p.setMatcher(v, slices.Concat(known, added))
+}
+
+// addOfflineDuplicates adds the contacts and leads with the person's name and own email address that a branch created
+// before it knew of the erasure. It returns their other identifiers.
+func (p *Person) addOfflineDuplicates(v Records, erasure *crm.Record, known []mention.Identifier) (added []mention.Identifier, err error) {
+	acknowledged := map[crm.NodeID]crm.Rev{}
+	for node, err := range v.Scan(v.Schema().EntityByID(crm.EntityNode)) {
+		if err != nil {
+			return nil, err
+		}
+		i := slices.Index(erasure.Value(crm.ErasureAcknowledged).Set(), node.Value(crm.NodeNumber).String())
+		if i >= 0 && node.Value(crm.NodeRole).Str() != "master" {
+			ack := erasure.Cell(crm.ErasureAcknowledged).Elems[i]
+			acknowledged[ack.Node] = ack.Rev
+		}
+	}
+	isKnown := func(id mention.Identifier) bool {
+		return slices.ContainsFunc(known, func(k mention.Identifier) bool { return k.Text == id.Text })
+	}
+	isName := func(id mention.Identifier) bool { return id.Kind == mention.Name && isKnown(id) }
+	isEmail := func(id mention.Identifier) bool {
+		return id.Kind == mention.Email && id.Doubt == "" && slices.Contains(known, id)
+	}
+	err = v.forEachPerson(func(e *crm.Entity, r *crm.Record) {
+		if created := r.Cell(crm.FieldCreatedAt); created != nil && created.Stamp.Rev <= acknowledged[created.Stamp.Node] {
+			if ids := identifiersOf(Row{e, r}); slices.ContainsFunc(ids, isEmail) && slices.ContainsFunc(ids, isName) {
+				p.add(r)
+				added = append(added, slices.DeleteFunc(ids, isKnown)...)
+			}
+		}
+	})
+	return added, err
 }
 
 func (p *Person) has(ref crm.RecordRef) bool {

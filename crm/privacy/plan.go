@@ -91,7 +91,7 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 		}
 	}
 	for i := range plan.Steps {
-		if s := &plan.Steps[i]; s.Relation == Self && needsName && !s.Record.Deleted {
+		if s := &plan.Steps[i]; s.Relation == Self && needsName && (!s.Record.Deleted && s.Entity.Name != "lead" || s.Outcome == Kept) {
 			s.Outcome, s.Reason, s.Until = NameRetained, "retained documents require the name and address", plan.RetainedUntil
 		}
 	}
