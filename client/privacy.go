@@ -16,9 +16,11 @@ func (c *Client) FindPerson(ctx context.Context, text string) (out api.PersonLis
 }
 
 // ExportPerson returns all data that the node has about a person. The person is given as a list of
-// contacts and leads, each as "entity:id".
-func (c *Client) ExportPerson(ctx context.Context, records []string) (out privacy.Export, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("privacy", "export"), query: url.Values{"records": {strings.Join(records, ",")}}}, &out)
+// contacts and leads, each as "entity:id". selected and excluded are as in an [api.ErasureRequest].
+func (c *Client) ExportPerson(ctx context.Context, records, selected, excluded []string) (out privacy.Export, err error) {
+	list := func(items []string) []string { return []string{strings.Join(items, ",")} }
+	query := url.Values{"records": list(records), "select": list(selected), "exclude": list(excluded)}
+	_, err = c.do(ctx, request{method: "GET", path: path("privacy", "export"), query: query}, &out)
 	return out, err
 }
 

@@ -20,9 +20,10 @@ const (
 )
 
 // Fields of the erasure record that stands for a person's request. It erases nothing itself. The masters update all
-// but the first after each search.
+// but the first two after each search.
 const (
 	ErasurePerson     FieldID = 25 // the person's own records
+	ErasureExcluded   FieldID = 29 // records that the user says are not the person's
 	ErasureFindings   FieldID = 19 // what remains and why, written by package privacy
 	ErasureDue        FieldID = 22 // date on which the last retention hold ends
 	ErasureSearching  FieldID = 27 // another search follows when all branches have acknowledged the request
@@ -53,6 +54,7 @@ func erasureEntities() []*Entity {
 			field(ErasurePartOf, "part_of", "Part of", Text).with(indexed),
 			field(ErasureSearching, "searching", "Final search pending", Bool).with(indexed),
 			field(ErasureSearchedAt, "searched_at", "Last searched", Instant),
+			field(ErasureExcluded, "excluded", "Excluded records", Choices),
 		}}
 	search := queueEntity(EntityErasureSearch, "erasure_search", "Erasure search", nil,
 		field(ErasureSearchIdentifiers, "identifiers", "Identifiers", Encrypted).with(maxBytes(MaxText)))

@@ -279,8 +279,8 @@ func (k *keySync) applyErasures(ctx context.Context) error {
 				return err
 			}
 			erased = append(erased, r.Schema().KeysToDestroy(rec)...)
-			if person := rec.Value(crm.ErasurePerson).Set(); len(person) > 0 {
-				persons = append(persons, strings.Join(person, ","))
+			if person := privacy.ErasedPerson(rec); person != "" {
+				persons = append(persons, person)
 			}
 		}
 		return nil

@@ -1,6 +1,7 @@
 package privacy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -36,12 +37,10 @@ func Erase(ctx context.Context, c *app.Call, in api.ErasureRequest) (api.Erasure
 		return out, err
 	}
 	x := newEraser(c.App, c.App.NewID())
-	for _, id := range in.Select {
-		x.opts.Selected[id] = true
-	}
+	x.opts.Selected, x.opts.Excluded = selection(in.Select), in.Exclude
 	err := x.read(ctx, func(rd *store.Reader) (err error) {
 		x.person, err = identify(rd, in.Records)
-		return err
+		return cmp.Or(err, checkExcluded(rd, in.Exclude))
 	})
 	if err != nil {
 		return out, err
@@ -57,11 +56,35 @@ func Erase(ctx context.Context, c *app.Call, in api.ErasureRequest) (api.Erasure
 		return out, err
 	}
 	c.ErasurePlanned = true
-	if _, err := c.Commit(ctx, x.Open(x.schema, x.person, in.Reason)); err != nil {
+	if _, err := c.Commit(ctx, x.Open(x.schema, x.person, in.Reason, in.Exclude)); err != nil {
 		return out, err
 	}
 	out.Erasures = append(out.Erasures, x.ID.String())
-	return out, x.run(context.WithoutCancel(ctx), plan) // only this call knows the selection
+	return out, x.run(context.WithoutCancel(ctx), plan)
+}
+
+// checkExcluded returns an error unless each subject names a record, because a typing error would have it erased.
+func checkExcluded(rd *store.Reader, subjects []string) error {
+	for _, subject := range subjects {
+		e, id, err := rd.Schema().ParseSubject(subject)
+		if err != nil {
+			return app.WithParam("exclude", err)
+		}
+		if r, err := rd.Record(e.ID, id); err != nil {
+			return err
+		} else if r == nil || crm.SubjectRef(e, id) != subject {
+			return app.Invalid("exclude", "no record %s; copy it from the preview", subject)
+		}
+	}
+	return nil
+}
+
+func selection(ids []string) map[string]bool {
+	keys := map[string]bool{}
+	for _, id := range ids {
+		keys[privacy.SelectionKey(id)] = true
+	}
+	return keys
 }
 
 // checkRequest returns an error if a request cannot be carried out as previewed.
@@ -121,6 +144,15 @@ func describeStep(rd *app.Reader, s privacy.Step) (api.ErasureOutcome, error) {
 	visible, err := rd.FilterRecord(s.Record.Clone())
 	if visible != nil {
 		out.Title = s.Entity.TitleOf(visible)
+	}
+	if e := rd.Schema().Entity("account"); visible != nil && e != nil && e.ID != s.Entity.ID {
+		account, err := rd.Record(e.ID, s.Record.Root)
+		if err != nil {
+			return out, err
+		}
+		if account != nil {
+			out.Account = e.TitleOf(account)
+		}
 	}
 	seen := map[api.ErasureMatch]bool{}
 	for _, m := range s.Matches {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +35,7 @@ type eraser struct {
 
 func newEraser(a *app.App, id crm.RecordID) *eraser {
 	return &eraser{Erasure: privacy.Erasure{ID: id, Now: a.Now, NewID: a.NewID}, app: a,
-		opts: privacy.SearchOptions{Selected: map[string]bool{}, Files: map[crm.RecordID]privacy.FileResult{}}}
+		opts: privacy.SearchOptions{Files: map[crm.RecordID]privacy.FileResult{}}}
 }
 
 func (x *eraser) read(ctx context.Context, fn func(*store.Reader) error) error {
@@ -106,7 +107,8 @@ func (x *eraser) run(ctx context.Context, plan *privacy.Plan) (err error) {
 	for range maxSearches {
 		edits := x.Edits(plan)
 		if x.stored == nil && x.app.Env().Keys.CheckCanEncrypt() == nil { // a master that is being restored has no keys
-			edits = slices.Insert(edits, 0, privacy.Edit(x.storeOp(crm.OpCreate, x.person.Matcher.Identifiers())))
+			op := x.storeOp(crm.OpCreate, x.person.Matcher.Identifiers(), slices.Sorted(maps.Keys(x.opts.Selected)))
+			edits = slices.Insert(edits, 0, privacy.Edit(op))
 		}
 		if searchedAfterOpen := x.version != (crm.Version{}); len(edits) == 0 && searchedAfterOpen {
 			return x.commit(ctx, x.report(plan))
@@ -132,19 +134,29 @@ func (x *eraser) report(plan *privacy.Plan) crm.Request {
 	case plan.RetainedUntil.IsZero():
 		req.Ops = append(req.Ops, x.Purge(x.schema, crm.ErasureRecords))
 	default:
-		req.Ops = append(req.Ops, x.storeOp(crm.OpPatch, plan.RemainingIdentifiers()), x.Purge(x.schema, crm.ErasureCleaned))
+		req.Ops = append(req.Ops, x.storeOp(crm.OpPatch, plan.RemainingIdentifiers(), nil), x.Purge(x.schema, crm.ErasureCleaned))
 	}
 	return req
 }
 
-// maxStoredBytes is enough for several hundred identifiers. The current ones come first.
-const maxStoredBytes = 24 << 10
+// A storedSearch is what a later search needs to know.
+type storedSearch struct {
+	Identifiers []mention.Identifier `json:"identifiers"`
+	Selected    []string             `json:"selected,omitempty"`
+}
 
-func (x *eraser) storeOp(kind crm.OpKind, ids []mention.Identifier) crm.Op {
-	for len(queue.JSON(ids)) > maxStoredBytes {
+// Limits that keep a storedSearch within its field. The current identifiers come first.
+const (
+	maxIdentifierBytes = 16 << 10
+	maxStoredSelected  = 600
+)
+
+func (x *eraser) storeOp(kind crm.OpKind, ids []mention.Identifier, selected []string) crm.Op {
+	for len(queue.JSON(ids)) > maxIdentifierBytes {
 		ids = ids[:len(ids)-1]
 	}
-	values := queue.Values{crm.ErasureSearchIdentifiers: crm.TextValue(string(queue.JSON(ids)))}
+	text := queue.JSON(storedSearch{ids, selected[:min(len(selected), maxStoredSelected)]})
+	values := queue.Values{crm.ErasureSearchIdentifiers: crm.TextValue(string(text))}
 	op := values.Op(kind, crm.EntityErasureSearch, x.SearchID())
 	if x.stored != nil {
 		op.BaseVersion = x.stored.VersionAt(uint64(x.Timeline))
@@ -152,19 +164,19 @@ func (x *eraser) storeOp(kind crm.OpKind, ids []mention.Identifier) crm.Op {
 	return op
 }
 
-func (x *eraser) storedIdentifiers() (ids []mention.Identifier, err error) {
+func (x *eraser) storedSearch() (s storedSearch, err error) {
 	if x.stored == nil || x.stored.Deleted {
-		return nil, nil
+		return s, nil
 	}
-	text, err := x.app.Env().Keys.Ring().Decrypt(x.stored.Entity, crm.ErasureSearchIdentifiers, x.stored.Value(crm.ErasureSearchIdentifiers))
-	if err != nil {
-		return nil, err
+	const field = crm.ErasureSearchIdentifiers
+	text, err := x.app.Env().Keys.Ring().Decrypt(x.stored.Entity, field, x.stored.Value(field))
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &s)
 	}
-	err = json.Unmarshal([]byte(text), &ids)
-	return ids, err
+	return s, err
 }
 
-// resume repeats the search of an earlier request. It applies only certain matches.
+// resume repeats the search of an earlier request.
 func (x *eraser) resume(ctx context.Context) error {
 	err := x.read(ctx, func(rd *store.Reader) error {
 		erasure, err := x.load(rd)
@@ -174,9 +186,10 @@ func (x *eraser) resume(ctx context.Context) error {
 		if !erasure.Value(crm.ErasureSearching).Bool() { // years later, the name may be someone else's
 			x.opts.Until = erasure.Cell(crm.ErasureSearching).Stamp.HLC.Time()
 		}
-		known, err := x.storedIdentifiers()
+		stored, err := x.storedSearch()
+		x.opts.Selected, x.opts.Excluded = selection(stored.Selected), erasure.Value(crm.ErasureExcluded).Set()
 		if err == nil {
-			x.person, err = privacy.Recall(recordsOf(rd), erasure, known)
+			x.person, err = privacy.Recall(recordsOf(rd), erasure, stored.Identifiers)
 		}
 		return err
 	})
@@ -233,14 +246,25 @@ func newErasureScanner() queue.Scanner {
 	}
 }
 
-// EraseAgain repeats erasures after a restore, and returns their number. Each element of persons has the records of one
-// erased person as a comma-separated list of "entity:id". The node of a must be the leader.
+// ErasedPerson returns the records of an erasure's person as a comma-separated list of "entity:id", followed by the excluded
+// records with a minus sign. It returns "" if the erasure is not a person's request.
+func ErasedPerson(erasure *crm.Record) string {
+	person := strings.Join(erasure.Value(crm.ErasurePerson).Set(), ",")
+	return strings.Join(slices.Concat([]string{person}, erasure.Value(crm.ErasureExcluded).Set()), ",-")
+}
+
+// EraseAgain repeats erasures after a restore, and returns their number. Each element of persons comes from
+// [ErasedPerson]. The node of a must be the leader.
 func EraseAgain(ctx context.Context, a *app.App, persons []string) (erased int, err error) {
 	for _, person := range persons {
 		x := newEraser(a, a.NewID())
 		err := x.read(ctx, func(rd *store.Reader) error {
 			var records []*crm.Record
 			for subject := range strings.SplitSeq(person, ",") {
+				if excluded, ok := strings.CutPrefix(subject, "-"); ok {
+					x.opts.Excluded = append(x.opts.Excluded, excluded)
+					continue
+				}
 				e, id, err := rd.Schema().ParseSubject(subject)
 				if err != nil {
 					return err
@@ -264,7 +288,7 @@ func EraseAgain(ctx context.Context, a *app.App, persons []string) (erased int, 
 		}
 		plan, err := x.plan(ctx)
 		if err == nil {
-			err = x.commit(ctx, x.Open(x.schema, x.person, "previously erased, then restored from a backup"))
+			err = x.commit(ctx, x.Open(x.schema, x.person, "previously erased, then restored from a backup", x.opts.Excluded))
 		}
 		if err == nil {
 			err = x.run(ctx, plan)

@@ -108,6 +108,8 @@ func identify(rd *store.Reader, names []string) (*privacy.Person, error) {
 // ExportInput is the input of Export.
 type ExportInput struct {
 	Records string `query:"records" required:"true" doc:"The person's contact and lead records, as a comma-separated list of entity:id"`
+	Select  string `query:"select" doc:"Comma-separated IDs of uncertain matches to include, from the preview of an erasure"`
+	Exclude string `query:"exclude" doc:"Records that are not the person's, as a comma-separated list of entity:id"`
 }
 
 // Export returns all records about a person, and who has read them at this node.
@@ -123,7 +125,8 @@ func Export(rd *app.Reader, in ExportInput) (out privacy.Export, err error) {
 	if err != nil {
 		return out, err
 	}
-	data, err := person.Search(recordsOf(all), privacy.SearchOptions{})
+	opts := privacy.SearchOptions{Selected: selection(strings.Split(in.Select, ",")), Excluded: strings.Split(in.Exclude, ",")}
+	data, err := person.Search(recordsOf(all), opts)
 	if err != nil {
 		return out, err
 	}

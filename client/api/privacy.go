@@ -29,6 +29,9 @@ type ErasureRequest struct {
 	Preview bool     `json:"preview,omitempty"` // report what would be done, and change nothing
 	Force   bool     `json:"force,omitempty"`   // erase even if the person has open cases, open orders or unpaid invoices
 	Select  []string `json:"select,omitempty"`  // IDs of the uncertain matches in the preview that do refer to the person
+	// Records of the preview, each as "entity:id". One that would be erased only has its mentions removed. One that would only
+	// have its mentions removed is not changed.
+	Exclude []string `json:"exclude,omitempty"`
 }
 
 // An ErasureOutcome says what an erasure does to one record.
@@ -36,6 +39,7 @@ type ErasureOutcome struct {
 	ID      string         `json:"id"`
 	Entity  string         `json:"entity"`
 	Title   string         `json:"title"`
+	Account string         `json:"account,omitempty"` // name of the account that the record belongs to
 	Part    string         `json:"part"`
 	Outcome string         `json:"outcome" enum:"erased,named,cleaned,kept,unchanged"`
 	Reason  string         `json:"reason,omitempty"`
@@ -54,7 +58,7 @@ type ErasureMatch struct {
 	After   string `json:"after,omitempty"`
 	Removed bool   `json:"removed"` // the erasure removes it
 	// Why the match is not removed by default; empty if it is.
-	Code privacy.Reason `json:"code,omitempty" enum:"shared,partial,ambiguous,linked,file,unsearchable,others_field,setting,retained"`
+	Code privacy.Reason `json:"code,omitempty" enum:"shared,partial,ambiguous,linked,file,unsearchable,excluded,others_field,setting,retained"`
 }
 
 // An ErasureResult says what an erasure did or, in a preview, would do.

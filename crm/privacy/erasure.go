@@ -18,7 +18,7 @@ type Erasure struct {
 }
 
 // Open returns the edit that records the request. From then on the masters finish it, even after a crash.
-func (x Erasure) Open(s *crm.Schema, p *Person, reason string) crm.Request {
+func (x Erasure) Open(s *crm.Schema, p *Person, reason string, excluded []string) crm.Request {
 	var subjects []string
 	for _, r := range p.Records {
 		subjects = append(subjects, crm.SubjectRef(s.EntityByID(r.Entity), r.ID))
@@ -28,6 +28,7 @@ func (x Erasure) Open(s *crm.Schema, p *Person, reason string) crm.Request {
 		crm.ErasureRequestedAt: crm.InstantValue(x.Now()),
 		crm.ErasurePerson:      crm.ChoicesValue(subjects...),
 		crm.ErasureSearching:   crm.BoolValue(true),
+		crm.ErasureExcluded:    crm.ChoicesValue(excluded...),
 	}))
 }
 

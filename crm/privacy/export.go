@@ -88,6 +88,9 @@ func (d *Data) Export(caller Viewer) (Export, error) {
 func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (ExportedRecord, error) {
 	out := ExportedRecord{ID: i.Record.ID.String(), Entity: e.Name, Kind: e.Label, Part: i.Relation, Deleted: i.Record.Deleted,
 		CreatedAt: i.value("created_at").Time(), Source: i.text("created_by"), Fields: []ExportedField{}}
+	if i.value("created_at").IsNull() { // a merged record
+		out.CreatedAt = i.Record.Stamp.HLC.Time()
+	}
 	add := func(f *crm.Field, text string, earlier bool) {
 		list, field := &out.Fields, ExportedField{f.Name, f.Label, text}
 		if earlier {
@@ -99,7 +102,7 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (ExportedReco
 	}
 	isWhole := (i.isOwn() || i.isCustomer) && !e.System
 	for _, m := range i.Matches {
-		if m.Reason == "" && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
+		if m.Applies() && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
 			add(m.Field, m.Sentence(), m.Earlier)
 		}
 	}

@@ -19,10 +19,11 @@ import (
 // A testMaster is a master's store, in which the tests create customers.
 type testMaster struct {
 	testing.TB
-	db    *store.DB
-	seq   crm.Seq
-	now   time.Time
-	actor string
+	db       *store.DB
+	seq      crm.Seq
+	now      time.Time
+	actor    string
+	excluded []string // from each erasure
 }
 
 func newTestMaster(tb testing.TB) *testMaster {
@@ -142,7 +143,7 @@ func (tm *testMaster) identify(text string) (person *privacy.Person) {
 func (tm *testMaster) plan(person *privacy.Person, selected map[string]bool) (plan *privacy.Plan) {
 	tm.Helper()
 	tm.view(func(v privacy.Records) {
-		data, err := person.Search(v, privacy.SearchOptions{Selected: selected})
+		data, err := person.Search(v, privacy.SearchOptions{Selected: selected, Excluded: tm.excluded})
 		tm.must(err)
 		plan, err = privacy.PlanErasure(data, tm.now)
 		tm.must(err)

@@ -22,6 +22,7 @@ const (
 	Linked       Reason = "linked"
 	InFile       Reason = "file"
 	Unsearchable Reason = "unsearchable"
+	Excluded     Reason = "excluded"     // see SearchOptions.Excluded
 	OthersField  Reason = "others_field" // cannot be selected
 	Setting      Reason = "setting"      // cannot be selected
 	Retained     Reason = "retained"     // cannot be selected
@@ -36,6 +37,7 @@ func (r Reason) Text() string {
 		Linked:       "the record links to the person, but may not be theirs",
 		InFile:       "the content of the file matches, and can only be deleted as a whole",
 		Unsearchable: "the content of the file could not be searched",
+		Excluded:     "the user who entered the erasure excluded the record",
 		OthersField:  "another person or a company has this value as their own",
 		Setting:      "the value is a key or a setting, which an administrator must change",
 		Retained:     "a retention rule keeps the record",
@@ -70,14 +72,21 @@ func (m Match) IsVisible(s *crm.Schema, r, visible *crm.Record) bool {
 	return m.Field == nil || e.FieldByID(m.cell) != nil && visible.Value(m.cell).Equal(r.Value(m.cell))
 }
 
+// SelectionKey returns the part of a match's ID that survives a change of its record. An offline branch's edit can bring a
+// selected match back.
+func SelectionKey(id string) string {
+	key, _, _ := strings.Cut(id, "-")
+	return key
+}
+
 // newMatch completes a match in r.
 func (s *search) newMatch(r Row, m Match) Match {
 	m.ID = ""
 	if m.Reason != "" && m.Reason != OthersField && m.Reason != Setting {
-		hash := r.Record.ID.Derive(fmt.Sprint(r.Entity.ID, r.Record.Stamp.Rev, m.Field == nil, m.Reason, crm.FoldText(m.Text)))
-		m.ID = hex.EncodeToString(hash[len(hash)-6:])
+		hash := r.Record.ID.Derive(fmt.Sprint(r.Entity.ID, m.Field == nil, m.Reason, crm.FoldText(m.Text)))
+		m.ID = hex.EncodeToString(hash[len(hash)-5:]) + fmt.Sprintf("-%x", uint64(r.Record.Stamp.Rev))
 	}
-	m.Selected = m.ID != "" && s.opts.Selected[m.ID]
+	m.Selected = m.ID != "" && s.opts.Selected[SelectionKey(m.ID)]
 	return m
 }
 
@@ -158,6 +167,21 @@ func classify(e *crm.Entity, f *crm.Field, m mention.Match) (reason Reason, ok b
 		return Shared, true
 	}
 	return Reason(m.Doubt), true
+}
+
+// exclude applies SearchOptions.Excluded to an item.
+func (s *search) exclude(i *Item) {
+	switch {
+	case i.Relation == Self || !slices.Contains(s.opts.Excluded, i.Subject()):
+	case i.isOwn():
+		i.Relation = Mention
+		i.Matches = append(slices.DeleteFunc(i.Matches, func(m Match) bool { return m.Field == nil }), Match{Reason: Excluded})
+	default:
+		for j := range i.Matches {
+			m := &i.Matches[j]
+			m.ID, m.Reason, m.Selected = "", Excluded, false
+		}
+	}
 }
 
 // refine adjusts an item's matches to its relation.

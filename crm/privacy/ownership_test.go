@@ -108,12 +108,20 @@ func TestErase_AppliesUncertainMatchesOnlyIfSelected(t *testing.T) {
 	person, selected := tm.identify("ann@acme.example"), map[string]bool{}
 	for _, s := range tm.plan(person, nil).Steps {
 		for _, m := range s.Matches {
-			selected[m.ID] = m.After == " of Acme"
+			selected[privacy.SelectionKey(m.ID)] = m.After == " of Acme"
 		}
 	}
 	tm.erasePerson(person, selected)
 	tm.want(map[string]string{"activity/hers.subject": "(erased) of Acme", "activity/other.subject": "Ann Torvik of Y",
 		"lead/namesake.last_name": "Torvik"})
+}
+
+func TestErase_SparesExcludedRecords(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("activity/terms"+at+"contact=ann subject=Discount~agreed~with~Ann~Torvik", "activity/bank"+at+"subject=Siv~Ann~Torvik")
+	tm.excluded = []string{"activity:" + idOf("activity/terms").String(), "activity:" + idOf("activity/bank").String()}
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"activity/terms.subject": "Discount agreed with (erased)", "activity/bank.subject": "Siv Ann Torvik"})
 }
 
 func TestErase_DoubtsAPhraseFromAPublicForm(t *testing.T) {

@@ -35,7 +35,7 @@ type Receipt struct {
 // A Held describes one record that still refers to the person, or may.
 type Held struct {
 	Record string `json:"record"` // entity:id
-	Code   Reason `json:"code" enum:"shared,partial,ambiguous,linked,file,unsearchable,others_field,setting,retained"`
+	Code   Reason `json:"code" enum:"shared,partial,ambiguous,linked,file,unsearchable,excluded,others_field,setting,retained"`
 	Reason string `json:"reason"`
 	Until  string `json:"until,omitempty"` // YYYY-MM-DD
 }
@@ -55,7 +55,7 @@ type heldGroup struct {
 }
 
 // listOrder has the reasons in the order in which a receipt lists them. If there are too many records, the last are counted.
-var listOrder = []Reason{InFile, Setting, Linked, Unsearchable, Retained, Shared, Ambiguous, OthersField, Partial}
+var listOrder = []Reason{Excluded, InFile, Setting, Linked, Unsearchable, Retained, Shared, Ambiguous, OthersField, Partial}
 
 // findings returns the value of crm.ErasureFindings for a plan that has nothing left to do.
 func (p *Plan) findings() crm.Value {
@@ -196,7 +196,7 @@ func (r Receipt) Text() string {
 	if r.Reason != "" {
 		line("reason: %s", singleLine.Replace(r.Reason))
 	}
-	line("records erased: %d", r.Records)
+	line("records erased or reduced to what is retained: %d", r.Records)
 	line("records with mentions removed: %d", r.Cleaned)
 	for _, n := range r.Nodes {
 		state := map[string]string{"pending": "erasure not yet confirmed", "removed": "removed from the cluster; its disk must be destroyed"}[n.State]

@@ -46,10 +46,14 @@ type Data struct {
 
 // SearchOptions are the optional inputs of a search.
 type SearchOptions struct {
-	Selected map[string]bool             // the IDs of the uncertain matches that a user has confirmed
+	Selected map[string]bool             // the uncertain matches that a user has confirmed, by SelectionKey
 	Files    map[crm.RecordID]FileResult // a file that is missing here counts as not searched
 	Cleaned  []crm.RecordRef             // the records from which mentions of the person were already removed
 	Until    time.Time                   // if not zero, mentions in later records are ignored
+
+	// Excluded lists records as "entity:id". One that would be erased only has its mentions removed. One that would only
+	// have its mentions removed is not changed.
+	Excluded []string
 }
 
 // A FileResult is the result of searching the content of a file.
@@ -80,13 +84,16 @@ func (p *Person) Search(v Records, opts SearchOptions) (*Data, error) {
 		}
 	}
 	for _, found := range s.mentions {
-		if about := s.byRef[found.attachedTo(v)]; !found.Entity.System || about == nil || !about.isOwn() || about.Record.Erased() {
-			item := s.add(found.Row, Mention) // the erasure of a record includes its review items and merges
+		about := s.byRef[found.attachedTo(v)]
+		willBeErased := about != nil && about.isOwn() && !about.Record.Erased() && !slices.Contains(opts.Excluded, about.Subject())
+		if !found.Entity.System || !willBeErased { // the erasure of a record includes its review items and merges
+			item := s.add(found.Row, Mention)
 			item.Matches = append(item.Matches, found.Matches...)
 		}
 	}
 	for _, item := range s.Items {
 		s.refine(item)
+		s.exclude(item)
 	}
 	return s.Data, s.addUnsearchedFiles()
 }

@@ -14,7 +14,7 @@ test("an erasure applies only the selected uncertain matches, and lists the othe
   await page.getByRole("checkbox", { name: /Ilse Vexholm/ }).check();
   await page.getByRole("button", { name: "Erase personal data…" }).click();
   await page.getByRole("group", { name: "Mentions removed from other records" }).getByText(email).waitFor();
-  await page.getByRole("checkbox", { name: /orders monthly/ }).check();
+  await page.getByRole("checkbox", { name: /Quenby Tiles · Only part/ }).check();
   expect(await axeViolations(page)).toEqual([]);
   await page.getByRole("textbox", { name: "Reason" }).fill("Request 4711");
   await page.getByLabel("I understand that this cannot be undone").check();

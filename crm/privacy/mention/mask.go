@@ -54,7 +54,7 @@ func (k *Masker) Mask(s, placeholder string) string {
 	var masked []hit
 	for _, h := range sortHits(hits) {
 		switch last := len(masked) - 1; {
-		case slices.ContainsFunc(near(own, h.span), func(o hit) bool { return o.contains(h.span) }):
+		case slices.ContainsFunc(near(own, h.span), func(o hit) bool { return o.contains(h.span) && (o.doubt != Ambiguous || h.id == unknown) }):
 		case last >= 0 && masked[last].overlaps(h.span):
 			masked[last].end = max(masked[last].end, h.end)
 		default:

@@ -57,10 +57,10 @@ func (m *Matcher) Identifiers() []Identifier { return slices.Clone(m.identifiers
 // AddOthers tells m the identifiers of another person or a company. It keeps only those that resemble the person's.
 func (m *Matcher) AddOthers(ids []Identifier) {
 	for _, other := range ids {
-		if name := other.Text[strings.LastIndexByte(other.Text, ' ')+1:]; other.Kind == ReversedName && !m.firstNames[name] {
-			m.firstNames[strings.Clone(name)] = true
-		}
-		for _, w := range other.words() {
+		for i, w := range other.words() {
+			if other.Kind == ReversedName && i > 0 && !m.firstNames[w] {
+				m.firstNames[strings.Clone(w)] = true
+			}
 			for _, id := range m.byWord[w] {
 				if id.isSharedWith(other) {
 					m.markShared(id)

@@ -15,7 +15,15 @@ const recordRefs = (people: PersonMatch[]) => people.map((p) => `${p.entity}:${p
 
 export const findPeople = (q: string) => get("privacy/find", { q });
 
-export const exportPerson = (people: PersonMatch[]) => get("privacy/export", { records: recordRefs(people).join(",") });
+// A Choice is what a user has decided in the preview of an erasure.
+export type Choice = { select: string[]; exclude: string[] };
+
+export const exportPerson = (people: PersonMatch[], choice?: Choice) =>
+  get("privacy/export", {
+    records: recordRefs(people).join(),
+    select: choice?.select.join(),
+    exclude: choice?.exclude.join(),
+  });
 
 export const erasePerson = (people: PersonMatch[], options: Omit<Api["ErasureRequest"], "records">) =>
   callApi("POST", "privacy/erase", { body: { records: recordRefs(people), reason: "", ...options } });

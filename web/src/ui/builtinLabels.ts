@@ -162,6 +162,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Exchange rate", message: "Exchange rate" });
   i18n.t({ id: "label/Exchange rate date", message: "Exchange rate date" });
   i18n.t({ id: "label/Exchange rates", message: "Exchange rates" });
+  i18n.t({ id: "label/Excluded records", message: "Excluded records" });
   i18n.t({ id: "label/Exclusions", message: "Exclusions" });
   i18n.t({ id: "label/Expires", message: "Expires" });
   i18n.t({ id: "label/Export", message: "Export" });

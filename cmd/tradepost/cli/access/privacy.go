@@ -60,6 +60,7 @@ func personGrid(list []api.Person) *cli.Grid {
 
 func privacyExport(c *cli.Env) *cobra.Command {
 	var path string
+	var selected, excluded []string
 	cmd := &cobra.Command{Use: "export PERSON...", Short: "Export all data about a person", Args: cli.WantArgs("PERSON..."),
 		Long: `Export all data about a person: their own records and the records about them, when and
 from whom the data was collected, previous values, consents, and who accessed the data on
@@ -71,12 +72,14 @@ details of other contacts and leads are masked. Review it before you send it, be
 text can describe people in other ways.`,
 		Example: `  tradepost privacy export contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab --to anna.zip`}
 	cmd.Flags().StringVar(&path, "to", "", "ZIP file to write")
+	cmd.Flags().StringSliceVar(&selected, "select", nil, "IDs of uncertain matches to include, from the preview of an erasure")
+	cmd.Flags().StringSliceVar(&excluded, "exclude", nil, "records that are not the person's, as ENTITY:ID")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		export, err := api.ExportPerson(cmd.Context(), args)
+		export, err := api.ExportPerson(cmd.Context(), args, selected, excluded)
 		if err != nil {
 			return err
 		}
@@ -167,6 +170,7 @@ open case, an order in progress or an unpaid invoice blocks the erasure unless y
 	f := cmd.Flags()
 	f.StringVar(&req.Reason, "reason", "", "reason to print on the receipt; do not include names")
 	f.StringSliceVar(&req.Select, "select", nil, "IDs of uncertain matches from the preview to remove as well")
+	f.StringSliceVar(&req.Exclude, "exclude", nil, "records from the preview that are not the person's, as ENTITY:ID")
 	f.BoolVar(&req.Force, "force", false, "erase even if there are open cases, orders or invoices")
 	f.BoolVar(&confirm, "confirm", false, "perform the erasure instead of previewing it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -192,10 +196,10 @@ open case, an order in progress or an unpaid invoice blocks the erasure unless y
 			c.Note("This was a preview. Pass --confirm to erase the data.")
 		}
 		return c.Print(cli.NewDetail(result), func(w io.Writer) {
-			g := cli.NewGrid("record", "title", "outcome", "until", "reason")
+			g := cli.NewGrid("record", "title", "account", "outcome", "until", "reason")
 			g.NoTruncate = true
 			for _, r := range result.Records {
-				g.Add(r.Entity+":"+r.ID, r.Title, r.Outcome, r.Until, r.Reason)
+				g.Add(r.Entity+":"+r.ID, r.Title, r.Account, r.Outcome, r.Until, r.Reason)
 			}
 			g.Render(w)
 			printMatches(w, result.Records)
@@ -214,7 +218,7 @@ func printMatches(w io.Writer, records []api.ErasureOutcome) {
 				place += " (history)"
 			}
 			if m.Text != "" {
-				place += ": " + cli.Cell(m.Before+"["+m.Text+"]"+m.After)
+				place += ": " + cli.Sanitize(m.Before+"["+m.Text+"]"+m.After)
 			}
 			switch {
 			case m.Removed:

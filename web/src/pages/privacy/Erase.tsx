@@ -3,26 +3,33 @@ import { Alert, Button, Checkbox, Group, List, Loader, Stack, TextInput } from "
 import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
 import { queryClient } from "../../api/hooks";
-import { erasePerson, type PersonMatch } from "../../api/privacy";
+import { type Choice, erasePerson, type PersonMatch } from "../../api/privacy";
 import { ErasurePreview, RecordLink } from "./Preview";
 
+type Props = {
+  found: PersonMatch[];
+  onExport: (people: PersonMatch[], choice: Choice) => void;
+  onClose: (erased: boolean) => void;
+};
+
 // ErasureForm previews the outcome for each record, then erases the person's data on all nodes.
-export function ErasureForm({ found, onClose }: { found: PersonMatch[]; onClose: (erased: boolean) => void }) {
+export function ErasureForm({ found, onExport, onClose }: Props) {
   const [people, setPeople] = useState(found);
-  const [select, setSelect] = useState<string[]>([]);
+  const [choice, setChoice] = useState<Choice>({ select: [], exclude: [] });
   const [reason, setReason] = useState("");
   const [force, setForce] = useState(false);
   const [confirmed, setConfirmed] = useState(false);
   const preview = useMutation({
     mutationFn: (records: PersonMatch[]) => erasePerson(records, { preview: true }),
     onSuccess: ({ records }) => {
-      const offered = new Set(records.flatMap((r) => r.matches?.map((m) => m.id) ?? []));
-      setSelect((ids) => ids.filter((id) => offered.has(id)));
+      const offered = new Set(records.flatMap((r) => [`${r.entity}:${r.id}`, ...(r.matches?.map((m) => m.id) ?? [])]));
+      const stillOffered = (ids: string[]) => ids.filter((id) => offered.has(id));
+      setChoice((old) => ({ select: stillOffered(old.select), exclude: stillOffered(old.exclude) }));
       setConfirmed(false);
     },
   });
   const erasure = useMutation({
-    mutationFn: () => erasePerson(people, { reason: reason.trim(), force, select }),
+    mutationFn: () => erasePerson(people, { reason: reason.trim(), force, ...choice }),
     onSuccess: () => {
       onClose(true);
       return queryClient.invalidateQueries({ queryKey: ["list"] });
@@ -54,7 +61,7 @@ export function ErasureForm({ found, onClose }: { found: PersonMatch[]; onClose:
               </Stack>
             </Alert>
           )}
-          <ErasurePreview records={plan.records} selected={select} onSelect={setSelect} />
+          <ErasurePreview records={plan.records} choice={choice} onChange={setChoice} />
           {blocked && (
             <Alert color="orange" title={i18n.t("This person has open items")}>
               <List size="sm">
@@ -94,6 +101,9 @@ export function ErasureForm({ found, onClose }: { found: PersonMatch[]; onClose:
               onClick={() => erasure.mutate()}
             >
               {i18n.t("Erase personal data")}
+            </Button>
+            <Button variant="default" onClick={() => onExport(people, choice)}>
+              {i18n.t("Export with this selection")}
             </Button>
             <Button variant="default" onClick={() => onClose(false)}>
               {i18n.t("Cancel")}

@@ -3,7 +3,7 @@ import { Anchor, Button, Checkbox, Mark, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { type ReactNode, useState } from "react";
 import { useSchema } from "../../api/hooks";
-import type { ErasureMatch, ErasureOutcome } from "../../api/privacy";
+import type { Choice, ErasureMatch, ErasureOutcome } from "../../api/privacy";
 import { formatDate, numberLocale } from "../../ui/format";
 
 // reasonText says why a match is not removed by default.
@@ -15,6 +15,7 @@ export const reasonText = (code: NonNullable<ErasureMatch["code"]>) =>
     linked: i18n.t("Links to the person, but may not be theirs"),
     file: i18n.t("The content of the file matches"),
     unsearchable: i18n.t("The content of the file could not be searched"),
+    excluded: i18n.t("Excluded from the erasure"),
     others_field: i18n.t("Another person or a company has this value as their own"),
     setting: i18n.t("A key or setting, which an administrator must change"),
     retained: i18n.t("Retained by law"),
@@ -36,17 +37,40 @@ function findings(records: ErasureOutcome[], include: (m: ErasureMatch) => boole
   return [...byKey.values()];
 }
 
-type PreviewProps = { records: ErasureOutcome[]; selected: string[]; onSelect: (ids: string[]) => void };
+type PreviewProps = { records: ErasureOutcome[]; choice: Choice; onChange: (choice: Choice) => void };
 
-// ErasurePreview shows each change of an erasure, and lets the user select uncertain matches.
-export function ErasurePreview({ records, selected, onSelect }: PreviewProps) {
+const refOf = (record: ErasureOutcome) => `${record.entity}:${record.id}`;
+
+const toggled = (ids: string[], id: string) => (ids.includes(id) ? ids.filter((other) => other !== id) : [...ids, id]);
+
+// ErasurePreview shows each change of an erasure. The user can select uncertain matches and exclude records.
+export function ErasurePreview({ records, choice, onChange }: PreviewProps) {
+  const isExcluded = (record: ErasureOutcome) => choice.exclude.includes(refOf(record));
+  const excludable = (record: ErasureOutcome, label: ReactNode) => (
+    <Checkbox
+      key={refOf(record)}
+      label={label}
+      description={isExcluded(record) && record.outcome === "erased" && i18n.t("Kept, without mentions of the person")}
+      checked={!isExcluded(record)}
+      onChange={() =>
+        onChange({
+          select: choice.select.filter((id) => !record.matches?.some((m) => m.id === id)),
+          exclude: toggled(choice.exclude, refOf(record)),
+        })
+      }
+    />
+  );
   const withOutcome = (title: string, outcome: ErasureOutcome["outcome"]) => (
     <Section title={title} items={records.filter((record) => record.outcome === outcome)}>
-      {(record) => (
-        <Text size="sm" key={record.id}>
-          <RecordLink record={record} /> {record.until && i18n.t("until {day}", { day: formatDate(record.until) })}
-        </Text>
-      )}
+      {(record) =>
+        outcome === "erased" && record.part !== "person" ? (
+          excludable(record, <RecordLink record={record} />)
+        ) : (
+          <Text size="sm" key={record.id}>
+            <RecordLink record={record} /> {record.until && i18n.t("until {day}", { day: formatDate(record.until) })}
+          </Text>
+        )
+      }
     </Section>
   );
   const show = (finding: Finding) => <FindingText key={finding.key} finding={finding} />;
@@ -55,7 +79,7 @@ export function ErasurePreview({ records, selected, onSelect }: PreviewProps) {
       {withOutcome(i18n.t("Permanently erased"), "erased")}
       {withOutcome(i18n.t("Erased except for name (needed on business documents)"), "named")}
       <Section title={i18n.t("Mentions removed from other records")} items={findings(records, (m) => m.removed)}>
-        {show}
+        {(finding) => excludable(finding.record, show(finding))}
       </Section>
       <Section
         title={i18n.t("Uncertain matches: select those that refer to this person")}
@@ -65,12 +89,9 @@ export function ErasurePreview({ records, selected, onSelect }: PreviewProps) {
           <Checkbox
             key={finding.key}
             label={show(finding)}
-            checked={selected.includes(finding.key)}
-            onChange={(e) =>
-              onSelect(
-                e.currentTarget.checked ? [...selected, finding.key] : selected.filter((id) => id !== finding.key),
-              )
-            }
+            disabled={isExcluded(finding.record)}
+            checked={choice.select.includes(finding.key)}
+            onChange={() => onChange({ ...choice, select: toggled(choice.select, finding.key) })}
           />
         )}
       </Section>
@@ -96,7 +117,7 @@ function FindingText({ finding: { record, matches } }: { finding: Finding }) {
   };
   return (
     <Text component="span" display="block" size="sm" style={{ overflowWrap: "anywhere" }}>
-      <RecordLink record={record} /> {code && `· ${reasonText(code)}`}
+      <RecordLink record={record} /> {record.account && `· ${record.account}`} {code && `· ${reasonText(code)}`}
       {matches.map((m) => (
         <Text component="span" display="block" inherit key={JSON.stringify(m)}>
           <Text span inherit c="dimmed">

@@ -18,7 +18,7 @@ import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { saveBlob } from "../../api/download";
 import { useSchema } from "../../api/hooks";
-import { exportPerson, findPeople, type PersonMatch, useErasures, useRetention } from "../../api/privacy";
+import { type Choice, exportPerson, findPeople, type PersonMatch, useErasures, useRetention } from "../../api/privacy";
 import { formatDate, numberLocale } from "../../ui/format";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { toCsv } from "./csv";
@@ -71,8 +71,8 @@ function PersonSearch() {
     },
   });
   const download = useMutation({
-    mutationFn: async ({ people, asCsv }: { people: PersonMatch[]; asCsv: boolean }) => {
-      const personalData = await exportPerson(people);
+    mutationFn: async ({ people, asCsv, choice }: { people: PersonMatch[]; asCsv: boolean; choice?: Choice }) => {
+      const personalData = await exportPerson(people, choice);
       if (asCsv) saveBlob(new Blob([toCsv(personalData)], { type: "text/csv;charset=utf-8" }), "person.csv");
       else saveBlob(new Blob([JSON.stringify(personalData, null, 2)], { type: "application/json" }), "person.json");
       return personalData.withheld ?? 0;
@@ -175,7 +175,12 @@ function PersonSearch() {
               </Alert>
             )}
             {erasing && people.length > 0 && (
-              <ErasureForm key={selectedIds.join()} found={people} onClose={closeErasure} />
+              <ErasureForm
+                key={selectedIds.join()}
+                found={people}
+                onExport={(people, choice) => download.mutate({ people, choice, asCsv: true })}
+                onClose={closeErasure}
+              />
             )}
           </>
         )}

@@ -19,7 +19,7 @@ export function ReceiptCard({ id }: { id: string }) {
           <Text fw={600}>
             {requested} · {receipt.reason}
           </Text>
-          <Badge color={receipt.pending > 0 ? "orange.9" : "green.9"} tt="none">
+          <Badge color={receipt.pending > 0 ? "orange.9" : receipt.complete ? "green.9" : "gray.7"} tt="none">
             {receipt.pending > 0
               ? i18n.t("{n, plural, one {# node} other {# nodes}} pending", { n: receipt.pending })
               : done}
