@@ -26,7 +26,12 @@ func (r *Record) PartsReplacedBy(next *Record) *Record {
 // computed from the field values.
 func (r *Record) BeforeLastChange(past *Record) *Record {
 	out := r.Clone()
-	out.Cells = slices.DeleteFunc(out.Cells, func(c Cell) bool { return c.Stamp.Node == r.Stamp.Node && c.Stamp.Seq == r.Stamp.Seq })
+	out.Cells = slices.DeleteFunc(out.Cells, func(c Cell) bool {
+		if c.Stamp.Derived() { // its stamp names no mutation
+			return c.Stamp.Rev > past.Stamp.Rev
+		}
+		return c.Stamp.Node == r.Stamp.Node && c.Stamp.Seq == r.Stamp.Seq
+	})
 	for _, c := range past.Cells {
 		out.SetCell(c)
 	}

@@ -94,7 +94,7 @@ func (c cell) changeSince(rd *store.Reader, rev crm.Rev, ownActor string) (previ
 		}
 		r = r.BeforeLastChange(history[0])
 	}
-	if !r.Deleted && !isWrittenAfter(r, f, r.Stamp.Rev) { // the history does not undo the first value of a derived field
+	if !r.Deleted && !isWrittenAfter(r, f, r.Stamp.Rev) { // a replica may have received several changes as one
 		previous = r.Value(f)
 	}
 	return previous, !previous.Equal(c.value()), err
