@@ -310,3 +310,56 @@ func TestWorkflow_DocumentedExample(t *testing.T) {
 	awaitRuns(t, manager, "opportunity", deal, "large-deal done approval:approved create")
 	w.wantColumn(t, "activity", `kind == "task"`, "subject", "Approve Ovens for Borealis", "Send the contract for Ovens")
 }
+
+func TestWorkflow_FirstDerivedValueMatches(t *testing.T) {
+	w := newWebhookTest(t)
+	w.applyWorkflow(t, `{name: big, entity: quote, trigger: {type: matches, condition: total > 50}, steps: [{type: wait, duration: 1d}]}`)
+	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
+	quote := w.mustCreate(t, "quote", api.Fields{"account": account, "quote_date": "2026-01-01", "currency": "EUR"})
+	w.mustCreate(t, "quote_line", api.Fields{"quote": quote, "quantity": "1", "unit_price": "90 EUR"})
+	awaitRuns(t, w.api, "quote", quote, "big waiting wait")
+}
+
+func TestWorkflow_MissingRateAsksOrAlerts(t *testing.T) {
+	w := newWebhookTest(t)
+	_, err := w.api.Company().Change(t.Context(), api.CompanyChange{Letterhead: api.Fields{"name": "Harbor"}, Currency: "EUR"})
+	must(t, err)
+	_, manager := w.userAtSite(t, "manager", "hq")
+	const ask = `{type: approval, to: ["role:manager"], subject: Deal}`
+	const large = `entity: opportunity, trigger: {type: matches, condition: amount > 50}`
+	w.applyWorkflow(t, `{name: ask, `+large+`, steps: [`+ask+`]}`)
+	w.applyWorkflow(t, `{name: later, `+large+`, steps: [{type: wait, duration: 1d}, `+ask+`]}`)
+	w.applyWorkflow(t, `{name: route, entity: opportunity, trigger: {type: created}, steps: [
+		{type: branch, condition: amount > 50, then: [`+ask+`]}]}`)
+	deal := w.mustCreate(t, "opportunity", api.Fields{"name": "Ovens", "amount": "900 USD"})
+	must(t, approveAsSeen(t, manager, awaitRuns(t, manager, "opportunity", deal, "ask approval", "later failed", "route failed")[0]))
+	awaitRuns(t, manager, "opportunity", deal, "ask done approval:approved", "later failed", "route failed")
+	w.awaitStoppedAlert(t, "later could not evaluate")
+	w.awaitStoppedAlert(t, "route has failed")
+}
+
+func TestWorkflow_AdminsDecideWithoutAnApprover(t *testing.T) {
+	for _, change := range []api.Fields{{"active": false}, {"roles": []string{"sales"}}} {
+		t.Run(fmt.Sprint(change), func(t *testing.T) {
+			w := newWebhookTest(t)
+			manager, _ := w.userAtSite(t, "manager", "hq")
+			adminID, admin := w.userAtSite(t, "admin", "hq")
+			w.applyWorkflow(t, `{name: ask, entity: account, trigger: {type: created}, steps: [{type: approval, to: ["role:manager"], subject: New}]}`)
+			account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
+			run := awaitRuns(t, admin, "account", account, "ask approval")[0]
+			wantCode(t, approveAsSeen(t, admin, run), crm.CodeForbidden)
+
+			w.mustPatch(t, "user", manager, change)
+			w.awaitStoppedAlert(t, "without an active approver")
+			eventually(t, func() error {
+				page, _, err := admin.Page(t.Context(), "activity", client.Query{Filter: "done != true"})
+				if err != nil || len(page.Items) != 1 || page.Items[0].Text("owner") != adminID {
+					return fmt.Errorf("got the open tasks %+v, %v, want one of the admin", page, err)
+				}
+				return nil
+			})
+			must(t, approveAsSeen(t, admin, run))
+			awaitRuns(t, admin, "account", account, "ask done approval:approved")
+		})
+	}
+}

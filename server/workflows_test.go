@@ -403,6 +403,7 @@ func TestWorkflow_ApprovalFollowsTheRecordAndTheRoles(t *testing.T) {
 		if !run.Approval.CanDecide || run.Approval.Subject != "New" {
 			t.Errorf("got %+v, want the current values for the new approver", run.Approval)
 		}
+		master.mustCreate(t, "user", api.Fields{"name": "Ada", "email": "ada@example.com", "roles": []string{"admin"}})
 		master.mustPatch(t, "user", user, api.Fields{"roles": []string{"auditor"}})
 		if err := manager.WorkflowRuns().Decide(t.Context(), run.ID, api.WorkflowDecision{Decision: "approved"}); crm.CodeOf(err) != crm.CodeForbidden {
 			t.Errorf("approval by a former manager: got %v, want forbidden", err)

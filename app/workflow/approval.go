@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -69,6 +70,46 @@ func awaitApproval(x *execution) (result string, err error) {
 		}
 	}
 	return "", completeTasks(x.rd, x.req, x.run, runState{Step: x.step.path, Approval: &approval{Users: former}})
+}
+
+// alertIfNoApprover tells the admins why they are asked in place of the step's approvers.
+func alertIfNoApprover(a *app.App, x *execution) error {
+	named, err := eligibleRecipients(x.scope, x.step, x.step.to)
+	if len(named) == 0 && err == nil {
+		a.AlertFailing("the workflow " + x.program.Name + " has requests without an active approver. " +
+			"They are now tasks of the admins. Decide them, or add an approver")
+	}
+	return err
+}
+
+// changesAccess reports whether an event may change what a user can approve.
+func changesAccess(users *crm.Entity, ev store.Event) bool {
+	changed := func(c cell) bool { return slices.Contains(ev.Fields, c.field.ID) }
+	return ev.Record.Entity == users.ID && (ev.Kind != store.EventUpdated ||
+		slices.ContainsFunc(cellsNamed(users, nil, "active", "roles", "site", "team"), changed))
+}
+
+// wakeReassigned continues up to opsPerEdit runs whose approvers are no longer the users who have their tasks.
+func wakeReassigned(t *trigger) error {
+	filter := queue.Filter{Group: t.ID, Kind: kindRun, State: api.QueuedWaiting, Since: t.now.Add(time.Second)}
+	isUser := func(r recipient, id string) bool { return r.record.ID.String() == id }
+	for {
+		page, err := queue.Find(t.rd, filter)
+		for _, rec := range page.Records {
+			j := queue.Job{Record: rec}
+			a := payloadOf[runState](j).Approval
+			if a == nil || len(t.req.Ops) == opsPerEdit {
+				continue
+			}
+			x, err := viewer{rd: t.rd, now: t.now}.approvalOf(j)
+			if err != nil || !slices.EqualFunc(x.to, a.Users, isUser) { // the run reports the error
+				j.Update(t.rd, t.req, queue.Values{crm.JobTime: crm.InstantValue(t.now)})
+			}
+		}
+		if filter.Cursor = page.Next; err != nil || page.Next == "" || len(t.req.Ops) == opsPerEdit {
+			return err
+		}
+	}
 }
 
 // mentionOwner returns the values of a note that notifies the record's owner, if it has one.

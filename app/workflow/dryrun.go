@@ -39,7 +39,7 @@ func (e *Engine) DryRun(ctx context.Context, c *app.Call, in api.WorkflowDryRun)
 		if len(history) > 0 {
 			s.was = sim.record.BeforeLastChange(history[0])
 		}
-		out.Matches, err = s.holds(p.condition)
+		out.Matches, err = p.appliesTo(s)
 		return cmp.Or(err, historyErr)
 	})
 	for err == nil && sim.state.Step != "" {

@@ -57,7 +57,7 @@ func (e *Engine) Enqueue(rd *store.Reader, req *crm.Request, group crm.RecordID,
 	if err != nil {
 		return ignoreNotFound(err)
 	}
-	return e.processEvents(newTrigger(rd, req, w, now))
+	return e.processEvents(newTrigger(e.App, rd, req, w, now))
 }
 
 func ignoreNotFound(err error) error {
@@ -85,12 +85,15 @@ func (e *Engine) Run(ctx context.Context, a *queue.Attempt) (err error) {
 // runStep commits the current step of a run, unless a revoked approval of its record has marks to reset first.
 func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 	state := payloadOf[runState](a.Job)
+	var p *program
 	defer func() {
 		if err != nil && !errors.Is(err, queue.ErrSuperseded) {
+			if p != nil && p.hasApproval && ctx.Err() == nil && needsAdmin(err) {
+				e.App.AlertFailing("a step of the approval workflow " + p.Name + " has failed. " + retryAdvice)
+			}
 			err = storedError(state.Step, err)
 		}
 	}()
-	var p *program
 	var approval lastingApproval
 	err = queue.Read(ctx, a.Call, func(rd *store.Reader) (err error) {
 		subject, _ := crm.SubjectOfJob(a.Record)
@@ -138,8 +141,19 @@ func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 		if err == nil && slices.ContainsFunc(req.Ops, setsDelivery) {
 			err = x.audit.AuditSend()
 		}
+		if err == nil && x.state.Approval != nil {
+			err = alertIfNoApprover(e.App, x)
+		}
 		return queue.Result{Payload: queue.JSON(x.state), ContinueAt: until, Running: until.IsZero() && x.state.Step != ""}, err
 	})
+}
+
+var errRecordDeleted = stepError("the record was deleted; to continue, restore it and retry the run")
+
+// needsAdmin is false for the failure of a step whose record is gone, or that could not reach the masters.
+func needsAdmin(err error) bool {
+	code := crm.CodeOf(err)
+	return !errors.Is(err, errRecordDeleted) && code != crm.CodeUnavailable && code != crm.CodeTimeout
 }
 
 func (p *program) caller() app.Caller {
@@ -164,7 +178,7 @@ func loadExecution(rd *store.Reader, req *crm.Request, j queue.Job, now time.Tim
 	subject, _ := crm.SubjectOfJob(j.Record)
 	r, err := app.Survivor(rd, p.entity, subject.ID)
 	if r == nil || r.Deleted {
-		return nil, cmp.Or(err, stepError("the record was deleted; to continue, restore it and retry the run"))
+		return nil, cmp.Or(err, errRecordDeleted)
 	}
 	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardExists, Entity: r.Entity, Record: r.ID})
 	return &execution{scope: p.scope(rd, r, now), req: req, program: p, started: startOf(j),

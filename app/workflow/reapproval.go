@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -200,7 +201,7 @@ type outdatedApproval struct {
 
 // findOutdated returns the approval of an event's record, or of its document, if a covered value has changed.
 func findOutdated(t *trigger, p *program, ev store.Event) (*outdatedApproval, error) {
-	if !p.hasApproval {
+	if !p.hasApproval || ev.Record.Entity == catalog.User && p.entity.ID != catalog.User {
 		return nil, nil
 	}
 	r, err := t.rd.Record(ev.Record.Entity, ev.Record.ID)

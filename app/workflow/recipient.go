@@ -122,10 +122,19 @@ func userByEmail(rd *store.Reader, address string) (*crm.Record, error) {
 	return rd.Record(e.ID, id)
 }
 
-// recipientsOf returns the distinct recipients of a step, without inactive users and people who have opted out of email.
+// recipientsOf returns the recipients of a step. The admins decide an approval that has none.
+func recipientsOf(s scope, st *step) ([]recipient, error) {
+	to, err := eligibleRecipients(s, st, st.to)
+	if len(to) == 0 && err == nil && st.Type == "approval" {
+		return eligibleRecipients(s, st, []recipientSource{{role: "admin"}})
+	}
+	return to, err
+}
+
+// eligibleRecipients returns distinct recipients, without inactive users and people who have opted out of email.
 // Except for an email, they are users who may read the record, or who could once it is assigned to them.
-func recipientsOf(s scope, st *step) (out []recipient, err error) {
-	for _, source := range st.to {
+func eligibleRecipients(s scope, st *step, sources []recipientSource) (out []recipient, err error) {
+	for _, source := range sources {
 		found, err := source.resolve(s, st.Type != "assign")
 		if err != nil {
 			return nil, err

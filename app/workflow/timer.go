@@ -61,7 +61,7 @@ func saveTrigger(ctx context.Context, a *queue.Attempt, do func(*trigger, *progr
 		if err != nil {
 			return none, err
 		}
-		return do(newTrigger(rd, req, w, a.Call.App.Now()), p, a.Job)
+		return do(newTrigger(a.Call.App, rd, req, w, a.Call.App.Now()), p, a.Job)
 	})
 }
 
@@ -76,14 +76,14 @@ func (t *trigger) fireTimer(p *program, j queue.Job) (queue.Result, error) {
 
 // startOnce starts a run if r meets the condition and has no run for the occasion yet.
 func (t *trigger) startOnce(p *program, r *crm.Record, occasion string, c cause) error {
-	holds, conditionErr := p.scope(t.rd, r, t.now).holds(p.condition)
+	holds, conditionErr := p.appliesTo(p.scope(t.rd, r, t.now))
 	if !holds && conditionErr == nil {
 		return nil
 	}
 	id := t.ID.Derive(r.ID.String() + occasion)
 	existing, err := t.rd.Record(crm.EntityQueuedJob, id)
 	if existing == nil {
-		t.req.Ops = append(t.req.Ops, c.start(newRun(t.ID, t.version(), id, r.Ref(), t.now), conditionErr))
+		t.addRun(c, newRun(t.ID, t.version(), id, r.Ref(), t.now), conditionErr)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -30,6 +31,7 @@ const (
 // A trigger adds a workflow's new runs and timers to one edit.
 type trigger struct {
 	workflow
+	app     *app.App // for alerts
 	rd      *store.Reader
 	req     *crm.Request
 	now     time.Time
@@ -37,9 +39,9 @@ type trigger struct {
 	started map[crm.RecordID]bool // the records on which it starts a run
 }
 
-func newTrigger(rd *store.Reader, req *crm.Request, w workflow, now time.Time) *trigger {
+func newTrigger(a *app.App, rd *store.Reader, req *crm.Request, w workflow, now time.Time) *trigger {
 	w.requireUnchanged(req)
-	return &trigger{workflow: w, rd: rd, req: req, now: now, changed: map[crm.RecordID]bool{}, started: map[crm.RecordID]bool{}}
+	return &trigger{workflow: w, app: a, rd: rd, req: req, now: now, changed: map[crm.RecordID]bool{}, started: map[crm.RecordID]bool{}}
 }
 
 // An unsavedCursor is a position up to which a workflow had nothing to do, although its saved cursor is behind.
@@ -82,11 +84,20 @@ func (e *Engine) processEvents(t *trigger) error {
 	if lines := linesOf(t.rd.Schema(), p.entity); lines != nil && p.hasApproval {
 		entities = append(entities, lines)
 	}
+	users := t.rd.Schema().EntityByID(catalog.User)
+	if p.hasApproval {
+		entities = append(entities, users)
+	}
 	page, err := t.rd.Events().WithMoves().Read(cursor.EventPosition, entities, opsPerEdit)
 	if errors.Is(err, store.ErrEventsTrimmed) {
 		return e.disable(t, "changes left the event log before the workflow processed them")
 	} else if err != nil {
 		return err
+	}
+	if p.hasApproval && slices.ContainsFunc(page.Events, func(ev store.Event) bool { return changesAccess(users, ev) }) {
+		if err := wakeReassigned(t); err != nil || len(t.req.Ops) > 0 {
+			return err // the cursor stays, because more runs may be left
+		}
 	}
 	if err := t.handleEvents(p, &page); err != nil {
 		return err
@@ -204,9 +215,29 @@ func (t *trigger) startRun(ev store.Event) error {
 		if err == nil && !t.causeOf(ev).Self {
 			t.started[ev.Record.ID] = true
 		}
-		t.req.Ops = append(t.req.Ops, t.causeOf(ev).start(newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err))
+		t.addRun(t.causeOf(ev), newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err)
 	}
 	return nil
+}
+
+// addRun adds the op of [cause.start] to the edit, and alerts the admins if the condition could not be evaluated.
+func (t *trigger) addRun(c cause, run queue.Spec, conditionErr error) {
+	if conditionErr != nil {
+		t.app.AlertFailing("the workflow " + t.name() + " could not evaluate its condition. " + retryAdvice)
+	}
+	t.req.Ops = append(t.req.Ops, c.start(run, conditionErr))
+}
+
+const retryAdvice = "Its failed runs show the cause. Correct it, then retry them"
+
+// appliesTo evaluates the trigger's condition. If that fails, such as without an exchange rate, a workflow that starts
+// with an approval asks for it.
+func (p *program) appliesTo(s scope) (bool, error) {
+	holds, err := s.holds(p.condition)
+	if err != nil && p.steps[firstStep].Type == "approval" {
+		return true, nil
+	}
+	return holds, err
 }
 
 func (p *program) watches(ev store.Event) bool {
@@ -237,11 +268,11 @@ func (p *program) meetsCondition(rd *store.Reader, ev store.Event, newly bool, n
 		return false, err
 	}
 	if newly {
-		if matched, err := p.scope(rd, before, now).holds(p.condition); matched || err != nil {
+		if matched, err := p.appliesTo(p.scope(rd, before, now)); matched || err != nil {
 			return false, err
 		}
 	}
 	s := p.scope(rd, after, now)
 	s.was = before
-	return s.holds(p.condition)
+	return p.appliesTo(s)
 }
