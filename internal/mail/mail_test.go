@@ -128,17 +128,17 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// Every template exists in every language and includes the same fields.
+// Every template exists in every language and includes the same fields. Consent omits the name, which a visitor enters.
 func TestCompose(t *testing.T) {
 	data := TemplateData{Company: "Acme & Søn", Name: "Ana <b>", Link: "https://lisbon.example.com/portal/#link=AB", Report: "Won deals"}
 	seen := map[string]bool{}
-	for _, kind := range []Kind{Invitation, PasswordReset, Welcome, SignIn, Report, Test} {
+	for _, kind := range []Kind{Invitation, PasswordReset, Welcome, SignIn, Report, Test, Consent} {
 		for _, language := range []string{"en", "fr-CA", "es_MX", "sk"} {
 			msg, err := Compose(kind, "ana@example.com", data, "", language)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if seen[msg.Text] || !strings.Contains(msg.Subject, cmp.Or(map[Kind]string{Report: data.Report}[kind], data.Company)) || strings.Contains(msg.Subject, "\n") || !strings.Contains(msg.Text, data.Name) || !strings.Contains(msg.Text, "\n"+data.Link+"\n") {
+			if seen[msg.Text] || !strings.Contains(msg.Subject, cmp.Or(map[Kind]string{Report: data.Report}[kind], data.Company)) || strings.Contains(msg.Subject, "\n") || strings.Contains(msg.Text, data.Name) == (kind == Consent) || !strings.Contains(msg.Text, "\n"+data.Link+"\n") {
 				t.Errorf("%s in %s: %q %q", kind, language, msg.Subject, msg.Text)
 			}
 			seen[msg.Text] = true
