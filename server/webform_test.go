@@ -58,15 +58,23 @@ func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 	branch.mustCreate(t, "contact", api.Fields{"last_name": "Dias", "email": "dias@example.com", "has_opted_out_of_email": true})
 
 	var wg sync.WaitGroup
-	for range 3 {
+	var confirm [3]string
+	for i := range confirm {
 		wg.Go(func() {
-			branch.submitForm(t, "sales", 1, "last_name=Alves&email=alves@example.com&rating=hot"+consent, 200)
+			confirm[i] = branch.submitForm(t, "sales", 1, "last_name=Alves&email=alves@example.com&rating=hot"+consent, 200)
 		})
 	}
 	wg.Wait()
 	thanks := branch.submitForm(t, "sales", 1, "last_name=Braga&email=braga@example.com", 200)
+	if confirm[0] == thanks {
+		t.Error("a visitor who consents is not asked to confirm")
+	}
 	for _, known := range []string{"ALVES@example.com", "costa@example.com" + consent, "dias@example.com" + consent} {
-		if page := branch.submitForm(t, "sales", 2, "last_name=Other&email="+known, 200); page != thanks {
+		want := thanks
+		if strings.HasSuffix(known, consent) {
+			want = confirm[0]
+		}
+		if page := branch.submitForm(t, "sales", 2, "last_name=Other&email="+known, 200); page != want {
 			t.Errorf("%s gets another page than an unknown visitor: %s", known, page)
 		}
 	}

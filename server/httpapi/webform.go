@@ -60,6 +60,7 @@ type formPage struct {
 	Action   string
 	Hosted   bool // false for the HTML that goes on another site
 	Sent     bool
+	Confirm  bool // the visitor has yet to confirm a consent by email
 	Values   url.Values
 	Problems webform.Problems
 	Status   int
@@ -76,10 +77,15 @@ func (s *Server) serveForm(x *exchange, r *http.Request) error {
 	}
 	page := formPage{Texts: web.SignInTexts(web.PreferredLanguages(language, r.Header.Get("Accept-Language"))...), Form: form, Hosted: true, Sent: !posted && r.URL.Query().Has("sent"), Status: http.StatusOK}
 	page.Action, page.Company = "?lang="+page.Language, s.brand(x.ctx()).Name
+	page.Confirm = r.URL.Query().Get("sent") == "confirm"
 	x.Header().Set("Content-Security-Policy", formPolicy)
 	if err == nil && posted {
 		if err = s.submitForm(x, &page); err == nil {
-			http.Redirect(x, r, cmp.Or(form.Redirect, r.URL.Path+page.Action+"&sent"), http.StatusSeeOther)
+			thankYou := r.URL.Path + page.Action + "&sent"
+			if form.ConsentText != "" && page.Values.Get(webform.ConsentInput) != "" {
+				thankYou += "=confirm"
+			}
+			http.Redirect(x, r, cmp.Or(form.Redirect, thankYou), http.StatusSeeOther)
 			return nil
 		}
 	}
