@@ -171,3 +171,28 @@ func TestEmail_AuthorChangesAddress(t *testing.T) {
 		"contact": e.contact, "owner": e.salesID})
 	e.wantCode(crm.CodeForbidden)(renamed.Patch(t.Context(), "activity", theirs, "", api.Fields{"subject": "Mine"}, 0))
 }
+
+func TestEmail_EnteredOrEditedIsNotGenuine(t *testing.T) {
+	e := newEmailTest(t, "")
+	const support = "help@example.com"
+	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	e.deliver(support, "rui@acme.test", "Leak")
+	c, first := e.one("case", `description != null`), e.one("activity", "")
+	if m := e.awaitDelivery(first.ID, "", ""); m.EditedBy != "" {
+		t.Errorf("a new email was edited by %q", m.EditedBy)
+	}
+	e.mustPatch(t, "activity", first.ID, api.Fields{"sender": "edited@evil.test", "body": "(removed)"})
+	if e.awaitDelivery(first.ID, "", "").EditedBy == "" {
+		t.Error("the edit is not reported")
+	}
+	e.wantColumn(t, "case", "", "description", "")
+	e.mustCreate(t, "activity", api.Fields{"kind": "email", "direction": "in", "subject": "Forged", "case": c.ID,
+		"sender": "entered@evil.test", "copies": "copied@evil.test"})
+	for _, name := range []string{"edited", "entered", "copied"} {
+		subject := fmt.Sprintf("%s [%s]", name, c.Text("number"))
+		e.deliver(support, name+"@evil.test", subject)
+		if r := e.one("activity", fmt.Sprintf("subject == %q", subject)); r.Text("case") == c.ID {
+			t.Errorf("the %s address joined the case", name)
+		}
+	}
+}

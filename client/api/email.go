@@ -71,7 +71,8 @@ type Email struct {
 	DeliveryNote  string       `json:"delivery_note,omitempty" doc:"Why sending failed or is delayed, or which part of a received email was not stored"`
 	Attachments   []Attachment `json:"attachments"`
 
-	AuthenticationFailed bool `json:"authentication_failed,omitempty" doc:"The sender failed authentication, so the address may be forged"`
+	AuthenticationFailed bool   `json:"authentication_failed,omitempty" doc:"The sender failed authentication, so the address may be forged"`
+	EditedBy             string `json:"edited_by,omitempty" doc:"Who last changed the headers or text of an email from a mailbox"`
 }
 
 // The kinds of mailbox.

@@ -2,6 +2,7 @@ package derive
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
@@ -39,4 +40,41 @@ func isStaleHTML(d *decide.Draft, was, now *crm.Record, body, html *crm.Field) b
 	return !d.SetByOp(now, html) || slices.ContainsFunc(d.Mutation().Ops, func(op crm.Op) bool {
 		return op.Ref() == now.Ref() && slices.ContainsFunc(op.Cells, isOtherText)
 	})
+}
+
+// clearStaleDescriptions removes a case's description if it is a copy of text that was edited in the incoming message.
+// An erasure redacts the description itself, along with its history.
+func clearStaleDescriptions(d *decide.Draft) error {
+	cases := d.Schema().Entity("case")
+	if cases == nil || cases.Field("description") == nil {
+		return nil
+	}
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		if e.name() != "activity" || was == nil || was.ErasureRev() != now.ErasureRev() {
+			continue
+		}
+		body, link, direction := e.Field("body"), e.Field("case"), e.Field("direction")
+		if body == nil || link == nil || direction == nil || was.Value(direction.ID).Str() != "in" {
+			continue
+		}
+		before, after := was.Value(body.ID).Str(), now.Value(body.ID).Str()
+		if before == after || was.Value(link.ID).IsNull() {
+			continue
+		}
+		c, err := d.Record(cases.ID, was.Value(link.ID).Link())
+		if err != nil {
+			return err
+		} else if c == nil || c.Deleted {
+			continue
+		}
+		copied := c.Cell(cases.Field("description").ID)
+		if copied == nil || copied.Stamp.Actor != was.Value(crm.FieldCreatedBy).Str() {
+			continue
+		}
+		if text := copied.Value.Str(); strings.Contains(before, text) && !strings.Contains(after, text) {
+			d.Set(c, copied.Field, crm.Value{})
+		}
+	}
+	return nil
 }

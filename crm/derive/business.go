@@ -70,6 +70,7 @@ var steps = []struct {
 	{assignAccounts, nil},
 	{applyMessages, []string{"message"}},
 	{clearStaleHTML, []string{"activity"}},
+	{clearStaleDescriptions, []string{"activity"}},
 	{updateSLAs, []string{"calendar", "service_level", "activity", "case"}},
 	{moveDeadlines, []string{"calendar", "case"}},
 	{repeatTasks, []string{"activity"}},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/channel"
@@ -37,13 +38,31 @@ func wasSentAs(rd *store.Reader, r *crm.Record, messageID string) bool {
 }
 
 // tookPart reports whether the address sent or openly received an email. One that may be forged or was not sent has no
-// participants.
+// participants, and an address that a user wrote into a received email does not count.
 func tookPart(rd *store.Reader, r *crm.Record, address string) bool {
 	state := r.Value(catalog.ActivityDelivery).Str()
 	if state == catalog.DeliveryDraft || state == catalog.DeliveryFailed || channel.Get(rd, r, "authentication_failed").Bool() {
 		return false
 	}
-	return involves(rd, r, address, "sender", "recipients", "copies")
+	if state != "" && channel.Get(rd, r, "direction").Str() != "in" {
+		return involves(rd, r, address, "recipients", "copies")
+	}
+	isEdited := func(field string) bool { return lastEditor(rd, r, field) != "" }
+	received := slices.DeleteFunc([]string{"sender", "recipients", "copies"}, isEdited)
+	return !isEdited("authentication_failed") && involves(rd, r, address, received...)
+}
+
+// lastEditor returns the last actor other than the sync who wrote one of the fields of an activity, or "".
+func lastEditor(rd *store.Reader, r *crm.Record, fields ...string) string {
+	var last crm.Stamp
+	e := rd.Schema().EntityByID(r.Entity)
+	for _, c := range r.Cells {
+		f, s := e.FieldByID(c.Field), c.Stamp
+		if f != nil && slices.Contains(fields, f.Name) && !s.Derived() && s.Actor != actor && s.HLC >= last.HLC {
+			last = s
+		}
+	}
+	return last.Actor
 }
 
 // takesPart reports whether the address takes part in the conversation of r, which is a case or an email. rd must be

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 )
@@ -27,6 +28,10 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 			From: text("sender"), To: cmp.Or(text("recipients"), text("number")), Cc: text("copies"), Bcc: text("blind_copies"), Subject: text("subject"), Text: text("body"), HTML: text("html"),
 			Automatic: text("automatic"), Delivery: text("delivery"), DeliveryNote: text("delivery_note"), Attachments: files.Items}
 		out.AuthenticationFailed = channel.Get(rd.Reader, r, "authentication_failed").Bool()
+		if r.Value(crm.FieldCreatedBy).Str() == actor {
+			out.EditedBy = lastEditor(rd.Reader, r, "direction", "at", "sender", "reply_to", "recipients", "copies",
+				"subject", "body", "html", "authentication_failed")
+		}
 		return err
 	})
 	if err != nil {

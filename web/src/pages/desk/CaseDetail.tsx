@@ -16,6 +16,7 @@ import { fieldsNamed } from "../../ui/labels";
 import { RecordLink } from "../../ui/RecordLink";
 import { Delivery, DeliveryTags } from "../email/Delivery";
 import { EmailContent } from "../email/EmailContent";
+import { WriterTag } from "../email/WriterTag";
 import { toOpenCase } from "./cases";
 import { type ConversationEntry, useConversation } from "./conversation";
 import { Deadline } from "./Deadline";
@@ -222,8 +223,11 @@ function Conversation({ supportCase }: { supportCase: Item }) {
   useLayoutEffect(() => {
     const element = list.current;
     if (count === 0 || !element) return;
-    // Emails load after the list, so it stays at the end until the user touches it.
-    const observer = new ResizeObserver(() => element.scrollTo(0, element.scrollHeight));
+    // Emails load after the list, so it stays at the start of the last entry until the user touches it.
+    const observer = new ResizeObserver(() => {
+      const last = element.lastElementChild ?? element;
+      element.scrollBy(0, last.getBoundingClientRect().top - element.getBoundingClientRect().top);
+    });
     for (const entry of element.children) observer.observe(entry);
     const stop = () => observer.disconnect();
     Object.assign(element, { onwheel: stop, onpointerdown: stop, onkeydown: stop });
@@ -241,6 +245,7 @@ function Conversation({ supportCase }: { supportCase: Item }) {
             <div>
               <div className={css.author}>
                 <b>{author}</b>
+                <WriterTag actor={entry.enteredBy} />
                 {Boolean(entry.email?.reply_to) && (
                   <span>{`${i18n.t({ id: "label/Reply to", message: "Reply to" })}: ${entry.email?.reply_to}`}</span>
                 )}

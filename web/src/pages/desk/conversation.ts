@@ -4,6 +4,7 @@ import { fetchPage } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import type { Item, RecordRef } from "../../api/types";
+import { enteredBy } from "../email/author";
 import { isMessage } from "../record/events";
 
 // ConversationEntry is a note, call, email or portal message on a case.
@@ -11,6 +12,7 @@ export interface ConversationEntry {
   id: string;
   at: string;
   author?: string;
+  enteredBy?: string;
   kind: "customer" | "reply" | "internal"; // internal: a note, task or meeting, which the customer never sees
   text: string;
   isWebForm?: boolean;
@@ -40,6 +42,7 @@ export function useConversation(id: string): { entries: ConversationEntry[]; isL
       id: a.id,
       at: String(a.at),
       author: authorOf(a),
+      enteredBy: enteredBy(a),
       isWebForm: a.kind === "web_form",
       kind: a.direction === "in" ? "customer" : a.direction === "out" && a.kind !== "note" ? "reply" : "internal",
       email: isMessage(a) ? a : undefined,

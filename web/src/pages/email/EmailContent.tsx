@@ -9,6 +9,7 @@ import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
 import { formatSize } from "../../ui/size";
 import { FileState } from "../record/FileState";
+import { WriterTag } from "./WriterTag";
 
 export const MailBody = lazy(() => import("../../ui/MailBody").then((m) => ({ default: m.MailBody })));
 
@@ -20,6 +21,7 @@ export function EmailContent({ id }: { id: string }) {
   if (!email) return error ? <ErrorAlert error={error} /> : loading;
   return (
     <Suspense fallback={loading}>
+      <WriterTag actor={email.edited_by} edited />
       {email.blocked_images && (
         <Text component="div" size="xs" c="dimmed" mb={6}>
           <Icon name="shield" size={12} /> {i18n.t("Remote images are blocked, so that the sender cannot track you.")}

@@ -5,10 +5,12 @@ import { useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
 import { Icon } from "../../ui/Icon";
 import { splitAddresses } from "./addresses";
+import { enteredBy } from "./author";
 import { ComposeButton } from "./ComposeButton";
 import { Delivery, DeliveryTags } from "./Delivery";
 import { EmailContent } from "./EmailContent";
 import css from "./email.module.css";
+import { WriterTag } from "./WriterTag";
 
 interface Props {
   item: Item; // an activity
@@ -33,6 +35,7 @@ export function EmailMessage({ item, expanded, date }: Props) {
     <article className={css.message} aria-label={String(item.subject ?? "")}>
       <button type="button" className={css.head} aria-expanded={open} onClick={() => setOpen(!open)}>
         <b>{String(item.sender ?? userName(item.created_by))}</b>
+        <WriterTag actor={enteredBy(item)} />
         <DeliveryTags item={item} />
         {date}
         <Icon name={open ? "expand" : "collapsed"} size={14} />

@@ -13,3 +13,9 @@ export function isAuthoredBy(message: Item, actor: string, user?: Item): boolean
 // isAutomatic reports whether no person is the author of a message.
 export const isAutomatic = ({ created_by = "", owner }: Item): boolean =>
   created_by === "mail" || (/^(workflow|service_account):/.test(created_by) && !owner);
+
+// enteredBy returns the creator of an activity that looks like received email, but did not come from a mailbox.
+export function enteredBy(a: Item): string | undefined {
+  const looksReceived = a.direction === "in" && (a.kind === "email" || (a.sender && a.kind !== "web_form"));
+  return looksReceived && a.created_by !== "mail" ? a.created_by : undefined;
+}

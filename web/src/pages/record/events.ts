@@ -17,8 +17,9 @@ export const timelineEntities = new Set([
 // isMessage reports whether an activity is an email or fax that Tradepost sends or has received, and not one that a
 // user has logged.
 export const isMessage = (activity: Item): boolean =>
-  (activity.kind === "email" || activity.kind === "fax") &&
-  Boolean(activity.delivery ?? activity.mailbox ?? activity.thread);
+  (activity.created_by === "mail" && activity.direction === "in") ||
+  ((activity.kind === "email" || activity.kind === "fax") &&
+    Boolean(activity.delivery ?? activity.mailbox ?? activity.thread));
 
 // TimelineEvent is one entry of a timeline.
 export interface TimelineEvent {
