@@ -176,6 +176,11 @@ function EventTable({ list }: { list: AuditEvent[] }) {
                   {i18n.t("Sent to a third party")}
                 </Badge>
               )}
+              {event.action === "send.elsewhere.new_address" && (
+                <Badge color="red.9" tt="none" mr="xs">
+                  {i18n.t("Sender entered the recipient in the previous 7 days")}
+                </Badge>
+              )}
               {event.outcome && (
                 <Badge color="red.9" tt="none" title={event.outcome}>
                   {i18n.t("Denied")}
