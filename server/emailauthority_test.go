@@ -187,7 +187,7 @@ func TestEmail_EnteredOrEditedIsNotGenuine(t *testing.T) {
 	}
 	e.wantColumn(t, "case", "", "description", "")
 	e.mustCreate(t, "activity", api.Fields{"kind": "email", "direction": "in", "subject": "Forged", "case": c.ID,
-		"sender": "entered@evil.test", "copies": "copied@evil.test"})
+		"sender": "entered@evil.test", "copies": "copied@evil.test", "at": "2026-01-01T00:00:00Z"})
 	for _, name := range []string{"edited", "entered", "copied"} {
 		subject := fmt.Sprintf("%s [%s]", name, c.Text("number"))
 		e.deliver(support, name+"@evil.test", subject)
