@@ -2,12 +2,12 @@ package privacy
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"io"
 	"iter"
-	"net/http"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -113,13 +113,11 @@ func (s *fileSearch) search(content io.ReaderAt, size int64) error {
 }
 
 func (s *fileSearch) searchText(r io.Reader) error {
-	raw := bufio.NewReaderSize(r, searchOverlap)
-	start, _ := raw.Peek(searchOverlap) // the reads below report an error
-	mediaType := http.DetectContentType(start)
-	if !strings.HasPrefix(mediaType, "text/") {
+	text := bufio.NewReaderSize(transform.NewReader(r, unicode.BOMOverride(transform.Nop)), searchWindow)
+	start, _ := text.Peek(searchOverlap) // the decoder repeats an error below
+	if bytes.HasPrefix(start, []byte("%PDF-")) || bytes.ContainsFunc(start, func(r rune) bool { return r < '\t' }) {
 		return errNotText
 	}
-	text := bufio.NewReaderSize(transform.NewReader(raw, unicode.BOMOverride(transform.Nop)), searchWindow)
 	for encoded := false; s.room > 0 && (s.best == nil || s.best.Doubt != ""); {
 		window, err := text.Peek(searchWindow)
 		s.room -= len(window)
