@@ -95,7 +95,7 @@ test: web
 	$(GOTEST) -short $(PACKAGES)
 	cd web && npm test
 
-# The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and five browser flows.
+# The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and six browser flows.
 test-smoke: build
 	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./test/e2e
 	$(GOTEST) -count 1 -run '^(TestSeeds|TestFixedSeeds)$$' ./test/sim -seed 1 -seeds 20

@@ -58,7 +58,8 @@ func (c Caller) RequireProvider() error {
 	if !c.Tenant {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeForbidden, Item: "masters", Message: "your provider operates the masters of this organization; ask the provider to make this change"}
+	return &crm.Error{Code: crm.CodeForbidden, Item: "masters",
+		Message: "your provider operates the masters of this organization; ask the provider to make this change"}
 }
 
 // RecentLoginWindow is how long an authentication counts as recent.

@@ -273,7 +273,8 @@ type analysis struct {
 
 // analyzeFile reads the file once. It calls onHeader after the header and onRow for each row. A file that
 // cannot be parsed is rejected here, before anything is imported.
-func analyzeFile(ctx context.Context, name, entity string, r io.Reader, opts fileOptions, onHeader func(*fileTable) error, onRow func(fileRow)) (analysis, error) {
+func analyzeFile(ctx context.Context, name, entity string, r io.Reader, opts fileOptions,
+	onHeader func(*fileTable) error, onRow func(fileRow)) (analysis, error) {
 	h := sha256.New()
 	tee := io.TeeReader(r, h)
 	t, err := openTable(ctx, name, entity, tee, opts, nil)

@@ -162,7 +162,8 @@ func (x *Export) writePage(rd *app.Reader) ([]crm.RecordID, store.Page, error) {
 	e := rd.Schema().EntityByID(x.list.Entity.ID)
 	for _, f := range x.list.Entity.Fields {
 		if e.FieldByID(f.ID) == nil { // the column would be empty in the remaining rows
-			return nil, store.Page{}, &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "you lost access to the field during the export; start the export again"}
+			return nil, store.Page{}, &crm.Error{Code: crm.CodeForbidden, Item: f.Name,
+				Message: "you lost access to the field during the export; start the export again"}
 		}
 	}
 	var written []crm.RecordID

@@ -22,7 +22,7 @@ type approval struct {
 	Decision string    `json:"decision,omitempty"`
 	By       string    `json:"by,omitempty"`
 	Asked    baseline  `json:"asked"`              // when the approvers were last asked
-	Outdated bool      `json:"outdated,omitempty"` // they have yet to be told that a decision was for older values
+	Outdated bool      `json:"outdated,omitempty"` // they have yet to be notified that a decision was for older values
 }
 
 var outcomeLabels = map[string]string{resultApproved: "Approved", resultRejected: "Rejected", resultExpired: "Expired"}

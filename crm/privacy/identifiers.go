@@ -112,7 +112,7 @@ func identifiersOf(r Row) (ids []mention.Identifier) {
 	return append(ids, mention.OfTitle(name("name"))...)
 }
 
-// doubtUnverified makes an identifier uncertain if a stranger typed it into a public form and older records already had it.
+// doubtUnverified makes an identifier uncertain if a visitor typed it into a public form and older records already had it.
 // Otherwise a lead named "Kind Regards" would have that phrase removed from all email. The email address is exempt,
 // because it is how a request is verified.
 func (p *Person) doubtUnverified(v Records, ids []mention.Identifier) error {

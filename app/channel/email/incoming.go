@@ -73,7 +73,7 @@ func activityID(m *mailparse.Message, raw []byte) crm.RecordID {
 }
 
 // thread is the thread of a message whose parent is not stored. It is derived from the first message of the
-// conversation, so the order in which folders are read does not matter, and from [match.party], so a stranger cannot
+// conversation, so the order in which folders are read does not matter, and from [match.party], so an outsider cannot
 // enter a thread by citing that message.
 func (m *incoming) thread(party string) string {
 	first := m.ID

@@ -131,7 +131,8 @@ func (in *mailboxFlags) bind(f *pflag.FlagSet) {
 	f.StringVar(&in.Name, "name", "", "sender name (default: the name of the user who sends)")
 	f.StringVar(&in.Owner, "owner", "", "user whose personal mailbox it is (default: you)")
 	f.StringSliceVar(&in.Roles, "roles", nil, "roles that may send from a shared or support mailbox (default: all)")
-	f.StringVar(&in.Visibility, "visibility", "", "what to copy from the mail server: private, full, subject or participants (default: private if personal, else full)")
+	f.StringVar(&in.Visibility, "visibility", "",
+		"what to copy from the mail server: private, full, subject or participants (default: private if personal, else full)")
 	f.StringVar(&in.Queue, "queue", "", "name of the queue for new cases")
 	f.StringVar(&in.Account, "account", "", "ID of the account for the email and cases of unknown senders")
 	f.StringVar(&in.Acknowledge, "acknowledge", "", "name of the template that confirms a new case")
