@@ -34,13 +34,22 @@ func testRestoreErasesAgain(t *testing.T) {
 		})
 		contactIDs = append(contactIDs, c.Item.ID)
 	}
+	file := m.mustCreate(t, "file", api.Fields{"entity": "contact", "record": contactIDs[1], "name": "Bo Xylandersson.png", "size": 1})
 	backup := filepath.Join(t.TempDir(), "before.db")
 	_, err := SaveBackup(ctx, backup, func(w io.Writer) error { return m.WriteSnapshot(ctx, w) })
 	must(t, err)
-	_, err = m.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contactIDs[0]}, Reason: "asked"})
+	request := api.ErasureRequest{Records: []string{"contact:" + contactIDs[0]}, Reason: "asked", Preview: true}
+	preview, err := m.api.ErasePerson(ctx, request)
+	must(t, err)
+	for _, r := range preview.Records {
+		if r.ID == file {
+			request.Select, request.Preview = []string{r.Matches[len(r.Matches)-1].ID}, false
+		}
+	}
+	_, err = m.api.ErasePerson(ctx, request)
 	must(t, err)
 	eventually(t, func() error {
-		if recorded, err := datadir.ReadErased(s); err != nil || len(recorded) != 1 {
+		if recorded, err := datadir.ReadErased(s); err != nil || len(recorded) != 2 {
 			return errors.Join(err, errors.New("the erasure is not recorded yet"))
 		}
 		return nil
@@ -58,6 +67,9 @@ func testRestoreErasesAgain(t *testing.T) {
 		if _, _, err := m.api.Get(ctx, "contact", contactIDs[1], client.ReadOptions{}); err != nil {
 			t.Errorf("get the contact that was not erased: %v", err)
 		}
+		if !m.record(t, "file", file).Erased() {
+			t.Error("the selected file is back after the restore")
+		}
 		if got := string(crm.AppendRecord(nil, m.record(t, "contact", contactIDs[1]))); strings.Contains(got, "Xylandersson") {
 			t.Errorf("a mention is back after the restore: %q", got)
 		}
@@ -66,7 +78,7 @@ func testRestoreErasesAgain(t *testing.T) {
 		must(t, err)
 		m.stop()
 	}
-	if recorded, err := datadir.ReadErased(s); err != nil || strings.Join(recorded, " ") != "contact:"+contactIDs[0] {
+	if recorded, err := datadir.ReadErased(s); err != nil || strings.Join(recorded, " ") != "contact:"+contactIDs[0]+" file:"+file {
 		t.Errorf("erased list: got %v, %v", recorded, err)
 	}
 }

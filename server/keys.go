@@ -279,8 +279,8 @@ func (k *keySync) applyErasures(ctx context.Context) error {
 				return err
 			}
 			erased = append(erased, r.Schema().KeysToDestroy(rec)...)
-			if person := privacy.ErasedPerson(rec); person != "" {
-				persons = append(persons, person)
+			if list := privacy.ToRepeat(rec); list != "" {
+				persons = append(persons, list)
 			}
 		}
 		return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -244,59 +243,4 @@ func newErasureScanner() queue.Scanner {
 		})
 		return work, err
 	}
-}
-
-// ErasedPerson returns the records of an erasure's person as a comma-separated list of "entity:id", followed by the excluded
-// records with a minus sign. It returns "" if the erasure is not a person's request.
-func ErasedPerson(erasure *crm.Record) string {
-	person := strings.Join(erasure.Value(crm.ErasurePerson).Set(), ",")
-	return strings.Join(slices.Concat([]string{person}, erasure.Value(crm.ErasureExcluded).Set()), ",-")
-}
-
-// EraseAgain repeats erasures after a restore, and returns their number. Each element of persons comes from
-// [ErasedPerson]. The node of a must be the leader.
-func EraseAgain(ctx context.Context, a *app.App, persons []string) (erased int, err error) {
-	for _, person := range persons {
-		x := newEraser(a, a.NewID())
-		err := x.read(ctx, func(rd *store.Reader) error {
-			var records []*crm.Record
-			for subject := range strings.SplitSeq(person, ",") {
-				if excluded, ok := strings.CutPrefix(subject, "-"); ok {
-					x.opts.Excluded = append(x.opts.Excluded, excluded)
-					continue
-				}
-				e, id, err := rd.Schema().ParseSubject(subject)
-				if err != nil {
-					return err
-				}
-				if r, err := rd.Record(e.ID, id); err != nil {
-					return err
-				} else if r != nil && !r.Erased() {
-					records = append(records, r)
-				}
-			}
-			if len(records) > 0 {
-				x.person, err = privacy.Identify(recordsOf(rd), records...)
-			}
-			return err
-		})
-		if err != nil {
-			return erased, err
-		}
-		if x.person == nil {
-			continue
-		}
-		plan, err := x.plan(ctx)
-		if err == nil {
-			err = x.commit(ctx, x.Open(x.schema, x.person, "previously erased, then restored from a backup", x.opts.Excluded))
-		}
-		if err == nil {
-			err = x.run(ctx, plan)
-		}
-		if err != nil {
-			return erased, err
-		}
-		erased++
-	}
-	return erased, nil
 }

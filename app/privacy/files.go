@@ -136,11 +136,11 @@ func (s *fileSearch) find(window []byte) {
 	texts := []string{string(window)}
 	if !utf8.Valid(window) { // or it is cut inside a character
 		legacy, _ := charmap.Windows1252.NewDecoder().String(texts[0]) // every byte decodes
-		texts = append(texts, legacy)
+		texts = []string{legacy, texts[0]}
 	}
 	for _, text := range texts {
 		for _, m := range s.matcher.Find(text) {
-			if s.best == nil || s.best.Doubt != "" && m.Doubt == "" {
+			if s.best == nil || m.Doubt == "" && s.best.Doubt != "" {
 				s.best = &m
 			}
 		}

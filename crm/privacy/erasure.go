@@ -32,6 +32,15 @@ func (x Erasure) Open(s *crm.Schema, p *Person, reason string, excluded []string
 	}))
 }
 
+// EraseRecords returns the edit that erases up to 250 records, given as "entity:id", without a search.
+func (x Erasure) EraseRecords(subjects []string, reason string) crm.Request {
+	return Edit(erasureOp(crm.OpCreate, x.ID, map[crm.FieldID]crm.Value{
+		crm.ErasureRecords:     crm.ChoicesValue(subjects...),
+		crm.ErasureReason:      crm.TextValue(reason),
+		crm.ErasureRequestedAt: crm.InstantValue(x.Now()),
+	}))
+}
+
 // maxPartRecords is the number of records in one part of an erasure, well below the size limit of a mutation.
 const maxPartRecords = 250
 

@@ -10,7 +10,7 @@ import (
 )
 
 // ErasedFile lists erased persons, so that they can be erased again after an older backup is restored.
-// Each line comes from privacy.ErasedPerson, and contains no name.
+// Each line comes from privacy.ToRepeat, and contains no name.
 const ErasedFile = "erased"
 
 // ReadErased returns the lines of [ErasedFile], or none if the file does not exist.

@@ -1,0 +1,89 @@
+package privacy
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// ToRepeat returns what a restore must erase again, as a comma-separated list of "entity:id", or "". For a request, that is
+// the person's records, followed by the excluded records with a minus sign. For one of its parts, it is the files, because a
+// restore cannot search their content.
+func ToRepeat(erasure *crm.Record) string {
+	if !erasure.Value(crm.ErasurePartOf).IsNull() {
+		isOther := func(subject string) bool { return !strings.HasPrefix(subject, "file:") }
+		return strings.Join(slices.DeleteFunc(slices.Clone(erasure.Value(crm.ErasureRecords).Set()), isOther), ",")
+	}
+	person := strings.Join(erasure.Value(crm.ErasurePerson).Set(), ",")
+	return strings.Join(slices.Concat([]string{person}, erasure.Value(crm.ErasureExcluded).Set()), ",-")
+}
+
+const restoredReason = "previously erased, then restored from a backup"
+
+// EraseAgain repeats erasures after a restore, and returns the number of persons that it erased. Each list comes from
+// [ToRepeat]. The node of a must be the leader.
+func EraseAgain(ctx context.Context, a *app.App, lists []string) (persons int, err error) {
+	for _, list := range lists {
+		x := newEraser(a, a.NewID())
+		var files []string
+		err := x.read(ctx, func(rd *store.Reader) (err error) {
+			files, err = x.findRestored(rd, list)
+			return err
+		})
+		if err == nil && len(files) > 0 {
+			err = x.commit(ctx, x.EraseRecords(files, restoredReason))
+		} else if err == nil && x.person != nil {
+			err = x.reopen(ctx)
+			persons++
+		}
+		if err != nil {
+			return persons, err
+		}
+	}
+	return persons, nil
+}
+
+// findRestored sets the person of a list, or returns its files, unless they are erased already.
+func (x *eraser) findRestored(rd *store.Reader, list string) (files []string, err error) {
+	var records []*crm.Record
+	for subject := range strings.SplitSeq(list, ",") {
+		if excluded, ok := strings.CutPrefix(subject, "-"); ok {
+			x.opts.Excluded = append(x.opts.Excluded, excluded)
+			continue
+		}
+		e, id, err := rd.Schema().ParseSubject(subject)
+		if err != nil {
+			return nil, err
+		}
+		switch r, err := rd.Record(e.ID, id); {
+		case err != nil:
+			return nil, err
+		case r == nil || r.Erased():
+		case e.ID == catalog.File:
+			files = append(files, subject)
+		default:
+			records = append(records, r)
+		}
+	}
+	if len(records) > 0 {
+		x.person, err = privacy.Identify(recordsOf(rd), records...)
+	}
+	return files, err
+}
+
+func (x *eraser) reopen(ctx context.Context) error {
+	plan, err := x.plan(ctx)
+	if err != nil {
+		return err
+	}
+	if err := x.commit(ctx, x.Open(x.schema, x.person, restoredReason, x.opts.Excluded)); err != nil {
+		return err
+	}
+	return x.run(ctx, plan)
+}
