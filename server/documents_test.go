@@ -51,7 +51,9 @@ func TestDocuments_Retry(t *testing.T) {
 						cfg.Node = &interruptedNode{cfg.Node, allowed}
 						key, err := app.NewIdempotencyKey(kind + text.Subject)
 						must(t, err)
-						return &app.Call{App: app.New(cfg), Caller: app.Caller{Actor: "operator", Channel: app.API, IdempotencyKey: key}, Consistency: app.Local}
+						c := &app.Call{App: app.New(cfg), Caller: app.Caller{Actor: "operator", Channel: app.API, IdempotencyKey: key}, Consistency: app.Local}
+						c.BeginAudit(app.Operation{Policy: app.AuditAction, Action: kind}, c.App.Now())
+						return c
 					}
 					var r document.Renderer
 					_, letterErr := r.CreateLetters(t.Context(), call("letter"), document.Input[api.MailMergeRequest]{Body: api.MailMergeRequest{Entity: "account", Records: ids, MergeText: text}})

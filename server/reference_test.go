@@ -174,7 +174,7 @@ func TestPaths_SelectCampaignMembersAndStartWorkflows(t *testing.T) {
 name: rate
 entity: contact
 trigger: {type: created, condition: '` + filter + `'}
-steps: [{type: update, set: {title: "Zone {{account.area.n}}"}}]`}}))
+steps: [{type: update, set: {department: "Zone {{account.area.n}}"}}]`}}))
 		for i, code := range []string{"1", "1", "2"} {
 			id := c.create("account", accountInArea(code))
 			c.create("case", api.Fields{"subject": []string{"Broken", "Thanks", "Thanks"}[i], "account": id})
@@ -183,8 +183,8 @@ steps: [{type: update, set: {title: "Zone {{account.area.n}}"}}]`}}))
 		c.send(c.draft(api.Fields{"filter": filter}))
 		_, subjects := c.received()
 		c.want(subjects, "[Hello p1]")
-		wantCount(c.T, c.hq, "contact", `has(title)`, 1)
-		wantCount(c.T, c.hq, "contact", `title == "Zone 2" && last_name == "p1"`, 1)
+		wantCount(c.T, c.hq, "contact", `has(department)`, 1)
+		wantCount(c.T, c.hq, "contact", `department == "Zone 2" && last_name == "p1"`, 1)
 	})
 }
 

@@ -98,9 +98,14 @@ func TestAlertTimeline(t *testing.T) {
 	prom.setTargets(t, []*Process{c.Masters[0], lisbon})
 	tl.expect(ctx, t, "branch caught up; m2 and m3 removed from the scrape targets", "resolves NodeDown m2", "resolves NodeDown m3")
 
+	var shown []string
 	tl.follow(ctx, t, "no alert to be pending", func() bool {
 		pending, err := prom.alerts(ctx, "pending")
-		return err == nil && len(slices.DeleteFunc(pending, isMachineAlert)) == 0
+		if pending = slices.DeleteFunc(pending, isMachineAlert); !slices.Equal(pending, shown) {
+			t.Logf("pending alerts: %q", pending)
+			shown = pending
+		}
+		return err == nil && len(pending) == 0
 	})
 	tl.expect(ctx, t, "no alert is pending")
 }
