@@ -235,8 +235,12 @@ func (c *selector) unprobed() (out []string) {
 }
 
 // dueForProbe returns the addresses to probe in one round: those never probed, those clearly better than
-// the current upstream, and the least recently probed of the rest.
+// the current upstream, and the least recently probed of the rest. A single candidate is never probed, because
+// there is nothing to choose.
 func (c *selector) dueForProbe() []string {
+	if len(c.list) < 2 {
+		return nil
+	}
 	current := c.find(c.current)
 	var out []string
 	var oldest *candidate

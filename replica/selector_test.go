@@ -305,6 +305,9 @@ func TestSelector_Unprobed(t *testing.T) {
 }
 
 func TestSelector_Due(t *testing.T) {
+	if got := newSelectorSim("only").dueForProbe(); got != nil {
+		t.Errorf("got %v, want no probe of the only candidate between sessions", got)
+	}
 	sim := newSelectorSim("a", "b", "c", "d")
 	sim.sessionStarted("a", sim.now)
 	if got := sim.dueForProbe(); !slices.Equal(got, []string{"b", "c", "d"}) {
