@@ -110,7 +110,8 @@ const (
 // An ImportSpec configures an import, like the flags of `tradepost import`. Empty settings are detected
 // from the file or take their default.
 type ImportSpec struct {
-	Entity         string   `json:"entity"`
+	Entity         string   `json:"entity,omitempty"`    // "" for an archive
+	Answers        []string `json:"answers,omitempty"`   // answers to the questions of an ImportPlan, each as "ID=answer"
 	Map            []string `json:"map,omitempty"`       // column mappings, each as "Header=path" with a field path; "A+B=path" joins columns, and an empty path ignores the column
 	MapValue       []string `json:"map_value,omitempty"` // replacements for cell values, each as "Header:cell=value"
 	Set            []string `json:"set,omitempty"`       // field values for every row, each as "path=value"

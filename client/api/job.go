@@ -39,7 +39,9 @@ type Job struct {
 	File           JobFile           `json:"file,omitzero"`
 	Spec           ImportSpec        `json:"spec,omitzero"`
 	DryRun         bool              `json:"dry_run"`
-	Profile        *FileProfile      `json:"profile,omitempty"` // null until the file has been analyzed
+	Profile        *FileProfile      `json:"profile,omitempty"`        // null until the file has been analyzed
+	Plan           *ImportPlan       `json:"plan,omitempty"`           // replaces Profile for an archive
+	Reconciliation []Reconciliation  `json:"reconciliation,omitempty"` // in the order of import
 	Counts         JobCounts         `json:"counts"`
 	Reasons        []JobReason       `json:"reasons,omitempty"`  // why rows failed or were skipped, most frequent first
 	Failures       []RowProblem      `json:"failures,omitempty"` // the first failed rows
@@ -69,6 +71,7 @@ type JobReason struct {
 
 // A RowProblem is a row that failed, or from which an invalid value was dropped.
 type RowProblem struct {
+	File  string   `json:"file,omitempty"` // within an archive
 	Line  int      `json:"line"`
 	Code  crm.Code `json:"code"`
 	Error string   `json:"error"`
