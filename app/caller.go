@@ -19,7 +19,6 @@ const (
 	API      Channel = "api"      // the HTTP API, and so the web app and the CLI
 	Portal   Channel = "portal"   // the customer portal
 	MCP      Channel = "mcp"      // the MCP endpoint
-	SQL      Channel = "sql"      // the SQL endpoint, which only reads
 	SignIn   Channel = "sign-in"  // changes of passwords, passkeys and other credentials
 	Job      Channel = "job"      // an import, a mass update, or the undo of either
 	Workflow Channel = "workflow" // a step of a workflow

@@ -12,13 +12,6 @@ log_level: info
 log_format: text
 trusted_proxies: []     # remote reverse proxies trusted to report the client address, e.g. 10.1.0.5
 mcp_writers: []         # service accounts that may create and update records through MCP
-sql:                    # read-only PostgreSQL-protocol endpoint for BI tools; see docs/api/sql.md
-  listen: ""            # e.g. :5432; empty disables it
-  cert: ""              # TLS is required; empty uses web_cert and web_key
-  key: ""
-  timeout: 30s
-  max_connections: 20
-  memory_mb: 1024
 egress_allow: []        # private networks the node may connect to, e.g. for your OpenID provider; see docs/administration/authentication.md
 file_mb: 100            # maximum attachment size on this node, up to 4096
 pdf_fonts: []           # font files for Chinese, Japanese, Korean, Thai and other scripts in PDF reports

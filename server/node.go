@@ -108,7 +108,6 @@ type Node struct {
 	plugins            *plugin.Host
 	http               *httpapi.Server
 	listener           net.Listener
-	sql                sqlEndpoint
 }
 
 // Open opens the node in s.Dir and its ports. The node serves no requests until Run is called. On error,
@@ -260,10 +259,8 @@ func (n *Node) open() error {
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)
 	api.Sign = cert.SignStatement
-	if n.http, err = httpapi.New(api); err != nil {
-		return err
-	}
-	return n.sql.open(n, api.CheckUnlocked)
+	n.http, err = httpapi.New(api)
+	return err
 }
 
 // Run serves until ctx ends or a component fails, and returns when all components have stopped. The HTTP
@@ -338,9 +335,6 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		loops = append(loops, func(ctx context.Context) error { return n.reports.KeepWarm(ctx, n.settings.Path("columns.json")) })
 		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.listener) }, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
 	}
-	if n.sql.server != nil {
-		loops = append(loops, n.sql.Run)
-	}
 	return loops
 }
 
@@ -356,20 +350,14 @@ func (n *Node) logStartup() {
 	if n.gossip != nil || n.master != nil && n.settings.Listen.Gossip != "" {
 		attrs = append(attrs, "gossip", n.settings.Listen.Gossip)
 	}
-	if n.sql.server != nil {
-		attrs = append(attrs, "sql", n.sql.listener.Addr().String())
-	}
 	n.log().Info("node started", attrs...)
 }
 
 // Close closes the files and ports. Call it after Run has returned.
 func (n *Node) Close() error {
 	var errs []error
-	for _, lis := range []net.Listener{n.listener, n.sql.listener} {
-		if lis == nil {
-			continue
-		}
-		if err := lis.Close(); !errors.Is(err, net.ErrClosed) {
+	if n.listener != nil {
+		if err := n.listener.Close(); !errors.Is(err, net.ErrClosed) {
 			errs = append(errs, err)
 		}
 	}

@@ -8,12 +8,15 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func TestPipeline_RenameReachesEveryReader(t *testing.T) {
-	n, ctx := newSQLTest(t, func(*config.Settings) {}), t.Context()
-	n.mustCreate(t, "permission", api.Fields{"role": "bi", "entity": "opportunity", "read": "all", "export": "all"})
+	t.Parallel()
+	s, ctx := newTestSettings(t, t.TempDir()), t.Context()
+	_, err := Init(ctx, InitOptions{Settings: s, Site: "hq"}, testEnv)
+	must(t, err)
+	n := startNode(t, s)
+	eventually(t, n.app.Ready)
 	n.applyWorkflow(t, `{name: offered, entity: opportunity, trigger: {type: matches, condition: stage == "Proposal"},
   steps: [{type: create, entity: activity, set: {subject: "Now in {{ stage }}"}}]}`)
 	id := n.mustCreate(t, "opportunity", api.Fields{"name": "Ovens"})
@@ -34,9 +37,6 @@ func TestPipeline_RenameReachesEveryReader(t *testing.T) {
 	if len(updates) != 1 || !slices.Contains(updates[0].Fields, "stage") {
 		t.Errorf("got the events %+v, want one for the move and none for the rename", updates)
 	}
-
-	var name string
-	must(t, n.connect().QueryRow(ctx, "select name from opportunity where stage = 'Offer'").Scan(&name))
 
 	var file strings.Builder
 	must(t, n.api.Export(ctx, "opportunity", client.Export{}, &file))

@@ -614,21 +614,6 @@
   labels: [peer_site]
   roles: [master]
   help: Length of the offline lease that a site's replica last received.
-- name: tradepost_sql_connections
-  type: gauge
-  labels: []
-  roles: [master, replica]
-  help: Authenticated connections to the SQL endpoint.
-- name: tradepost_sql_errors_total
-  type: counter
-  labels: [sqlstate]
-  roles: [master, replica]
-  help: Errors sent to SQL clients, including refused connections.
-- name: tradepost_sql_query_duration_seconds
-  type: histogram
-  labels: []
-  roles: [master, replica]
-  help: Time to compute the result of an SQL query, including its wait for other queries.
 - name: tradepost_state_diverged_age_seconds
   type: gauge
   labels: []

@@ -54,7 +54,6 @@ type Settings struct {
 	ReadQuota      anomaly.Policy `yaml:"read_quota"`      // number of distinct records that a user may read per hour
 	RateLimit      int            `yaml:"rate_limit"`      // records that one user, service account or address may scan per second, averaged over a minute; 0 means no limit
 	MCPWriters     []string       `yaml:"mcp_writers"`     // names of the service accounts that may create and update records through MCP at this node; all others can only read
-	SQL            SQL            `yaml:"sql"`             // read-only access for BI tools over the PostgreSQL protocol
 	FileMB         int            `yaml:"file_mb"`         // maximum size in MB of an attachment uploaded at this node
 	PDFFonts       []string       `yaml:"pdf_fonts"`       // TrueType or OpenType files for scripts that the built-in font of PDF files lacks, in order of preference; by default, the installed fonts
 	Scrub          Scrub          `yaml:"scrub"`           // background verification of the node's files
@@ -90,7 +89,6 @@ func Default() Settings {
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
 		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 100, ReadQuota: anomaly.DefaultPolicy(),
 		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, WAN: probe.Settings{Every: probe.DefaultEvery},
-		SQL:  SQL{Timeout: 30 * time.Second, MaxConnections: 20, MemoryMB: 1024},
 		Host: Host{IdleTimeout: 5 * time.Minute, MaxOpen: 100, Quota: api.OrgQuota{Users: 100, StorageMB: 10240, RequestsPerSecond: 100, Jobs: 32}},
 	}
 }
@@ -218,7 +216,7 @@ func (s *Settings) Validate() error {
 		}
 	}
 	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb,
-		s.validateSQL, s.validateAppearance, s.validateFiles, s.validateBackup, s.validateHost} {
+		s.validateAppearance, s.validateFiles, s.validateBackup, s.validateHost} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -245,7 +243,7 @@ func (s *Settings) validateAddresses() error {
 		return Invalid("listen.http", "an HTTP address is required, such as 127.0.0.1:8400")
 	}
 	for name, a := range map[string]string{
-		"listen.sync": s.Listen.Sync, "listen.raft": s.Listen.Raft, "listen.http": s.Listen.HTTP, "listen.gossip": s.Listen.Gossip, "sql.listen": s.SQL.Listen,
+		"listen.sync": s.Listen.Sync, "listen.raft": s.Listen.Raft, "listen.http": s.Listen.HTTP, "listen.gossip": s.Listen.Gossip,
 		"advertise.sync": s.Advertise.Sync, "advertise.raft": s.Advertise.Raft, "advertise.http": s.Advertise.HTTP, "advertise.gossip": s.Advertise.Gossip,
 	} {
 		_, port, err := net.SplitHostPort(a)

@@ -54,7 +54,6 @@ func TestSettings_BadInput(t *testing.T) {
 		"log_level": func(s *Settings) { s.LogLevel = "loud" }, "log_format": func(s *Settings) { s.LogFormat = "xml" },
 		"listen.http": func(s *Settings) { s.Listen.HTTP = "nowhere" }, "advertise.raft": func(s *Settings) { s.Advertise.Raft = "a:b:c" },
 		"listen.sync": func(s *Settings) { s.Listen.Sync = "127.0.0.1:99999" }, "listen.raft": func(s *Settings) { s.Listen.Raft = "127.0.0.1:-1" },
-		"sql.cert":        func(s *Settings) { s.SQL.Listen = "127.0.0.1:5432" },
 		"mcp_writers":     func(s *Settings) { s.MCPWriters = []string{"*"} },
 		"trusted_proxies": func(s *Settings) { s.TrustedProxies = []string{"proxy.example"} }, "egress_allow": func(s *Settings) { s.EgressAllow = []string{"lan"} }, "rate_limit": func(s *Settings) { s.RateLimit = 5 }, "company.color": func(s *Settings) { s.Company.Color = "red;}" }, "web_address": func(s *Settings) { s.WebAddress = "lisbon.example.com" }, "host.mail: server": func(s *Settings) { s.WebAddress, s.Host.Mail.Server = "http://a", "mail" },
 		"audit_mb": func(s *Settings) { s.AuditMB = 5 }, "file_mb": func(s *Settings) { s.FileMB = 5000 }, "scrub.every": func(s *Settings) { s.Scrub.Every = time.Second }, "scrub.mb_per_second": func(s *Settings) { s.Scrub.MBPerSecond = 0 },

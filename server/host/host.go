@@ -102,8 +102,8 @@ func validateSettings(s config.Settings) error {
 		return config.Invalid("web_address", "required: with https://crm.example.com, organizations are at https://NAME.crm.example.com")
 	case base != nil && net.ParseIP(base.Hostname()) != nil:
 		return config.Invalid("web_address", "must have a domain name, because each organization gets a subdomain")
-	case s.Listen.Gossip != "" || s.SQL.Listen != "" || s.Relay:
-		return config.Invalid("listen", "a host has no gossip, SQL or relay port; remove those settings")
+	case s.Listen.Gossip != "" || s.Relay:
+		return config.Invalid("listen", "a host has no gossip or relay port; remove those settings")
 	case len(s.SignIn.OpenID)+len(s.MCPWriters) > 0 || s.SignIn.Domain != "":
 		return config.Invalid("sign_in", "organizations must not share sign_in.openid, sign_in.domain or mcp_writers; set them in orgs/NAME/settings.yaml")
 	}

@@ -68,7 +68,7 @@ func TestSettingsFile(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
 	h.add("acme")
-	for content, valid := range map[string]bool{"file_mb: 5": true, "listen: {http: 'localhost:1'}": false, "sql: {listen: 'localhost:1'}": false, "dir: other": false} {
+	for content, valid := range map[string]bool{"file_mb: 5": true, "listen: {http: 'localhost:1'}": false, "dir: other": false} {
 		must(h.Suspend(t.Context(), "acme"))
 		check(t, os.WriteFile(h.settings.Path("orgs", "acme", "settings.yaml"), []byte(content), 0o600))
 		if _, err := h.Resume(t.Context(), "acme"); (err == nil) != valid {

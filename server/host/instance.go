@@ -157,7 +157,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 			return s, err
 		}
 		if !reflect.DeepEqual(hostOnly(s), hostOnly(shared)) {
-			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, web_address, web_cert, web_key, sql, files or host; remove them")
+			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, web_address, web_cert, web_key, files or host; remove them")
 		}
 	}
 	if s.Files.Bucket != "" { // the cluster ID alone would not isolate it: a node that moves in brings its own
@@ -175,7 +175,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 
 // hostOnly returns the settings that an organization cannot override.
 func hostOnly(s config.Settings) []any {
-	return []any{s.Dir, s.Listen, s.Advertise, s.WebAddress, s.WebCert, s.WebKey, s.SQL, s.Files, s.Host}
+	return []any{s.Dir, s.Listen, s.Advertise, s.WebAddress, s.WebCert, s.WebKey, s.Files, s.Host}
 }
 
 func nodeEnv(o *org) config.Env {

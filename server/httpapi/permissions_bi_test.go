@@ -1,42 +1,16 @@
 package httpapi
 
 import (
-	"context"
 	"fmt"
 	"math/big"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/sqlquery"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/sqlengine"
 )
-
-// selectAll returns the result of an SQL query for all columns of an entity as text, or the error.
-func (m *permissionMatrix) selectAll(actor string, e *crm.Entity) (text string) {
-	statements, err := sqlengine.Parse(fmt.Sprintf("select * from %q", e.Name))
-	if err != nil {
-		return err.Error()
-	}
-	c := &app.Call{App: m.server.cfg.App, Caller: app.Caller{Actor: actor, Channel: app.SQL}}
-	result, err := sqlquery.Run(context.Background(), c, sqlquery.Query{Statement: statements[0], Env: sqlengine.Env{Now: m.clock()}}, &sqlengine.Reservation{Pool: &sqlengine.Pool{Limit: 1 << 26}})
-	if err != nil {
-		return err.Error()
-	}
-	for _, row := range result.Rows {
-		for i, v := range row {
-			if v != nil {
-				text += sqlengine.FormatValue(result.Columns[i].Type, v, time.UTC) + " "
-			}
-		}
-	}
-	return volatilePattern.ReplaceAllString(text, "")
-}
 
 // exportParquet returns the values in a Parquet export of an entity as text, or the error.
 func (m *permissionMatrix) exportParquet(actor string, e *crm.Entity) (text string) {

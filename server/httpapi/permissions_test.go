@@ -409,7 +409,7 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 				}
 			}
 			if m.portal == nil {
-				responses["export parquet"], responses["export sql"] = m.exportParquet(m.actor(role), e), m.selectAll(m.actor(role), e)
+				responses["export parquet"] = m.exportParquet(m.actor(role), e)
 			}
 			i := slices.IndexFunc(visibleSchema.Entities, func(t api.EntitySchema) bool { return t.Name == e.Name })
 			for _, v := range m.fields {
