@@ -120,9 +120,9 @@ func (t *fileTable) restoreFormats() {
 	}
 }
 
-// FailedRowsPrefix returns the text that a file of failed rows starts with. That file is always UTF-8. It has
+// failedRowsPrefix returns the text that a file of failed rows starts with. That file is always UTF-8. It has
 // a byte order mark if a spreadsheet program or the original --encoding could otherwise misread it.
-func (p *Plan) FailedRowsPrefix() string {
+func (p *Plan) failedRowsPrefix() string {
 	if p.Encoding != "" || p.fromSpreadsheet {
 		return byteOrderMark
 	}

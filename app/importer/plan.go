@@ -176,13 +176,14 @@ func (p *Plan) fileOptions() fileOptions {
 		reopen: p.file.Open, limiter: p.file.Limiter, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
 }
 
-// FailedRowColumns returns the original columns to copy into a file of failed rows. It omits generated
-// columns, such as an earlier import's errors, and the unmapped columns of a vCard or calendar file.
-func (p *Plan) FailedRowColumns() (header []string, columns []int) {
+// FailedRowFormat implements [Step]. It omits generated columns, such as an earlier import's errors, and the unmapped
+// columns of a vCard or calendar file.
+func (p *Plan) FailedRowFormat() FailedRowFormat {
+	format := FailedRowFormat{Prefix: p.failedRowsPrefix(), Delimiter: p.Delimiter}
 	for i, h := range p.mapping.header {
 		if !isGenerated(p.mapping.header, h) && !(p.mapping.isVObject && slices.Contains(p.mapping.unmapped, h)) {
-			header, columns = append(header, h), append(columns, i)
+			format.Header, format.Columns = append(format.Header, h), append(format.Columns, i)
 		}
 	}
-	return header, columns
+	return format
 }

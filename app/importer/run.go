@@ -96,7 +96,7 @@ type Problem struct {
 	Subject string   // the column or field; for a skipped row, the reason
 	Message string
 	Columns []string // headers of the invalid cells; empty if unknown
-	Cells   []string // the original cells; Plan.FailedRowColumns selects those to report
+	Cells   []string // the original cells; a FailedRowFormat selects those to report
 	Formats string   // the cell for the last of the ErrorColumns
 }
 

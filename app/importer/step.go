@@ -12,6 +12,16 @@ type Step interface {
 	Run(ctx context.Context, run Run) error
 	// Reconciliation returns what is known before the first row is imported.
 	Reconciliation() api.Reconciliation
+	// FailedRowFormat returns how to write the step's problems.
+	FailedRowFormat() FailedRowFormat
+}
+
+// A FailedRowFormat describes a CSV file of failed rows, apart from its [ErrorColumns].
+type FailedRowFormat struct {
+	Prefix    string // precedes the header
+	Delimiter string // "" is a comma
+	Header    []string
+	Columns   []int // for each header, the index in Problem.Cells
 }
 
 // Reconciliation implements [Step].

@@ -281,7 +281,7 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 			return j.cluster.publishBatch(ctx, entry)
 		}
 	}
-	out, err := j.openFailedRows(j.path(entry.ID, failedRowsFile), entry.plan, entry.FailedRowsBytes)
+	out, err := j.openFailedRows(j.path(entry.ID, failedRowsFile), entry.plan.FailedRowFormat(), entry.FailedRowsBytes)
 	if err != nil {
 		return diskError("import", err)
 	}
@@ -346,13 +346,13 @@ type failedRowsWriter struct {
 }
 
 // openFailedRows truncates the file of failed rows to size bytes, and returns a writer that appends to it.
-func (j *Jobs) openFailedRows(path string, p *importer.Plan, size int64) (*failedRowsWriter, error) {
+func (j *Jobs) openFailedRows(path string, p importer.FailedRowFormat, size int64) (*failedRowsWriter, error) {
 	f, err := j.openForAppend(path, size)
 	if err != nil {
 		return nil, err
 	}
-	r := &failedRowsWriter{f: f, csv: csv.NewWriter(f), prefix: p.FailedRowsPrefix(), headerWritten: size > 0, size: size}
-	r.header, r.columns = p.FailedRowColumns()
+	r := &failedRowsWriter{f: f, csv: csv.NewWriter(f), prefix: p.Prefix, headerWritten: size > 0, size: size}
+	r.header, r.columns = p.Header, p.Columns
 	if p.Delimiter != "" {
 		r.csv.Comma = []rune(p.Delimiter)[0]
 	}

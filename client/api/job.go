@@ -27,7 +27,7 @@ func (s JobState) Active() bool { return s == JobWaiting || s == JobRunning || s
 // Unfinished reports whether a job in this state may still edit records without another request.
 func (s JobState) Unfinished() bool { return s.Active() || s == JobPending }
 
-// A Job is the import of one file, or a mass update.
+// A Job is the import of a file or an archive, or a mass update.
 type Job struct {
 	ID             int               `json:"id"`
 	State          JobState          `json:"state" enum:"uploaded,waiting,running,pending,stopped,done,undoing,undone"`
@@ -57,9 +57,10 @@ func (j *Job) Duration() time.Duration { return time.Duration(j.DurationMillis) 
 
 // A JobFile describes the uploaded file.
 type JobFile struct {
-	Name   string `json:"name"`
-	Bytes  int64  `json:"bytes"`
-	SHA256 string `json:"sha256"`
+	Name    string `json:"name"`
+	Archive bool   `json:"archive,omitempty"` // a ZIP file other than a workbook
+	Bytes   int64  `json:"bytes"`
+	SHA256  string `json:"sha256"`
 }
 
 // A JobReason counts the rows that failed or were skipped for one reason.
