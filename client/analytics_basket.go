@@ -11,7 +11,7 @@ import (
 // Rules finds products that are bought together.
 func (a Analytics) Rules(ctx context.Context, q api.AssociationQuery) (api.AssociationRules, crm.Freshness, error) {
 	return analyze[api.AssociationRules](ctx, a, url.Values{"as_of": {q.AsOf}, "filter": {q.Filter}, "support": {q.Support}, "confidence": {q.Confidence},
-		"lift": {q.Lift}, "max_items": countParam(q.MaxItems), "sort": {q.Sort}, "limit": countParam(q.Limit)}, "rules")
+		"lift": {q.Lift}, "max_items": countParam(q.MaxItems), "sort": {q.Sort}, "limit": countParam(q.Limit), "source": {q.Source}}, "rules")
 }
 
 // Suggestions returns the products that a saved model suggests. The result is empty if there is no such model.
@@ -22,5 +22,5 @@ func (a Analytics) Suggestions(ctx context.Context, q api.SuggestionQuery) (api.
 // SuggestionsOnDemand is like Suggestions, but first learns from the orders that the caller may read.
 func (a Analytics) SuggestionsOnDemand(ctx context.Context, q api.OnDemandSuggestionQuery) (api.Suggestions, crm.Freshness, error) {
 	return analyze[api.Suggestions](ctx, a, url.Values{"account": {q.Account}, "products": {q.Products}, "limit": countParam(q.Limit),
-		"as_of": {q.AsOf}, "filter": {q.Filter}, "test_days": countParam(q.TestDays)}, "suggestions", "on-demand")
+		"as_of": {q.AsOf}, "filter": {q.Filter}, "test_days": countParam(q.TestDays), "source": {q.Source}}, "suggestions", "on-demand")
 }

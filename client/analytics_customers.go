@@ -42,7 +42,7 @@ func (a Analytics) CustomerScores(ctx context.Context, account string) ([]api.Cu
 
 func customerParams(q api.CustomerQuery) url.Values {
 	return url.Values{"model": {q.Model}, "as_of": {q.AsOf}, "filter": {q.Filter}, "currency": {q.Currency}, "segment": {q.Segment},
-		"backtest": {strconv.FormatBool(q.Backtest)}, "holdout": countParam(q.Holdout), "limit": countParam(q.Limit)}
+		"backtest": {strconv.FormatBool(q.Backtest)}, "holdout": countParam(q.Holdout), "limit": countParam(q.Limit), "source": {q.Source}}
 }
 
 // countParam omits 0, which stands for the default.

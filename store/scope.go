@@ -2,6 +2,8 @@ package store
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -108,6 +110,20 @@ func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
 
 // ShowsAll reports whether the Reader shows every record of the entity.
 func (r *Reader) ShowsAll(e crm.EntityID) bool { return r.scope == nil || r.scope.CanReadAll(e) }
+
+// Coverage returns the part of e's records that the Reader shows, and the records of all territories that are not
+// reserved. branch is the site of this node, or "" for a master.
+func (r *Reader) Coverage(e *crm.Entity, branch string) (access.Coverage, map[crm.TerritoryID]*crm.Record, error) {
+	territories := map[crm.TerritoryID]*crm.Record{}
+	for t, err := range r.base.Scan(crm.EntityTerritory) {
+		if err != nil {
+			return access.Coverage{}, nil, err
+		}
+		territories[crm.TerritoryID(t.Value(crm.TerritoryNumber).Int())] = t
+	}
+	c, err := access.CoverageOf(r.unrestricted(), r.scope, e, branch, slices.Collect(maps.Keys(territories)))
+	return c, territories, err
+}
 
 // Restricted reports whether an access scope restricts the Reader.
 func (r *Reader) Restricted() bool { return r.scope != nil }

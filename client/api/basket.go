@@ -3,8 +3,9 @@ package api
 // An AssociationQuery selects association rules. Thresholds are decimal numbers, and a rule that is exactly at one is
 // included.
 type AssociationQuery struct {
+	Source     string `query:"source" enum:"orders,invoices" doc:"Documents to analyze; by default orders, or invoices if there are no orders"`
 	AsOf       string `query:"as_of" doc:"Last date whose orders are used; today by default"`
-	Filter     string `query:"filter" doc:"Condition on the order lines"`
+	Filter     string `query:"filter" doc:"Condition on the order or invoice lines"`
 	Support    string `query:"support" doc:"Minimum share of orders, from 0 to 1. The default is 0.01, and at least 5 orders."`
 	Confidence string `query:"confidence" doc:"Minimum confidence, from 0 to 1; 0.25 by default"`
 	Lift       string `query:"lift" doc:"Minimum lift; none by default"`
@@ -15,6 +16,7 @@ type AssociationQuery struct {
 
 // AssociationRules lists products that are bought together.
 type AssociationRules struct {
+	SalesBasis
 	AsOf     string            `json:"as_of"`
 	Orders   int               `json:"orders" doc:"Number of orders analyzed"`
 	Products int               `json:"products" doc:"Number of distinct products in them"`
@@ -50,13 +52,15 @@ type SuggestionQuery struct {
 // only for the back-tests.
 type OnDemandSuggestionQuery struct {
 	SuggestionTarget
+	Source   string `query:"source" enum:"orders,invoices" doc:"Documents to analyze; by default orders, or invoices if there are no orders"`
 	AsOf     string `query:"as_of" doc:"Last date whose orders are used; today by default"`
-	Filter   string `query:"filter" doc:"Condition on the order lines to learn from"`
+	Filter   string `query:"filter" doc:"Condition on the order or invoice lines to learn from"`
 	TestDays int    `query:"test_days" minimum:"1" maximum:"366" doc:"Length of the back-test, which ends with the latest order; 30 by default"`
 }
 
 // Suggestions lists products to offer, the most likely first.
 type Suggestions struct {
+	SalesBasis
 	Model           string       `json:"model,omitempty" doc:"The saved model that was used; absent if there is none"`
 	Items           []Suggestion `json:"items"`
 	Backtest        *Backtest    `json:"backtest,omitempty" doc:"How often a product that was hidden from an order was among five suggestions"`

@@ -14,6 +14,7 @@ type CampaignTest struct {
 
 // CampaignAudience says who would get a campaign if the caller sent it now. A branch does not have the suppression list.
 type CampaignAudience struct {
+	Basis
 	Total      int            `json:"total" doc:"Records that match the filter"`
 	Recipients int            `json:"recipients"`
 	Skipped    map[string]int `json:"skipped" doc:"The other records, by skip reason"`
@@ -21,6 +22,7 @@ type CampaignAudience struct {
 
 // CampaignResults counts the records of a campaign that the caller can see at this node.
 type CampaignResults struct {
+	Basis
 	Members      int            `json:"members"`
 	Statuses     map[string]int `json:"statuses" doc:"Members by status: pending, sent, failed, skipped or unknown"`
 	Skipped      map[string]int `json:"skipped" doc:"Skipped members by reason"`

@@ -2,9 +2,10 @@ package api
 
 // A CustomerQuery holds the parameters that the analyses of customers share.
 type CustomerQuery struct {
+	Source   string `query:"source" enum:"orders,invoices" doc:"Documents to analyze; by default orders, or invoices if there are no orders"`
 	Model    string `query:"model" doc:"Use the parameters of this saved model instead of fitting new ones"`
 	AsOf     string `query:"as_of" doc:"Last date whose orders are used; by default the model's, or today"`
-	Filter   string `query:"filter" doc:"Condition on the orders"`
+	Filter   string `query:"filter" doc:"Condition on the orders or invoices"`
 	Currency string `query:"currency" doc:"Convert amounts to this currency"`
 	Backtest bool   `query:"backtest" doc:"Also run a back-test"`
 	Holdout  int    `query:"holdout" minimum:"1" maximum:"1825" doc:"Days that the back-test predicts; by default a quarter of the history, up to a year"`
@@ -27,6 +28,7 @@ type CustomerValueQuery struct {
 
 // A CustomerAnalysis is the part that the results of these analyses share.
 type CustomerAnalysis struct {
+	SalesBasis
 	AsOf      string          `json:"as_of"`
 	Currency  string          `json:"currency"`
 	Customers int             `json:"customers" doc:"Number of accounts with a purchase"`
@@ -130,6 +132,7 @@ type GammaGammaParameters struct {
 // A CustomerScore is the result of one model for one account.
 type CustomerScore struct {
 	Model    string    `json:"model"`
+	Source   string    `json:"source" enum:"orders,invoices" doc:"The documents that the model analyzes"`
 	AsOf     string    `json:"as_of,omitempty" doc:"Set if the model is fixed to a date"`
 	Currency string    `json:"currency"`
 	Horizon  int       `json:"horizon,omitempty" doc:"In days"`

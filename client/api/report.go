@@ -49,6 +49,7 @@ func (r SavedReport) Query() ReportQuery {
 // A ReportResult is the result of a report. Values have the same format as in records. A date bucket is
 // represented by its first day.
 type ReportResult struct {
+	Basis
 	Columns        []ReportColumn      `json:"columns"`
 	Rows           [][]json.RawMessage `json:"rows"`
 	Totals         []json.RawMessage   `json:"totals"`                    // one per column; null for the columns that the report groups by
@@ -81,6 +82,8 @@ type ReportColumn struct {
 	Cycle   string `json:"cycle,omitempty" enum:"hour,weekday,month_of_year"` // values are 0 to 23, 1 (Monday) to 7, or 1 to 12
 	Width   int64  `json:"width,omitempty"`                                   // values are the lower bounds of ranges of this width
 	Percent bool   `json:"percent,omitempty"`                                 // values are percentages, in which 100 is the whole
+
+	Overlapping bool `json:"overlapping,omitempty"` // values are elements of a set, so a record can be in several rows; totals count it once
 
 	FiscalYearStart int `json:"fiscal_year_start,omitempty"` // for a fiscal bucket: the first month of the fiscal year, from 1 to 12
 }

@@ -18,6 +18,7 @@ type ScoreQuery struct {
 
 // Scores ranks the open records by the probability of the outcome.
 type Scores struct {
+	Basis
 	Entity     string          `json:"entity"`
 	Outcome    string          `json:"outcome"`
 	Evaluation ScoreEvaluation `json:"evaluation"`

@@ -21,9 +21,9 @@ func InsufficientData(what string, have, need int) error {
 	return &crm.Error{Code: CodeInsufficientData, Message: fmt.Sprintf("not enough data: this analysis needs at least %d %s, and found %d", need, what, have)}
 }
 
-// InsufficientOrders is [InsufficientData] for something that is counted in orders.
+// InsufficientOrders is [InsufficientData] for something that is counted in orders or invoices.
 func InsufficientOrders(what string, have, need int) error {
-	return InsufficientData(what+" (not counting draft or canceled orders)", have, need)
+	return InsufficientData(what+" (not counting draft, canceled or void documents)", have, need)
 }
 
 // NotConverged returns a [CodeNotConverged] error for the named method. advice says what the user can change.
