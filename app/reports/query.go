@@ -54,7 +54,8 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 	groups := result.Def.Groups
 	columns := make([]api.ReportColumn, 0, len(result.Columns))
 	for _, c := range result.Columns {
-		column := api.ReportColumn{Name: c.Name, Kind: c.Kind.String(), Cycle: string(c.Cycle), Width: c.Width, Percent: c.Percent}
+		column := api.ReportColumn{Name: c.Name, Kind: c.Kind.String(), Cycle: string(c.Cycle), Width: c.Width, Percent: c.Percent,
+			Overlapping: c.Overlapping}
 		if c.Bucket != report.Exact {
 			column.Bucket = c.Bucket.String()
 		}

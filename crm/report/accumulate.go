@@ -200,46 +200,66 @@ func (a *accumulator) spill(slot uint32, v *big.Int) {
 type merger struct {
 	accumulator
 	from     *accumulator
-	rows     int              // number merged so far
-	seen     map[int64]uint64 // for CountDistinct: a sparse bitmap of codes
-	currency uint32           // as in quantity
-	mixed    bool             // there are amounts in several currencies
+	rows     int       // number merged so far
+	seen     sparseSet // for CountDistinct: the codes
+	slots    sparseSet // those merged so far; nil if no rows share a slot
+	currency uint32    // as in quantity
+	mixed    bool      // there are amounts in several currencies
 }
 
 func newMerger(from *accumulator) *merger {
-	m := &merger{accumulator: accumulator{Aggregate: from.Aggregate, term: from.term}, from: from, seen: map[int64]uint64{}}
+	m := &merger{accumulator: accumulator{Aggregate: from.Aggregate, term: from.term}, from: from, seen: sparseSet{}}
 	m.grow(1)
 	return m
 }
 
+// A sparseSet is a bitmap of numbers that are not negative.
+type sparseSet map[int64]uint64
+
+// add adds n and reports whether it is new.
+func (s sparseSet) add(n int64) bool {
+	bit := uint64(1) << (n % 64)
+	if s[n/64]&bit != 0 {
+		return false
+	}
+	s[n/64] |= bit
+	return true
+}
+
 func (m *merger) merge(row *slotRow) {
-	c := m.from.cells[row.slot]
+	for _, slot := range row.slots {
+		if m.slots == nil || m.slots.add(int64(slot)) {
+			m.mergeSlot(slot, row.currency())
+		}
+	}
+}
+
+func (m *merger) mergeSlot(slot, currency uint32) {
+	c := m.from.cells[slot]
 	if c.n == 0 {
 		return
 	}
 	if m.isMoney() {
-		m.mixed = m.mixed || m.currency != 0 && m.currency != 1+row.currency()
-		m.currency = 1 + row.currency()
+		m.mixed = m.mixed || m.currency != 0 && m.currency != 1+currency
+		m.currency = 1 + currency
 	}
 	n := m.cells[0].n + c.n
 	switch {
 	case m.Fn == CountDistinct:
-		for _, code := range m.from.values[row.slot] {
-			if bit := uint64(1) << (code % 64); m.seen[code/64]&bit == 0 {
-				m.seen[code/64] |= bit
-			} else {
+		for _, code := range m.from.values[slot] {
+			if !m.seen.add(code) {
 				n--
 			}
 		}
 	case m.Fn.isQuantile():
-		m.values[0] = append(m.values[0], m.from.values[row.slot]...)
-		for _, v := range m.from.wideValues[row.slot] {
+		m.values[0] = append(m.values[0], m.from.values[slot]...)
+		for _, v := range m.from.wideValues[slot] {
 			m.addBig(0, v)
 		}
 	case c.int64Count > 0 || m.Fn == Sum || m.Fn == Avg:
 		m.addOne(0, c.num)
 	}
-	if v := m.from.big[row.slot]; v != nil {
+	if v := m.from.big[slot]; v != nil {
 		m.spill(0, v)
 	}
 	m.cells[0].n = n

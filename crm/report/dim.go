@@ -20,7 +20,7 @@ type dim struct {
 	lookupMin int64
 	days      dayStarts   // for bucketed instants with a lookup table: the days from lookupMin
 	codes     []uint32    // by row, if there is no lookup table
-	values    []crm.Value // by code, for integers and decimals
+	values    []crm.Value // by code, for integers, decimals and the elements of sets
 
 	spellings *spellings // for text that has several spellings of a value; otherwise nil
 }
@@ -153,16 +153,15 @@ func (d *dim) fill(rows, out []uint32) {
 
 // valueOf returns the group value that a code represents.
 func (d *dim) valueOf(code uint32) crm.Value {
-	switch d.col.kind {
-	case dictEncoded:
-		if d.spellings != nil {
-			code = d.spellings.shown[code]
-		}
-		return d.col.path.Field.Display(d.col.dict[code])
-	case links:
+	switch {
+	case d.values != nil:
+		return d.values[code]
+	case d.col.kind == links:
 		return crm.LinkValue(d.col.target.ids[code])
+	case d.spellings != nil:
+		code = d.spellings.shown[code]
 	}
-	return d.values[code]
+	return d.col.path.Field.Display(d.col.dict[code])
 }
 
 // ranks returns a slice, indexed by code, with each code's position when the used codes are sorted by

@@ -23,6 +23,9 @@
 // Dates and instants are grouped by the report's [Calendar]. Text is grouped as filters compare it, so
 // "Berlin" and "BERLIN" are one group, which is shown with its most common spelling.
 //
+// A set, such as tags, has a group for each element, and a null group for the records with none. A record can then
+// be in several rows. Totals and windows count it once.
+//
 // A group can also be computed:
 //
 //	created_at:hour                         a [Cycle]

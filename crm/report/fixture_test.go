@@ -31,7 +31,7 @@ func testSchema(tb testing.TB) *crm.Schema {
 	schema, err := crm.NewSchema(1,
 		&crm.Entity{ID: accountID, Name: "account", Label: "Account", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
 			field(16, "name", crm.Text), field(17, "billing_address", crm.Address), field(18, "tier", crm.Choice),
-			field(19, "parent", crm.Link, linkTo("account"))}},
+			field(19, "parent", crm.Link, linkTo("account")), field(20, "tags", crm.Choices)}},
 		&crm.Entity{ID: orderID, Name: "order", Label: "Order", Home: crm.HomeRoot, Title: []string{"number"}, Fields: []*crm.Field{
 			field(16, "number", crm.Text), field(17, "account", crm.Link, linkTo("account")), field(18, "order_date", crm.Date),
 			field(19, "region", crm.Choice), field(20, "status", crm.Choice), field(21, "placed_at", crm.Instant),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
@@ -86,7 +87,13 @@ type scope interface {
 }
 
 func (s *slotRow) state(r *run, g *Aggregate) (*accumulator, uint32, uint32) {
-	return r.accumulators[g.index], s.slot, (1 + s.currency()) * uint32(oneIf(g.isMoney()))
+	a, currency := r.accumulators[g.index], (1+s.currency())*uint32(oneIf(g.isMoney()))
+	if len(s.slots) == 1 {
+		return a, s.slots[0], currency
+	}
+	m := newMerger(a)
+	m.merge(s)
+	return &m.accumulator, 0, currency
 }
 
 func (s *slotRow) currency() uint32 { return s.codes[len(s.codes)-1] }
@@ -105,6 +112,9 @@ func (u *union) state(r *run, g *Aggregate) (*accumulator, uint32, uint32) {
 			u.merged = map[*Aggregate]*merger{}
 		}
 		m = newMerger(r.accumulators[g.index])
+		if slices.ContainsFunc(r.def.Groups, Group.Overlaps) {
+			m.slots = sparseSet{}
+		}
 		u.merged[g] = m
 	}
 	for ; m.rows < len(u.rows); m.rows++ {

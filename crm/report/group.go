@@ -90,6 +90,9 @@ func (g Group) Field() *crm.Field {
 	return g.Path.Field
 }
 
+// Overlaps reports whether the group is a set, so that a record can be in several rows.
+func (g Group) Overlaps() bool { return g.Path != nil && g.Path.Kind() == crm.Choices }
+
 func (g Group) column() Column {
 	c := Column{Name: g.Name, Kind: crm.Integer, Cycle: g.Cycle, Width: g.Width, source: g.source}
 	switch {
@@ -98,6 +101,8 @@ func (g Group) column() Column {
 		c.Kind = g.Expr.Kind
 	case g.Bucket != Exact:
 		c.Kind, c.Bucket = crm.Date, g.Bucket
+	case g.Overlaps():
+		c.Kind, c.Overlapping = crm.Choice, true
 	default:
 		c.Kind, c.money = g.Path.Kind(), g.Path.IsAmount()
 	}
@@ -152,6 +157,8 @@ func (a *exprParser) grouping() (g Group, err error) {
 	switch {
 	case err != nil:
 		return g, err
+	case g.Cohort != nil && g.Cohort.Kind() == crm.Choices:
+		return g, a.errorf(start, "%s can have several values, so it does not identify a customer", g.Cohort)
 	case g.Cohort != nil && g.Bucket == Exact:
 		return g, a.errorf(a.pos, "%s requires a period, as in %[1]s(order_date, account):month", word)
 	case g.Expr != nil && (isTime(g.Expr.Kind) || g.Expr.readsMoney()):
@@ -163,7 +170,7 @@ func (a *exprParser) grouping() (g Group, err error) {
 func (a *exprParser) groupablePath() (*query.Path, error) {
 	word, at := a.word()
 	p, err := query.PathAt(a.schema, a.report.Entity, word, a.op, a.src, at)
-	if err == nil && (p.Kind() == crm.Choices || p.Kind() == crm.Address) {
+	if err == nil && p.Kind() == crm.Address {
 		return nil, a.errorf(at, "cannot group by a field of kind %s", p.Kind())
 	}
 	return p, err

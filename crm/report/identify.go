@@ -35,8 +35,8 @@ func newSamples(sides []*side) (out []*sample) {
 // It is 0 for categories, periods and regions, and for links, whose value is itself a record.
 func (d *dim) identifiesUpTo() int {
 	switch p := d.col.path; {
-	case d.isPeriod, p.Kind() == crm.Choice, p.Kind() == crm.Bool, p.Kind() == crm.Link, p.Part == "currency",
-		p.Part == "country", p.Part == "state", p.Part == "city":
+	case d.isPeriod, p.Kind() == crm.Choice, p.Kind() == crm.Choices, p.Kind() == crm.Bool, p.Kind() == crm.Link,
+		p.Part == "currency", p.Part == "country", p.Part == "state", p.Part == "city":
 		return 0
 	case d.col.kind == dictEncoded:
 		return smallGroup
@@ -78,9 +78,13 @@ func (s *sample) add(block, slots []uint32) {
 // appendIdentified appends the records that a result row identifies: all of a small group, and the first of
 // a large group that shows a personal value.
 func (s *sample) appendIdentified(out []crm.RecordRef, row slotRow) []crm.RecordRef {
-	rows := s.bySlot[row.slot][:]
-	if end := slices.Index(rows, 0); end >= 0 {
-		rows = rows[:end]
+	rows := make([]uint32, 0, smallGroup+1)
+	for _, slot := range row.slots {
+		for _, r := range s.bySlot[slot] {
+			if r != 0 && len(rows) <= smallGroup && !slices.Contains(rows, r) {
+				rows = append(rows, r)
+			}
+		}
 	}
 	n := 0
 	for _, d := range s.dims {

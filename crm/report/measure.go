@@ -166,7 +166,9 @@ func (a *exprParser) aggregate(fn Fn) (x *Expr, err error) {
 	switch {
 	case fn == CountDistinct:
 		g.Distinct = new(Group)
-		*g.Distinct, err = a.grouping()
+		if *g.Distinct, err = a.grouping(); err == nil && g.Distinct.Overlaps() {
+			err = a.errorf(start, "%s can have several values; group by it to list them", g.Distinct)
+		}
 	case fn != Count || !a.atWhere():
 		g.Arg, err = a.sum()
 	}

@@ -103,6 +103,21 @@ func (r *Report) Needs() []Need {
 	return needs
 }
 
+// Entities returns the entities that determine which records are counted: the report's own, followed by those that its
+// conditions read.
+func (r *Report) Entities() []crm.EntityID {
+	out, paths := []crm.EntityID{r.Entity.ID}, r.Where.Paths()
+	for _, a := range r.aggregates {
+		paths = slices.Concat(paths, a.Where.Paths())
+	}
+	for _, n := range AppendNeeds(nil, paths...) {
+		if !slices.Contains(out, n.Entity.ID) {
+			out = append(out, n.Entity.ID)
+		}
+	}
+	return out
+}
+
 // RatesEntity returns the entity of the exchange rates, or nil if the report converts no currencies.
 func (r *Report) RatesEntity() *crm.Entity {
 	if r.Conversion == nil {

@@ -18,6 +18,8 @@ type Column struct {
 	Width   int64    // see Group
 	Percent bool     // for a measure: 100 is the whole
 
+	Overlapping bool // see Group.Overlaps
+
 	money  bool
 	source string // the group or measure as the user wrote it
 }
@@ -67,13 +69,21 @@ func (r *run) result() (*Result, error) {
 		r.grow(1)
 		slots = []uint32{0}
 	}
-	if err := r.def.checkFormulaCost(len(slots)); err != nil {
+	all := r.decodeSlots(slots)
+	for i, g := range r.def.Groups {
+		if g.Overlaps() {
+			if all = r.splitSets(all, i, len(slots)); r.err != nil {
+				return nil, r.err
+			}
+		}
+	}
+	if err := r.def.checkFormulaCost(len(all)); err != nil {
 		return nil, err
 	}
 	for _, a := range r.accumulators {
 		a.finish(r.counts)
 	}
-	all := r.sortSlots(slots)
+	r.sortByGroups(all)
 	for _, row := range all {
 		if c := r.ts.currencies[row.currency()]; c != "" && !slices.Contains(out.Currencies, c) {
 			out.Currencies = append(out.Currencies, c)
@@ -106,7 +116,10 @@ func (r *run) result() (*Result, error) {
 func (r *run) passingRows(all []slotRow) (rows []slotRow, values [][]crm.Value, err error) {
 	rows = all
 	if count := r.def.inPeriod; count != nil {
-		rows = slices.DeleteFunc(slices.Clone(rows), func(s slotRow) bool { return r.accumulators[count.index].cells[s.slot].n == 0 })
+		rows = slices.DeleteFunc(slices.Clone(rows), func(s slotRow) bool {
+			a, slot, _ := s.state(r, count)
+			return a.cells[slot].n == 0
+		})
 	}
 	needed, filtered := rows, r.def.having.filter != nil
 	if len(r.def.Sort) == 0 && !filtered {
@@ -147,25 +160,30 @@ func (r *run) usedSlots() []uint32 {
 	return slots
 }
 
-// A slotRow is a slot with the codes of its group values. sortKey packs the sort positions of those values
+// A slotRow is a result row with the codes of its group values. sortKey packs the sort positions of those values
 // into one number, most significant first.
 type slotRow struct {
-	slot    uint32
-	index   uint32 // position in group order
+	slots   []uint32 // those with its records: one, unless a group is a set
+	index   uint32   // position in group order
 	codes   []uint32
 	sortKey uint64
 }
 
-// sortSlots decodes the slots and returns them sorted by their group values.
-func (r *run) sortSlots(slots []uint32) []slotRow {
+// decodeSlots returns a row for each slot.
+func (r *run) decodeSlots(slots []uint32) []slotRow {
 	width := len(r.dims) + 1 // the currency is last
 	rows := make([]slotRow, len(slots))
 	backing := make([]uint32, len(slots)*width)
 	for i, slot := range slots {
 		codes := backing[i*width : (i+1)*width]
 		r.space.decode(slot, codes)
-		rows[i] = slotRow{slot: slot, codes: codes}
+		rows[i] = slotRow{slots: slots[i : i+1], codes: codes}
 	}
+	return rows
+}
+
+// sortByGroups sorts rows by their group values, and sets their indexes.
+func (r *run) sortByGroups(rows []slotRow) {
 	ranks, keyOverflowed := r.ranks(rows), false
 	for i := range rows {
 		rows[i].sortKey, keyOverflowed = r.space.sortKey(rows[i].codes, ranks)
@@ -184,7 +202,6 @@ func (r *run) sortSlots(slots []uint32) []slotRow {
 	for i := range rows {
 		rows[i].index = uint32(i)
 	}
-	return rows
 }
 
 func (r *run) ranks(rows []slotRow) [][]uint32 {
