@@ -148,11 +148,15 @@ func (in forecastInput) fit(ctx context.Context, y []float64, out *api.Forecast)
 		out.Note = app.ErrorOf(err).Message
 		return ctx.Err()
 	}
-	out.Tested = &api.ForecastTest{Horizon: test.Horizon, Model: test.Model, Baseline: test.Baseline, Coverage: test.Coverage}
-	out.Backtest = &api.Backtest{Metric: "wape", Model: round3(test.ModelError), Baseline: round3(test.BaselineError), BaselineName: "last_period",
-		From: in.period(-len(test.Model)).from(), To: in.period(-1).to(), Cases: len(test.Model)}
-	if test.Seasonal {
-		out.Backtest.BaselineName = "seasonal_naive"
+	m, used := test.Choose(m)
+	cases := len(used.Forecasts)
+	out.Method = api.Smoothing(m)
+	out.Tested = &api.ForecastTest{Horizon: test.Horizon, Coverage: used.Coverage}
+	for i := range cases {
+		out.Tested.Model = append(out.Tested.Model, round3(test.Model.Forecasts[i]))
+		out.Tested.Baseline = append(out.Tested.Baseline, round3(test.Baseline.Forecasts[i]))
 	}
+	out.Backtest = &api.Backtest{Metric: "wape", Model: test.Model.Error, Baseline: test.Baseline.Error,
+		BaselineName: test.Fallback.Baseline, From: in.period(-cases).from(), To: in.period(-1).to(), Cases: cases}
 	return nil
 }

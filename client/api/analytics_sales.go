@@ -1,11 +1,12 @@
 package api
 
-// A ForecastQuery asks for a forecast of placed orders.
+// A ForecastQuery asks for a forecast of sales.
 type ForecastQuery struct {
+	Source   string `query:"source" enum:"orders,invoices" doc:"Documents to analyze; by default orders, or invoices if there are no orders"`
 	Measure  string `query:"measure" doc:"revenue (the default) or orders"`
 	Period   string `query:"period" doc:"day, week or month (the default)"`
 	Horizon  int    `query:"horizon" doc:"Number of periods to forecast; by default 28 days, 13 weeks or 6 months"`
-	Filter   string `query:"filter" doc:"Condition on the orders"`
+	Filter   string `query:"filter" doc:"Condition on the orders or invoices"`
 	Currency string `query:"currency" doc:"Currency to convert amounts to"`
 	AsOf     string `query:"as_of" doc:"Last date whose orders are used; today by default"`
 	Model    string `query:"model" doc:"Name of a saved model whose settings and parameters are used. Only as_of can be combined with it."`
@@ -13,6 +14,7 @@ type ForecastQuery struct {
 
 // A Forecast holds the values of past periods and the predictions for the next ones.
 type Forecast struct {
+	SalesBasis
 	Measure  string           `json:"measure" enum:"revenue,orders"`
 	Period   string           `json:"period" enum:"day,week,month"`
 	Currency string           `json:"currency,omitempty"`
@@ -34,6 +36,8 @@ type Smoothing struct {
 	Gamma  float64 `json:"gamma" doc:"Smoothing of the season"`
 	Phi    float64 `json:"phi" doc:"Damping of the trend; 0 without a trend"`
 	Season int     `json:"season" doc:"Periods in a cycle; 0 without a season"`
+
+	Baseline string `json:"baseline,omitempty" enum:"last_period,seasonal_naive" doc:"Set if the forecast is this baseline, because smoothing was no better in the back-test"`
 }
 
 // A SalesPeriod is the total of a range of dates.
@@ -41,7 +45,7 @@ type SalesPeriod struct {
 	From   string  `json:"from"`
 	To     string  `json:"to" doc:"Inclusive"`
 	Value  float64 `json:"value"`
-	Filter string  `json:"filter" doc:"Selects the records that were counted"`
+	Filter string  `json:"filter" doc:"Selects the records that were counted, other than credit notes"`
 }
 
 // A ForecastPeriod is a prediction with its 80% and 95% intervals.
@@ -59,7 +63,7 @@ type ForecastTest struct {
 	Horizon  int       `json:"horizon" doc:"Periods that were forecast at a time"`
 	Model    []float64 `json:"model"`
 	Baseline []float64 `json:"baseline"`
-	Coverage float64   `json:"coverage" doc:"Fraction of the actual values within their 80% interval"`
+	Coverage float64   `json:"coverage" doc:"Fraction of the actual values within the 80% interval of the method in use"`
 }
 
 // A FunnelQuery selects the opportunities of a funnel.
@@ -72,6 +76,7 @@ type FunnelQuery struct {
 
 // A Funnel says how far the opportunities of one pipeline have got.
 type Funnel struct {
+	Basis
 	Pipeline       string        `json:"pipeline"`
 	Total          DealCount     `json:"total"`
 	Won            DealCount     `json:"won"`
@@ -102,18 +107,20 @@ type DealCount struct {
 
 // A TrendsQuery asks how revenue changed between two periods.
 type TrendsQuery struct {
+	Source   string `query:"source" enum:"orders,invoices" doc:"Documents to analyze; by default orders, or invoices if there are no orders"`
 	By       string `query:"by" doc:"product (the default), family, segment, or the path of a text, choice or link field of orders, such as region"`
 	Model    string `query:"model" doc:"The saved model that defines the segments; by default, they are the RFM groups"`
 	Days     int    `query:"days" doc:"Length of each period; 90 by default"`
 	Compare  string `query:"compare" doc:"previous (the default) for the days just before, or year for a year earlier"`
 	Limit    int    `query:"limit" doc:"Maximum number of groups in each direction; 10 by default"`
-	Filter   string `query:"filter" doc:"Condition on the order lines for product and family, and on the orders otherwise"`
+	Filter   string `query:"filter" doc:"Condition on the lines for product and family, and on the orders or invoices otherwise"`
 	Currency string `query:"currency" doc:"Currency to convert amounts to"`
 	AsOf     string `query:"as_of" doc:"Last date of the current period; today by default"`
 }
 
 // Trends lists the groups whose revenue changed most.
 type Trends struct {
+	SalesBasis
 	By         string  `json:"by"`
 	Entity     string  `json:"entity" doc:"The entity that the filters apply to"`
 	Currency   string  `json:"currency,omitempty"`
@@ -121,7 +128,7 @@ type Trends struct {
 	Grew       []Trend `json:"grew" doc:"Largest increase first"`
 	Shrank     []Trend `json:"shrank" doc:"Largest decrease first"`
 	Omitted    int     `json:"omitted" doc:"Number of changed groups beyond the limit"`
-	FirstOrder string  `json:"first_order,omitempty" doc:"Date of the first order, if the previous period begins before it and may be incomplete"`
+	FirstOrder string  `json:"first_order,omitempty" doc:"Date of the first order or invoice, if the previous period begins before it and may be incomplete"`
 
 	MissingRates []MissingRate `json:"missing_rates,omitempty" doc:"Records left out for lack of an exchange rate"`
 }

@@ -26,21 +26,40 @@ type Model struct {
 	Gamma  float64 `json:"gamma"`  // of the season
 	Phi    float64 `json:"phi"`    // damping of the trend; 0 without a trend
 	Season int     `json:"season"` // periods in a cycle; 0 without a season
+
+	Baseline string `json:"baseline,omitempty"` // the name of a naive method, whose parameters are fixed; "" for a fitted model
+}
+
+// naive repeats the last value.
+func naive() Model { return Model{Alpha: 1, Baseline: "last_period"} }
+
+// seasonalNaive repeats the last cycle.
+func seasonalNaive(season int) Model {
+	return Model{Gamma: 1, Season: season, Baseline: "seasonal_naive"}
 }
 
 // cycle returns the number of seasonal states. They include the initial level, so a model without a season has one.
 func (m Model) cycle() int { return max(m.Season, 1) }
 
-// estimates returns the number of smoothing parameters and initial states.
+// estimates returns the number of fitted smoothing parameters and initial states.
 func (m Model) estimates() int {
+	if m.Baseline != "" {
+		return m.cycle()
+	}
 	if m.Phi > 0 {
 		return m.dimensions() + m.cycle() + 1
 	}
 	return m.dimensions() + m.cycle()
 }
 
-// minPeriods allows for two cycles, and keeps the denominator of AICc positive.
-func (m Model) minPeriods() int { return max(MinPeriods, 2*m.Season, m.estimates()+3) }
+// minPeriods allows for two cycles, and keeps the denominator of AICc positive. A baseline needs one cycle, and one
+// error for its intervals.
+func (m Model) minPeriods() int {
+	if m.Baseline != "" {
+		return max(MinPeriods, m.cycle()+1)
+	}
+	return max(MinPeriods, 2*m.Season, m.estimates()+3)
+}
 
 type state struct {
 	level, trend float64

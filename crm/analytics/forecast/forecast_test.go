@@ -89,13 +89,52 @@ func TestBacktest_UsesOnlyEarlierValues(t *testing.T) {
 	y := append(slices.Repeat([]float64{10, 20, 30, 40}, 7), 20, 40, 60, 80)
 	got, err := Backtest(t.Context(), y, 4, 4)
 	must(t, err)
-	if !got.Seasonal || !slices.Equal(got.Baseline, y[:16]) || math.Abs(got.ModelError-0.2) > 1e-9 || got.BaselineError != 0.2 || got.Coverage != 0.75 {
+	if got.Fallback != seasonalNaive(4) || !slices.Equal(got.Baseline.Forecasts, y[:16]) ||
+		got.Model.Error != 0.2 || got.Baseline.Error != 0.2 || got.Model.Coverage != 0.75 {
 		t.Errorf("got %+v", got)
 	}
 	got, err = Backtest(t.Context(), y[:11], 12, 6)
 	must(t, err)
-	if got.Seasonal || !slices.Equal(got.Baseline, []float64{40, 40, 40}) {
+	if got.Fallback != naive() || !slices.Equal(got.Baseline.Forecasts, []float64{40, 40, 40}) {
 		t.Errorf("with less than a cycle: %+v", got)
+	}
+}
+
+func TestBacktest_ChoosesTheBestMethod(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		y              []float64
+		baseline, used string
+	}{
+		{"growth that stops", append([]float64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, slices.Repeat([]float64{12}, 13)...), "last_period", "last_period"},
+		{"an exact cycle, which ties", slices.Repeat([]float64{10, 20, 30, 40}, 6), "seasonal_naive", "seasonal_naive"},
+		{"a noisy cycle with a trend", simulate(Model{Alpha: 0.1, Phi: 1, Season: 4}, 60, 1), "seasonal_naive", ""},
+	} {
+		test, err := Backtest(t.Context(), c.y, 4, 4)
+		must(t, err)
+		m, trial := test.Choose(Model{})
+		if test.Fallback.Baseline != c.baseline || m.Baseline != c.used || trial.Error != min(test.Model.Error, test.Baseline.Error) {
+			t.Errorf("%s: chose %+v after %+v", c.name, m, test)
+		}
+	}
+}
+
+// The standard deviations are those of Hyndman and Athanasopoulos, "Forecasting: Principles and Practice", section 5.5.
+func TestPredict_BaselinesHaveTheirOwnIntervals(t *testing.T) {
+	y := []float64{110, 125, 131, 108, 112, 129, 128, 111, 118, 124, 137}
+	for m, t975 := range map[Model]float64{naive(): 2.228139, seasonalNaive(4): 2.364624} {
+		lag, variance := m.cycle(), 0.0
+		for i := lag; i < len(y); i++ {
+			variance += (y[i] - y[i-lag]) * (y[i] - y[i-lag]) / float64(len(y)-lag)
+		}
+		got, err := m.Predict(y, 9)
+		must(t, err)
+		for i, p := range got {
+			value, margin := y[len(y)-lag+i%lag], t975*math.Sqrt(variance*float64(1+i/lag))
+			if math.Abs(p.Value-value) > 1e-9 || math.Abs(p.High95-value-margin) > 1e-3 {
+				t.Errorf("%s, period %d: got %+v, want %v ± %v", m.Baseline, i, p, value, margin)
+			}
+		}
 	}
 }
 
