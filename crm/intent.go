@@ -9,6 +9,15 @@ const (
 	IntentImportUndo   = "import.undo"
 )
 
+const intentMigrationSuffix = ".migration" + IntentImportSuffix
+
+// MigrationIntent returns the intent of a migration: an import that copies records of the entity from another system.
+// Its edits start no workflow and notify no one.
+func MigrationIntent(entity string) string { return entity + intentMigrationSuffix }
+
+// IsMigrationIntent reports whether the intent is a result of [MigrationIntent].
+func IsMigrationIntent(intent string) bool { return strings.HasSuffix(intent, intentMigrationSuffix) }
+
 // IsImportIntent reports whether the intent is reserved for imports and their undo.
 func IsImportIntent(intent string) bool {
 	return intent == IntentImportUndo || strings.HasSuffix(intent, IntentImportSuffix)

@@ -43,6 +43,9 @@ func FormatOps(s *Schema, ops []Op) []OpJSON {
 			opJSON.Op, opJSON.Into, op.Cells = "merge", survivorID.String(), nil
 		}
 		for i, c := range op.Cells {
+			if c.Field == FieldUpdatedAt {
+				continue // only a migration may give a source time, so the ops could not be applied again
+			}
 			if e != nil && e.FieldByID(c.Field) != nil && e.FieldByID(c.Field).Internal {
 				continue // see InternalValues
 			}

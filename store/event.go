@@ -115,6 +115,8 @@ func EventOf(e *crm.Entity, old, r *crm.Record) (Event, bool) {
 		return ev, false
 	case r.Deleted:
 		ev.Kind = EventDeleted
+	case r.Replaces(old):
+		ev.Kind = EventCreated
 	case old.Deleted:
 		ev.Kind = EventRestored
 	default:

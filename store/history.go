@@ -39,6 +39,7 @@ func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
 	case r.Entity.BelongsToQueue(): // its frequent changes would displace the history of business records
 		return nil
 	case old.Stamp.Rev >= r.Stamp.Rev, // old is from another timeline
+		r.Replaces(old),
 		r.ErasureRev() > old.Stamp.Rev && (r.Erased() || r.Entity == crm.EntityReview):
 		return tx.eraseHistory(k, old.Stamp.Rev)
 	}

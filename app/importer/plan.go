@@ -33,6 +33,7 @@ type Plan struct {
 	mapping       *mapping
 	mappedColumns []int // indexes of the mapped columns
 
+	usedHeaders     []string // see markUsed
 	hierarchy       *hierarchy
 	evidence        []*columnEvidence
 	fromSpreadsheet bool // the file is a workbook or has a byte order mark

@@ -201,6 +201,9 @@ func (s *Scope) targetRecord(op *crm.Op) (*crm.Record, error) {
 	if err != nil || r != nil && !r.Deleted {
 		return r, err
 	}
+	if op.Kind == crm.OpCreate && r.ImportUndone() {
+		return nil, nil
+	}
 	if survivor, err := crm.Survivor(s.view.Record, op.Entity, op.Record); survivor != nil || err != nil {
 		return survivor, err
 	}

@@ -249,7 +249,9 @@ func (s *Scope) HidesFields(e crm.EntityID) bool {
 func (s *Scope) StripHidden(r *crm.Record) *crm.Record {
 	if s.HidesFields(r.Entity) {
 		e := s.schema.EntityByID(r.Entity)
-		r.Cells = slices.DeleteFunc(r.Cells, func(c crm.Cell) bool { return e.FieldByID(c.Field) == nil })
+		r.Cells = slices.DeleteFunc(r.Cells, func(c crm.Cell) bool {
+			return e.FieldByID(c.Field) == nil && !crm.IsImportCell(c.Field)
+		})
 	}
 	return r
 }

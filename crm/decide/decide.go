@@ -77,6 +77,7 @@ type decider struct {
 	autoMerged     bool                                      // whether matchDuplicates has merged a new record
 	numbers        map[string]int64                          // see Decision.Numbers
 	violation      *crm.Error                                // see Decision.Violation
+	sourceTimes    map[crm.RecordRef]crm.Value               // see assignSourceTime
 	outcome        crm.Outcome
 	settingChanges []SettingChange
 }
@@ -205,6 +206,7 @@ func (d *decider) run() error {
 	if err := d.placeCredentials(); err != nil {
 		return err
 	}
+	markImport(d)
 	return d.checkSizes()
 }
 
@@ -329,6 +331,9 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 	r, err := d.record(op.Entity, op.Record)
 	if err != nil {
 		return err
+	}
+	if op.Kind == crm.OpCreate && r.ImportUndone() && d.working[r.Ref()] == nil {
+		r = nil
 	}
 	if err := d.checkScope(e, r); err != nil {
 		return err

@@ -45,6 +45,10 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	if err := d.checkReviewBytes(); err != nil {
 		return err
 	}
+	if isSourceTime(d, e, in) {
+		assignSourceTime(d, r, op, in.Value)
+		return nil
+	}
 	f := e.FieldByID(in.Field)
 	if f != nil && f.Historical && f.Kind == crm.Instant {
 		return assignHistorical(d, e, r, f, op, in.Value)
@@ -148,7 +152,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	}
 	kept, lost := cur.Stamp, d.stamp
 	keptValue, lostValue := cur.Value, v
-	wins := f.ConflictPolicy() == crm.Transition || concurrentOrder(d.stamp, cur.Stamp) > 0
+	wins := f.ConflictPolicy() == crm.Transition || isLater(d, r, &cur, op)
 	if isMonotonic(e, f) {
 		wins = crm.Compare(v, cur.Value) > 0
 	}

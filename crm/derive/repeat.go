@@ -18,7 +18,7 @@ func repeatTasks(d *decide.Draft) error {
 			continue
 		}
 		e.anchorSeries(d, was, now)
-		if was == nil || e.value(was, "done").Bool() || !e.value(now, "done").Bool() {
+		if was == nil || e.value(was, "done").Bool() || !e.value(now, "done").Bool() || d.Migrates(now) {
 			continue
 		}
 		if err := e.createNext(d, now); err != nil {

@@ -147,14 +147,14 @@ func (e entity) pauseStart(d *decide.Draft, was, now *crm.Record) crm.Value {
 }
 
 // escalate moves a newly escalated case to the service level's escalation queue. An imported case stays
-// where it is if it is closed or the file names its queue.
+// where it is if it is migrated or closed, or the file names its queue.
 func (e entity) escalate(d *decide.Draft, was, now *crm.Record, level serviceLevel) error {
 	f := e.Field("queue")
 	queueID := level.link("escalate_to")
 	if f == nil || queueID.IsZero() || !e.value(now, "escalated").Bool() || was != nil && e.value(was, "escalated").Bool() {
 		return nil
 	}
-	if d.IsImport() && (d.SetByOp(now, f) || caseState(e.value(now, "status").Str()) == "closed") {
+	if d.Migrates(now) || d.IsImport() && (d.SetByOp(now, f) || caseState(e.value(now, "status").Str()) == "closed") {
 		return nil
 	}
 	d.Set(now, f.ID, crm.LinkValue(queueID))

@@ -190,7 +190,10 @@ func (c *checker) isCollision(b breach) bool {
 	return concurrent(b.sides[0], b.sides[1]) || concurrent(b.sides[1], b.sides[0])
 }
 
-func (c *checker) createdNow(r record) bool { return !c.before.get(r.e, r.ID).exists() }
+func (c *checker) createdNow(r record) bool {
+	was := c.before.get(r.e, r.ID)
+	return !was.exists() || was.ImportUndone()
+}
 
 // report reports the breaches that the mutation made worse, and updates or closes the open review item, if
 // there is one. A breach in others stays in the item only if the item already lists its record.
