@@ -214,7 +214,7 @@ func systemEntities() []*Entity {
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
 		pluginEntity(), phoneLineEntity(), modelEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
-		jobQueueEntity(), queuedJobEntity(), webhookEntity(), campaignClaimEntity(), consentRequestEntity(),
+		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), campaignClaimEntity(), consentRequestEntity(),
 	}, slices.Concat(erasureEntities(), workflowEntities(), mailboxEntities(), mailServerEntities())...)
 }
 

@@ -9,9 +9,6 @@ import (
 // logEvents appends an event for each business record that the decision of m changes. Call it before the records
 // are written. It is in the same transaction, so a change is in the log exactly once.
 func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) error {
-	if env.AtMaster && m.Intent == crm.IntentReencrypt { // only ciphertexts change; a branch could claim the intent falsely
-		return nil
-	}
 	var depth uint8
 	for _, r := range dec.Writes { // a workflow step saves its run in the same edit
 		if r.Entity == crm.EntityQueuedJob {
@@ -29,6 +26,9 @@ func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) 
 		ev, changed := store.EventOf(v.Schema().EntityByID(r.Entity), old, r)
 		if !changed {
 			continue
+		}
+		if env.AtMaster && m.Intent == crm.IntentReencrypt { // a branch could claim the intent falsely
+			ev.Fields = nil // only ciphertexts and the stamp change
 		}
 		ev.Rev, ev.Index, ev.At, ev.Actor = env.Rev, uint32(i), env.HLC, m.Actor
 		ev.Imported, ev.Depth = crm.IsImportIntent(m.Intent), depth

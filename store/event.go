@@ -99,7 +99,8 @@ func ownershipAt(b []byte) Ownership {
 }
 
 // EventOf describes the change of a record of e from old, which is nil for a new record, to r. It returns false if
-// readers see no difference. The caller sets the position, time and actor.
+// readers see no difference. An update without fields may still have changed updated_at and updated_by.
+// The caller sets the position, time and actor.
 func EventOf(e *crm.Entity, old, r *crm.Record) (Event, bool) {
 	ev := Event{Kind: EventCreated, Record: r.Ref()}
 	if old == nil {
@@ -122,7 +123,7 @@ func EventOf(e *crm.Entity, old, r *crm.Record) (Event, bool) {
 	default:
 		ev.Kind, ev.Fields = EventUpdated, changedFields(old, r)
 	}
-	return ev, ev.Kind != EventUpdated || len(ev.Fields) > 0 || ev.From != ev.To
+	return ev, true
 }
 
 func changedFields(old, r *crm.Record) (out []crm.FieldID) {

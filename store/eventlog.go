@@ -67,15 +67,16 @@ func trimEvents(tx *Tx) error {
 // An EventLog reads a master's events with the permissions of a Reader. It is empty at a replica. See
 // docs/internals/design/0037-event-log.md.
 type EventLog struct {
-	r     *Reader
-	moves bool
+	r          *Reader
+	moves      bool
+	unfiltered bool
 }
 
 // Events returns the event log. It is valid as long as r is.
 func (r *Reader) Events() EventLog { return EventLog{r: r} }
 
 // WithMoves returns a log that also has an EventUpdated without fields when a record moves with its parent.
-func (l EventLog) WithMoves() EventLog { return EventLog{l.r, true} }
+func (l EventLog) WithMoves() EventLog { return EventLog{r: l.r, moves: true} }
 
 // Start returns the position before the oldest event.
 func (l EventLog) Start() (EventPosition, error) {
@@ -159,6 +160,9 @@ var errHistoryTrimmed = errors.New("the change is no longer in the record's hist
 
 // restrict removes from ev what the actor may not see, and reports whether anything is left.
 func (l EventLog) restrict(ev *Event) (bool, error) {
+	if l.unfiltered {
+		return true, nil
+	}
 	e := l.r.Schema().EntityByID(ev.Record.Entity)
 	if e == nil {
 		return false, nil
@@ -189,7 +193,7 @@ func (l EventLog) restrict(ev *Event) (bool, error) {
 		return true, nil
 	}
 	ev.Fields = slices.DeleteFunc(ev.Fields, func(id crm.FieldID) bool { f := e.FieldByID(id); return f == nil || f.Retired })
-	return ev.Kind != EventUpdated || len(ev.Fields) > 0 || l.moves, nil
+	return ev.Kind != EventUpdated || len(ev.Fields) > 0 || l.moves && ev.From != ev.To, nil
 }
 
 // canRead reports whether the actor could read rec if it had ownership o. A zero o stands for the current one.

@@ -54,7 +54,7 @@ func (sa ServiceAccount) RefusalReason(now time.Time, keyHash string, clientAddr
 		lastUsed = started
 	}
 	switch {
-	case !sa.active():
+	case !sa.Active():
 		return RefusalDisabled
 	case !now.Before(sa.Value(crm.ServiceAccountUntil).Time()):
 		return RefusalExpired
@@ -68,7 +68,8 @@ func (sa ServiceAccount) RefusalReason(now time.Time, keyHash string, clientAddr
 	return ""
 }
 
-func (sa ServiceAccount) active() bool {
+// Active reports whether the account is neither disabled nor deleted.
+func (sa ServiceAccount) Active() bool {
 	v := sa.Value(crm.ServiceAccountActive)
 	return !sa.Deleted && (v.IsNull() || v.Bool())
 }
@@ -103,7 +104,7 @@ func (s *Scope) loadServiceAccount() ([]string, error) {
 		return nil, err
 	}
 	r, err := s.view.Record(e.ID, id)
-	if r == nil || err != nil || !(ServiceAccount{r}).active() {
+	if r == nil || err != nil || !(ServiceAccount{r}).Active() {
 		return nil, err
 	}
 	s.site, s.changedRev = r.Value(crm.ServiceAccountSite).Str(), r.Stamp.Rev

@@ -9,7 +9,7 @@ var reservedNames = []string{
 	"export", "favorites", "faxes", "fleet", "follows", "gallery", "help", "home", "import", "anomalies", "jobs", "keys", "letters", "lookup", "mutations", "new", "nodes", "notifications", "outbox", "privacy", "placement", "plugins", "portal",
 	"mass-updates", "raft", "recovery", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "updates", "views", "wan",
 	"calls", "channel-refusals", "phone-lines", "web-forms",
-	"job-queue", "webhooks", "workflows", "workflow-runs", "workflow-templates",
+	"job-queue", "webhooks", "mirror", "workflows", "workflow-runs", "workflow-templates",
 	"emails", "mailboxes", "mail-server", "company-settings",
 	"analytics", "insights",
 }
