@@ -153,6 +153,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if crm.IsImportIntent(req.Intent) && c.Channel != Job {
 			return Invalid("intent", "%q is reserved for imports; use another name", req.Intent)
 		}
+		if req.Intent == crm.IntentLoad { // the decision authorizes it, and nothing may alter its values
+			return nil
+		}
 		zone, err := a.Zone(unscoped, c)
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ const (
 
 // EditLimit returns the size in bytes that an encoded mutation with this intent and these ops may have.
 func EditLimit(s *Schema, intent string, ops []Op) int {
-	if intent == IntentRedact { // it also rewrites the copies of long texts, such as in review items
+	if intent == IntentRedact || intent == IntentLoad { // they also write the copies of long texts, such as in review items
 		return MaxMutation
 	}
 	limit := MaxEdit

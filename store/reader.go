@@ -233,6 +233,19 @@ func (r *Reader) Scan(e *crm.Entity) iter.Seq2[*crm.Record, error] {
 	return r.records(r.mergeRecords(e.ID, false, nil))
 }
 
+// Tombstones yields the committed tombstones of the entity in ID order.
+func (r *Reader) Tombstones(e *crm.Entity) iter.Seq2[*crm.Record, error] {
+	return func(yield func(*crm.Record, error) bool) {
+		dead := rowSource{bucket: r.base.topBucket(bucketDead)}
+		for c := newRowCursor(dead, prefixRange(entityKey(e.ID)), false); len(c.key) == recordKeySize; c.next() {
+			rec, err := r.applyScope(r.base.Record(e.ID, idAt(c.key)))
+			if (rec != nil || err != nil) && !yield(rec, err) {
+				return
+			}
+		}
+	}
+}
+
 // records yields the records that a merge finds.
 func (r *Reader) records(m *merge) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {

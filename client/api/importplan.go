@@ -7,6 +7,7 @@ type ImportPlan struct {
 	Settings     []PlannedSetting `json:"settings,omitempty"`
 	Questions    []ImportQuestion `json:"questions,omitempty"`
 	Warnings     []string         `json:"warnings,omitempty"`
+	ArchiveID    string           `json:"archive_id,omitempty"` // only for a complete archive that Tradepost exported
 }
 
 // A PlannedFile is a file of an archive. A file that has rows for several entities is listed once for each.
@@ -60,3 +61,6 @@ type DroppedColumn struct {
 	Header string `json:"header"`
 	Rows   int    `json:"rows"` // rows in which it has a value
 }
+
+// HeaderLeftOut is the trailer that ends the download of a complete archive. Each value says what the archive lacks.
+const HeaderLeftOut = "Tradepost-Left-Out"

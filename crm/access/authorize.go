@@ -48,6 +48,10 @@ func Authorize(d *decide.Draft) error {
 // authorizeMutation refuses what the actor's roles do not allow.
 func (s *Scope) authorizeMutation(d *decide.Draft) error {
 	m := d.Mutation()
+	if m.Intent == crm.IntentLoad { // an actor with full access has no Scope
+		return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: "archive",
+			Message: "only an administrator can import a complete archive, and only at head office"})
+	}
 	if err := s.authorizeLinks(d); err != nil {
 		return err
 	}

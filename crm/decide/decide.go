@@ -147,6 +147,9 @@ func (d *decider) run() error {
 			return err
 		}
 	}
+	if d.m.Intent == crm.IntentLoad {
+		return load(d)
+	}
 	for i := range d.m.Ops {
 		op, err := withoutRepeatedUndo(d, &d.m.Ops[i])
 		if op != nil {
@@ -222,7 +225,7 @@ func (d *decider) decision() crm.Decision {
 func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 	leaseLost := rej.reason.Code == crm.CodeGuard && len(d.m.Guards) > 0 && d.m.Guards[0].Entity == crm.EntityQueuedJob // the job's next holder makes the edit
 	inbound := strings.HasPrefix(d.m.Intent, crm.IntentInboundPrefix)
-	if d.env.AtMaster && (leaseLost || inbound || len(d.m.Ops) > 0 && (d.m.Ops[0].Entity.BelongsToQueue() || d.m.Ops[0].Entity == crm.EntityPlugin || d.m.Ops[0].Entity == crm.EntityModel)) { // the caller gets the error, and there is no user data to review
+	if d.env.AtMaster && (leaseLost || inbound || d.m.Intent == crm.IntentLoad || len(d.m.Ops) > 0 && (d.m.Ops[0].Entity.BelongsToQueue() || d.m.Ops[0].Entity == crm.EntityPlugin || d.m.Ops[0].Entity == crm.EntityModel)) { // the caller gets the error, and there is no user data to review
 		return crm.Decision{Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev, Kind: crm.Rejected, Code: rej.reason.Code, Message: rej.Error()}}, nil
 	}
 	kind, outcome := "rejected", crm.Rejected

@@ -182,7 +182,7 @@ func FindExpired(v Records, r Rule, keepRules []Rule, now time.Time, limit int) 
 		if err != nil {
 			return d, err
 		}
-		if ok, err := r.matches(v, rec); !ok || err != nil || rec.Erased() || r.PeriodEnd(rec).After(now) {
+		if ok, err := r.matches(v, rec); !ok || err != nil || rec.Erased() || rec.Loading() || r.PeriodEnd(rec).After(now) {
 			if err != nil {
 				return d, err
 			}
