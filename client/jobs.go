@@ -48,6 +48,11 @@ func (c *Client) AnalyzeImport(ctx context.Context, id int, spec api.ImportSpec)
 	return out, err
 }
 
+// PlanImport returns what importing an uploaded archive would do. The spec has no entity.
+func (c *Client) PlanImport(ctx context.Context, id int, spec api.ImportSpec) (api.ImportPlan, error) {
+	return fetch[api.ImportPlan](ctx, c.withoutTimeout(), request{method: "POST", path: path("jobs", strconv.Itoa(id), "plan"), body: spec})
+}
+
 // Import starts importing the file of job id. A dry run only counts how many rows would be created,
 // updated and so on.
 func (c *Client) Import(ctx context.Context, id int, spec api.ImportSpec, dryRun bool) (api.Job, error) {
@@ -74,7 +79,7 @@ func (c *Client) RemoveJob(ctx context.Context, id int) error {
 	return err
 }
 
-// FailedRows writes a job's failed rows to w as CSV.
+// FailedRows writes a job's failed rows to w as CSV, or as a ZIP archive of CSV files if it imports an archive.
 func (c *Client) FailedRows(ctx context.Context, id int, w io.Writer) error {
 	resp, err := c.withoutTimeout().open(ctx, request{method: "GET", path: path("jobs", strconv.Itoa(id), "failed")})
 	if err != nil {

@@ -78,6 +78,7 @@ func (n *Node) cookieSuffix() string {
 func (n *Node) jobsConfig() jobs.Config {
 	c := jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, CheckEncryption: n.keys.CheckCanEncrypt, Now: n.env.Now, Logger: n.log(),
 		MaxTotalJobs: n.env.Quota.Jobs, MaxTotalBytes: n.env.Quota.StorageBytes(),
+		MediaType:       records.Files{DetectType: http.DetectContentType}.MediaType,
 		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 	if n.master != nil {
 		c.Masters = n.master

@@ -22,8 +22,8 @@ type Env struct {
 	MediaType func(name string, head []byte) string
 }
 
-// An Import is the work of one job: a setup, and then steps. A job that resumes plans its upload again, and finds its
-// steps by file and entity.
+// An Import is the work of one job: a setup, and then steps. A job that resumes plans its upload again, and must get
+// steps with the same files and entities.
 type Import struct {
 	Plan api.ImportPlan
 	// SetUp creates what the rows need, and may be nil. It is called again if it was interrupted. Only the Node and Actor
@@ -38,4 +38,10 @@ type PlannedStep struct {
 	Rows         int
 	// Open returns the step for the caller's current schema. It is called after the earlier steps have run.
 	Open func(ctx context.Context, schema *crm.Schema) (Step, error)
+}
+
+// Import returns the import whose only step is p.
+func (p *Plan) Import() *Import {
+	open := func(context.Context, *crm.Schema) (Step, error) { return p, nil }
+	return &Import{Steps: []PlannedStep{{File: p.file.Name, Entity: p.mapping.entity.Name, Rows: p.Rows, Open: open}}}
 }

@@ -3,6 +3,7 @@ package importer
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -55,6 +56,21 @@ var archiveTypes = []struct{ marker, description string }{
 	{"application/vnd.oasis.opendocument", "an OpenDocument file: open it and save it as .xlsx"},
 	{"[Content_Types].xml", ""}, // probably a workbook whose sheets come after the bytes examined
 	{"", "a ZIP archive: extract it first"},
+}
+
+// officeRoots has the top-level names in an Office Open XML or OpenDocument file, in lower case.
+var officeRoots = []string{"[content_types].xml", "_rels", "docprops", "customxml", "xl", "word", "ppt", "mimetype"}
+
+// IsArchive reports whether a file that starts with head is a ZIP file, but not an office document. Only the first
+// member counts, because an archive may contain such documents.
+func IsArchive(name string, head []byte) bool {
+	const nameLengthOffset, nameOffset = 26, 30
+	if len(head) < nameOffset || !bytes.HasPrefix(head, []byte("PK\x03\x04")) {
+		return bytes.HasPrefix(head, []byte("PK\x05\x06")) // an empty archive
+	}
+	first := head[nameOffset:min(nameOffset+int(binary.LittleEndian.Uint16(head[nameLengthOffset:])), len(head))]
+	root, _, _ := strings.Cut(strings.ToLower(string(first)), "/")
+	return !slices.Contains(officeRoots, root) && !strings.EqualFold(filepath.Ext(name), ".xlsx")
 }
 
 // CheckFileType returns a [CodeFileType] error if a file that starts with head cannot be imported. It

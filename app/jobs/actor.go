@@ -49,6 +49,14 @@ func (n actorNode) Read(ctx context.Context, consistency crm.Consistency, fn fun
 	})
 }
 
+func (n actorNode) schema(ctx context.Context) (schema *crm.Schema, err error) {
+	_, err = n.Read(ctx, app.Local, func(rd *store.Reader) error {
+		schema = rd.Schema()
+		return nil
+	})
+	return schema, err
+}
+
 func (n actorNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	if n.cluster != nil {
 		return n.cluster.commitUnder(ctx, n.lease, n.caller(), req)

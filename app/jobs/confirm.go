@@ -40,10 +40,12 @@ func (j *Jobs) appendTentativeResults(ctx context.Context, node importer.Node, e
 	return entry.TentativeResultsBytes + int64(block.Len()), errors.Join(err, f.Sync(), f.Close())
 }
 
-// confirmImport checks the tentative results of an import's first pass against the masters' outcomes, and
+// confirm checks the tentative results of a step's first pass against the masters' outcomes, and
 // runs a second pass over the rows that they did not confirm. It returns importer.ErrOffline if the job
 // must wait for the masters or for an older pending job.
-func (j *Jobs) confirmImport(ctx context.Context, entry *jobEntry, run importer.Run, edits *editLog) (err error) {
+func (s *stepRun) confirm(ctx context.Context) (err error) {
+	j, entry, run := s.Jobs, s.entry, &s.run
+	run.From = entry.RetryOffset
 	j.mu.Lock()
 	err = j.save(entry) // the first pass must not be repeated once the second has begun
 	j.mu.Unlock()
@@ -55,7 +57,7 @@ func (j *Jobs) confirmImport(ctx context.Context, entry *jobEntry, run importer.
 	}
 	j.mu.Lock()
 	if entry.RetryOffset == 0 {
-		entry.Counts.Pending = run.Retry.Rows()
+		entry.addCounts(api.JobCounts{Pending: run.Retry.Rows() - entry.Counts.Pending})
 	}
 	olderPending := slices.ContainsFunc(j.entries, func(o *jobEntry) bool { return o.ID < entry.ID && o.State == api.JobPending && !o.IsCopy })
 	j.mu.Unlock()
@@ -63,10 +65,10 @@ func (j *Jobs) confirmImport(ctx context.Context, entry *jobEntry, run importer.
 		if olderPending { // this job's rows may link to records of the older job
 			return importer.ErrOffline
 		}
-		if err := edits.forEachBlock(func(list []importer.Edit, _ int64) error { run.Retry.MarkLogged(list); return nil }); err != nil {
+		if err := s.edits.forEachBlock(func(list []importer.Edit, _ int64) error { run.Retry.MarkLogged(list); return nil }); err != nil {
 			return diskError("import", err)
 		}
-		if err := entry.plan.Run(ctx, run); err != nil {
+		if err := s.step.Run(ctx, *run); err != nil {
 			return err
 		}
 	}
@@ -76,8 +78,8 @@ func (j *Jobs) confirmImport(ctx context.Context, entry *jobEntry, run importer.
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	entry.Counts.Linked -= missing
-	entry.Counts.Pending, entry.TentativeResultsBytes = 0, 0
+	entry.addCounts(api.JobCounts{Linked: -missing, Pending: -entry.Counts.Pending})
+	entry.TentativeResultsBytes = 0
 	return nil
 }
 

@@ -154,12 +154,13 @@ func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reade
 	}
 	body := bufio.NewReaderSize(r, importer.HeadBytes)
 	head, _ := body.Peek(importer.HeadBytes) // storeUpload will get the same read error and report it
-	if err := importer.CheckFileType(name, head); err != nil {
+	file := api.JobFile{Name: name, Archive: importer.IsArchive(name, head)}
+	if err := importer.CheckFileType(name, head); err != nil && !file.Archive {
 		return api.Job{}, err
 	}
 	release := func() {}
 	defer func() { release() }()
-	job := api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}
+	job := api.Job{State: api.JobUploaded, Actor: c.Actor, File: file}
 	return j.create(ctx, "upload", c, job, func(entry *jobEntry, reserved *reservation) error {
 		owner := blobOwner(entry.Timeline, entry.ID, 0)
 		release = j.blobs().Hold(owner)

@@ -5,6 +5,9 @@
 // the masters have yet to confirm. A mass update has only "job.json" and "plan", which lists its records
 // and their statuses.
 //
+// An import is a setup and a list of steps, which share these files. A single file is an import of one step. See
+// docs/internals/design/0064-archive-imports.md.
+//
 // job.json is replaced atomically and refers only to data that is durable in the other files, so a job can
 // resume after a crash at any point without repeating an edit. One job runs at a time.
 //

@@ -44,6 +44,8 @@ func (j *Jobs) InvalidRows(ctx context.Context, id, skip, n int) (header []strin
 	entry, err := j.find(id)
 	if err == nil && entry.Mass != nil {
 		err = stateError(entry, "this job is a mass update and has no file")
+	} else if err == nil && entry.File.Archive {
+		err = errArchive
 	}
 	comma := ','
 	if err == nil && entry.Profile != nil && entry.Profile.Delimiter != "" {
@@ -110,6 +112,9 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 	entry, err := j.find(id)
 	if err != nil {
 		return api.Job{}, err
+	}
+	if entry.File.Archive {
+		return api.Job{}, errArchive
 	}
 	if entry.State != api.JobUploaded && !entry.DryRun || entry.State.Active() {
 		return api.Job{}, stateError(entry, "cells can be corrected only before the import, and this job is %s; correct and import its file of failed rows instead", entry.State)

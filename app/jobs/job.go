@@ -24,15 +24,25 @@ const (
 )
 
 // countRows adds the results of a batch of rows to the job's counts, reasons and failures.
-func countRows(j *api.Job, results importer.Results) {
-	j.Counts.Add(results.JobCounts)
+func countRows(entry *jobEntry, results importer.Results) {
+	j, file := &entry.Job, ""
+	if j.File.Archive {
+		file = j.Reconciliation[entry.step()].File
+	}
+	entry.addCounts(results.JobCounts)
 	for _, p := range results.Problems {
 		countReason(j, p.Code, p.Subject)
 		if p.Code != "" && len(j.Failures) < maxFailures {
-			j.Failures = append(j.Failures, api.RowProblem{Line: p.Line, Code: p.Code, Error: p.Message})
+			j.Failures = append(j.Failures, api.RowProblem{File: file, Line: p.Line, Code: p.Code, Error: p.Message})
 		}
 	}
 	slices.SortStableFunc(j.Reasons, func(a, b api.JobReason) int { return b.Rows - a.Rows })
+}
+
+// addCounts adds to the counts of an import and of its current step.
+func (e *jobEntry) addCounts(n api.JobCounts) {
+	e.Counts.Add(n)
+	e.Reconciliation[e.step()].Counts.Add(n)
 }
 
 func countReason(j *api.Job, code crm.Code, subject string) {
@@ -50,7 +60,6 @@ func countReason(j *api.Job, code crm.Code, subject string) {
 	j.Reasons[i].Rows++
 }
 
-// withoutSamples returns the profile that a job keeps. It has no sample cells, because an erasure would not reach them.
 func withoutSamples(profile api.FileProfile) *api.FileProfile {
 	profile.Columns = slices.Clone(profile.Columns)
 	for i := range profile.Columns {
@@ -63,6 +72,7 @@ func withoutSamples(profile api.FileProfile) *api.FileProfile {
 func cloneJob(j *api.Job) api.Job {
 	c := *j
 	c.Reasons, c.Failures, c.Skipped = slices.Clone(j.Reasons), slices.Clone(j.Failures), slices.Clone(j.Skipped)
+	c.Reconciliation = slices.Clone(j.Reconciliation)
 	if j.Mass != nil {
 		mass := *j.Mass
 		c.Mass = &mass

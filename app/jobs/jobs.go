@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -19,7 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // Config configures a node's jobs.
@@ -32,6 +30,8 @@ type Config struct {
 	Masters Masters
 	// CheckEncryption returns an error if the node cannot encrypt field values right now. It may be nil.
 	CheckEncryption func() error
+	// MediaType returns the type of an imported attachment, given its name and its first bytes.
+	MediaType func(name string, head []byte) string
 	// WriteFileAtomic creates or replaces a file atomically and durably.
 	WriteFileAtomic func(path string, content []byte) error
 	Now             func() time.Time // nil: time.Now
@@ -72,13 +72,16 @@ type jobEntry struct {
 	upload          blob.ID // zero for a mass update, and once the import has finished
 	running         bool
 	idempotencyKeys []usedKey
-	plan            *importer.Plan          // nil if the file must be analyzed again
+	plan            *importPlan             // nil if the upload must be planned again
 	cancel          context.CancelCauseFunc // nil unless the job is running and can be interrupted
 }
 
 // A checkpoint is a job's progress. It refers only to durable data.
 type checkpoint struct {
-	Offset          int64      `json:"offset"`        // how far the first pass has processed the file; see importer.Run.From
+	SetupDone bool    `json:"setup_done,omitempty"`
+	StepEnds  []int64 `json:"step_ends,omitempty"` // for each finished step, the length of failed.csv at its end
+
+	Offset          int64      `json:"offset"`        // how far the first pass has processed the current step; see importer.Run.From
 	FailedRowsBytes int64      `json:"failed_bytes"`  // length of failed.csv
 	EditLogBytes    int64      `json:"edits_bytes"`   // length of the edit log
 	Windows         seqWindows `json:"windows"`       // the sequence number ranges that identify this job's edits
@@ -95,6 +98,9 @@ type checkpoint struct {
 	Attempts       []api.JobAttempt `json:"attempts,omitempty"`
 	FailedAttempts int              `json:"failed_attempts,omitempty"` // since the job was queued or last made progress
 }
+
+// step returns the index of the current step.
+func (c *checkpoint) step() int { return len(c.StepEnds) }
 
 // A seqWindow is the range of sequence numbers that a node assigned while a job ran. Edits in the range by
 // the job's actor belong to the job.
@@ -251,61 +257,14 @@ func stateError(entry *jobEntry, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Item: "job " + strconv.Itoa(entry.ID), Message: fmt.Sprintf(format, args...)}
 }
 
-// Analyze reads a job's file and returns the plan for importing it with the given spec.
-func (j *Jobs) Analyze(ctx context.Context, id int, spec api.ImportSpec) (*importer.Plan, error) {
-	plan, _, err := j.analyze(ctx, id, spec, 0)
-	return plan, err
-}
-
-// analyze analyzes up to maxRows rows of the file, or all rows if maxRows is 0. It also returns the node
-// scoped to the job's actor.
-func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows int) (*importer.Plan, actorNode, error) {
-	node := j.nodeFor("")
-	j.mu.Lock()
-	entry, err := j.find(id)
-	var name string
-	var upload blob.ID
-	var uploadedAt time.Time
-	if err == nil && entry.Mass != nil {
-		err = stateError(entry, "this job is a mass update and has no file")
-	} else if err == nil && !(entry.isOpen() && entry.hasUpload()) {
-		err = stateError(entry, "the import has finished, so its file was deleted; upload the file again")
-	}
-	if err == nil {
-		node.actor, name, upload, uploadedAt = entry.Actor, entry.File.Name, entry.upload, entry.CreatedAt
-	}
-	j.mu.Unlock()
-	if err != nil {
-		return nil, node, err
-	}
-	fixes, err := j.loadFixes(id)
-	if err != nil {
-		return nil, node, err
-	}
-	file := importer.File{Name: name, UploadedAt: uploadedAt, Fixes: fixes, MaxRows: maxRows, Limiter: j.workbooks,
-		Open: func() (io.ReadCloser, error) { return j.openUpload(upload) }}
-	var schema *crm.Schema
-	if _, err := node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
-		schema = rd.Schema()
-		return nil
-	}); err != nil {
-		return nil, node, err
-	}
-	plan, err := importer.Analyze(ctx, file, spec, schema, j.cfg.Site)
-	return plan, node, err
-}
-
 // Start queues the import of a job's file, or a dry run of it.
 func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportSpec, dryRun bool) (api.Job, error) {
 	if job, done, err := j.replay(ctx, c); done { // check before analyzing, because a finished job has no file
 		return job, err
 	}
-	plan, err := j.Analyze(ctx, id, spec)
+	plan, err := j.plan(ctx, id, c.Actor, spec, nil)
 	if err == nil {
-		_, err = j.nodeFor(c.Actor).Read(ctx, app.Local, plan.CheckPermission)
-	}
-	if err == nil && !dryRun {
-		err = j.checkEncryptionKeys(plan)
+		err = j.checkStart(plan, dryRun)
 	}
 	if err != nil {
 		return api.Job{}, err
@@ -315,7 +274,8 @@ func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportS
 			return stateError(entry, "the import was already started; use `tradepost job resume` to continue a stopped job")
 		}
 		entry.checkpoint, entry.Counts, entry.Reasons, entry.Failures, entry.HasFailedRows, entry.Error = checkpoint{}, api.JobCounts{}, nil, nil, false, nil
-		entry.Actor, entry.Spec, entry.DryRun, entry.plan, entry.Profile = c.Actor, spec, dryRun, plan, withoutSamples(plan.FileProfile)
+		entry.Actor, entry.Spec, entry.DryRun = c.Actor, spec, dryRun
+		entry.setPlan(plan)
 		if slices.ContainsFunc(j.entries, func(other *jobEntry) bool { return other.State.Active() }) {
 			entry.plan = nil // a plan can be large, so a job in the queue analyzes its file again when it runs
 		}

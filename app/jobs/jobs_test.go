@@ -401,11 +401,12 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	j.setNode(unready)
 	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\nA,Acme\n"))
 	must(t, err)
-	plan, err := j.Analyze(t.Context(), job.ID, accountSpec)
+	plan, err := j.plan(t.Context(), job.ID, "ana", accountSpec, nil)
 	must(t, err)
 	unready.ready.Store(false)
 	_, err = j.update(job.ID, nil, func(entry *jobEntry) error {
-		entry.State, entry.Spec, entry.plan = api.JobWaiting, accountSpec, plan
+		entry.State, entry.Spec = api.JobWaiting, accountSpec
+		entry.setPlan(plan)
 		return nil
 	})
 	must(t, err)

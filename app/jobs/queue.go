@@ -36,8 +36,9 @@ func (j *Jobs) toQueued(entry *jobEntry) api.QueuedJob {
 		Attempts: slices.Clone(entry.Attempts), Progress: &api.QueuedJobProgress{Done: entry.Counts.Rows()}}
 	if entry.Mass != nil {
 		q.Kind, q.Progress.Total = "mass_update", entry.Mass.Matched
-	} else if entry.Profile != nil {
-		q.Progress.Total = entry.Profile.Rows
+	}
+	for _, step := range entry.Reconciliation {
+		q.Progress.Total += step.Read
 	}
 	switch {
 	case entry.State.Unfinished():

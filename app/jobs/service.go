@@ -152,6 +152,20 @@ func (s Service) Analyze(ctx context.Context, c *app.Call, in Input[api.ImportRe
 	return plan.FileProfile, nil
 }
 
+// Plan returns what importing an archive would do, and changes nothing.
+func (s Service) Plan(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (out api.ImportPlan, err error) {
+	if err := checkImport(ctx, c, ""); err != nil {
+		return out, err
+	}
+	if err := s.authorize(ctx, c, in.ID); err != nil {
+		return out, err
+	}
+	if err := setDefaultZone(ctx, c, &in.Body.ImportSpec); err != nil {
+		return out, err
+	}
+	return s.Jobs.Plan(ctx, in.Job, c.Actor, in.Body.ImportSpec)
+}
+
 // Limits on the rows of a file that one call returns.
 const (
 	previewRows    = 20
@@ -295,16 +309,26 @@ func (s Service) Undo(ctx context.Context, c *app.Call, in ID) (api.Job, error) 
 	return s.Jobs.Undo(ctx, in.Job, c.Caller)
 }
 
-// FailedRows writes the rows that failed as CSV, with the reasons.
-func (s Service) FailedRows(ctx context.Context, c *app.Call, in ID, w io.Writer) error {
+// FailedRows returns the media type of the rows that failed, and a function that writes them with the reasons. They are
+// CSV, or a ZIP archive of CSV files if the job imports an archive.
+func (s Service) FailedRows(ctx context.Context, c *app.Call, in ID) (mediaType string, write func(io.Writer) error, err error) {
 	if err := s.authorize(ctx, c, in); err != nil {
-		return err
+		return "", nil, err
 	}
-	f, err := s.Jobs.FailedRows(ctx, in.Job, c.Disclose)
-	if err != nil {
-		return err
+	job, err := s.Jobs.Get(ctx, in.Job, 0)
+	if mediaType = "text/csv; charset=utf-8"; job.File.Archive {
+		mediaType = "application/zip"
 	}
-	defer f.Close()
-	_, err = io.Copy(w, f)
-	return err
+	return mediaType, func(w io.Writer) error {
+		f, err := s.Jobs.FailedRows(ctx, in.Job, c.Disclose)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if job.File.Archive {
+			return s.Jobs.zipFailedRows(w, in.Job, f)
+		}
+		_, err = io.Copy(w, f)
+		return err
+	}, err
 }

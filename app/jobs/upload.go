@@ -8,8 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
@@ -76,6 +79,88 @@ func (r *uploadReader) Read(p []byte) (int, error) {
 		return 0, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("the file is larger than %d MiB; import it in parts", limit>>20)}
 	}
 	return n, err
+}
+
+// A jobUpload describes the upload of an open job.
+type jobUpload struct {
+	api.JobFile
+	file    importer.File // without Open
+	content blob.ID
+	actor   string
+}
+
+func (j *Jobs) findUpload(id int) (jobUpload, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	entry, err := j.find(id)
+	switch {
+	case err != nil:
+		return jobUpload{}, err
+	case entry.Mass != nil:
+		return jobUpload{}, stateError(entry, "this job is a mass update and has no file")
+	case !entry.isOpen() || !entry.hasUpload():
+		return jobUpload{}, stateError(entry, "the import has finished, so its file was deleted; upload the file again")
+	}
+	file := importer.File{Name: entry.File.Name, UploadedAt: entry.CreatedAt, Limiter: j.workbooks}
+	return jobUpload{entry.File, file, entry.upload, entry.Actor}, nil
+}
+
+// An uploadReaderAt reads the plaintext of an upload at any offset. It opens the blob on demand, so that a plan holds
+// no file while it waits. It does not verify the blob's hash; each member of an archive has a checksum.
+type uploadReaderAt struct {
+	jobs *Jobs
+	id   blob.ID
+
+	mu      sync.Mutex
+	content blob.Reader // nil while it is closed
+	cipher  fileCipher
+}
+
+func (u *uploadReaderAt) ReadAt(p []byte, offset int64) (int, error) {
+	if offset < 0 || offset > u.id.Size {
+		return 0, io.EOF
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.content == nil {
+		if err := u.open(); err != nil {
+			return 0, diskError("import", err)
+		}
+	}
+	position := offset
+	if u.cipher.block != nil {
+		position += fileHeaderSize
+	}
+	n, err := u.content.ReadAt(p, position)
+	if u.cipher.crypt(p[:n], p[:n], offset); err != io.EOF {
+		err = diskError("import", err)
+	}
+	return n, err
+}
+
+func (u *uploadReaderAt) open() error {
+	content, err := u.jobs.blobs().Open(context.Background(), u.id) // see openUpload
+	if err != nil {
+		return err
+	}
+	head, err := io.ReadAll(io.NewSectionReader(content, 0, fileHeaderSize))
+	if err == nil {
+		u.cipher, err = parseHeader(head, u.jobs.cfg.Keys)
+	}
+	if err != nil {
+		return errors.Join(err, content.Close())
+	}
+	u.content = content
+	return nil
+}
+
+func (u *uploadReaderAt) release() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.content != nil {
+		u.content.Close()
+		u.content = nil
+	}
 }
 
 // openUpload returns the plaintext of an upload. It has no context, because a plan outlives the request that made it.

@@ -274,7 +274,7 @@ func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, 
 	if err != nil {
 		return err
 	}
-	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID}, content, fs.mediaType(f.value("name").Str(), head))
+	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID}, content, fs.MediaType(f.value("name").Str(), head))
 }
 
 // complete commits op together with the type and checksum of stored content, which makes the file visible.
@@ -319,11 +319,11 @@ func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) er
 	if in.Source != "" {
 		op.Cells = append(op.Cells, f.input("source", crm.TextValue(in.Source)))
 	}
-	return f.complete(ctx, c, op, content, fs.mediaType(in.Name, in.Content))
+	return f.complete(ctx, c, op, content, fs.MediaType(in.Name, in.Content))
 }
 
-// mediaType returns the type of a file, given its name and its first bytes.
-func (fs Files) mediaType(name string, head []byte) string {
+// MediaType returns the type of a file, given its name and its first bytes.
+func (fs Files) MediaType(name string, head []byte) string {
 	detected, _, _ := strings.Cut(fs.DetectType(head), ";")
 	if types := containerTypes[strings.ToLower(filepath.Ext(name))]; types[0] == detected {
 		return types[1]

@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"io"
-
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 )
@@ -17,6 +15,7 @@ func (s *Server) jobRoutes() []route {
 		newRoute("GET /api/v1/jobs/{id}", "get_job", staff, app.AuditRead, handleCall(j.Get), "Get the progress of a job", whileDrained),
 		newRoute("DELETE /api/v1/jobs/{id}", "remove_job", staff, app.AuditAction, handleCall(j.Remove), "Remove a job that is not running; its records are kept"),
 		newRoute("POST /api/v1/jobs/{id}/analyze", "analyze_import", staff, app.AuditAction, handleCall(j.Analyze), "Analyze the file and map its columns to fields", noDeadline, parsesUpload),
+		newRoute("POST /api/v1/jobs/{id}/plan", "plan_import", staff, app.AuditAction, handleCall(j.Plan), "Get the plan for importing an archive", noDeadline, parsesUpload),
 		newRoute("POST /api/v1/jobs/{id}/preview", "preview_import", staff, app.AuditAction, handleCall(j.Preview), "Preview the first rows of an import", parsesUpload),
 		newRoute("GET /api/v1/jobs/{id}/cells", "list_invalid_rows", staff, app.AuditRead, handleCall(j.InvalidRows), "List the rows that failed, or would fail", whileDrained, parsesUpload),
 		newRoute("PUT /api/v1/jobs/{id}/cells", "correct_cells", staff, app.AuditAction, handleCall(j.Correct), "Correct cells of a file before it is imported", parsesUpload),
@@ -25,8 +24,12 @@ func (s *Server) jobRoutes() []route {
 		newRoute("POST /api/v1/jobs/{id}/resume", "resume_job", staff, app.AuditAction, handleCall(j.Resume), "Resume a stopped job", accepted, idempotent),
 		newRoute("POST /api/v1/jobs/{id}/undo", "undo_job", staff, app.AuditAction, handleCall(j.Undo), "Undo an import", accepted, idempotent),
 		newRoute("GET /api/v1/jobs/{id}/failed", "download_failed_rows", staff, app.AuditRead, handleStream(func(x *exchange, in jobs.ID) error {
-			return x.download(mediaCSV, func(w io.Writer) error { return j.FailedRows(x.ctx(), &x.call, in, w) })
-		}, mediaCSV), "Download the rows that failed, with the reasons", whileDrained),
+			mediaType, write, err := j.FailedRows(x.ctx(), &x.call, in)
+			if err != nil {
+				return err
+			}
+			return x.download(mediaType, write)
+		}, mediaCSV, "application/zip"), "Download the rows that failed, with the reasons", whileDrained),
 	)
 	for i, r := range routes {
 		routes[i].handler = r.onlyIf(j.Jobs != nil, "import", "a node that runs jobs")

@@ -33,9 +33,19 @@ type importFlags struct {
 func importCommand(c *cli.Env) *cobra.Command {
 	o := &importFlags{}
 	cmd := &cobra.Command{
-		Use: "import ENTITY FILE", Short: "Import records from a CSV, XLSX, vCard or iCalendar file",
-		Long: `Create or update records from a CSV file, the first visible sheet of an Excel workbook
-(.xlsx), a vCard file (.vcf) or an iCalendar file (.ics).
+		Use: "import [ENTITY] PATH", Short: "Import a complete export, or a CSV, XLSX, vCard or iCalendar file",
+		Long: `Without ENTITY, import a ZIP file or folder with an export from Salesforce, HubSpot,
+Pipedrive, Dynamics 365 or Tradepost. If an export has several ZIP files, put them in one
+folder.
+
+The command first shows a plan: the order of the files, the users, pipelines, stages,
+options and fields to create, and all its questions. --dry-run stops there. On a terminal,
+it asks the questions and waits for confirmation. Otherwise, or with --yes, it uses the
+proposed answers, and fails if a question has none; pass those with --answer. Failed rows
+are written to PATH.failed.zip, which you can correct and import.
+
+With ENTITY, create or update records from a CSV file, the first visible sheet of an Excel
+workbook (.xlsx), a vCard file (.vcf) or an iCalendar file (.ics).
 
 The first row contains the column headers. They are matched against the names, labels and
 aliases of the entity's fields. Exports from Salesforce, HubSpot, Dynamics 365 and Zoho
@@ -70,7 +80,7 @@ matches the record that it was merged into. A created_at column sets the creatio
 new records, and is ignored for existing ones.
 
 Importing the same file again changes nothing. Rows that fail, or that were imported with
-invalid values omitted, are written to FILE.failed.csv with the reason, and the exit code
+invalid values omitted, are written to PATH.failed.csv with the reason, and the exit code
 is 1. Correct that file and import it; its dates and numbers are read as in the original.
 
 At an online branch, the command waits until the masters have processed every row. At an
@@ -89,27 +99,47 @@ other data has its own columns, which you can map: --map "more emails=descriptio
 
 --dry-run parses the file and looks up keys and links, but does not check whether the node
 would accept each edit. It lists the owners and new linked records of the first rows.`,
-		Example: `  tradepost import account customers.csv --ignore-unmapped
+		Example: `  tradepost import export.zip
+  tradepost import account customers.csv --ignore-unmapped
   tradepost import opportunity pipeline.csv --map-value "deal_stage:Won=Closed Won" --currency USD --dry-run
   tradepost import contact people.vcf --create-links account`,
-		Args: cli.WantArgs("ENTITY", "FILE"),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) < 2 {
+				return cli.WantArgs("PATH")(cmd, args)
+			}
+			return cli.WantArgs("ENTITY", "PATH")(cmd, args)
+		},
 	}
 	o.register(cmd)
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {
-			return c.CompleteFromNode(cli.CompleteEntityNames)(cmd, args, prefix)
+			entities, _ := c.CompleteFromNode(cli.CompleteEntityNames)(cmd, args, prefix)
+			return entities, cobra.ShellCompDirectiveDefault // the shell completes a path if no entity matches
 		}
 		return []string{"csv", "xlsx", "vcf", "ics"}, cobra.ShellCompDirectiveFilterFileExt
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o.spec.Entity = args[0]
-		return importFile(cmd.Context(), c, o, args[1])
+		if len(args) == 2 {
+			o.spec.Entity = args[0]
+		} else if filepath.Ext(args[0]) == "" && !exists(c, args[0]) {
+			return cli.UsageError(args[0], "no such file or folder; pass an archive or a folder, or an entity and a file")
+		}
+		return importFile(cmd.Context(), c, o, args[len(args)-1])
 	}
 	return cmd
 }
 
+func exists(c *cli.Env, name string) bool {
+	f, err := c.Open(name)
+	if err == nil {
+		f.Close()
+	}
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 func (o *importFlags) register(cmd *cobra.Command) {
 	f, s := cmd.Flags(), &o.spec
+	f.StringArrayVar(&s.Answers, "answer", nil, `answer a question in the plan of an archive, as "ID=value" (repeatable)`)
 	f.StringArrayVar(&s.Map, "map", nil, `map a column to a field, as "Header=field", or join columns, as "First+Last=field" (repeatable, also for the same column)`)
 	f.StringArrayVar(&s.MapValue, "map-value", nil, `translate a cell value, as "Header:cell=value" (repeatable)`)
 	f.StringArrayVar(&s.Set, "set", nil, `set a field in every row, as "field=value" (repeatable)`)
@@ -149,6 +179,14 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 	if err != nil {
 		return err
 	}
+	if name = filepath.Clean(name); strings.Trim(filepath.Base(name), ".") == "" { // the job and its failed rows need a name
+		if name, err = filepath.Abs(name); err != nil {
+			return cli.LocalError("import", name, err)
+		}
+	}
+	if o.dryRun && o.spec.Entity == "" {
+		return printPlan(ctx, c, api, o.spec, name)
+	}
 	begin := beginImport
 	if o.resume {
 		begin = resumeImport
@@ -169,25 +207,37 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 
 // beginImport uploads the file and starts the import job.
 func beginImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFlags, name string) (api.Job, error) {
-	if !o.dryRun {
-		if err := c.Remove(failedRowsPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // delete the failed rows of an earlier import
-			return api.Job{}, cli.LocalError("import", failedRowsPath(name), err)
-		}
-	}
-	f, err := c.Open(name)
-	if err != nil {
-		return api.Job{}, cli.LocalError("import", name, err)
-	}
-	defer f.Close()
-	job, err := cl.Upload(ctx, filepath.Base(name), f)
+	job, err := uploadImport(ctx, c, cl, name)
 	if err != nil {
 		return job, err
 	}
-	startedJob, err := cl.Import(ctx, job.ID, o.spec, o.dryRun)
+	startedJob, err := startImport(ctx, c, cl, o, job, name)
 	if err != nil {
 		return job, errors.Join(err, cl.RemoveJob(context.WithoutCancel(ctx), job.ID))
 	}
 	return startedJob, warnIfResumable(ctx, c, cl, startedJob)
+}
+
+func uploadImport(ctx context.Context, c *cli.Env, cl *client.Client, name string) (job api.Job, err error) {
+	err = readImportSource(c, name, func(r io.Reader) (err error) {
+		job, err = cl.Upload(ctx, filepath.Base(name), r)
+		return err
+	})
+	return job, err
+}
+
+func startImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFlags, job api.Job, name string) (api.Job, error) {
+	if o.spec.Entity == "" {
+		if err := confirmPlan(ctx, c, cl, job.ID, &o.spec); err != nil {
+			return job, err
+		}
+	}
+	if earlier := failedRowsPath(name, job); !o.dryRun {
+		if err := c.Remove(earlier); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return job, cli.LocalError("import", earlier, err)
+		}
+	}
+	return cl.Import(ctx, job.ID, o.spec, o.dryRun)
 }
 
 // warnIfResumable prints a note if a stopped import of the same file could be resumed instead.
@@ -202,9 +252,11 @@ func warnIfResumable(ctx context.Context, c *cli.Env, cl *client.Client, job api
 	return err
 }
 
-// sameSpec reports whether the job with spec a was started with b. The node fills in the default zone.
+// sameSpec reports whether the job with spec a was started with b. The node fills in the default zone, and the
+// user may have answered at a prompt.
 func sameSpec(a, b api.ImportSpec) bool {
 	b.DefaultZone = a.DefaultZone
+	a.Answers = a.Answers[:min(len(a.Answers), len(b.Answers))]
 	x, errX := json.Marshal(a)
 	y, errY := json.Marshal(b)
 	return errX == nil && errY == nil && string(x) == string(y)
@@ -235,19 +287,35 @@ func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importF
 }
 
 func hashFile(c *cli.Env, name string) (string, error) {
-	f, err := c.Open(name)
-	if err != nil {
-		return "", cli.LocalError("import", name, err)
-	}
-	defer f.Close()
 	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", cli.LocalError("import", name, err)
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
+	err := readImportSource(c, name, func(r io.Reader) error {
+		if _, err := io.Copy(h, r); err != nil {
+			return cli.LocalError("import", name, err)
+		}
+		return nil
+	})
+	return hex.EncodeToString(h.Sum(nil)), err
 }
 
-func failedRowsPath(name string) string { return name + ".failed.csv" }
+const failedFileSuffix, failedArchiveSuffix = ".failed.csv", ".failed.zip"
+
+func failedRowsPath(name string, job api.Job) string {
+	if job.File.Archive {
+		return name + failedArchiveSuffix
+	}
+	return name + failedFileSuffix
+}
+
+// totalRows returns how many rows or records a job has to process.
+func totalRows(job api.Job) (n int) {
+	if job.Mass != nil {
+		return job.Mass.Matched
+	}
+	for _, step := range job.Reconciliation {
+		n += step.Read
+	}
+	return n
+}
 
 // printFileProfile prints the importer's assumptions about the file and what it skips, so that the user
 // can correct them.
@@ -273,13 +341,7 @@ func printFileProfile(c *cli.Env, job api.Job, name string) {
 // waitForJob shows a job's progress until it ends. If ctx is canceled, it cancels the job. It returns a temporary
 // error of the job instead of waiting for the retries, which can take hours.
 func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (api.Job, error) {
-	rows := 0
-	if job.Profile != nil {
-		rows = job.Profile.Rows
-	}
-	if job.Mass != nil {
-		rows = job.Mass.Matched
-	}
+	rows, lastNote := totalRows(job), time.Now()
 	bar := progressBar(c, rows)
 	defer bar.Finish()
 	for job.State.Active() {
@@ -303,12 +365,19 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 			return job, job.Error.Err()
 		}
 		bar.Set(job.Counts.Rows())
+		if !c.StderrTTY && job.File.Archive && job.State == api.JobRunning && time.Since(lastNote) > progressNoteInterval {
+			c.Note("processed %d of %d rows", job.Counts.Rows(), rows)
+			lastNote = time.Now()
+		}
 	}
 	return job, nil
 }
 
 // progressInterval is how often the progress bar is updated.
 const progressInterval = 500 * time.Millisecond
+
+// progressNoteInterval is how often the progress of an archive is printed if there is no terminal.
+const progressNoteInterval = 5 * time.Second
 
 // progressBar returns a progress bar that is visible only if standard error is a terminal.
 func progressBar(c *cli.Env, rows int) *progressbar.ProgressBar {

@@ -32,17 +32,21 @@ type ImportOutput struct {
 func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job, name string) error {
 	counts := job.Counts
 	if job.State == api.JobStopped {
-		if !job.DryRun && job.Profile != nil {
-			c.Note("processed %d of %d rows; repeat the command with --resume to continue, or run `tradepost job undo %d` to revert", counts.Rows(), job.Profile.Rows, job.ID)
+		if !job.DryRun {
+			c.Note("processed %d of %d rows; repeat the command with --resume to continue, or run `tradepost job undo %d` to revert", counts.Rows(), totalRows(job), job.ID)
 		}
 		if err := job.Error.Err(); err != nil {
 			return err
 		}
 		return &crm.Error{Code: crm.CodeTimeout, Op: "import", Message: cli.InterruptedMessage}
 	}
+	if job.State == api.JobPending && job.File.Archive {
+		const format = "the branch went offline after %d of %d rows, and continues when it is online; run `tradepost job show %d` then"
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "import", Message: fmt.Sprintf(format, counts.Rows(), totalRows(job), job.ID)}
+	}
 	output := ImportOutput{SchemaVersion: cli.SchemaVersion, Job: job.ID, DryRun: job.DryRun, JobCounts: counts, Seconds: job.Duration().Seconds(), Reasons: append([]api.JobReason{}, job.Reasons...), Failures: append([]api.RowProblem{}, job.Failures...)}
 	if job.HasFailedRows && !job.DryRun {
-		output.FailedFile = failedRowsPath(name)
+		output.FailedFile = failedRowsPath(name, job)
 		if err := downloadFailedRows(ctx, c, cl, job.ID, output.FailedFile); err != nil {
 			return err
 		}
@@ -54,7 +58,11 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		}
 		output.Preview = preview.Items
 	}
-	if err := c.Print(output, output.write); err != nil {
+	var data any = output
+	if job.File.Archive {
+		data = jobOutput{cli.SchemaVersion, job}
+	}
+	if err := c.Print(data, output.write); err != nil {
 		return err
 	}
 	var problems []string
@@ -151,7 +159,7 @@ func writeFailures(w io.Writer, failures []api.RowProblem) {
 	g := cli.NewGrid("line", "code", "error")
 	g.NoTruncate = true
 	for _, f := range failures {
-		g.Add(f.Line, f.Code, f.Error)
+		g.Add(strings.TrimPrefix(fmt.Sprint(f.File, ":", f.Line), ":"), f.Code, f.Error)
 	}
 	g.Render(w)
 }

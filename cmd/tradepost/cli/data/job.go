@@ -46,7 +46,7 @@ ends.`,
 		}
 		return cl.RemoveJob(cmd.Context(), id)
 	}
-	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the failed rows of a job as CSV", Args: cli.WantArgs("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
+	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the failed rows of a job as CSV, or as ZIP for an archive", Args: cli.WantArgs("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
 	failedRows.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, id, err := parseJobArg(c, args[0])
 		if err != nil {
@@ -60,7 +60,8 @@ ends.`,
 		jobActionCommand(c, "resume", "Resume a stopped job", "", true),
 		jobActionCommand(c, "undo", "Revert an import", `Revert an import. Records that it created are deleted, and records that it updated get
 their previous values. Records that were changed since, or that newer records link to, are
-skipped and listed.`, true))
+skipped and listed. The users, pipelines, stages, options and fields that the import of
+another CRM's export created are kept.`, true))
 	return cmd
 }
 
