@@ -21,8 +21,11 @@ const fileQuota = 8 << 30
 // minFileCost is the least that a file counts toward the quota, in bytes, which limits the number of files.
 const minFileCost = 48 << 10
 
+// IntentImportContent is the intent of an import that creates files whose content it has stored.
+var IntentImportContent = crm.MigrationIntent("file.content")
+
 // contentIntents lists the edits that may give a file its content: an upload, and those that repeat one.
-var contentIntents = []string{"file.complete", "review.apply", "recovery.confirm"}
+var contentIntents = []string{"file.complete", IntentImportContent, "review.apply", "recovery.confirm"}
 
 // checkFileLimits refuses an edit that creates a file of more than maxSize bytes, makes an actor's attachments
 // exceed the quota, or sets a checksum without an upload. A file's declared size counts toward the quota as soon as

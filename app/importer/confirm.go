@@ -133,6 +133,19 @@ func submit(ctx context.Context, n Node, req crm.Request) (crm.Seq, error) {
 	return receipt.Seq, nil
 }
 
+// commitAndAwait commits a request, and returns an error unless the masters apply it.
+func commitAndAwait(ctx context.Context, n Node, req crm.Request) error {
+	seq, err := submit(ctx, n, req)
+	if seq == 0 {
+		return err
+	}
+	o, err := AwaitOutcome(ctx, n, seq)
+	if err != nil {
+		return err
+	}
+	return outcomeError(o)
+}
+
 // outcomeError returns why a mutation was not fully applied, or nil if it was.
 func outcomeError(o crm.Outcome) error {
 	if o.Kind != crm.Rejected && o.Kind != crm.Parked {

@@ -29,7 +29,8 @@ func countRows(entry *jobEntry, results importer.Results) {
 	if j.File.Archive {
 		file = j.Reconciliation[entry.step()].File
 	}
-	entry.addCounts(results.JobCounts)
+	j.Counts.Add(results.JobCounts)
+	results.AddTo(&j.Reconciliation[entry.step()])
 	for _, p := range results.Problems {
 		countReason(j, p.Code, p.Subject)
 		if p.Code != "" && len(j.Failures) < maxFailures {

@@ -164,6 +164,9 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	case cause == errCanceled:
 		entry.State, entry.plan, attempt.Error = api.JobStopped, nil, cause.Error()
 	case cause != nil: // it resumes after the purge, or on the next start
+		if entry.File.Archive && !entry.SetupDone {
+			entry.plan = nil // a part of its setup may exist
+		}
 		if err := j.save(entry); err != nil {
 			j.cfg.Logger.Warn("cannot save job; it will resume from its last checkpoint", "job", entry.ID, "error", err)
 		}

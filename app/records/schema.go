@@ -89,7 +89,7 @@ func (s SchemaEditor) planAndCommit(ctx context.Context, c *app.Call, spec schem
 				}
 			}
 		}
-		return setBaseVersions(rd, p.Steps)
+		return app.SetDefinitionVersions(rd.Reader, p.Steps)
 	})
 	if err != nil {
 		return out, err
@@ -109,26 +109,6 @@ func (s SchemaEditor) planAndCommit(ctx context.Context, c *app.Call, spec schem
 		}
 	}
 	return out, nil
-}
-
-// setBaseVersions sets the base version of each op that changes an existing definition.
-func setBaseVersions(rd *app.Reader, steps [][]crm.Op) error {
-	for _, ops := range steps {
-		for i := range ops {
-			if ops[i].Kind == crm.OpCreate {
-				continue
-			}
-			rec, err := rd.Record(ops[i].Entity, ops[i].Record)
-			if err != nil {
-				return err
-			}
-			if rec == nil {
-				return &crm.Error{Code: crm.CodeNotFound, Item: ops[i].Record.String(), Message: "the definition cannot be changed because it is not stored as a record"}
-			}
-			ops[i].BaseVersion = rd.Version(rec)
-		}
-	}
-	return nil
 }
 
 // checkPrecondition checks that the existing records meet a precondition of the plan.

@@ -111,7 +111,7 @@ func answerFlag(q api.ImportQuestion) string {
 }
 
 func writePlan(w io.Writer, plan api.ImportPlan) {
-	fmt.Fprintf(w, "source: %s\n", plan.SourceSystem)
+	fmt.Fprintf(w, "source: %s\n", cli.Sanitize(plan.SourceSystem))
 	var files, omitted, settings, refusals, questions, warnings [][]any
 	for _, f := range plan.Files {
 		if f.Entity == "" {
