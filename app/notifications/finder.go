@@ -33,9 +33,15 @@ func instant(t time.Time) string { return query.Literal(crm.InstantMillis(t.Unix
 func (f *finder) mine() string               { return fmt.Sprintf("owner == %q", f.user) }
 func (f *finder) recent(field string) string { return field + " >= " + instant(f.since) }
 
-// byOther reports whether someone else made an edit within the window. A derived value has no author.
-func (f *finder) byOther(s crm.Stamp) bool {
-	return s.Actor != "" && !strings.EqualFold(s.Actor, f.rd.Actor) && s.HLC.Time().After(f.since)
+// byOther reports whether someone else made an edit of rec within the window. A derived or migrated value has no author.
+func (f *finder) byOther(rec *crm.Record, s crm.Stamp) bool {
+	return s.Actor != "" && !strings.EqualFold(s.Actor, f.rd.Actor) && s.HLC.Time().After(f.since) && !rec.IsMigrated(s)
+}
+
+// migratedAfter reports whether a migration set a field of rec after the time at.
+func (f *finder) migratedAfter(rec *crm.Record, field string, at time.Time) bool {
+	s := f.cell(rec, field).Stamp
+	return rec.IsMigrated(s) && s.HLC.Time().After(at)
 }
 
 func sameEdit(a, b crm.Stamp) bool { return a.Node == b.Node && a.Seq == b.Seq }
@@ -91,7 +97,7 @@ func (f *finder) lastChange(rec *crm.Record) (ev event, ok bool) {
 	for _, c := range rec.Cells {
 		field := e.FieldByID(c.Field)
 		switch {
-		case c.Field < crm.FirstField || field == nil || field.Retired || !f.byOther(c.Stamp):
+		case c.Field < crm.FirstField || field == nil || field.Retired || !f.byOther(rec, c.Stamp):
 		case e.Name == "activity" && isSetBySending(field.Name): // a failure has its own notification
 		case ok && sameEdit(c.Stamp, last):
 			ev.fields = append(ev.fields, field.Name)

@@ -94,7 +94,7 @@ func newest(events []event, n int) []event {
 func (f *finder) mentions() (out []event, err error) {
 	found, err := f.list("activity", "-created_at", fmt.Sprintf("%q in mentions", f.user), f.recent("created_at"))
 	for _, rec := range found {
-		if s := f.cell(rec, "mentions").Stamp; f.byOther(s) {
+		if s := f.cell(rec, "mentions").Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "mention", record: rec, at: s.HLC.Time(), by: s.Actor})
 		}
 	}
@@ -109,7 +109,7 @@ func (f *finder) assignments() (out []event, err error) {
 		}
 		var events []event
 		for _, rec := range found {
-			if s := f.cell(rec, "owner").Stamp; f.byOther(s) && !isHistorical(rec, s) {
+			if s := f.cell(rec, "owner").Stamp; f.byOther(rec, s) && !isHistorical(rec, s) {
 				events = append(events, event{kind: "assignment", record: rec, at: s.HLC.Time(), by: s.Actor})
 			}
 		}
@@ -127,7 +127,9 @@ func isHistorical(rec *crm.Record, s crm.Stamp) bool {
 func (f *finder) reminders() (out []event, err error) {
 	found, err := f.list("activity", "-remind_at", f.mine(), "done != true", f.recent("remind_at"), "remind_at <= "+instant(f.now))
 	for _, rec := range found {
-		out = append(out, event{kind: "reminder", record: rec, at: f.cell(rec, "remind_at").Value.Time()})
+		if at := f.cell(rec, "remind_at").Value.Time(); !f.migratedAfter(rec, "remind_at", at) {
+			out = append(out, event{kind: "reminder", record: rec, at: at})
+		}
 	}
 	return out, err
 }
@@ -138,7 +140,9 @@ func (f *finder) dueTasks() (out []event, err error) {
 	found, err := f.list("activity", "-due_date", f.mine(), `kind == "task" && done != true`, fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today))
 	for _, rec := range found {
 		due := f.cell(rec, "due_date").Value
-		out = append(out, event{kind: "due", record: rec, at: crm.StartOfDay(due, f.now.Location()), day: due})
+		if at := crm.StartOfDay(due, f.now.Location()); !f.migratedAfter(rec, "due_date", at.AddDate(0, 0, 1)) {
+			out = append(out, event{kind: "due", record: rec, at: at, day: due})
+		}
 	}
 	return out, err
 }
@@ -147,7 +151,7 @@ func (f *finder) dueTasks() (out []event, err error) {
 func (f *finder) undelivered() (out []event, err error) {
 	found, err := f.list("activity", "-updated_at", `delivery in ["failed", "bounced", "unknown"]`, f.mine(), f.recent("updated_at"))
 	for _, rec := range found {
-		if s := f.cell(rec, "delivery").Stamp; f.byOther(s) {
+		if s := f.cell(rec, "delivery").Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "undelivered", record: rec, at: s.HLC.Time()})
 		}
 	}
@@ -174,7 +178,7 @@ func (f *finder) followedChanges() (out []event, err error) {
 			return nil, err
 		}
 		for _, rec := range found {
-			if c := f.cell(rec, link); f.byOther(c.Stamp) && !c.Stamp.HLC.Time().Before(since[c.Value.Link()]) {
+			if c := f.cell(rec, link); f.byOther(rec, c.Stamp) && !c.Stamp.HLC.Time().Before(since[c.Value.Link()]) {
 				out = append(out, event{kind: "follow", record: rec, at: c.Stamp.HLC.Time(), by: c.Stamp.Actor})
 			}
 		}

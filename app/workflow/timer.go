@@ -123,7 +123,12 @@ func queueScan(rd *store.Reader, req *crm.Request, workflow crm.RecordID, p *pro
 func (t *trigger) scan(p *program, j queue.Job) (queue.Result, error) {
 	s := payloadOf[scanState](j)
 	s.Started = cmp.Or(s.Started, t.now.UTC())
-	visit := func(r *crm.Record) error { return t.startOnce(p, r, s.Started.String(), cause{}) }
+	visit := func(r *crm.Record) error {
+		if t.migratedWhileDue(p, r) {
+			return nil
+		}
+		return t.startOnce(p, r, s.Started.String(), cause{})
+	}
 	if p.schedule == nil { // a time that passed while the job was waiting still counts
 		visit = func(r *crm.Record) error { return t.setTimer(p, r, cause{}, !p.dueAt(r).Before(t.Stamp.HLC.Time())) }
 	}
@@ -137,4 +142,14 @@ func (t *trigger) scan(p *program, j queue.Job) (queue.Result, error) {
 		}
 	}
 	return queue.Result{Payload: queue.JSON(s), Progress: &api.QueuedJobProgress{Done: s.Visited}, Running: true}, nil
+}
+
+// migratedWhileDue reports whether r has not changed since a migration, and met a schedule's condition already then. The
+// other system has presumably acted on it. A workflow that was saved after the migration is meant for such records.
+func (t *trigger) migratedWhileDue(p *program, r *crm.Record) bool {
+	if !r.IsMigrated(r.Stamp) || t.Cell(crm.WorkflowVersion).Stamp.Rev > r.Stamp.Rev {
+		return false
+	}
+	holds, err := p.appliesTo(p.scope(t.rd, r, r.Stamp.HLC.Time()))
+	return holds && err == nil // startOnce reports an error
 }

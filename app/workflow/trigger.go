@@ -198,7 +198,14 @@ func (t *trigger) moveTimer(p *program, ev store.Event) error {
 	if err != nil || ev.Kind == store.EventErased {
 		return err
 	}
-	return t.setTimer(p, r, t.causeOf(ev), !ev.Imported || p.Trigger.Imports)
+	return t.setTimer(p, r, t.causeOf(ev), !ev.Imported || p.Trigger.Imports && !isMigration(r, ev))
+}
+
+// isMigration reports whether an event is a change that a migration or a complete archive made to r, or has replaced.
+// r may be nil.
+func isMigration(r *crm.Record, ev store.Event) bool {
+	marks := func(f crm.FieldID) bool { return r.Cell(f) != nil && r.Cell(f).Stamp.Rev >= ev.Rev }
+	return ev.Imported && r != nil && (marks(crm.FieldSourceTime) || marks(crm.FieldArchive) || r.Stamp.Loaded())
 }
 
 func (t *trigger) startRun(ev store.Event) error {
@@ -253,6 +260,11 @@ func (p *program) firesOn(rd *store.Reader, ev store.Event, now time.Time) (bool
 	relevant := typ == "created" && created || typ == "changed" && changed || typ == "matches" && (created || changed)
 	if !relevant || ev.Imported && !p.Trigger.Imports {
 		return false, nil
+	}
+	if ev.Imported {
+		if r, err := rd.Record(ev.Record.Entity, ev.Record.ID); err != nil || isMigration(r, ev) {
+			return false, err
+		}
 	}
 	return p.meetsCondition(rd, ev, typ == "matches" && changed, now)
 }
