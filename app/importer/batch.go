@@ -18,13 +18,15 @@ type batch struct {
 	items      []*item // in file order
 	cellBytes  int     // estimated memory used by the items' cells
 	itemsByID  map[crm.RecordID]*item
-	linkKeys   map[linkKey]bool // the lookup keys by which later rows could link to records of this batch
+	levels     [][]*item       // the items in the order of their commits; each links only to rows of earlier levels
+	linkKeys   map[linkKey]int // the lookup keys by which later rows could link to records of this batch, with their level
 	newTargets map[linkKey]*newTarget
 	results    Results
 }
 
 func (r *runner) resetBatch() {
-	r.batch = batch{items: r.items[:0], itemsByID: map[crm.RecordID]*item{}, linkKeys: map[linkKey]bool{}, newTargets: map[linkKey]*newTarget{}}
+	r.batch = batch{items: r.items[:0], itemsByID: map[crm.RecordID]*item{}, linkKeys: map[linkKey]int{}, newTargets: map[linkKey]*newTarget{}}
+	r.results.sums = amountSums{}
 }
 
 // flush processes the batch and reports its results. If the node fails, no results are reported. The
@@ -33,26 +35,28 @@ func (r *runner) flush(ctx context.Context) error {
 	if len(r.items) == 0 {
 		return nil
 	}
-	if err := r.process(ctx); err != nil {
-		return err
+	for _, items := range r.levels {
+		if err := r.process(ctx, items); err != nil {
+			return err
+		}
+		mayBeMissing, err := r.recordsMayBeMissing(ctx)
+		if err != nil {
+			return err
+		}
+		for _, it := range items {
+			r.addResult(it, mayBeMissing)
+		}
+		r.updateCaches(items)
 	}
-	mayBeMissing, err := r.recordsMayBeMissing(ctx)
-	if err != nil {
-		return err
-	}
-	for _, it := range r.items {
-		r.addResult(it, mayBeMissing)
-	}
-	r.updateCaches()
-	err = r.OnBatchDone(r.items[len(r.items)-1].row.end, r.results)
+	err := r.OnBatchDone(r.items[len(r.items)-1].row.end, r.results)
 	r.resetBatch()
 	return err
 }
 
-// process determines the changes for the batch's rows and commits them.
-func (r *runner) process(ctx context.Context) error {
-	drafts := make([]*item, 0, len(r.items))
-	for _, it := range r.items {
+// process determines the changes for the rows of a level and commits them.
+func (r *runner) process(ctx context.Context, items []*item) error {
+	drafts := make([]*item, 0, len(items))
+	for _, it := range items {
 		if it.draft != nil && it.repeatOf == nil {
 			drafts = append(drafts, it)
 		}
@@ -96,6 +100,9 @@ func (r *runner) process(ctx context.Context) error {
 		if st := r.planStep(it); st != nil {
 			steps = append(steps, st)
 		}
+	}
+	if steps, err = r.dropOverridden(ctx, steps); err != nil {
+		return err
 	}
 	if err := r.commitWithTargets(ctx, steps); err != nil || r.Retry == nil {
 		return err
@@ -156,13 +163,19 @@ func (r *runner) addResult(it *item, recordsMayBeMissing bool) {
 	case recordsMayBeMissing && r.needsMissingRecord(it):
 		n, problem = api.JobCounts{}, nil
 		r.addTentative(t)
-	case it.seqs != nil && it.err == nil:
+	case it.seqs != nil && it.viable():
 		t.Counts, t.Seqs = n, it.seqs
 		r.addTentative(t)
 	}
 	r.results.Add(n)
 	if problem != nil {
 		r.results.Problems = append(r.results.Problems, *problem)
+	}
+	if it.keptReason != "" && it.viable() && r.Retry == nil {
+		r.results.Problems = append(r.results.Problems, Problem{Line: t.Line, Subject: it.keptReason})
+	}
+	if r.DryRun {
+		r.summer.addPlanned(r.results.sums, it)
 	}
 	if r.onResult != nil {
 		r.onResult(it, problem)
@@ -225,30 +238,30 @@ func (r *runner) result(it *item) (n api.JobCounts, p *Problem) {
 func (r *runner) planStep(it *item) *step {
 	d, existing := it.draft, it.existing
 	changes, err := d.changes(existing)
-	createdEarlier, modeErr, conflictAuthor := r.priorEdits[d.id], r.checkModeAndRequired(it), r.conflictingAuthor(existing, changes)
 	if it.seqs = existing.pendingSeqs(); existing != nil {
-		it.record = existing.ID
+		it.record, changes = existing.ID, r.keepNewer(it, changes)
 	}
+	modeErr, conflictAuthor := r.checkModeAndRequired(it), r.conflictingAuthor(existing, changes)
+	earlier := r.lastRows[d.id]
 	switch {
 	case err != nil:
 		it.err = r.mapping.rowError(d.row, -1, err)
+	case r.DryRun && !d.sourceTime.IsNull() && d.sourceTime.Int() < earlier.sourceMillis:
+		it.skipReason = olderSkipReason
+	case r.DryRun && earlier.written && r.spec.Mode != api.ImportCreate: // the store lacks what the earlier row would write
+		it.outcome = Updated
 	case existing != nil && hasNoEffect(r.mapping.entity, existing.Record, changes):
-		it.outcome = Unchanged
-		if _, ok := r.priorEdits[existing.ID]; ok { // edited by this import before it was interrupted
-			it.outcome = Updated
-			if createdEarlier {
-				it.outcome = Created
-			}
-		} else if d.key.String() == existing.ID.String() {
-			it.seqs = nil // a row with the record's ID is an export: it repeats pending edits that have their own outcomes
-		}
+		return r.planUnchanged(it)
 	case modeErr != nil:
 		it.err = modeErr
 	case conflictAuthor != "":
 		it.err = &rowError{line: d.row.line, code: crm.CodeConflict, text: conflictAuthor + " changed the record before this row was confirmed; import the row again to overwrite that change"}
 	case existing != nil:
-		return &step{item: it, edit: Edit{r.mapping.entity.ID, existing.ID, toEditChanges(changes)}, version: existing.version, targets: r.neededTargets(d, existing)}
+		return r.updateStep(it, changes)
 	default:
+		if !d.sourceTime.IsNull() {
+			changes = append(changes, change{field: crm.FieldUpdatedAt, newValue: d.sourceTime})
+		}
 		st := &step{item: it, edit: Edit{r.mapping.entity.ID, d.id, nil}, cells: inputs(changes), targets: r.neededTargets(d, nil)}
 		if id, ok := derive.FixedID(r.mapping.entity, st.cells); ok {
 			st.edit.Record = id // if the record exists, the create is refused and the row is retried as an update
@@ -256,6 +269,36 @@ func (r *runner) planStep(it *item) *step {
 		return st
 	}
 	return nil
+}
+
+// planUnchanged sets the outcome of a row that changes no value of its record. If the row is a newer version, it returns
+// the step that stores its source time, so that no version in between is applied later.
+func (r *runner) planUnchanged(it *item) *step {
+	d, existing := it.draft, it.existing
+	_, editedEarlier := r.priorEdits[existing.ID] // by this import, before it was interrupted
+	switch it.outcome = Unchanged; {
+	case it.keptReason != "" && (!editedEarlier || it.keptReason == olderSkipReason):
+		it.skipReason = it.keptReason
+	case r.priorEdits[d.id]:
+		it.outcome = Created
+	case editedEarlier:
+		it.outcome = Updated
+	case d.namesByID(existing):
+		it.seqs = nil // an export repeats pending edits that have their own outcomes
+	}
+	if d.isNewerThan(existing) && r.spec.Mode != api.ImportCreate && it.keptReason != supersededSkipReason {
+		return r.updateStep(it, nil)
+	}
+	return nil
+}
+
+func (r *runner) updateStep(it *item, changes []change) *step {
+	d, existing := it.draft, it.existing
+	if r.migrates {
+		changes = slices.Insert(changes, 0, d.sourceTimeChange(existing, changes))
+	}
+	edit := Edit{r.mapping.entity.ID, existing.ID, toEditChanges(changes)}
+	return &step{item: it, edit: edit, version: existing.version, targets: r.neededTargets(d, existing)}
 }
 
 func toEditChanges(changes []change) []Change {

@@ -228,6 +228,9 @@ func (r *runner) send(ctx context.Context, steps []*step) error {
 // request returns the request that creates the link targets and then applies the steps.
 func (r *runner) request(targets []*newTarget, steps []*step) crm.Request {
 	req := crm.Request{Actor: r.Actor, Intent: r.mapping.entity.Name + crm.IntentImportSuffix, Ops: make([]crm.Op, 0, len(targets)+len(steps))}
+	if r.migrates {
+		req.Intent = crm.MigrationIntent(r.mapping.entity.Name)
+	}
 	for _, nt := range targets {
 		req.Ops = append(req.Ops, nt.step.op())
 	}
@@ -239,6 +242,9 @@ func (r *runner) request(targets []*newTarget, steps []*step) crm.Request {
 
 // markAccepted records that the node accepted a row's step.
 func (r *runner) markAccepted(s *step) {
+	if s.edit.onlySetsSourceTime() {
+		return
+	}
 	if s.item.outcome, s.item.record = Updated, s.edit.Record; s.seq != 0 {
 		s.item.seqs = append(s.item.seqs, s.seq)
 	}
@@ -250,6 +256,9 @@ func (r *runner) markAccepted(s *step) {
 // handleRefusal handles a step that was refused on its own. If a create failed because the record was
 // created concurrently, the row is planned again as an update.
 func (r *runner) handleRefusal(ctx context.Context, s *step, refusalErr error) error {
+	if s.edit.onlySetsSourceTime() { // the row has no value that could fail
+		return nil
+	}
 	rowErr := r.mapping.rowError(s.item.draft.row, -1, refusalErr)
 	if crm.CodeOf(refusalErr) != crm.CodeExists || s.edit.Changes != nil || s.item.existing != nil {
 		s.item.err = rowErr
@@ -259,7 +268,7 @@ func (r *runner) handleRefusal(ctx context.Context, s *step, refusalErr error) e
 		rec, err := rd.Record(s.edit.Entity, s.edit.Record)
 		if rec != nil && !rec.Deleted {
 			s.item.existing = newExistingRecord(rd, rec)
-		} else if rec != nil {
+		} else if rec != nil && !rec.ImportUndone() {
 			rowErr = r.mapping.rowError(s.item.draft.row, -1, deletedError(r.mapping.entity, rec))
 		} else {
 			rowErr = &rowError{line: rowErr.line, code: crm.CodeExists, subject: r.keyName(), text: "a record with this key exists where you cannot see it, such as in another territory; use another key, or ask an administrator"}

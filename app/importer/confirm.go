@@ -57,7 +57,7 @@ func Unconfirmed(ctx context.Context, n Node, list []Tentative) (out []Tentative
 				if err != nil {
 					return err
 				}
-				rejected, parked, t.Merged = parked && rec == nil || keyWasDropped(rec, t.Key), false, survivor != nil
+				rejected, parked, t.Merged = parked && (rec == nil || rec.ImportUndone()) || keyWasDropped(rec, t.Key), false, survivor != nil
 			}
 			if rejected || parked || t.Merged {
 				out = append(out, t)

@@ -24,6 +24,8 @@ type draft struct {
 	address map[*crm.Field][]addressPart // the address parts present in the file
 	links   []linkRef                    // links that still need a lookup
 	merged  bool                         // the row's record was merged into another; see planMergedRows
+
+	sourceTime crm.Value // when the source last changed the row; Null if unknown
 }
 
 type addressPart struct {
@@ -113,6 +115,8 @@ func (m *mapping) parseRow(row fileRow, opts cellOptions) (*draft, *rowError) {
 		}
 	}
 	d, rowErr := m.parseValues(row, opts)
+	d.sourceTime = d.values[m.sourceTimeField()]
+	delete(d.values, m.sourceTimeField())
 	if rowErr == nil {
 		rowErr = m.setKeyAndID(d, opts)
 	}

@@ -17,7 +17,7 @@ func (r *runner) flagDuplicates(rd *store.Reader, items []*item) error {
 		return nil
 	}
 	for _, it := range items {
-		if it.existing != nil || it.err != nil {
+		if it.existing != nil || !it.viable() {
 			continue
 		}
 		rec := &crm.Record{Entity: r.mapping.entity.ID, ID: it.draft.id}

@@ -105,9 +105,9 @@ func addCandidate(list []candidate, c candidate) []candidate {
 const maxDryRunCandidates = 10
 
 // addDryRunTargets remembers the batch's records that other rows link to, because no lookup will find them.
-func (r *runner) addDryRunTargets() {
+func (r *runner) addDryRunTargets(items []*item) {
 	for _, l := range r.hierarchy.links {
-		for _, it := range r.items {
+		for _, it := range items {
 			if it.draft == nil || it.record.IsZero() || !it.viable() {
 				continue
 			}
@@ -182,6 +182,9 @@ func inputs(changes []change) []crm.Input {
 // be resolved and cannot be dropped.
 func (r *runner) fillLinks(d *draft, existing *existingRecord) *rowError {
 	for _, l := range d.links {
+		if r.keepsLink(d, l, existing) {
+			continue
+		}
 		linkTarget, err := r.linkValue(l, existing.value(l.field))
 		if err == nil {
 			if !linksWithinMerge(d, l, existing, linkTarget.Link()) {

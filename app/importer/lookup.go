@@ -18,6 +18,8 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 		}
 		switch {
 		case rec == nil:
+		case r.migrates && (rec.Erased() || rec.Deleted && !rec.Merged()):
+			it.skipReason = deletedSkipReason
 		case rec.Deleted, rec.Erased():
 			it.err = r.mapping.rowError(it.draft.row, -1, deletedError(r.mapping.entity, rec))
 		default:
@@ -80,6 +82,9 @@ func (d *draft) recordByID(rd *store.Reader, e *crm.Entity, id crm.RecordID) (*c
 	rec, err := rd.Record(e.ID, id)
 	if err != nil || rec != nil && !rec.Deleted {
 		return rec, err
+	}
+	if rec.ImportUndone() {
+		return nil, nil
 	}
 	survivor, err := rd.Survivor(e.ID, id)
 	d.merged = survivor != nil

@@ -234,6 +234,7 @@ func (m *mapping) writableField(name string) (*crm.Field, error) {
 		return amountCurrency, nil
 	case f == nil:
 		return nil, &crm.Error{Code: crm.CodeUnknownField, Item: name, Message: m.entity.Name + " has no such field" + query.Suggest(name, fieldNames(m.entity))}
+	case m.acceptsSourceTime(f):
 	case f.ID != crm.FieldIDField && !f.Historical && (f.ReadOnly || f.ID < crm.FirstField):
 		return nil, &crm.Error{Code: crm.CodeReadOnly, Item: name, Message: "the field is set by the system"}
 	}
@@ -343,6 +344,9 @@ func (m *mapping) match(header, key string) (t target, matchedBy string) {
 	t, ok := m.matchAlias(header)
 	if !ok {
 		t, ok = m.matchFullName(header)
+	}
+	if !ok {
+		t, ok = m.matchSourceTime(header)
 	}
 	switch {
 	case !ok:

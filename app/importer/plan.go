@@ -33,6 +33,7 @@ type Plan struct {
 	mapping       *mapping
 	mappedColumns []int // indexes of the mapped columns
 
+	stats           *rowStats
 	usedHeaders     []string // see markUsed
 	hierarchy       *hierarchy
 	evidence        []*columnEvidence
@@ -83,11 +84,12 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 			return err
 		}
 		table, prof, p.Delimiter = t, newProfiler(p.mapping, p.file.UploadedAt), string(t.comma)
-		p.hierarchy = newHierarchy(p.mapping)
+		p.hierarchy, p.stats = newHierarchy(p.mapping), newRowStats(p.mapping)
 		return nil
 	}, func(row fileRow) {
 		prof.observeRow(row)
 		p.hierarchy.add(row)
+		p.stats.add(row)
 	})
 	if err != nil {
 		return err
@@ -101,6 +103,7 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 	if result.vobjectStats != nil && result.rows == 0 {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "import", Item: p.file.Name, Message: result.vobjectStats.noRowsMessage(e.Name)}
 	}
+	p.stats.finish()
 	p.fillProfile(result, prof)
 	p.cellOpts, err = prof.settle(p.spec, &p.FileProfile)
 	return err

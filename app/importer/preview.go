@@ -49,7 +49,7 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 			return nil, err
 		}
 		it := p.newItem(row)
-		if r.conflictsWithBatch(it) || r.dependsOnBatch(it) || r.cellBytes >= batchBytes {
+		if r.conflictsWithBatch(it) || r.cellBytes >= batchBytes {
 			if err := r.flush(ctx); err != nil {
 				return nil, err
 			}

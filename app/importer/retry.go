@@ -158,7 +158,7 @@ func (r *Retry) CountMissingLinkTargets(ctx context.Context, node Node) (n int, 
 			if err != nil {
 				return err
 			}
-			if rec == nil || t.Merged {
+			if rec == nil || rec.ImportUndone() || t.Merged {
 				n++
 			}
 		}

@@ -86,6 +86,8 @@ type Results struct {
 	api.JobCounts
 	Problems  []Problem   // in the order of import
 	Tentative []Tentative // the results that the masters have yet to confirm
+
+	sums amountSums // only of a dry run; see SumFunc
 }
 
 // A Problem is a row that failed, was skipped, or had an invalid value dropped.
@@ -109,6 +111,8 @@ type runner struct {
 	priorEdits  map[crm.RecordID]bool    // records logged by an interrupted run; true for a create
 	joinedKeys  map[crm.RecordID]string  // see checkJoinedKey
 	seed        maphash.Seed
+	migrates    bool // see Plan.isMigration
+	summer      *summer
 
 	dryRunTargets map[linkKey][]candidate // the records that a dry run would have stored, if other rows link to them
 
@@ -122,8 +126,10 @@ type runner struct {
 // A lastRow summarizes the most recent row with a given key, so that an identical later row needs no
 // lookup.
 type lastRow struct {
-	hash uint64
-	seqs []crm.Seq // see item.seqs
+	hash         uint64
+	seqs         []crm.Seq // see item.seqs
+	written      bool      // the run has changed the record
+	sourceMillis int64     // the latest modification time of the rows; 0 if unknown
 }
 
 // Run imports the rows of the file. It returns when every row has an outcome, when ctx is done, or when
@@ -142,7 +148,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	rows := r.read(ctx, t)
 	for c := range rows {
 		for _, it := range c.items {
-			if r.conflictsWithBatch(it) || r.dependsOnBatch(it) || len(r.items) == batchRows || r.cellBytes >= batchBytes {
+			if r.conflictsWithBatch(it) || len(r.items) == batchRows || r.cellBytes >= batchBytes {
 				if err := r.flush(ctx); err != nil {
 					cancel()
 					for range rows { // drain the channel, so that the reader stops before the file is closed
@@ -164,10 +170,13 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 
 func (p *Plan) newRunner(run Run) *runner {
 	r := &runner{Run: run, Plan: p, linkTargets: map[linkKey][]candidate{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, joinedKeys: map[crm.RecordID]string{}, seed: maphash.MakeSeed(), dryRunTargets: map[linkKey][]candidate{}}
+	r.migrates, r.summer = p.isMigration(), p.newSummer()
 	r.lastLogged = map[crm.RecordID]Edit{}
 	for _, e := range run.PriorEdits {
 		r.lastLogged[e.Record] = e
-		r.priorEdits[e.Record] = r.priorEdits[e.Record] || e.Changes == nil
+		if !e.onlySetsSourceTime() {
+			r.priorEdits[e.Record] = r.priorEdits[e.Record] || e.Changes == nil
+		}
 	}
 	r.resetBatch()
 	return r
@@ -183,7 +192,10 @@ type item struct {
 	record            crm.RecordID    // the record that it edits
 	seqs              []crm.Seq       // the unconfirmed mutations that its outcome depends on
 	err               *rowError       // why it failed
-	skipReason        string          // why the row is skipped: a skip pattern, duplicateSkipReason or mergedSkipReason
+	skipReason        string          // why the row is skipped: a skip pattern, or a constant such as mergedSkipReason
+	keptReason        string          // why the record keeps values that differ from the row; see keepNewer
+	superseded        bool            // see rowStats.repeats
+	level             int             // see batch.levels
 	possibleDuplicate bool            // the new record may duplicate one with another key
 }
 
@@ -265,22 +277,21 @@ func (r *runner) conflictsWithBatch(it *item) bool {
 	return first != nil && r.hash(first.row) != r.hash(it.row)
 }
 
-// dependsOnBatch reports whether the item links to a record that the current batch creates, such as a
-// company's parent.
-func (r *runner) dependsOnBatch(it *item) bool {
-	if it.draft == nil {
-		return false
-	}
-	byValue := func(l linkRef) bool {
+// levelOf returns the level above those of the batch's rows that the draft links to, such as a company's parent.
+func (r *runner) levelOf(d *draft) (level int) {
+	for _, l := range d.links {
 		for ok := l.mapping.entity == r.mapping.entity; ok; l, ok = l.next() {
-			if r.linkKeys[l.key()] {
-				return true
+			if linked, inBatch := r.linkKeys[l.key()]; inBatch {
+				level = max(level, linked+1)
 			}
 		}
-		return false
 	}
-	byID := func(l selfLink) bool { return r.itemsByID[it.draft.values[l.field].Link()] != nil }
-	return slices.ContainsFunc(it.draft.links, byValue) || slices.ContainsFunc(r.hierarchy.links, byID)
+	for _, l := range r.hierarchy.links {
+		if linked := r.itemsByID[d.values[l.field].Link()]; linked != nil {
+			level = max(level, linked.level+1)
+		}
+	}
+	return level
 }
 
 // add adds an item to the batch. A row that repeats the last values for its key is marked unchanged
@@ -288,11 +299,19 @@ func (r *runner) dependsOnBatch(it *item) bool {
 func (r *runner) add(it *item) {
 	r.items = append(r.items, it)
 	r.cellBytes += it.row.memoryBytes()
+	if it.draft != nil {
+		it.level = r.levelOf(it.draft)
+	}
+	if it.level == len(r.levels) {
+		r.levels = append(r.levels, nil)
+	}
+	r.levels[it.level] = append(r.levels[it.level], it)
 	for _, lm := range r.mapping.links {
 		if lm.mapping.entity == r.mapping.entity && it.draft != nil {
 			for lookup := range lm.lookups() {
 				f := lookup.lookupField
-				r.linkKeys[linkKeyOf(f, lookupValue(r.mapping.entity, f, it.draft.value))] = true
+				k := linkKeyOf(f, lookupValue(r.mapping.entity, f, it.draft.value))
+				r.linkKeys[k] = max(r.linkKeys[k], it.level)
 			}
 		}
 	}
@@ -311,6 +330,7 @@ func (r *runner) add(it *item) {
 	if it.repeatOf = r.itemsByID[it.draft.id]; it.repeatOf == nil {
 		r.itemsByID[it.draft.id] = it
 	}
+	r.itemsByID[it.draft.id].superseded = r.stats.repeats[it.row.line] // the first of equal rows stands for the last
 }
 
 // hash hashes the mapped cells of a row.
@@ -324,25 +344,29 @@ func (r *runner) hash(row fileRow) uint64 {
 	return h.Sum64()
 }
 
-// updateCaches clears the caches that have grown too large, and caches the hashes of the batch's rows. It
-// is called after the batch is committed.
-func (r *runner) updateCaches() {
+// updateCaches clears the caches that have grown too large, and caches the hashes of the rows of a level. It
+// is called after they are committed.
+func (r *runner) updateCaches(items []*item) {
 	if len(r.lastRows) > maxCached {
 		clear(r.lastRows)
 	}
 	if len(r.linkTargets) > maxCached {
 		clear(r.linkTargets)
 	}
-	for k := range r.linkKeys { // the batch may have added a candidate
+	for k := range r.linkKeys { // the rows may have added a candidate
 		delete(r.linkTargets, k)
 	}
+	clear(r.newTargets)
 	if r.DryRun {
-		r.addDryRunTargets()
+		r.addDryRunTargets(items)
 	}
-	for id, it := range r.itemsByID {
-		if it.err == nil {
-			r.lastRows[id] = lastRow{r.hash(it.row), it.seqs}
+	for _, it := range items {
+		if it.draft == nil || r.itemsByID[it.draft.id] != it || !it.viable() {
+			continue
 		}
+		last := r.lastRows[it.draft.id]
+		r.lastRows[it.draft.id] = lastRow{hash: r.hash(it.row), seqs: it.seqs, written: last.written || it.outcome != Unchanged,
+			sourceMillis: max(last.sourceMillis, it.draft.sourceTime.Int())}
 	}
 }
 

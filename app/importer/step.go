@@ -26,5 +26,5 @@ type FailedRowFormat struct {
 
 // Reconciliation implements [Step].
 func (p *Plan) Reconciliation() api.Reconciliation {
-	return api.Reconciliation{File: p.file.Name, Entity: p.mapping.entity.Name, Read: p.Rows}
+	return api.Reconciliation{File: p.file.Name, Entity: p.mapping.entity.Name, Read: p.Rows, NotKept: p.droppedColumns()}
 }

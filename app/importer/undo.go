@@ -23,6 +23,8 @@ type Undo struct {
 	IsOwn func(crm.Stamp) bool
 	// IsByUndo reports whether a value was set by this Undo.
 	IsByUndo func(crm.Stamp) bool
+	// IsRestored reports whether a value was set by the undo of a later import, so that migrations can be undone in turn.
+	IsRestored func(crm.Stamp) bool
 	// OnSkip is called with each skipped record and the reason.
 	OnSkip func(entity string, id crm.RecordID, title, reason string)
 }
@@ -88,9 +90,15 @@ func (u Undo) awaitRefusal(ctx context.Context, seq crm.Seq) (reason, err error)
 	return outcomeError(o), err
 }
 
-// revert reverts the edits through commit, in mutations of at most size ops.
+// A reversal holds the ops that revert one edit. They are committed together, and the last one is on the edit's record.
+type reversal struct {
+	ops     []crm.Op
+	counted bool // see Undo.counts
+}
+
+// revert reverts the edits through commit, in mutations for at most size edits.
 func (u Undo) revert(ctx context.Context, edits []Edit, size int, commit func(crm.Request) error) (n api.ImportUndoResult, err error) {
-	var ops []crm.Op
+	var reversals []reversal
 	if err := throttle(ctx, u.Node); err != nil {
 		return n, err
 	}
@@ -103,28 +111,39 @@ func (u Undo) revert(ctx context.Context, edits []Edit, size int, commit func(cr
 			if rec == nil || u.checkAlreadyReverted(rec, e, &n) {
 				continue
 			}
-			op, reason, err := u.revertOp(rd, rec, e)
+			ops, reason, err := u.revertOps(rd, rec, e)
 			if err != nil {
 				return err
 			}
-			if reason != "" {
+			if reason != "" && u.counts(rec, e) {
 				n.Skipped++
 				if err := u.reportSkipped(rd, e, reason); err != nil {
 					return err
 				}
 			}
-			if op != nil {
-				ops = append(ops, *op)
+			if ops != nil {
+				reversals = append(reversals, reversal{ops, u.counts(rec, e)})
 			}
 		}
 		return nil
 	})
-	for chunk := range slices.Chunk(ops, size) {
+	for chunk := range slices.Chunk(reversals, size) {
 		if err == nil {
 			err = u.send(ctx, chunk, commit, &n)
 		}
 	}
 	return n, err
+}
+
+// counts reports whether an edit is part of the result. A record that a migration created in several steps counts once.
+func (u Undo) counts(rec *crm.Record, e Edit) bool {
+	return e.Changes == nil || !e.onlySetsSourceTime() && !u.migrated(rec)
+}
+
+// migrated reports whether the Run is a migration and created rec.
+func (u Undo) migrated(rec *crm.Record) bool {
+	created := rec.Cell(crm.FieldCreatedAt)
+	return created != nil && u.IsOwn(created.Stamp) && rec.IsMigrated(created.Stamp)
 }
 
 func (u Undo) reportSkipped(rd *store.Reader, e Edit, reason string) error {
@@ -141,7 +160,7 @@ func (u Undo) checkAlreadyReverted(rec *crm.Record, e Edit, n *api.ImportUndoRes
 	switch {
 	case rec.Deleted && e.Changes == nil && u.IsByUndo(rec.Stamp):
 		n.Deleted++
-	case !rec.Deleted && slices.ContainsFunc(e.Changes, func(c Change) bool {
+	case !rec.Deleted && u.counts(rec, e) && slices.ContainsFunc(e.Changes, func(c Change) bool {
 		cell := rec.Cell(c.Field)
 		return cell != nil && cell.Value.Equal(c.Old) && u.IsByUndo(cell.Stamp)
 	}):
@@ -152,37 +171,31 @@ func (u Undo) checkAlreadyReverted(rec *crm.Record, e Edit, n *api.ImportUndoRes
 	return true
 }
 
-// revertOp returns the op that reverts the edit, or the reason why it cannot be reverted. Both are empty
+// revertOps returns the ops that revert the edit, or the reason why it cannot be reverted. Both are empty
 // if there is nothing to do.
-func (u Undo) revertOp(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, reason string, err error) {
-	op = &crm.Op{Kind: crm.OpDelete, Entity: e.Entity, Record: e.Record, BaseVersion: rd.Version(rec)}
+func (u Undo) revertOps(rd *store.Reader, rec *crm.Record, e Edit) (ops []crm.Op, reason string, err error) {
 	if e.Changes == nil {
-		createdAt := rec.Cell(crm.FieldCreatedAt)
-		if createdAt == nil || !u.IsOwn(createdAt.Stamp) {
+		if created := rec.Cell(crm.FieldCreatedAt); created == nil || !u.IsOwn(created.Stamp) {
 			return nil, "", nil // another user created it concurrently
 		}
-		isOriginal := func(s crm.Stamp) bool {
-			return s.Node == createdAt.Stamp.Node && s.Seq == createdAt.Stamp.Seq || u.IsByUndo(s)
-		}
-		for _, c := range rec.Cells {
-			if author := changedBy(c, isOriginal); author != "" {
-				return nil, "changed since by " + author, nil
-			}
-		}
-		reason, err := incomingLinkReason(rd, rec)
-		if reason != "" || err != nil {
+		d := deletion{Undo: u, rd: rd, visited: map[crm.RecordRef]bool{}}
+		if reason, err := d.add(rec); reason != "" || err != nil {
 			return nil, reason, err
 		}
-		return op, "", nil
+		return d.ops, "", nil
 	}
-	op.Kind = crm.OpPatch
+	op := crm.Op{Kind: crm.OpPatch, Entity: e.Entity, Record: e.Record, BaseVersion: rd.Version(rec)}
+	isOwn := func(s crm.Stamp) bool { return u.IsOwn(s) || rec.IsMigrated(s) && u.IsRestored(s) }
 	for _, c := range e.Changes {
+		if c.Field == crm.FieldUpdatedAt {
+			continue
+		}
 		cell := rec.Cell(c.Field)
 		switch {
 		case cell == nil:
 			continue
-		case changedBy(*cell, u.IsOwn) != "":
-			return nil, "changed since by " + changedBy(*cell, u.IsOwn), nil
+		case changedBy(*cell, isOwn) != "":
+			return nil, "changed since by " + changedBy(*cell, isOwn), nil
 		case cell.Value.Equal(money.OrIn(c.New, cell.Value.Currency())):
 			op.Cells = append(op.Cells, crm.Input{Field: c.Field, Value: c.Old})
 			if f := rd.Schema().EntityByID(e.Entity).FieldByID(c.Field); f != nil && f.ConflictPolicy() == crm.Counter {
@@ -192,10 +205,19 @@ func (u Undo) revertOp(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, r
 			return nil, "changed since by " + cell.Stamp.Actor, nil
 		}
 	}
+	if len(e.Changes) > 0 && e.Changes[0].Field == crm.FieldUpdatedAt {
+		at := rec.SourceTime()
+		if at.Equal(e.Changes[0].New) {
+			at = e.Changes[0].Old
+		}
+		if op.Cells != nil || !at.Equal(rec.SourceTime()) {
+			op.Cells = append(op.Cells, crm.Input{Field: crm.FieldUpdatedAt, Value: at})
+		}
+	}
 	if op.Cells == nil {
 		return nil, "", nil
 	}
-	return op, "", nil
+	return []crm.Op{op}, "", nil
 }
 
 // changedBy returns the author of a value, or "" if the value is derived or isOwn accepts its stamp.
@@ -209,46 +231,101 @@ func changedBy(c crm.Cell, isOwn func(crm.Stamp) bool) string {
 	return c.Stamp.Actor
 }
 
-// incomingLinkReason describes a record that links to rec, or returns "" if there is none. Child records that the Run
-// created are undone by their own edits.
-func incomingLinkReason(rd *store.Reader, rec *crm.Record) (string, error) {
-	schema := rd.Schema()
-	target := schema.EntityByID(rec.Entity).Name
-	for _, e := range schema.Entities {
-		for _, f := range e.Fields {
-			if f.Kind != crm.Link || f.Target != target || e.System {
+// A deletion collects the ops that delete a record that the Run created. Records are deleted newest first, so usually
+// nothing links to it any more. The exceptions are deleted with it: derived records, and those in a cycle of links.
+type deletion struct {
+	Undo
+	rd      *store.Reader
+	visited map[crm.RecordRef]bool
+	ops     []crm.Op
+}
+
+// add adds rec and the records that link to it, or returns why rec must stay.
+func (d *deletion) add(rec *crm.Record) (reason string, err error) {
+	d.visited[rec.Ref()] = true
+	created := rec.Cell(crm.FieldCreatedAt).Stamp
+	isOriginal := func(s crm.Stamp) bool {
+		return s.Edit() == created.Edit() || d.IsByUndo(s) || rec.IsMigrated(s) && (d.IsOwn(s) || d.IsRestored(s))
+	}
+	for _, c := range rec.Cells {
+		if author := changedBy(c, isOriginal); author != "" && !crm.IsImportCell(c.Field) {
+			return "changed since by " + author, nil
+		}
+	}
+	for _, link := range linksTo(d.rd.Schema(), rec.Entity) {
+		for child, err := range d.rd.Children(link, rec.ID) {
+			if err != nil {
+				return "", err
+			}
+			if d.visited[child.Ref()] {
 				continue
 			}
-			for child, err := range rd.Children(crm.Child{Entity: e, Field: f}, rec.ID) {
-				if err != nil {
-					return "", err
-				}
-				if child.Ref() != rec.Ref() {
-					return fmt.Sprintf("a newer %s links to it", e.Name), nil
-				}
+			if ok, err := d.addLinked(link, child); !ok {
+				return fmt.Sprintf("a newer %s links to it", link.Entity.Name), err
 			}
 		}
 	}
+	d.ops = append(d.ops, crm.Op{Kind: crm.OpDelete, Entity: rec.Entity, Record: rec.ID, BaseVersion: d.rd.Version(rec)})
 	return "", nil
 }
 
-// send commits the ops. If they are refused, it retries them in smaller groups, and skips each record
-// whose op is refused on its own.
-func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) error, n *api.ImportUndoResult) error {
-	return bisect(ops, func(ops []crm.Op) error {
-		err := commit(crm.Request{Actor: u.Actor, Intent: crm.IntentImportUndo, Ops: ops})
-		for _, op := range ops {
+// addLinked adds a record that links to one of the deletion, and reports whether it may be deleted.
+func (d *deletion) addLinked(link crm.Child, rec *crm.Record) (bool, error) {
+	created := rec.Cell(crm.FieldCreatedAt)
+	isDerived := created != nil && d.IsOwn(created.Stamp) &&
+		!slices.ContainsFunc(rec.Cells, func(c crm.Cell) bool { return c.Field >= crm.FirstField && !c.Stamp.Derived() })
+	switch {
+	case isDerived && link.Entity.Owned && link.Field.Name == link.Entity.Parent: // it is deleted with its parent
+		return true, nil
+	case !isDerived && !d.migrated(rec) || len(d.visited) >= mutationRows:
+		return false, nil
+	}
+	reason, err := d.add(rec)
+	return reason == "" && err == nil, err
+}
+
+type linksToKey crm.EntityID
+
+// linksTo returns the fields of business entities that link to an entity.
+func linksTo(schema *crm.Schema, target crm.EntityID) []crm.Child {
+	return schema.Compiled(linksToKey(target), func(s *crm.Schema) any {
+		var out []crm.Child
+		for _, e := range s.Entities {
+			for _, f := range e.Fields {
+				if f.Kind == crm.Link && f.Target == s.EntityByID(target).Name && !e.System {
+					out = append(out, crm.Child{Entity: e, Field: f})
+				}
+			}
+		}
+		return out
+	}).([]crm.Child)
+}
+
+// send commits the reversals. If they are refused, it retries them in smaller groups, and skips each record
+// whose reversal is refused on its own.
+func (u Undo) send(ctx context.Context, reversals []reversal, commit func(crm.Request) error, n *api.ImportUndoResult) error {
+	return bisect(reversals, func(reversals []reversal) error {
+		req := crm.Request{Actor: u.Actor, Intent: crm.IntentImportUndo}
+		for _, r := range reversals {
+			req.Ops = append(req.Ops, r.ops...)
+		}
+		err := commit(req)
+		for _, r := range reversals {
 			switch {
-			case err != nil:
-			case op.Kind == crm.OpDelete:
+			case err != nil || !r.counted:
+			case r.ops[0].Kind == crm.OpDelete:
 				n.Deleted++
 			default:
 				n.Restored++
 			}
 		}
 		return err
-	}, func(op crm.Op, reason error) error {
+	}, func(r reversal, reason error) error {
+		if !r.counted {
+			return nil
+		}
 		n.Skipped++
+		op := r.ops[len(r.ops)-1]
 		_, err := u.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 			return u.reportSkipped(rd, Edit{Entity: op.Entity, Record: op.Record}, reason.Error())
 		})

@@ -1,7 +1,9 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -30,14 +32,53 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 			return err
 		}
 	}
+	sums := map[int]importer.SumFunc{}
 	for _, planned := range plan.Steps[entry.step():] {
 		step, err := j.openStep(ctx, entry, planned)
 		if err == nil {
+			sums[entry.step()] = importer.SumsOf(step)
 			err = (&stepRun{Jobs: j, entry: entry, step: step, run: run}).execute(ctx)
+		}
+		if errors.Is(err, importer.ErrOffline) { // the sums are provisional, like the counts
+			return cmp.Or(j.sumAmounts(ctx, entry, plan.Steps[:entry.step()+1], sums), err)
 		}
 		if err != nil {
 			return err // runJob saves the progress
 		}
+	}
+	return j.sumAmounts(ctx, entry, plan.Steps, sums)
+}
+
+// sumAmounts sets the sums in the reconciliation of the steps. It opens the steps that are not in sums, which finished
+// before the job was interrupted.
+func (j *Jobs) sumAmounts(ctx context.Context, entry *jobEntry, steps []importer.PlannedStep, sums map[int]importer.SumFunc) error {
+	if entry.DryRun {
+		return nil
+	}
+	node := j.nodeFor(entry.Actor)
+	schema, err := node.schema(ctx)
+	if err != nil {
+		return err
+	}
+	for i, planned := range steps {
+		sum, isOpen := sums[i]
+		if !isOpen {
+			step, err := planned.Open(ctx, schema)
+			if err != nil {
+				return err
+			}
+			sum = importer.SumsOf(step)
+		}
+		if sum == nil {
+			continue
+		}
+		list, err := sum(ctx, node)
+		if err != nil {
+			return err
+		}
+		j.mu.Lock()
+		entry.Reconciliation[i].Sums = list
+		j.mu.Unlock()
 	}
 	return nil
 }

@@ -253,6 +253,7 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 	undoWindows := slices.DeleteFunc(slices.Clone(entry.Windows), func(win seqWindow) bool { return !win.Undo })
 	var skipped []api.SkippedRecord
 	u := importer.Undo{Node: j.nodeOf(entry), Actor: entry.Actor, IsOwn: entry.Windows.contains, IsByUndo: undoWindows.contains,
+		IsRestored: j.laterUndoWindows(entry).contains,
 		OnSkip: func(entity string, id crm.RecordID, title, reason string) {
 			skipped = append(skipped, api.SkippedRecord{Entity: entity, ID: id.String(), Title: title, Reason: reason})
 		}}
@@ -284,4 +285,18 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 		}
 	}
 	return nil
+}
+
+// laterUndoWindows returns the windows in which newer jobs were undone.
+func (j *Jobs) laterUndoWindows(entry *jobEntry) (out seqWindows) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, other := range j.entries {
+		for _, win := range other.Windows {
+			if other.ID > entry.ID && win.Undo && !win.isOpen() {
+				out = append(out, win)
+			}
+		}
+	}
+	return out
 }

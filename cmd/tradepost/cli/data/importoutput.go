@@ -26,6 +26,8 @@ type ImportOutput struct {
 	FailedFile string           `json:"failed_file,omitempty"`
 	Failures   []api.RowProblem `json:"failures"` // the first failed rows
 
+	Reconciliation []api.Reconciliation `json:"reconciliation"`
+
 	Preview []api.PreviewRow `json:"preview,omitempty"` // of a dry run: the first rows
 }
 
@@ -45,6 +47,7 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "import", Message: fmt.Sprintf(format, counts.Rows(), totalRows(job), job.ID)}
 	}
 	output := ImportOutput{SchemaVersion: cli.SchemaVersion, Job: job.ID, DryRun: job.DryRun, JobCounts: counts, Seconds: job.Duration().Seconds(), Reasons: append([]api.JobReason{}, job.Reasons...), Failures: append([]api.RowProblem{}, job.Failures...)}
+	output.Reconciliation = job.Reconciliation
 	if job.HasFailedRows && !job.DryRun {
 		output.FailedFile = failedRowsPath(name, job)
 		if err := downloadFailedRows(ctx, c, cl, job.ID, output.FailedFile); err != nil {
@@ -106,6 +109,7 @@ func (output ImportOutput) write(w io.Writer) {
 	if output.Linked > 0 {
 		fmt.Fprintf(w, "\nadditional linked records: %d\n", output.Linked)
 	}
+	writeReconciliation(w, output.Reconciliation, output.DryRun)
 	writePreview(w, output.Preview)
 	writeReasons(w, output.Reasons)
 	writeFailures(w, output.Failures)

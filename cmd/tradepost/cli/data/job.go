@@ -157,6 +157,7 @@ func (output jobOutput) write(w io.Writer) {
 	}
 	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n", output.Counts.Created, output.Counts.Updated, output.Counts.Unchanged, output.Counts.Failed, output.Counts.Skipped)
 	writePending(w, output.ID, output.Counts.Pending)
+	writeReconciliation(w, output.Reconciliation, output.DryRun)
 	writeReasons(w, output.Reasons)
 	writeFailures(w, output.Failures)
 	if output.Undo == nil {

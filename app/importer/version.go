@@ -1,0 +1,226 @@
+package importer
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// The reasons reported for a row, or for some of its values, that would replace something newer.
+const (
+	olderSkipReason      = "a newer version was imported"
+	editedSkipReason     = "changed later in Tradepost"
+	deletedSkipReason    = "deleted in Tradepost"
+	supersededSkipReason = "a later row has the same key"
+)
+
+// sourceTimeHeaders are the usual names of a column with the modification time, as normalizeName returns them.
+var sourceTimeHeaders = []string{"updatedat", "systemmodstamp", "lastmodifieddate", "lastmodified", "modifiedon",
+	"modifiedat", "modifiedtime", "updatetime"}
+
+// acceptsSourceTime reports whether f is updated_at, and stands for the time at which the source last changed a row.
+func (m *mapping) acceptsSourceTime(f *crm.Field) bool {
+	return f.ID == crm.FieldUpdatedAt && m.header != nil && m.pathPrefix == "" && !m.entity.System
+}
+
+func (m *mapping) sourceTimeField() *crm.Field { return m.entity.FieldByID(crm.FieldUpdatedAt) }
+
+// matchSourceTime matches the first column with a modification time.
+func (m *mapping) matchSourceTime(header string) (target, bool) {
+	f := m.sourceTimeField()
+	return target{field: f, optional: true},
+		m.acceptsSourceTime(f) && !m.hasTarget(f) && slices.Contains(sourceTimeHeaders, normalizeName(header))
+}
+
+// isMigration reports whether the file is a copy of another system's records: a known export, or one with modification
+// times. Any other file is a list of edits that its user makes now. See design note 0022.
+func (p *Plan) isMigration() bool {
+	m, f := p.mapping, p.mapping.sourceTimeField()
+	return m.preset != nil || m.hasTarget(f) || m.hasConstant(target{field: f})
+}
+
+// namesByID reports whether the row has the record's ID, which means that it was exported from Tradepost.
+func (d *draft) namesByID(rec *existingRecord) bool { return d.key.String() == rec.ID.String() }
+
+// hasSourceOf reports whether the row's time can be compared with the source time of the record.
+func (d *draft) hasSourceOf(rec *existingRecord) bool {
+	return rec != nil && !d.sourceTime.IsNull() && !d.merged && !d.namesByID(rec)
+}
+
+// reasonToKeep returns why a migration must not make a change to the record, or "" if it may.
+func (d *draft) reasonToKeep(rec *existingRecord, f *crm.Field, c change) string {
+	cell, source := rec.Cell(f.ID), rec.Cell(crm.FieldSourceTime)
+	switch {
+	case cell == nil && f.IsOptOut(c.newValue):
+		return ""
+	case d.hasSourceOf(rec) && crm.Compare(d.sourceTime, rec.SourceTime()) < 0:
+		return olderSkipReason
+	case cell == nil:
+		return ""
+	}
+	edit, at := causeOf(rec.Record, cell), d.sourceTime.Int()
+	keep := false
+	switch {
+	case d.namesByID(rec):
+		if at%1000 == 0 { // the file may have lost the milliseconds
+			at += 999
+		}
+		keep = !d.sourceTime.IsNull() && edit.HLC.Millis() > at
+	case rec.CleanedRev(f.ID) != 0: // the row would bring back an erased person
+		keep = true
+	case edit.Derived() || rec.IsMigrated(edit) && !d.merged || isDefault(rec, f, cell):
+	case f.Stricter(c.oldValue, c.newValue): // the source does not know of an opt-out that was made here
+		keep = true
+	case d.sourceTime.IsNull():
+		keep = source != nil
+	default:
+		// If the source's clock or time zone is ahead, an edit after the import is still newer than the same version.
+		isAhead := d.sourceTime.Equal(rec.SourceTime()) && at > source.Stamp.HLC.Millis()
+		keep = edit.HLC.Millis() > at || isAhead
+	}
+	if keep {
+		return editedSkipReason
+	}
+	return ""
+}
+
+// causeOf returns the stamp of the edit that set a cell. For a derived value, that is the edit that set another cell or
+// last changed the record at the same time, or else the derived stamp.
+func causeOf(rec *crm.Record, cell *crm.Cell) crm.Stamp {
+	if !cell.Stamp.Derived() {
+		return cell.Stamp
+	}
+	for i := range rec.Cells {
+		if s := rec.Cells[i].Stamp; !s.Derived() && s.HLC == cell.Stamp.HLC {
+			return s
+		}
+	}
+	if rec.Stamp.HLC == cell.Stamp.HLC {
+		return rec.Stamp
+	}
+	return cell.Stamp
+}
+
+// isDefault reports whether the cell still has the default with which the record was created.
+func isDefault(rec *existingRecord, f *crm.Field, cell *crm.Cell) bool {
+	created := rec.Cell(crm.FieldCreatedAt)
+	v, err := f.ParseText(f.Default)
+	return f.Default != "" && err == nil && v.Equal(cell.Value) && created != nil && created.Stamp == cell.Stamp
+}
+
+// keepNewer returns the changes without those that would replace something newer. It removes those from the draft, and
+// sets it.keptReason.
+func (r *runner) keepNewer(it *item, changes []change) []change {
+	d, rec := it.draft, it.existing
+	superseded := r.isSuperseded(it)
+	if !superseded && !r.migrates || hasNoEffect(r.mapping.entity, rec.Record, changes) {
+		return changes
+	}
+	return slices.DeleteFunc(changes, func(c change) bool {
+		f, reason := r.mapping.entity.FieldByID(c.field), supersededSkipReason
+		if !superseded {
+			reason = d.reasonToKeep(rec, f, c)
+		}
+		if reason != "" {
+			it.keptReason = reason
+			delete(d.values, f)
+			delete(d.address, f)
+		}
+		return reason != ""
+	})
+}
+
+// isSuperseded reports whether a later row replaces all values of this one, in a record that the run has not written.
+// Applying both would change the record back and forth whenever the file is imported.
+func (r *runner) isSuperseded(it *item) bool {
+	_, interrupted := r.priorEdits[it.existing.ID]
+	return it.superseded && !r.lastRows[it.draft.id].written && !interrupted && r.Retry == nil
+}
+
+// keepsLink reports whether a migration leaves a link whose target it does not find, because it found the target
+// before. That record has since been renamed, deleted or erased.
+func (r *runner) keepsLink(d *draft, l linkRef, rec *existingRecord) bool {
+	current := rec.value(l.field).Link()
+	if !r.migrates || current.IsZero() || len(r.linkTargets[l.key()]) > 0 {
+		return false
+	}
+	e := l.mapping.entity
+	isKnownVersion := d.hasSourceOf(rec) && crm.Compare(d.sourceTime, rec.SourceTime()) <= 0
+	wasFound := e.Name != "user" && !rec.Cell(l.field.ID).Stamp.Derived() // an unknown owner is replaced by the importing user
+	return isKnownVersion && wasFound || current == crm.KeyedID(e, l.lookupField, l.value)
+}
+
+// sourceTimeChange returns the change of the source time that goes with other changes of a migration. An undo restores
+// its old value, which covers the replaced edits, so that no export from before them replaces them again.
+func (d *draft) sourceTimeChange(rec *existingRecord, changes []change) change {
+	out := change{crm.FieldUpdatedAt, rec.SourceTime(), rec.SourceTime()}
+	if !d.isNewerThan(rec) {
+		return out
+	}
+	out.newValue = d.sourceTime
+	for _, c := range changes {
+		if cell := rec.Cell(c.field); cell != nil && !cell.Stamp.Derived() {
+			if at := rec.ChangedAt(cell); crm.Compare(out.oldValue, at) < 0 && crm.Compare(at, d.sourceTime) <= 0 {
+				out.oldValue = at
+			}
+		}
+	}
+	return out
+}
+
+func (d *draft) isNewerThan(rec *existingRecord) bool {
+	return d.hasSourceOf(rec) && crm.Compare(d.sourceTime, rec.SourceTime()) > 0
+}
+
+// onlySetsSourceTime reports whether the edit changes nothing that users see.
+func (e Edit) onlySetsSourceTime() bool {
+	return len(e.Changes) == 1 && e.Changes[0].Field == crm.FieldUpdatedAt
+}
+
+// dropOverridden returns the steps without those whose values the node would replace with the current ones, such as the
+// probability of a won deal. Their rows are unchanged.
+func (r *runner) dropOverridden(ctx context.Context, steps []*step) ([]*step, error) {
+	suspects := slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return !s.onlyReplacesDerived() })
+	dropped := map[*step]bool{}
+	for _, group := range r.groupSteps(suspects) {
+		err := bisect(group, func(group []*step) error {
+			dec, err := r.Node.Try(ctx, r.request(nil, group))
+			if err != nil || dec.Outcome.Kind != crm.Accepted {
+				return err
+			}
+			for _, s := range group {
+				dropped[s] = slices.ContainsFunc(dec.Writes, s.leavesUnchanged)
+			}
+			return nil
+		}, func(*step, error) error { return nil }) // the commit reports it
+		if err != nil {
+			return nil, err
+		}
+	}
+	out := steps[:0]
+	for _, s := range steps {
+		if dropped[s] {
+			s = r.planUnchanged(s.item)
+		}
+		if s != nil {
+			out = append(out, s)
+		}
+	}
+	return out, nil
+}
+
+func (s *step) onlyReplacesDerived() bool {
+	return s.edit.Changes != nil && s.targets == nil && !s.edit.onlySetsSourceTime() &&
+		!slices.ContainsFunc(s.edit.Changes, func(c Change) bool {
+			cell := s.item.existing.Cell(c.Field)
+			return c.Field != crm.FieldUpdatedAt && (cell == nil || !cell.Stamp.Derived())
+		})
+}
+
+// leavesUnchanged reports whether after is the step's record, with the old values of the fields that the step sets.
+func (s *step) leavesUnchanged(after *crm.Record) bool {
+	return after.Ref() == s.item.existing.Ref() && !slices.ContainsFunc(s.edit.Changes, func(c Change) bool {
+		return c.Field != crm.FieldUpdatedAt && !after.Value(c.Field).Equal(c.Old)
+	})
+}

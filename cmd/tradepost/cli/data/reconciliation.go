@@ -1,0 +1,81 @@
+package data
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+// writeReconciliation writes the rows, amounts and dropped columns of each file. The caller writes the total counts.
+func writeReconciliation(w io.Writer, list []api.Reconciliation, dryRun bool) {
+	if len(list) == 1 {
+		fmt.Fprintf(w, "\nrows read: %d\n", list[0].Read)
+	} else if len(list) > 1 {
+		writeFileCounts(w, list, dryRun)
+	}
+	writeSums(w, list, dryRun)
+	writeDroppedColumns(w, list)
+}
+
+func writeFileCounts(w io.Writer, list []api.Reconciliation, dryRun bool) {
+	created, updated := "created", "updated"
+	if dryRun {
+		created, updated = "to create", "to update"
+	}
+	g := cli.NewGrid("file", "entity", "read", created, updated, "unchanged", "failed", "skipped")
+	g.RightAligned, g.NoTruncate = []int{2, 3, 4, 5, 6, 7}, true
+	for _, r := range list {
+		n := r.Counts
+		g.Add(r.File, r.Entity, r.Read, n.Created, n.Updated, n.Unchanged, n.Failed, n.Skipped)
+	}
+	fmt.Fprintln(w)
+	g.Render(w)
+}
+
+func writeSums(w io.Writer, list []api.Reconciliation, dryRun bool) {
+	if !slices.ContainsFunc(list, func(r api.Reconciliation) bool { return len(r.Sums) > 0 }) {
+		return
+	}
+	stored := "stored"
+	if dryRun {
+		stored = "to store"
+	}
+	g := cli.NewGrid("file", "sum of", "currency", "read", stored, "result")
+	g.RightAligned, g.NoTruncate = []int{3, 4}, true
+	for _, r := range list {
+		for _, s := range r.Sums {
+			result := "equal"
+			if s.Read != s.Stored {
+				result = "different"
+			}
+			g.Add(r.File, r.Entity+"."+s.Field, s.Currency, s.Read, s.Stored, result)
+		}
+	}
+	fmt.Fprintln(w)
+	g.Render(w)
+}
+
+// writeDroppedColumns writes a paragraph for each file, because an export can have hundreds of such columns.
+func writeDroppedColumns(w io.Writer, list []api.Reconciliation) {
+	const width = 100
+	for _, r := range list {
+		if len(r.NotKept) == 0 {
+			continue
+		}
+		fmt.Fprintf(w, "\ncolumns of %s that are not kept (rows with a value):\n", cli.Sanitize(r.File))
+		line := ""
+		for _, c := range r.NotKept {
+			text := fmt.Sprintf(" %s (%d),", cli.Sanitize(c.Header), c.Rows)
+			if line != "" && len(line)+len(text) > width {
+				fmt.Fprintf(w, " %s\n", line)
+				line = ""
+			}
+			line += text
+		}
+		fmt.Fprintf(w, " %s\n", strings.TrimSuffix(line, ","))
+	}
+}
