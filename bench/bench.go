@@ -24,7 +24,7 @@ type options struct {
 	roundDuration  time.Duration  // how long one engine runs in a round
 	scale          float64        // data set size; 1 is 20,000 accounts
 	accounts       int            // number of accounts in the list benchmarks
-	nodeRecords    int            // records on the node that is bootstrapped and restarted
+	nodeRecords    int            // records on the node that is bootstrapped and restarted, and in the imported archive
 	backlog        int            // edits that the offline branch queues
 	importRows     int            // rows in the imported file
 	auditEntries   int            // entries in the audit log that is verified
@@ -87,7 +87,7 @@ type section struct {
 
 // sections lists all sections in the order of the results page.
 var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, links,
-	growth, fleetGrowth, digestCost, importing, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls,
+	growth, fleetGrowth, digestCost, importing, archives, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls,
 	customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting,
 	histories, planning}
 

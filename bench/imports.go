@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
@@ -91,8 +92,52 @@ func (b *bench) measureImport(ctx context.Context) (err error) {
 	return b.importAndExport(ctx, child, file)
 }
 
+func (c *child) apiClient() *client.Client {
+	return &client.Client{BaseURL: strings.TrimSuffix(c.baseURL, "/api/v1/"), Token: c.token}
+}
+
+// peakMemory samples the memory of the process until ctx is done, and returns the peak in MiB, excluding mapped files.
+func (c *child) peakMemory(ctx context.Context) (peak int, err error) {
+	for {
+		_, current, err := c.memory()
+		if err != nil {
+			return 0, err
+		}
+		peak = max(peak, current)
+		select {
+		case <-ctx.Done():
+			return peak, nil
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+// importFile uploads and imports a file, and waits until the job is no longer active.
+func (c *child) importFile(ctx context.Context, file string, spec api.ImportSpec) (r importResult, err error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return r, err
+	}
+	defer f.Close()
+	var sampler sync.WaitGroup
+	var memoryErr error
+	sampling, stop := context.WithCancel(ctx)
+	sampler.Go(func() { r.peakMiB, memoryErr = c.peakMemory(sampling) })
+
+	cl, began := c.apiClient(), time.Now()
+	if r.job, err = cl.Upload(ctx, filepath.Base(file), f); err == nil {
+		r.job, err = cl.Import(ctx, r.job.ID, spec, false)
+	}
+	for err == nil && r.job.State.Active() {
+		r.job, err = cl.Job(ctx, r.job.ID, 200*time.Millisecond)
+	}
+	r.took = time.Since(began)
+	stop()
+	sampler.Wait()
+	return r, errors.Join(err, memoryErr)
+}
+
 func (b *bench) importAndExport(ctx context.Context, child *child, file string) error {
-	cl := &client.Client{BaseURL: strings.TrimSuffix(child.baseURL, "/api/v1/"), Token: child.token}
 	_, memoryBefore, err := child.memory()
 	if err != nil {
 		return err
@@ -101,23 +146,8 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 	if err != nil {
 		return err
 	}
-	f, err := os.Open(file)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	job, err := cl.Upload(ctx, filepath.Base(file), f)
-	if err == nil {
-		job, err = cl.Import(ctx, job.ID, flatSpec, false)
-	}
-	peak := memoryBefore
-	for err == nil && job.State.Active() {
-		var current int
-		if _, current, err = child.memory(); err == nil {
-			peak = max(peak, current)
-			job, err = cl.Job(ctx, job.ID, 200*time.Millisecond)
-		}
-	}
+	result, err := child.importFile(ctx, file, flatSpec)
+	job, peak := result.job, max(memoryBefore, result.peakMiB)
 	if err == nil && (job.State != api.JobPending || job.Counts.Created != b.importRows) { // pending, because the branch is offline
 		err = fmt.Errorf("import did not create all rows: %s, %+v, %w", job.State, job.Counts, job.Error.Err())
 	}
@@ -142,7 +172,7 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 			continue
 		}
 		began := time.Now()
-		if err := cl.Export(ctx, "order_line", client.Export{Format: export.format}, io.Discard); err != nil {
+		if err := child.apiClient().Export(ctx, "order_line", client.Export{Format: export.format}, io.Discard); err != nil {
 			return err
 		}
 		took := time.Since(began)
