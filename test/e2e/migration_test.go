@@ -27,13 +27,14 @@ type migrationNode struct {
 	ctx context.Context
 }
 
-func newMigrationNode(t *testing.T) *migrationNode {
-	n := newCLINode(t)
-	cl, err := n.Client()
+func newMigrationNode(t *testing.T) *migrationNode { return migrationNodeOf(t, newCLINode(t).Process) }
+
+func migrationNodeOf(t *testing.T, p *Process) *migrationNode {
+	cl, err := p.Client()
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	return &migrationNode{n, cl, ctx}
+	return &migrationNode{&cliNode{p, t}, cl, ctx}
 }
 
 func smallExport(v *vendorexport.Vendor) vendorexport.Export {
@@ -106,19 +107,19 @@ func (n *migrationNode) watchAutomation() (check func()) {
 		_, err := n.api.Company().SetMailServer(n.ctx, api.MailServerInput{MailServer: server})
 		return err == nil, err
 	}))
-	triggers := []string{"created", "updated"}
-	for _, trigger := range triggers {
-		source := api.WorkflowSource{YAML: "{name: " + trigger + ", entity: contact, trigger: {type: " + trigger +
-			"}, steps: [{type: create, entity: activity, set: {subject: Welcome}}]}"}
+	triggers := map[string]string{"created": "{type: created}", "changed": "{type: changed, fields: [has_opted_out_of_email]}"}
+	for name, trigger := range triggers {
+		source := api.WorkflowSource{YAML: "{name: " + name + ", entity: contact, trigger: " + trigger +
+			", steps: [{type: create, entity: activity, set: {subject: Welcome}}]}"}
 		_, err := n.api.Workflows().Save(n.ctx, api.WorkflowSave{WorkflowSource: source})
 		must(t, err)
 	}
 	return func() {
 		contact, err := n.api.Create(n.ctx, "contact", api.Fields{"last_name": "Control"}, 0)
 		must(t, err)
-		_, err = n.api.Patch(n.ctx, "contact", contact.Item.ID, contact.Item.ETag, api.Fields{"title": "Buyer"}, 0)
+		_, err = n.api.Patch(n.ctx, "contact", contact.Item.ID, contact.Item.ETag, api.Fields{"has_opted_out_of_email": true}, 0)
 		must(t, err)
-		for _, name := range triggers {
+		for name := range triggers {
 			var runs api.WorkflowRunList
 			must(t, Await(n.ctx, "a workflow run", func() (bool, error) {
 				runs, err = n.api.WorkflowRuns().List(n.ctx, name, "", "")
@@ -168,41 +169,58 @@ func TestMigration_EachVendor(t *testing.T) {
 	}
 }
 
-func TestMigration_ResumesAfterKills(t *testing.T) {
-	n := newMigrationNode(t)
+// startLargeImport starts the import of 20,000 rows.
+func (n *migrationNode) startLargeImport() vendorexport.Export {
 	x := vendorexport.Export{Vendor: vendorexport.Salesforce, Seed: 2, Accounts: 1000}
-	cmd := n.command(n.ctx, n.importArgs(writeExport(t, x), x.Vendor)...)
-	must(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // it fails if it notices a kill
+	cmd := n.command(n.ctx, n.importArgs(writeExport(n.t, x), x.Vendor)...)
+	must(n.t, cmd.Start())
+	n.t.Cleanup(func() { _ = cmd.Wait() }) // it fails if it notices a kill
+	return x
+}
 
-	var job api.Job
-	readJob := func() error {
+// killAtFirst kills the node as soon as it has a record of an entity.
+func (n *migrationNode) killAtFirst(entity string) {
+	must(n.t, Await(n.ctx, "the first "+entity, func() (bool, error) {
+		page, _, err := n.api.Page(n.ctx, entity, client.Query{Limit: 1})
+		return len(page.Items) > 0, err
+	}))
+	n.checkEmpty("file") // otherwise the kill would come too late
+	must(n.t, n.Kill())
+}
+
+// awaitImport waits for the only job, which must succeed.
+func (n *migrationNode) awaitImport() (job api.Job) {
+	must(n.t, awaitEvery(n.ctx, 200*time.Millisecond, "the end of the import", func() (bool, error) {
 		jobs, err := n.api.Jobs(n.ctx)
-		if len(jobs) > 0 {
-			job, err = n.api.Job(n.ctx, jobs[0].ID, 0)
+		if len(jobs) == 0 {
+			return false, err
 		}
-		return err
-	}
-	for _, entity := range []string{"account", "opportunity"} {
-		must(t, Await(n.ctx, "the first "+entity, func() (bool, error) {
-			page, _, err := n.api.Page(n.ctx, entity, client.Query{Limit: 1})
-			return len(page.Items) > 0, err
-		}))
-		must(t, n.Kill())
-		must(t, n.Start())
-		must(t, n.AwaitReady(n.ctx))
-		if must(t, readJob()); !job.State.Unfinished() {
-			t.Fatalf("after a kill at the first %s, the job is %s: %v", entity, job.State, job.Error.Err())
-		}
-	}
-	must(t, Await(n.ctx, "the end of the import", func() (bool, error) {
-		err := readJob()
+		job, err = n.api.Job(n.ctx, jobs[0].ID, 0)
 		return err == nil && !job.State.Unfinished(), err
 	}))
-	if job.State != api.JobDone || job.Counts.Failed > 0 {
-		t.Fatalf("the job is %s with %+v: %v %+v", job.State, job.Counts, job.Error.Err(), job.Failures)
+	if job.State != api.JobDone || job.Counts.Created != job.Counts.Rows() {
+		n.t.Fatalf("the job is %s with %+v: %v %+v", job.State, job.Counts, job.Error.Err(), job.Failures)
 	}
-	n.checkImport(x, job)
+	return job
+}
+
+func TestMigration_ResumesAfterKills(t *testing.T) {
+	n := newMigrationNode(t)
+	x := n.startLargeImport()
+	for _, entity := range []string{"account", "opportunity"} {
+		n.killAtFirst(entity)
+		must(t, n.Start())
+		must(t, n.AwaitReady(n.ctx))
+	}
+	n.checkImport(x, n.awaitImport())
+}
+
+func TestMigration_AnotherMasterTakesOver(t *testing.T) {
+	c := startCluster(t.Context(), t, t.TempDir(), 3, nil)
+	first, second := migrationNodeOf(t, c.Masters[0]), migrationNodeOf(t, c.Masters[1])
+	x := first.startLargeImport()
+	first.killAtFirst("opportunity")
+	second.checkImport(x, second.awaitImport())
 }
 
 // alteredExport writes a Salesforce export without the entries whose names start with omit, and with an entry named
