@@ -32,6 +32,7 @@ type ReferenceColumn struct {
 // A ReferenceJoin says how many of the records that the caller may read on this node have a row in a reference table.
 type ReferenceJoin struct {
 	crm.Join
+	Basis
 	Records   int      `json:"records"`
 	Matched   int      `json:"matched"`
 	Empty     int      `json:"empty"`     // records without a value in the field

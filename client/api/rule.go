@@ -15,6 +15,7 @@ type TestRuleRequest struct {
 
 // A TestRuleResult says how a rule would affect the records at this node.
 type TestRuleResult struct {
+	Basis
 	Checked    int           `json:"checked"`    // number of records checked
 	Violations int           `json:"violations"` // records that violate the rule or would get a different value
 	Examples   []RuleExample `json:"examples"`   // the first of those records
