@@ -149,8 +149,14 @@ func TestImport_AgainAfterUndo(t *testing.T) {
 			for i := len(done) - 1; i >= 0; i-- {
 				n.wantUndo(t, done[i], api.ImportUndoResult{Deleted: files[i].created + files[i].linked})
 			}
-			master.wantColumn(t, "account", "", "name")
+			master.wantColumn(t, "account", "", "name", "Acme")
 		}
+
+		// The second row adds an entry to the stage history, which must not keep the deal.
+		deal := master.wantImport(t, api.ImportSpec{Entity: "opportunity"}, "external_id,name,stage\nD,Deal,Prospecting\nD,Deal,Qualification\n",
+			api.JobCounts{Created: 1, Updated: 1})
+		master.wantUndo(t, deal, api.ImportUndoResult{Deleted: 1, Restored: 1})
+		master.wantColumn(t, "stage_change", "", "to_stage")
 
 		// A user's deletion is not an undo.
 		id := master.importedRecord(t, "account", "A").ID.String()
@@ -212,7 +218,7 @@ func TestImport_MigrationStartsNothing(t *testing.T) {
 		w.applyWorkflow(t, fmt.Sprintf("{name: %s, entity: activity, trigger: {%s}, steps: [{type: wait, duration: 9d}]}", name, trigger))
 	}
 	past := time.Now().AddDate(0, 0, -3).Format(time.DateOnly)
-	rows := fmt.Sprintf("external_id,subject,kind,owner,due_date,remind_at,Modified On\nKEY,KEY,task,%s,%s,%[2]s 09:00,%[2]s\n", user, past)
+	rows := fmt.Sprintf("external_id,subject,kind,owner,due_date,remind_at,at,Modified On\nKEY,KEY,task,%s,%s,%[2]s 09:00,%[2]s,%[2]s\n", user, past)
 	w.wantImport(t, api.ImportSpec{Entity: "activity"}, strings.ReplaceAll(rows, "KEY", "Migrated"), api.JobCounts{Created: 1})
 	notifications := func() int {
 		var out api.Items[api.Notification]

@@ -88,7 +88,7 @@ func (j *Jobs) planOf(ctx context.Context, entry *jobEntry) (*importPlan, error)
 	if entry.plan != nil {
 		return entry.plan, nil
 	}
-	plan, err := j.plan(ctx, entry.ID, entry.Actor, entry.Spec, entry.Plan)
+	plan, err := j.plan(ctx, entry.ID, entry.Actor, entry.Spec, cmp.Or(entry.Plan, &api.ImportPlan{}))
 	if err != nil {
 		return nil, err
 	}

@@ -165,5 +165,10 @@ func TestImport_RefusedRowCreatesNoLink(t *testing.T) {
 	if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Deleted: 4}) {
 		t.Errorf("undo: got %+v, skipped %+v, want 4 deleted", *got.Undo, got.Skipped)
 	}
+	if got := waitForJob(t, j, startImport(t, j, header+"Aas,Alone,Group,\n", spec)).Counts; got != (api.JobCounts{Created: 1, Linked: 1}) {
+		t.Errorf("after the undo: got %+v, want a row and its linked record", got)
+	}
+	alone := node.accounts()["Alone"]
+	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpDelete, Entity: alone.Entity, Record: alone.ID}}})
 	wantFailures(t, j, waitForJob(t, j, startImport(t, j, header+"Moe,Alone,Group,\n", spec)).ID, map[int]string{2: "column 2 (firm): the account was deleted"})
 }

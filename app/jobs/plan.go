@@ -32,8 +32,8 @@ func (j *Jobs) Plan(ctx context.Context, id int, actor string, spec api.ImportSp
 	return plan.Plan, nil
 }
 
-// plan reads a job's upload, and checks that the actor may import it. started is the plan with which an archive's
-// import was started, if any.
+// plan reads a job's upload, and checks that the actor may import it. started is the plan with which the
+// import was started, if it was; that of a single file is empty.
 func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSpec, started *api.ImportPlan) (*importPlan, error) {
 	node := j.nodeFor(actor).inZone(spec.DefaultZone)
 	if spec.Entity != "" {
@@ -41,7 +41,9 @@ func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSp
 		if err != nil {
 			return nil, err
 		}
-		_, err = node.Read(ctx, app.Local, file.CheckPermission)
+		if started == nil { // a run checks each batch, and gives unconfirmed rows their outcome even without permission
+			_, err = node.Read(ctx, app.Local, file.CheckPermission)
+		}
 		return &importPlan{file.Import(), file, func() {}}, err
 	}
 	upload, err := j.findUpload(id)
