@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -176,8 +178,8 @@ func (s *csvReader) readHeader() error {
 	return err
 }
 
-// parseHeader returns the column names in a header row. An unnamed column is called "column N", and
-// duplicate names are an error.
+// parseHeader returns the column names in a header row. An unnamed column is called "column N". Duplicate names
+// are an error, except in a known export, where the later ones get a number.
 func parseHeader(name string, row fileRow) (header []string, err error) {
 	if row.malformed != "" {
 		return nil, csvError(name, row.line, 1, "in the header, %s", row.malformed)
@@ -192,10 +194,11 @@ func parseHeader(name string, row fileRow) (header []string, err error) {
 		if c == "" {
 			c = fmt.Sprintf("column %d", i+1)
 		}
-		for j, other := range header {
-			if other == c {
-				return nil, csvError(name, row.line, i+1, "columns %d and %d are both named %q; rename one", j+1, i+1, c)
-			}
+		if j := slices.Index(header, c); j >= 0 && preset.Detect(row.cells) == nil {
+			return nil, csvError(name, row.line, i+1, "columns %d and %d are both named %q; rename one", j+1, i+1, c)
+		}
+		for slices.Contains(header, c) {
+			c += fmt.Sprintf(" (column %d)", i+1)
 		}
 		header = append(header, c)
 	}

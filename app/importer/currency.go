@@ -19,10 +19,24 @@ var currencySymbols = map[string]string{
 	"us$": "USD", "$us": "USD", "ca$": "CAD", "$ca": "CAD", "a$": "AUD", "au$": "AUD", "nz$": "NZD", "mx$": "MXN", "s$": "SGD",
 	"hk$": "HKD", "nt$": "TWD", "r$": "BRL", "e£": "EGP", "jp¥": "JPY", "cn¥": "CNY", "nkr": "NOK", "skr": "SEK", "dkr": "DKK",
 	"euro": "EUR", "usdollar": "USD", "canadiandollar": "CAD", "australiandollar": "AUD", "poundsterling": "GBP", "swissfranc": "CHF",
+	"britishpound": "GBP", "newzealanddollar": "NZD", "singaporedollar": "SGD", "hongkongdollar": "HKD", "japaneseyen": "JPY",
+	"swedishkrona": "SEK", "norwegiankrone": "NOK", "danishkrone": "DKK", "polishzloty": "PLN", "czechkoruna": "CZK",
+	"indianrupee": "INR", "mexicanpeso": "MXN", "brazilianreal": "BRL", "southafricanrand": "ZAR", "chineseyuan": "CNY",
 }
 
 func currenciesOf(symbol string) []string {
 	return strings.Fields(currencySymbols[strings.TrimSuffix(strings.ToLower(symbol), ".")])
+}
+
+// currencyCode returns the code for the name or symbol of one currency, and any other text unchanged.
+func currencyCode(s string) string {
+	if isCurrencyCode(s) {
+		return s
+	}
+	if codes := currenciesOf(strings.ReplaceAll(s, " ", "")); len(codes) == 1 {
+		return codes[0]
+	}
+	return s
 }
 
 func isCurrencyCode(s string) bool {
@@ -88,19 +102,19 @@ func (m *mapping) acceptsAmountCurrency(name string) bool {
 		slices.ContainsFunc(m.entity.Fields, func(f *crm.Field) bool { return f.Money })
 }
 
-// currencyColumn returns the index of the column that gives the currency of a row's amounts, or -1.
-func (m *mapping) currencyColumn() int {
+// currencyTarget returns the target that gives the currency of a row's amounts, or nil.
+func (m *mapping) currencyTarget() *target {
 	for _, t := range m.targets {
 		if t.field.Name == amountCurrency.Name {
-			return t.column
+			return &t
 		}
 	}
 	for _, lm := range m.links {
-		if i := lm.mapping.currencyColumn(); i >= 0 {
-			return i
+		if t := lm.mapping.currencyTarget(); t != nil {
+			return t
 		}
 	}
-	return -1
+	return nil
 }
 
 // constantCurrency returns the currency that --set gives every row, or "".

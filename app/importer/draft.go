@@ -38,11 +38,12 @@ type addressPart struct {
 // by id.
 type linkRef struct {
 	*linkMapping
-	text      string // the cell
-	value     crm.Value
-	column    int
-	optional  bool
-	createErr *rowError // why the missing target cannot be created from this row; nil if it can
+	text        string // the cell
+	value       crm.Value
+	column      int
+	optional    bool
+	polymorphic bool
+	createErr   *rowError // why the missing target cannot be created from this row; nil if it can
 }
 
 // A rowError says why a row cannot be imported.
@@ -92,7 +93,7 @@ func (m *mapping) rowError(row fileRow, column int, err error) *rowError {
 // cell returns a cell's trimmed text with value mappings applied. NULL is treated as empty.
 func (m *mapping) cell(row fileRow, i int) string {
 	s := strings.TrimSpace(row.cells[i])
-	if s == "NULL" {
+	if s == "NULL" || m.preset != nil && s == m.preset.Preset.EmptyID {
 		s = ""
 	}
 	if replacements := m.cellReplacements[i]; replacements != nil {
@@ -128,8 +129,19 @@ func (m *mapping) parseValues(row fileRow, opts cellOptions) (*draft, *rowError)
 	d := &draft{row: row, values: make(map[*crm.Field]crm.Value, len(m.targets)+len(m.constants))}
 	var rowErr *rowError // collect all errors, so that the user can fix the row in one go
 	for _, t := range m.targets {
-		if err := d.put(t, m.textFor(row, t), opts.forCell(m, row, t.column)); err != nil {
-			if cellErr := m.targetError(row, t, err); !m.tryDropValue(d, t.optional, cellErr) {
+		cellOpts := opts.forCell(m, row, t.column)
+		if t.rule > 0 {
+			v := row.values[t.rule-1]
+			if !v.record.IsZero() {
+				d.values[t.field] = crm.LinkValue(v.record)
+				continue
+			}
+			if v.column >= 0 {
+				t.column, t.joined, cellOpts.typed = v.column, nil, row.isTyped(v.column)
+			}
+		}
+		if err := d.put(t, m.textFor(row, t), cellOpts); err != nil {
+			if cellErr := m.targetError(row, t, err); !m.tryDropValue(d, t.optional || t.lenient, cellErr) {
 				rowErr = rowErr.join(cellErr)
 			}
 		}
@@ -170,6 +182,11 @@ func (d *draft) put(t target, text string, opts cellOptions) error {
 	}
 	switch {
 	case t.field.Kind == crm.Address:
+		if t.lenient {
+			if _, err := t.field.ParseText(text); err != nil {
+				return err
+			}
+		}
 		if d.address == nil {
 			d.address = map[*crm.Field][]addressPart{}
 		}
@@ -208,15 +225,18 @@ func (d *draft) put(t target, text string, opts cellOptions) error {
 
 // putLink queues a link for lookup. A record id needs no lookup.
 func (d *draft) putLink(t target, text string) error {
-	if id, err := crm.ParseRecordID(text); err == nil {
-		d.values[t.field] = crm.LinkValue(id)
-		return nil
+	if !t.foreignKey {
+		if id, err := crm.ParseRecordID(text); err == nil {
+			d.values[t.field] = crm.LinkValue(id)
+			return nil
+		}
 	}
 	v, err := t.link.lookupField.ParseText(text)
 	if err != nil {
 		return err
 	}
-	d.links = append(d.links, linkRef{linkMapping: t.link, text: text, value: v, column: t.column, optional: t.optional})
+	d.links = append(d.links, linkRef{linkMapping: t.link, text: text, value: v, column: t.column,
+		optional: t.optional || t.lenient, polymorphic: t.polymorphic})
 	return nil
 }
 

@@ -80,7 +80,7 @@ func (r readings) overriddenBy(other readings) readings {
 type fileFormats struct {
 	columns        []readings // by column index
 	currency       string     // for amounts without one, and for symbols that several currencies share
-	currencyColumn int        // overrides currency for its row; -1 if there is none
+	currencyTarget *target    // overrides currency for its row; nil if there is none
 	zone           *time.Location
 	today          time.Time // midnight UTC of the current date in zone
 	decoded        bool      // the file was converted from an encoding other than UTF-8
@@ -117,8 +117,8 @@ func (o cellOptions) forConstant(m *mapping, row fileRow) cellOptions {
 }
 
 func (o cellOptions) forRow(m *mapping, row fileRow) cellOptions {
-	if o.currencyColumn >= 0 {
-		o.rowCurrency = m.cell(row, o.currencyColumn)
+	if o.currencyTarget != nil {
+		o.rowCurrency = m.textFor(row, *o.currencyTarget)
 	}
 	return o
 }

@@ -88,7 +88,7 @@ func (h *hierarchy) parentValue(row fileRow, l selfLink) crm.Value {
 	if text == "" {
 		return crm.Value{}
 	}
-	if _, err := crm.ParseRecordID(text); (err == nil) != (l.lookupField.ID == crm.FieldIDField) {
+	if _, err := crm.ParseRecordID(text); (err == nil && !l.foreignKey) != (l.lookupField.ID == crm.FieldIDField) {
 		return crm.Value{}
 	}
 	return hierarchyValue(l.lookupField, text)

@@ -42,6 +42,9 @@ func (t target) checkJoinable() error {
 // textFor returns the text that a row has for a target: its cell, or the nonempty cells of its joined columns.
 // Street lines are joined as lines, the elements of a set as a list, and anything else with spaces.
 func (m *mapping) textFor(row fileRow, t target) string {
+	if t.rule > 0 {
+		return row.values[t.rule-1].text
+	}
 	if len(t.joined) == 0 {
 		return m.cell(row, t.column)
 	}

@@ -181,11 +181,17 @@ func inputs(changes []change) []crm.Input {
 // fillLinks sets the draft's link fields to the ids of their targets. It returns an error if a link cannot
 // be resolved and cannot be dropped.
 func (r *runner) fillLinks(d *draft, existing *existingRecord) *rowError {
+	r.choosePolymorphic(d)
 	for _, l := range d.links {
 		if r.keepsLink(d, l, existing) {
 			continue
 		}
 		linkTarget, err := r.linkValue(l, existing.value(l.field))
+		if err == nil && l.optional && existing != nil && !l.field.AllowCycles && !linkTarget.Equal(existing.value(l.field)) {
+			if cycle := r.hierarchy.explain(l, d.row.line); crm.CodeOf(cycle) == crm.CodeInvalid {
+				err = cycle // as in the first import; the node would refuse the whole row
+			}
+		}
 		if err == nil {
 			if !linksWithinMerge(d, l, existing, linkTarget.Link()) {
 				d.values[l.field] = linkTarget

@@ -21,6 +21,23 @@ type target struct {
 	link          *linkMapping        // for a link that is not given by record id
 	lastWordField *crm.Field          // for a full name that is split: the field that gets the last word
 	optional      bool                // an empty or invalid cell leaves the field unchanged
+
+	// For another system's export:
+	rule        int  // 1 + the index of its value in fileRow.values; 0 if the value is the cell
+	lenient     bool // an invalid value leaves the field unchanged, but an empty one clears it
+	foreignKey  bool // the value is never the ID of a record here, even if it is a UUID
+	polymorphic bool // a link whose column also feeds links to other entities
+}
+
+// path returns the field path of a target that is not a link.
+func (t target) path() string {
+	switch {
+	case t.lastWordField != nil:
+		return t.field.Name + "+" + t.lastWordField.Name
+	case t.field.Kind == crm.Address:
+		return t.field.Name + "." + string(t.part)
+	}
+	return t.field.Name
 }
 
 // A mapping maps the columns of a file to fields.
@@ -33,7 +50,6 @@ type mapping struct {
 	unmapped         []string // columns without a field
 	ignored          map[int]bool
 	cellReplacements map[int]map[string]string // column → replacementKey of a cell → replacement
-	stageWarnings    []string                  // see replaceVendorStages
 	identifiers      map[int]*crm.Field        // column → the identifier field that it maps to
 	constants        []constant
 	key              *crm.Field // nil: rows have no key
@@ -44,7 +60,7 @@ type mapping struct {
 	links            []*linkMapping
 	pathPrefix       string         // in a link's nested mapping, the path of that link with a trailing dot; otherwise ""
 	matchedBy        map[int]string // column → how it was matched; see api.ImportColumn
-	preset           *preset        // for the system that exported the file; nil if unknown
+	preset           *translator    // for the system that exported the file; nil if unknown
 }
 
 // A constant is a value that every row gets.
@@ -64,16 +80,20 @@ func isGenerated(header []string, h string) bool {
 }
 
 // newMapping maps the header to the entity's fields. The spec takes precedence over the names, labels and
-// aliases in the schema.
-func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.ImportSpec) (*mapping, error) {
+// aliases in the schema. planned is nil unless the file is part of an archive.
+func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.ImportSpec, planned *translator) (*mapping, error) {
 	m := &mapping{schema: schema, entity: e, header: t.header, isVObject: t.vobjectStats != nil, ignored: map[int]bool{}, cellReplacements: map[int]map[string]string{}, identifiers: map[int]*crm.Field{}, matchedBy: map[int]string{}, createLinks: spec.CreateLinks}
 	for _, step := range []func(api.ImportSpec) error{m.checkCreateLinks, m.addExplicitMappings, m.addConstants, m.addKeyColumns, m.addSkips} {
 		if err := step(spec); err != nil {
 			return nil, err
 		}
 	}
-	if m.preset = presetOf(m.header); m.preset != nil {
-		if err := m.addPreset(m.preset); err != nil {
+	if m.preset = planned; planned == nil {
+		m.preset = m.detectPreset(t.name)
+	}
+	if m.preset != nil {
+		spec.IgnoreUnmapped = true
+		if err := m.addPreset(); err != nil {
 			return nil, err
 		}
 	}
@@ -91,7 +111,7 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 	if err := m.addCellReplacements(spec); err != nil {
 		return nil, err
 	}
-	m.replaceVendorStages()
+	m.markLenient()
 	if err := m.checkDistinctTargets(); err != nil {
 		return nil, err
 	}
@@ -100,7 +120,7 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 	}
 	m.addFallbacks()
 	m.addCompanyDetails()
-	if len(m.unmapped) > 0 && !spec.IgnoreUnmapped && !m.isVObject && m.preset == nil {
+	if len(m.unmapped) > 0 && !spec.IgnoreUnmapped && !m.isVObject {
 		return nil, m.unmappedError()
 	}
 	if m.key == nil && spec.Mode == api.ImportUpdate {

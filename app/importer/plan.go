@@ -30,6 +30,7 @@ type Plan struct {
 	site          string
 	cellOpts      cellOptions
 	vobjectStats  *vobjectStats
+	planned       *translator // nil unless the file is part of an archive
 	mapping       *mapping
 	mappedColumns []int // indexes of the mapped columns
 
@@ -47,6 +48,10 @@ func (p *Plan) EncryptedField() string { return p.mapping.encryptedField() }
 // the schema. If the file cannot be parsed or has an unmapped column, the error says what to do. site is
 // the importing site.
 func Analyze(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schema, site string) (*Plan, error) {
+	return analyzePlanned(ctx, f, spec, schema, site, nil)
+}
+
+func analyzePlanned(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schema, site string, tr *translator) (*Plan, error) {
 	if err := spec.Validate(); err != nil {
 		return nil, err
 	}
@@ -54,10 +59,10 @@ func Analyze(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schem
 	if e == nil {
 		return nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: spec.Entity, Message: "no such entity"}
 	}
-	p := &Plan{file: f, spec: spec, site: site}
+	p := &Plan{file: f, spec: spec, site: site, planned: tr}
 	err := p.analyze(ctx, schema, e)
 	if _, badEncoding := errors.AsType[*encodingError](err); badEncoding && spec.Encoding == "" {
-		p = &Plan{file: f, spec: spec, site: site}
+		p = &Plan{file: f, spec: spec, site: site, planned: tr}
 		p.spec.Encoding = fallbackEncoding
 		p.Warnings = []string{"the file is not UTF-8, and is read as " + fallbackEncoding + "; pass --encoding to override"}
 		err = p.analyze(ctx, schema, e)
@@ -80,9 +85,10 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 	var prof *profiler
 	var table *fileTable
 	result, err := analyzeFile(ctx, p.file.Name, e.Name, f, p.fileOptions(), func(t *fileTable) (err error) {
-		if p.mapping, err = newMapping(schema, e, t, p.spec); err != nil {
+		if p.mapping, err = newMapping(schema, e, t, p.spec, p.planned); err != nil {
 			return err
 		}
+		p.mapping.translate(t)
 		table, prof, p.Delimiter = t, newProfiler(p.mapping, p.file.UploadedAt), string(t.comma)
 		p.hierarchy, p.stats = newHierarchy(p.mapping), newRowStats(p.mapping)
 		return nil
@@ -105,7 +111,7 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 	}
 	p.stats.finish()
 	p.fillProfile(result, prof)
-	p.cellOpts, err = prof.settle(p.spec, &p.FileProfile)
+	p.cellOpts, err = prof.settle(p.mapping.withPresetFormats(p.spec), &p.FileProfile)
 	return err
 }
 
@@ -114,7 +120,10 @@ func (p *Plan) fillProfile(result analysis, prof *profiler) {
 	p.Warnings = append(p.Warnings, p.mapping.presetWarnings()...)
 	p.Rows, p.SHA256, p.Encoding, p.evidence = result.rows, result.hash, p.spec.Encoding, prof.evidence
 	if p.mapping.preset != nil {
-		p.SourceSystem = p.mapping.preset.system
+		p.SourceSystem = p.mapping.preset.Preset.Name
+		for _, i := range p.mapping.preset.SkipColumns() {
+			p.markUsed(p.mapping.header[i])
+		}
 	}
 	if p.mapping.key != nil {
 		p.Key = p.mapping.key.Name
@@ -136,18 +145,12 @@ func (p *Plan) fillProfile(result analysis, prof *profiler) {
 // eachColumn yields each mapped column and its field path.
 func (m *mapping) eachColumn(yield func(i int, path string)) {
 	for _, t := range m.targets {
-		path := m.pathPrefix + t.field.Name
-		switch {
-		case t.link != nil && t.link.fallback == nil:
+		if t.link != nil && t.link.fallback == nil {
 			t.link.mapping.eachColumn(yield)
 			continue
-		case t.lastWordField != nil:
-			path += "+" + t.lastWordField.Name
-		case t.field.Kind == crm.Address:
-			path += "." + string(t.part)
 		}
 		for _, i := range t.columns() {
-			yield(i, path)
+			yield(i, m.pathPrefix+t.path())
 		}
 	}
 	for _, link := range m.links {
@@ -172,6 +175,7 @@ func (p *Plan) open(ctx context.Context) (*fileTable, func() error, error) {
 	}
 	t.restoreFormats()
 	t.applyFixes(p.file.Fixes)
+	p.mapping.translate(t)
 	return t, func() error { return errors.Join(t.release(), f.Close()) }, nil
 }
 

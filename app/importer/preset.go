@@ -1,139 +1,311 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app/importer/preset"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A preset is a column mapping for another system's export files. It covers the columns that match no field
-// name, label or alias. Columns that remain unmapped are ignored with a warning.
-type preset struct {
-	system           string
-	signatureHeaders []string // headers that identify the system; all must be present, case-sensitively
-	columns          []presetColumn
-	stages           []vendorStage
-	pipeline         string // the name of its default pipeline
+// A translator computes the values of a row of another system's export. It is not modified once the mapping is complete.
+type translator struct {
+	*preset.Binding
+
+	// These come from the plan of an archive, and are zero for a single file.
+	planned    bool
+	owners     map[string]crm.RecordID // by the text that names them
+	stages     map[stageKey]stageChoice
+	unbalanced func(opportunity string) bool
 }
 
-// A presetColumn maps one column. Order matters: if two columns identify the same link target, the first
-// wins.
-type presetColumn struct {
-	entity string // "" matches any entity
-	header string
-	path   string // "" ignores the column; ADDRESS is the entity's first address field
+// A ruleValue is the result of a preset's rule for one row.
+type ruleValue struct {
+	text   string
+	column int          // that the text came from, or -1
+	record crm.RecordID // the target of a link that needs no lookup
 }
 
-// presets are tried in order, and the first match wins.
-var presets = []preset{
-	{
-		system: "Dynamics 365", signatureHeaders: []string{"(Do Not Modify) Row Checksum"},
-		columns: []presetColumn{
-			{"account", "(Do Not Modify) Account", "external_id"}, {"contact", "(Do Not Modify) Contact", "external_id"}, {"lead", "(Do Not Modify) Lead", "external_id"},
-			{"opportunity", "(Do Not Modify) Opportunity", "external_id"}, {"case", "(Do Not Modify) Case", "external_id"}, {"product", "(Do Not Modify) Product", "external_id"},
-			{"contact", "Full Name", "first_name+last_name"}, {"lead", "Name", "first_name+last_name"}, {"lead", "Topic", "description"},
-			{"contact", "Company Name", "account.name?"}, {"opportunity", "Potential Customer", "account.name?"}, {"opportunity", "Account", "account.name?"},
-			{"opportunity", "Contact", ""}, {"opportunity", "Topic", "name"}, {"opportunity", "Est. Close Date", "close_date"}, {"opportunity", "Est. Revenue", "amount"},
-			{"opportunity", "Rating", ""}, {"account", "Primary Contact", ""}, {"account", "Parent Account", "parent.name?"},
-			{"", "Owner", "owner?"}, {"", "Status", ""}, {"", "Status Reason", ""},
-			{"", "Address 1: Street 1", "ADDRESS.street"}, {"", "Address 1: Street 2", "ADDRESS.street"}, {"", "Address 1: City", "ADDRESS.city"},
-			{"", "Address 1: State/Province", "ADDRESS.state"}, {"", "Address 1: ZIP/Postal Code", "ADDRESS.postal_code"}, {"", "Address 1: Country/Region", "ADDRESS.country"},
-		},
-	},
-	{
-		system: "Zoho CRM", signatureHeaders: []string{"Record Id"},
-		columns: []presetColumn{
-			{"", "Record Id", "external_id"},
-			{"", "Account Name.id", "account.external_id?"}, {"", "Parent Account.id", "parent.external_id?"}, {"", "Contact Name.id", "contact.external_id?"},
-			{"contact", "Account Name", "account.name?"}, {"opportunity", "Account Name", "account.name?"}, {"account", "Parent Account", "parent.name?"}, {"opportunity", "Contact Name", ""},
-			{"opportunity", "Closing Date", "close_date"}, {"contact", "Full Name", ""}, {"lead", "Full Name", ""}, {"", "Tag", "tags"}, {"lead", "Lead Status", ""},
-			{"", "Account Owner", "owner?"}, {"", "Contact Owner", "owner?"}, {"", "Lead Owner", "owner?"}, {"", "Deal Owner", "owner?"}, {"", "Owner", "owner?"},
-			{"", "Billing Code", "billing_address.postal_code"}, {"", "Shipping Code", "shipping_address.postal_code"},
-		},
-		stages: zohoStages,
-	},
-	{
-		system: "HubSpot", signatureHeaders: []string{"Record ID"},
-		columns: []presetColumn{
-			{"", "Record ID", "external_id"},
-			{"", "Associated Company IDs (Primary)", "account.external_id?"}, {"", "Associated Company IDs", "account.external_id?"},
-			{"", "Associated Company (Primary)", "account.name?"}, {"", "Associated Company", "account.name?"}, {"contact", "Company Name", "account.name?"},
-			{"", "Associated Contact IDs", "contact.external_id?"}, {"", "Associated Contact", ""},
-			{"", "Contact owner", "owner?"}, {"", "Company owner", "owner?"}, {"", "Deal owner", "owner?"}, {"", "Lead Status", ""},
-		},
-		stages: hubSpotStages, pipeline: "Sales Pipeline",
-	},
-	{
-		system: "Salesforce", signatureHeaders: []string{"Id", "SystemModstamp"},
-		columns: []presetColumn{
-			{"", "Id", "external_id"}, {"contact", "Name", ""}, {"lead", "Name", ""}, {"", "OwnerId", "owner?"}, {"", "MasterRecordId", ""},
-			{"", "AccountId", "account.external_id?"}, {"", "ParentId", "parent.external_id?"}, {"", "ReportsToId", "reports_to.external_id?"}, {"", "ContactId", "contact.external_id?"},
-			{"lead", "Status", ""}, {"opportunity", "Type", "type"},
-			{"stage_change", "OpportunityId", "opportunity.external_id"}, {"stage_change", "StageName", "to_stage"},
-		},
-		stages: salesforceStages,
-	},
+// Reasons for which a translator skips a row.
+const (
+	sameStageSkipReason  = "the stage did not change"
+	unbalancedSkipReason = "the lines do not add up to the amount of their opportunity"
+)
+
+// detectPreset returns the translator for a single file, or nil. It leaves out the columns that the user has mapped.
+func (m *mapping) detectPreset(file string) *translator {
+	p := preset.Detect(m.header)
+	if p == nil {
+		return nil
+	}
+	header := withoutGenerated(m.header)
+	for i := range header {
+		if m.ignored[i] || m.isMapped(i) {
+			header[i] = ""
+		}
+	}
+	b := p.Bind(p.TableFor(m.entity.Name, file, m.header), header)
+	for _, i := range matchBuiltInFields(b, m.entity) {
+		if f := customFieldFor(m.entity, b.Names[i]); f != nil && !f.Retired {
+			b.Copy(i, pathOfCustomField(f, p.IDs != "" && p.CustomSuffix != ""))
+		}
+	}
+	return &translator{Binding: b}
 }
 
-// presetOf returns the preset that matches the header, or nil.
-func presetOf(header []string) *preset {
-	for i, p := range presets {
-		if !slices.ContainsFunc(p.signatureHeaders, func(name string) bool { return !slices.Contains(header, name) }) {
-			return &presets[i]
+func withoutGenerated(header []string) []string {
+	out := slices.Clone(header)
+	for i, h := range header {
+		if isGenerated(header, h) {
+			out[i] = ""
+		}
+	}
+	return out
+}
+
+// matchBuiltInFields adds rules for the columns that are named like a field that takes free text or an opt-out. Any other
+// field needs a rule in the preset, because a company's own column, such as Territory or Score, may mean something else.
+// It returns the columns that need a custom field.
+func matchBuiltInFields(b *preset.Binding, e *crm.Entity) (others []int) {
+	m := &mapping{entity: &crm.Entity{Name: e.Name}}
+	for _, f := range e.ActiveFields() {
+		isFree := slices.Contains(detailKinds, f.Kind) || f.Kind == crm.Choice && f.Options == nil && f.Source == ""
+		if (isFree || f.Policy == crm.Strictest) && !isCustom(e, f) && !f.ReadOnly && !f.Unique && f.Lookup == "" {
+			m.entity.Fields = append(m.entity.Fields, f)
+		}
+	}
+	_ = m.entity.Finish() // a subset of valid fields is valid
+	for i, name := range b.Names {
+		if !b.NeedsField(i) {
+			continue
+		}
+		t, ok := m.matchSchemaName(name)
+		if !ok || b.IsKnown(i) || b.Copy(i, t.path()) == nil {
+			others = append(others, i)
+		}
+	}
+	return others
+}
+
+// addPreset adds a target for each rule whose field exists, and is not set by the user.
+func (m *mapping) addPreset() error {
+	b := m.preset.Only(func(*preset.Rule) bool { return true })
+	m.preset.Binding = b
+	result := b.Index("result")
+	if m.entity.Name != "opportunity" {
+		result = -1
+	} else if result >= 0 {
+		b.Reserve(b.Rules[result].Columns[0], "stage")
+	}
+	if stage := b.Index("stage"); stage >= 0 && m.preset.planned {
+		b.Reserve(b.Rules[stage].Columns[0], "pipeline")
+	}
+	for i, r := range b.Rules {
+		columns := r.Columns
+		if r.Field == "stage" && result >= 0 {
+			columns = slices.Compact(slices.Concat(columns, b.Rules[result].Columns))
+		}
+		if err := m.addRule(i, columns); err != nil {
+			return err
+		}
+	}
+	for i, h := range m.header {
+		if b.Names[i] == "" || m.isMapped(i) || !b.IsKnown(i) && !m.preset.planned {
+			continue
+		}
+		if m.ignored[i] = true; !slices.Contains(b.SkipColumns(), i) {
+			m.unmapped = append(m.unmapped, h)
 		}
 	}
 	return nil
 }
 
-// addPreset applies the preset to the columns that are not already mapped or ignored.
-func (m *mapping) addPreset(p *preset) error {
-	for _, c := range p.columns {
-		i := slices.Index(m.header, c.header)
-		if i < 0 || c.entity != "" && c.entity != m.entity.Name || m.ignored[i] || m.isMapped(i) {
-			continue
-		}
-		path := c.path
-		if rest, ok := strings.CutPrefix(path, "ADDRESS."); ok {
-			f := slices.IndexFunc(m.entity.Fields, func(f *crm.Field) bool { return f.Kind == crm.Address })
-			if path = ""; f >= 0 {
-				path = m.entity.Fields[f].Name + "." + rest
-			}
-		}
-		if path == "" {
-			m.ignored[i] = true
-			continue
-		}
-		t, err := m.parseTarget(path)
-		if err != nil { // the schema has no such field
-			continue
-		}
-		if m.hasConstant(t) || t.lastWordField != nil && (m.hasTarget(t.field) || m.hasTarget(t.lastWordField)) || t.link != nil && m.linkMappingOf(t.field) != nil && !t.link.create {
-			m.ignored[i] = true
-			continue
-		}
-		if err := m.addTarget(i, path); err != nil {
-			return err
-		}
+func (m *mapping) addRule(index int, columns []int) error {
+	r := m.preset.Rules[index]
+	t, err := m.parseTarget(r.Path)
+	if err != nil || t.field.Retired { // the caller's schema has no such field
+		return nil
+	}
+	isSet := m.hasConstant(t) || m.isTargetMapped(t) || m.linkMappingOf(t.field) != nil
+	switch {
+	case isSet, t.lastWordField != nil && m.hasTarget(t.lastWordField), t.field.Kind != crm.Address && m.hasTarget(t.field):
+		return nil
+	case columns == nil:
+		text, _ := m.preset.Value(nil, r)
+		return m.addConstants(api.ImportSpec{Set: []string{r.Path + "=" + text}})
+	}
+	if err := m.addTarget(columns[0], r.Path); err != nil {
+		return err
+	}
+	added := &m.targets[len(m.targets)-1]
+	added.rule, added.joined, added.foreignKey = index+1, columns[1:], r.IsKey()
+	if added.link != nil {
+		lookup := &added.link.mapping.targets[0]
+		lookup.rule, lookup.joined = added.rule, added.joined
+	}
+	for _, i := range columns {
 		m.matchedBy[i] = "preset"
 	}
 	return nil
+}
+
+// markLenient lets a record be imported without a value that is invalid, because other records link to it. That excludes
+// the values that identify it, and those whose absence would reopen a deal or allow a contact.
+func (m *mapping) markLenient() {
+	for i, t := range m.targets {
+		f := t.field
+		isVital := f == m.key || f.Required && f.Default == "" || f.Source != "" || f.Policy == crm.Strictest
+		m.targets[i].lenient = m.preset != nil && m.matchedBy[t.column] != "explicit" && !isVital
+		m.targets[i].polymorphic = t.rule > 0 && t.link != nil && slices.ContainsFunc(m.targets, func(o target) bool {
+			return o.link != nil && o.field != f && slices.ContainsFunc(o.columns(), func(c int) bool {
+				return slices.Contains(t.columns(), c)
+			})
+		})
+	}
 }
 
 func (m *mapping) hasTarget(f *crm.Field) bool {
 	return slices.ContainsFunc(m.targets, func(t target) bool { return t.field == f || t.lastWordField == f })
 }
 
-// presetWarnings returns a warning that names the detected source system and the ignored columns, or nil
-// if no preset matched.
+// withPresetFormats returns the spec with the formats that the source system always uses, unless the user set others.
+func (m *mapping) withPresetFormats(spec api.ImportSpec) api.ImportSpec {
+	if m.preset != nil {
+		p := m.preset.Preset
+		spec.DefaultZone, spec.Percentages = cmp.Or(p.Zone, spec.DefaultZone), cmp.Or(spec.Percentages, p.Percentages)
+	}
+	return spec
+}
+
+// presetWarnings names the detected source system and what is not kept. It returns nil if no preset matched.
 func (m *mapping) presetWarnings() []string {
 	if m.preset == nil {
 		return nil
 	}
-	text := fmt.Sprintf("the columns match an export from %s", m.preset.system)
+	text := fmt.Sprintf("the columns match an export from %s", m.preset.Preset.Name)
 	if len(m.unmapped) > 0 {
 		text += fmt.Sprintf(`; ignored because no field matches: %s (map one with --map "%s=FIELD")`, strings.Join(m.unmapped, ", "), m.unmapped[0])
 	}
-	return append([]string{text}, m.stageWarnings...)
+	var partial []string
+	for i, h := range m.header {
+		lacksField := m.preset.Table.Keep.Matches(m.preset.Names[i]) && customFieldFor(m.entity, m.preset.Names[i]) == nil
+		for _, r := range m.preset.Rules {
+			_, isDefined := preset.Definitions()[r.Field]
+			lacksField = lacksField || isDefined && m.entity.Field(r.Field) == nil && r.Columns[0] == i && !r.IsKey()
+		}
+		if lacksField && m.isMapped(i) {
+			partial = append(partial, h)
+		}
+	}
+	warnings := []string{text}
+	if partial != nil {
+		const format = "some values of %s need custom fields; to create them, import the folder that has the file"
+		warnings = append(warnings, fmt.Sprintf(format, strings.Join(partial, ", ")))
+	}
+	return append(warnings, m.stageWarnings()...)
+}
+
+// translate applies the preset, if there is one, to all rows read from now on.
+func (m *mapping) translate(t *fileTable) {
+	if m.preset == nil {
+		return
+	}
+	t.expand(m.preset.Each)
+	next := t.next
+	t.next = func() (fileRow, error) {
+		row, err := next()
+		if err == nil {
+			m.translateRow(&row)
+		}
+		return row, err
+	}
+}
+
+func (m *mapping) translateRow(row *fileRow) {
+	tr := m.preset
+	cell := func(i int) string { return m.cell(*row, i) }
+	row.values = make([]ruleValue, len(tr.Rules))
+	if row.malformed != "" {
+		return
+	}
+	for i, r := range tr.Rules {
+		v := &row.values[i]
+		switch v.text, v.column = tr.Value(cell, r); r.Field {
+		case "owner":
+			v.record = tr.owners[v.text]
+		case "currency":
+			v.text = currencyCode(v.text)
+		}
+	}
+	switch row.skipReason = tr.SkipReason(cell); {
+	case row.skipReason != "":
+	case m.entity.Name == "opportunity":
+		m.translateStage(row)
+	case m.entity.Name == "stage_change":
+		if from := tr.value(row, "from_stage").text; from != "" && from == tr.value(row, "to_stage").text {
+			row.skipReason = sameStageSkipReason
+		}
+	case tr.unbalanced != nil && tr.unbalanced(tr.value(row, "opportunity").text):
+		row.skipReason = unbalancedSkipReason
+	}
+}
+
+// value returns a row's value of a field. If there is no rule for the field, it is empty, and setting it has no effect.
+func (tr *translator) value(row *fileRow, field string) *ruleValue {
+	if i := tr.Index(field); i >= 0 {
+		return &row.values[i]
+	}
+	return &ruleValue{}
+}
+
+// expand makes the table return one row for each element of the list in a column, unless that is -1. The rows are numbered
+// as if the file had been written that way, because results are tracked by line.
+func (t *fileTable) expand(column int) {
+	if column < 0 {
+		return
+	}
+	var row fileRow
+	var elements []string
+	next, line := t.next, 1
+	t.next = func() (out fileRow, err error) {
+		for len(elements) == 0 {
+			if row, err = next(); err != nil {
+				return row, err
+			}
+			elements = preset.Elements(row.cells[column])
+		}
+		line++
+		out = row
+		out.line, out.end, out.cells = line, int64(line), slices.Clone(row.cells)
+		out.cells[column], elements = elements[0], elements[1:]
+		return out, nil
+	}
+}
+
+// choosePolymorphic keeps one of the links for a text that can refer to several entities: the one that has a target.
+func (r *runner) choosePolymorphic(d *draft) {
+	if !slices.ContainsFunc(d.links, func(l linkRef) bool { return l.polymorphic }) {
+		return
+	}
+	var kept []linkRef
+	for i, l := range d.links {
+		isAlternative := func(o linkRef) bool { return l.polymorphic && o.polymorphic && o.field != l.field && o.text == l.text }
+		isFound := func(o linkRef) bool { return isAlternative(o) && r.hasTarget(o) }
+		competes := func(o linkRef) bool { return isFound(o) && o.column == l.column }
+		switch found := r.hasTarget(l); {
+		case !found && slices.ContainsFunc(d.links, isFound):
+			d.values[l.field] = crm.Value{}
+		case !found && slices.ContainsFunc(d.links[:i], isAlternative), found && slices.ContainsFunc(d.links[:i], competes):
+			// The first alternative reports the error.
+		case found && slices.ContainsFunc(d.links, competes):
+			err := cellError(l.text, "is the name of records of several entities; link the record manually")
+			d.row.dropped = d.row.dropped.join(r.mapping.rowError(d.row, l.column, err))
+		default:
+			kept = append(kept, l)
+		}
+	}
+	d.links = kept
 }

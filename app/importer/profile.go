@@ -135,7 +135,7 @@ func (p *profiler) settle(spec api.ImportSpec, profile *api.FileProfile) (cellOp
 		return cellOptions{}, usageError(formatsColumn, "the column names an unknown time zone or currency; restore it from the file of failed rows, or delete it")
 	}
 	formats := &fileFormats{
-		columns: slices.Repeat([]readings{allReadings}, len(m.header)), currencyColumn: m.currencyColumn(),
+		columns: slices.Repeat([]readings{allReadings}, len(m.header)), currencyTarget: m.currencyTarget(),
 		currency: cmp.Or(m.constantCurrency(), spec.Currency, original.Currency),
 		zone:     zoneOf(api.ImportSpec{Zone: cmp.Or(spec.Zone, original.Zone, spec.DefaultZone)}),
 		decoded:  spec.Encoding != "" && !strings.HasPrefix(strings.ToLower(spec.Encoding), "utf"),

@@ -52,7 +52,7 @@ func (m *mapping) skipPattern(row fileRow) string {
 			return s.pattern
 		}
 	}
-	return ""
+	return row.skipReason
 }
 
 func (s skipRule) matches(cell string) bool {

@@ -21,6 +21,7 @@ import (
 
 // A fileTable presents a file as rows below a header.
 type fileTable struct {
+	name         string // set by analyzeFile
 	header       []string
 	comma        rune                    // the delimiter to use in the file of failed rows
 	next         func() (fileRow, error) // returns io.EOF after the last row
@@ -94,6 +95,9 @@ type fileRow struct {
 	typed     []bool
 	malformed string          // why the cells may not line up with the header
 	recorded  recordedFormats // nil unless the row is from a file of failed rows
+
+	values     []ruleValue // for each rule of the preset
+	skipReason string      // why the preset skips the row
 }
 
 func (r fileRow) isTyped(column int) bool { return column < len(r.typed) && r.typed[column] }
@@ -119,6 +123,7 @@ func (r fileRow) memoryBytes() (n int) {
 	for _, c := range r.cells {
 		n += len(c) + 16
 	}
+	n += 40 * len(r.values)
 	for _, e := range []*rowError{r.err, r.dropped} {
 		if e != nil {
 			n += len(e.text)
@@ -282,6 +287,7 @@ func analyzeFile(ctx context.Context, name, entity string, r io.Reader, opts fil
 		return analysis{}, err
 	}
 	defer t.release()
+	t.name = name
 	t.restoreFormats()
 	t.applyFixes(opts.fixes)
 	result := analysis{vobjectStats: t.vobjectStats}

@@ -147,12 +147,16 @@ function fieldTargets(schema: Schema, field: Field): MappingTarget[] {
   ];
 }
 
+// followsPreset reports whether the server decides how a column is used. It may then fill several fields, and share them.
+const followsPreset = (setup: ImportSettings, column: ImportColumn) =>
+  column.matched_by === "preset" && setup.columns[column.header] === undefined;
+
 // sharedPaths returns the field paths that several columns map to, with the headers of those columns.
 function sharedPaths(setup: ImportSettings, columns: ImportColumn[]): [string, string[]][] {
   const headersByPath = new Map<string, string[]>();
   for (const column of columns) {
     const path = mappedPathOf(setup, column);
-    if (path !== "" && !path.endsWith("?"))
+    if (path !== "" && !path.endsWith("?") && !followsPreset(setup, column))
       headersByPath.set(path, [...(headersByPath.get(path) ?? []), column.header]);
   }
   return [...headersByPath].filter(([, headers]) => headers.length > 1);
@@ -179,11 +183,9 @@ export const importText = (message: string) => stripCliHints(serverText(message)
 
 // unmappedRequiredFields returns the required fields that no column or constant fills.
 export function unmappedRequiredFields(entity: Entity, setup: ImportSettings, columns: ImportColumn[]): Field[] {
+  const paths = columns.flatMap((c) => (followsPreset(setup, c) ? (c.paths ?? []) : [mappedPathOf(setup, c)]));
   const mappedFields = new Set(
-    [...columns.map((c) => mappedPathOf(setup, c)), ...setup.constants.map((c) => c.path)].flatMap((p) => [
-      rootFieldOf(p),
-      p.split("+")[1] ?? "",
-    ]),
+    [...paths, ...setup.constants.map((c) => c.path)].flatMap((p) => [rootFieldOf(p), p.split("+")[1] ?? ""]),
   );
   return entity.fields.filter(
     (f) =>
