@@ -91,6 +91,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/export",
+    component: lazyPage(() => import("./pages/export/ExportPage"), "ExportPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/refusals",
     component: lazyPage(() => import("./pages/inbound/RefusalsPage"), "RefusalsPage"),
   }),

@@ -154,7 +154,7 @@ async function addTaxesAndProducts({ admin, company: { standard, reduced } }: Da
 
 async function importCustomers({ admin, company }: Day) {
   await nextStep(admin, "Import your customers");
-  await admin.upload("Choose file…", "customers.csv", "text/csv", Buffer.from(company.spreadsheet));
+  await admin.upload("Choose files…", "customers.csv", "text/csv", Buffer.from(company.spreadsheet));
   await admin.press("label/Contacts");
   const rows = admin.page.getByRole("table", { name: admin.t("Preview of the first rows") }).getByRole("row");
   await admin.sees("Tom Reed", rows.nth(2)); // named by email address

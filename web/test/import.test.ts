@@ -29,7 +29,7 @@ test("invalid cells can be fixed before an import, and the import can be undone"
   await page.getByRole("main").getByRole("button", { name: "More", exact: true }).click();
   await page.getByRole("menuitem", { name: "Import", exact: true }).click();
   await page
-    .locator("input[type=file]")
+    .locator("input[type=file][accept]")
     .setInputFiles({ name: "lamps.csv", mimeType: "text/csv", buffer: Buffer.from(file) });
   const preview = page.getByRole("table", { name: "Preview of the first rows" });
   await preview.getByText("Harbour Lamps").waitFor();
@@ -66,7 +66,7 @@ test("a first spreadsheet imports with the default settings", async ({ cluster, 
   await page.getByRole("main").getByRole("button", { name: "More", exact: true }).click();
   await page.getByRole("menuitem", { name: "Import", exact: true }).click();
   await page
-    .locator("input[type=file]")
+    .locator("input[type=file][accept]")
     .setInputFiles({ name: "people.csv", mimeType: "text/csv", buffer: Buffer.from(people) });
   await page.getByText("Account: Finch Tearoom (owner: ").first().waitFor();
   await page.getByRole("button", { name: "Validate all rows" }).click();
@@ -79,6 +79,6 @@ test("a row's error is in the user's language, and names the value", async ({ op
   const page = await open("sydney", { language: "fr" });
   await page.goto("/app/import?entity=contact");
   const buffer = Buffer.from("Nom;Propriétaire\nBlanc;Paul Inconnu\n");
-  await page.locator("input[type=file]").setInputFiles({ name: "clients.csv", mimeType: "text/csv", buffer });
+  await page.locator("input[type=file][accept]").setInputFiles({ name: "clients.csv", mimeType: "text/csv", buffer });
   await page.getByText('« Utilisateur » visible n’a le nom, l’e-mail ou la clé "Paul Inconnu"').waitFor();
 });

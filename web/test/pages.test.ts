@@ -51,6 +51,7 @@ const pages = {
 const masterPages = {
   workflows: "/app/admin/workflows",
   workflow: "/app/admin/workflows/_new?template=escalate-case",
+  export: "/app/admin/export",
   lines: "/app/admin/phone",
   forms: "/app/admin/forms",
   refusals: "/app/admin/refusals",

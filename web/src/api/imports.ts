@@ -29,6 +29,10 @@ const pollInterval = (jobs: Job[], activeInterval: number) =>
 export const totalRows = (counts: JobCounts) =>
   counts.created + counts.updated + counts.unchanged + counts.failed + counts.skipped;
 
+// rowsRead returns the number of rows in an import's files, or 0 before they are analyzed.
+export const rowsRead = (job: Job) =>
+  job.profile?.rows ?? job.reconciliation?.reduce((n, file) => n + file.read, 0) ?? 0;
+
 export const useJobs = () =>
   useQuery({
     queryKey: ["jobs"],
@@ -83,6 +87,20 @@ export const useFileAnalysis = (id: number, entity: string, encoding: string, de
       callApi("POST", `jobs/${id}/analyze`, { body: { entity, encoding, delimiter, ignore_unmapped: true }, signal }),
     enabled: enabled && entity !== "",
     staleTime: Number.POSITIVE_INFINITY,
+  });
+
+// An ImportPlan describes what importing an archive will do.
+export type ImportPlan = Api["ImportPlan"];
+
+export type ImportQuestion = Api["ImportQuestion"];
+
+// useImportPlan plans the import of an archive. That reads every file, so a plan is not refreshed while it is shown.
+export const useImportPlan = (id: number, spec: ImportSpec) =>
+  useQuery({
+    queryKey: ["jobs", id, "plan", spec],
+    queryFn: ({ signal }) => callApi("POST", `jobs/${id}/plan`, { body: spec, signal }),
+    staleTime: Number.POSITIVE_INFINITY,
+    gcTime: 0,
   });
 
 // A PreviewRow is the predicted outcome of importing one row.

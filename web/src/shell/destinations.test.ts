@@ -29,6 +29,8 @@ test.each([
   ["pipelines", "/admin/pipelines"],
   ["custom fields", "/admin/entities"],
   ["import", "/import"],
+  ["hubspot", "/import"],
+  ["export", "/admin/export"],
   ["companies", "/account"],
   ["uncontacted", "/lead"],
 ])("the first result for %s is %s", (query, to) => {

@@ -53,6 +53,7 @@ export function destinations(
     icon,
     keywords,
   });
+  const importKeywords = `${i18n.t("imports, upload, CSV")}, Salesforce, HubSpot, Pipedrive, Dynamics`;
   const listEntities = browsableEntities(entities);
   return [
     page("/", i18n.t("Home"), "home"),
@@ -72,11 +73,11 @@ export function destinations(
         ...page("/opportunity", i18n.t("Opportunity board"), "target", i18n.t("kanban, deals, pipeline")),
         board: "stage",
       })),
-    ...(canImport ? [page("/import", i18n.t("Import"), "upload", i18n.t("imports, upload, CSV"))] : []),
+    ...(canImport ? [page("/import", i18n.t("Import"), "upload", importKeywords)] : []),
     ...(privileges.length > 0 ? [page("/admin", i18n.t("Settings"), "gear", i18n.t("administration, setup"))] : []),
-    ...settingsPagesFor(privileges).map((settingsPage) =>
-      page(settingsPage.to, settingsPage.label, settingsPage.icon, settingsPage.keywords),
-    ),
+    ...settingsPagesFor(privileges)
+      .filter(({ to }) => to !== "/import")
+      .map((settingsPage) => page(settingsPage.to, settingsPage.label, settingsPage.icon, settingsPage.keywords)),
     ...listEntities.flatMap((e) =>
       presetsOf(e, userID).map((p) => ({
         ...page(`/${e.name}`, `${pluralOf(e)}: ${p.label}`, iconOf(e.name)),

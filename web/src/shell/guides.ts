@@ -139,6 +139,7 @@ export const guides = (): Guide[] => [
       i18n.t("Upload a file and select the object to import. The first row must contain column names."),
       i18n.t("Review the column mapping, then validate all rows. Nothing changes until you start the import."),
       i18n.t("Fix invalid cells inline. You can undo an import for 14 days."),
+      i18n.t("For an export from another CRM, upload all its files at once and review the plan."),
     ],
   },
   {

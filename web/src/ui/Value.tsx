@@ -98,7 +98,7 @@ export function textOf(field: Field, value: unknown): string {
 
 // formatMoney formats an amount with its currency. It passes the amount to the formatter as a string to
 // avoid floating-point rounding.
-function formatMoney(m: Money): string {
+export function formatMoney(m: Money): string {
   const decimals = m.amount.split(".")[1]?.length ?? 0;
   const digits = { ...(decimals > 2 && { minimumFractionDigits: decimals }), maximumFractionDigits: 9 };
   return numberFormat({ style: "currency", currency: m.currency, ...digits }).format(
@@ -106,7 +106,7 @@ function formatMoney(m: Money): string {
   );
 }
 
-function formatDecimal(number: string, scale = 0): string {
+export function formatDecimal(number: string, scale = 0): string {
   const digits = { minimumFractionDigits: Math.min(scale, 2), maximumFractionDigits: 9 };
   return numberFormat(digits).format(number as Intl.StringNumericLiteral);
 }

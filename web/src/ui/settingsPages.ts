@@ -193,6 +193,22 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/import",
+    group: "general",
+    icon: "upload",
+    label: i18n.t("Import"),
+    description: i18n.t("Move in from Salesforce, HubSpot, Pipedrive, Dynamics 365, or a spreadsheet"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/export",
+    group: "general",
+    icon: "download",
+    label: i18n.t("Export all data"),
+    description: i18n.t("Download records, history, settings, and files"),
+    privilege: "administer",
+  },
+  {
     to: "/admin/mailboxes",
     group: "system",
     icon: "mail",

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, CloseButton, Group, Paper, Text } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { useLocation, useNavigate } from "@tanstack/react-router";
+import { Link, useLocation, useNavigate } from "@tanstack/react-router";
 import { get } from "../../api/client";
 import { hasRecords } from "../../api/company";
 import { currentActor } from "../../api/currentUser";
@@ -71,9 +71,14 @@ export function Checklist() {
       title={i18n.t("Get started")}
       note={i18n.t("{done} of {total} done", { done: done.filter(Boolean).length, total: done.length })}
       actions={
-        <Button variant="default" size="xs" onClick={() => setHidden(true)}>
-          {i18n.t("Hide")}
-        </Button>
+        <>
+          <Button variant="default" size="xs" component={Link} to="/import">
+            {i18n.t("Move from another CRM")}
+          </Button>
+          <Button variant="default" size="xs" onClick={() => setHidden(true)}>
+            {i18n.t("Hide")}
+          </Button>
+        </>
       }
     >
       <Rows>

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Select, TextInput } from "@mantine/core";
 import type { FileProfile } from "../../api/imports";
 import type { Field } from "../../api/types";
+import { dateOrderLabels, decimalLabels } from "./labels";
 import type { ImportSettings } from "./settings";
 
 interface Props {
@@ -92,11 +93,7 @@ export function FormatOptions({ fields, profile, ...props }: Props & { fields: F
           setting="dates"
           label={i18n.t("Date format")}
           ambiguous={profile.dates_ambiguous}
-          options={{
-            dmy: i18n.t("Day, month, year: 31/12/2026"),
-            mdy: i18n.t("Month, day, year: 12/31/2026"),
-            ymd: i18n.t("Year, month, day: 2026-12-31"),
-          }}
+          options={dateOrderLabels()}
         />
       )}
       {has("instant") && (
@@ -116,7 +113,7 @@ export function FormatOptions({ fields, profile, ...props }: Props & { fields: F
           setting="decimals"
           label={i18n.t("Decimal separator")}
           ambiguous={profile.decimals_ambiguous}
-          options={{ point: i18n.t("Period: 1,265.50"), comma: i18n.t("Comma: 1.265,50") }}
+          options={decimalLabels()}
         />
       )}
       {fields.some((f) => f.kind === "decimal" && !f.money) && (

@@ -2,25 +2,21 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Badge, CloseButton, Table, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
-import { useSchema } from "../../api/hooks";
-import { deleteJob, isActive, type Job, totalRows, useJobs } from "../../api/imports";
+import { deleteJob, isActive, type Job, rowsRead, useJobs } from "../../api/imports";
 import { useUserName } from "../../api/records";
 import { numberLocale } from "../../ui/format";
-import { pluralOf } from "../../ui/labels";
 import { formatRelativeTime } from "../../ui/relativeTime";
+import { sourceName } from "./labels";
+import { useSchemaLabels } from "./parts";
 
 // ImportHistory lists this node's imports, newest first.
 export function ImportHistory() {
   const jobs = useJobs();
-  const schema = useSchema();
+  const { entityLabel } = useSchemaLabels();
   const userName = useUserName();
   const remove = useMutation({ mutationFn: deleteJob });
   if (jobs.error) return <Alert color="red">{jobs.error.message}</Alert>;
   if (!jobs.data?.length) return null;
-  const entityLabel = (name: string) => {
-    const entity = schema.data?.entities.find((e) => e.name === name);
-    return entity ? pluralOf(entity) : "";
-  };
   return (
     <section>
       <Title order={2} mb="xs">
@@ -32,7 +28,7 @@ export function ImportHistory() {
           <Table.Thead>
             <Table.Tr>
               <Table.Th>{i18n.t("File")}</Table.Th>
-              <Table.Th>{i18n.t("Object")}</Table.Th>
+              <Table.Th>{i18n.t("Content")}</Table.Th>
               <Table.Th>{i18n.t("Status")}</Table.Th>
               <Table.Th ta="end">{i18n.t("Rows")}</Table.Th>
               <Table.Th>{i18n.t("Created by")}</Table.Th>
@@ -47,13 +43,11 @@ export function ImportHistory() {
                     {job.file?.name}
                   </Anchor>
                 </Table.Th>
-                <Table.Td>{entityLabel(job.spec?.entity ?? "")}</Table.Td>
+                <Table.Td>{job.plan ? sourceName(job.plan.source_system) : entityLabel(job.spec?.entity)}</Table.Td>
                 <Table.Td>
                   <JobStatus job={job} />
                 </Table.Td>
-                <Table.Td ta="end">
-                  {(totalRows(job.counts) || job.profile?.rows || 0).toLocaleString(numberLocale())}
-                </Table.Td>
+                <Table.Td ta="end">{rowsRead(job).toLocaleString(numberLocale())}</Table.Td>
                 <Table.Td>
                   {userName(job.actor)}, {formatRelativeTime(job.created_at)}
                 </Table.Td>

@@ -14,7 +14,7 @@ export function ImportPage() {
       <Title order={1}>{i18n.t("Import")}</Title>
       <FileUpload
         onUploaded={(job) => {
-          if (entity) saveDraft(job.id, entity, emptySettings);
+          if (entity && !job.file?.archive) saveDraft(job.id, entity, emptySettings);
           navigate({ to: "/import/$id", params: { id: String(job.id) } });
         }}
       />

@@ -1,11 +1,15 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, List, Stack, Text, Title } from "@mantine/core";
+import { Alert, Anchor, Button, Group, List, Stack, Table, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { fetchBlob } from "../../api/download";
 import { deleteJob, failedRowsUrl, type Job, runJobAction, startJob, uploadImportFile } from "../../api/imports";
 import type { Entity } from "../../api/types";
 import { pluralOf } from "../../ui/labels";
+import { Panel } from "../../ui/Panel";
+import { OmittedFiles, PlannedSettings, PlanWarnings } from "./PlanDetails";
+import { ShortTable } from "./parts";
+import { AmountSums, DroppedColumns, FileCounts } from "./Reconciliation";
 import { RowCounts } from "./RowCounts";
 import { type ImportSettings, importText, saveDraft } from "./settings";
 
@@ -15,25 +19,15 @@ interface Props {
   setup: ImportSettings;
 }
 
-// ImportResult shows the outcome of an import and offers to undo it.
+// ImportResult shows the reconciliation of an import and offers to undo it.
 export function ImportResult({ job, entity, setup }: Props) {
   const navigate = useNavigate();
   const undo = useMutation({ mutationFn: () => runJobAction(job.id, "undo") });
   const resume = useMutation({ mutationFn: () => runJobAction(job.id, "resume") });
   const remove = useMutation({ mutationFn: () => deleteJob(job.id), onSuccess: () => navigate({ to: "/import" }) });
-  const fixErrors = useMutation({
-    mutationFn: async () => {
-      const rows = await fetchBlob(`jobs/${job.id}/failed`);
-      const retryJob = await uploadImportFile(rows, failedRowsFileName(job), () => {}, new AbortController().signal);
-      saveDraft(retryJob.id, job.spec?.entity ?? "", setup);
-      return startJob(retryJob.id, job.spec, true);
-    },
-    onSuccess: (retryJob) => navigate({ to: "/import/$id", params: { id: String(retryJob.id) } }),
-  });
-  const failed = job.counts.failed + (job.counts.partial ?? 0);
-  const error = undo.error ?? resume.error ?? remove.error ?? fixErrors.error;
+  const error = undo.error ?? resume.error ?? remove.error;
   return (
-    <Stack>
+    <Stack maw={1100}>
       {job.state === "stopped" && (
         <Alert color="orange" title={i18n.t("Import stopped")}>
           {importText(job.error?.message ?? i18n.t("Changes made before it stopped are kept."))}
@@ -47,7 +41,7 @@ export function ImportResult({ job, entity, setup }: Props) {
           )}
         </Alert>
       )}
-      {job.state === "undone" ? <UndoSummary job={job} /> : <RowCounts counts={job.counts} />}
+      {job.state === "undone" ? <UndoSummary job={job} /> : <RowCounts job={job} />}
       {error && <Alert color="red">{importText(error.message)}</Alert>}
       <Group>
         {entity && job.state !== "undone" && (
@@ -71,29 +65,73 @@ export function ImportResult({ job, entity, setup }: Props) {
           </Button>
         )}
       </Group>
-      {job.failed_rows && job.state !== "undone" && (
-        <section>
-          <Title order={2} mb="xs">
-            {i18n.t("{failed, plural, one {# row has errors} other {# rows have errors}}", { failed })}
-          </Title>
-          <Group>
-            <Button variant="default" loading={fixErrors.isPending} onClick={() => fixErrors.mutate()}>
-              {i18n.t("Fix errors")}
-            </Button>
-            <Button
-              variant="default"
-              renderRoot={(props) => <a href={failedRowsUrl(job.id)} download={failedRowsFileName(job)} {...props} />}
-            >
-              {i18n.t("Download error rows (CSV)")}
-            </Button>
-          </Group>
-        </section>
+      {job.state !== "undone" && (
+        <>
+          {job.failed_rows && <FailedRows job={job} setup={setup} />}
+          {job.file?.archive && <FileCounts job={job} />}
+          <AmountSums job={job} />
+          <DroppedColumns job={job} />
+          {job.plan && <OmittedFiles plan={job.plan} />}
+          {job.plan && <PlanWarnings plan={job.plan} />}
+        </>
       )}
+      {job.plan && job.state !== "stopped" && <PlannedSettings plan={job.plan} />}
     </Stack>
   );
 }
 
-const failedRowsFileName = (job: Job) => `${(job.file?.name ?? "").replace(/\.[a-z]{1,5}$/i, "")} (2).csv`;
+// FailedRows shows the first errors of an import, and offers all rows with errors for correction.
+function FailedRows({ job, setup }: Props) {
+  const navigate = useNavigate();
+  const { name = "", archive } = job.file ?? {};
+  const fileName = `${name.replace(/\.[a-z]{1,5}$/i, "")} (2).${archive ? "zip" : "csv"}`;
+  const fixErrors = useMutation({
+    mutationFn: async () => {
+      const rows = await fetchBlob(`jobs/${job.id}/failed`);
+      const retryJob = await uploadImportFile(rows, fileName, () => {}, new AbortController().signal);
+      saveDraft(retryJob.id, job.spec?.entity ?? "", setup);
+      return startJob(retryJob.id, job.spec, true);
+    },
+    onSuccess: (retryJob) => navigate({ to: "/import/$id", params: { id: String(retryJob.id) } }),
+  });
+  const failed = job.counts.failed + (job.counts.partial ?? 0);
+  const { failures = [] } = job;
+  const actions = (
+    <>
+      {!archive && (
+        <Button variant="default" size="xs" loading={fixErrors.isPending} onClick={() => fixErrors.mutate()}>
+          {i18n.t("Fix errors")}
+        </Button>
+      )}
+      <Button variant="default" size="xs" component="a" href={failedRowsUrl(job.id)} download={fileName}>
+        {archive ? i18n.t("Download error rows (ZIP)") : i18n.t("Download error rows (CSV)")}
+      </Button>
+    </>
+  );
+  return (
+    <Panel
+      title={i18n.t("{failed, plural, one {# row has errors} other {# rows have errors}}", { failed })}
+      note={
+        failures.length < failed &&
+        i18n.t("Showing the first {n} of {count} rows.", { n: failures.length, count: failed })
+      }
+      actions={actions}
+    >
+      {fixErrors.error && <Alert color="red">{importText(fixErrors.error.message)}</Alert>}
+      <ShortTable label={i18n.t("Errors")} headings={[i18n.t("Source"), i18n.t("Reason")]}>
+        {failures.map(({ file, line, error }) => (
+          <Table.Tr key={`${file} ${line} ${error}`}>
+            <Table.Td>
+              {file && `${file} · `}
+              {i18n.t("Row {line}", { line })}
+            </Table.Td>
+            <Table.Td>{importText(error)}</Table.Td>
+          </Table.Tr>
+        ))}
+      </ShortTable>
+    </Panel>
+  );
+}
 
 function UndoSummary({ job }: { job: Job }) {
   const { deleted = 0, restored = 0, skipped = 0 } = job.undo ?? {};

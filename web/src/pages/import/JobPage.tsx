@@ -8,10 +8,11 @@ import type { Schema } from "../../api/types";
 import { ImportResult } from "./ImportResult";
 import { JobProgress } from "./JobProgress";
 import { MappingStep } from "./MappingStep";
+import { PlanStep } from "./PlanStep";
 import { emptySettings, type ImportSettings, loadDraft, saveDraft } from "./settings";
 import { ValidationStep } from "./ValidationStep";
 
-// JobPage guides an import through its steps: mapping, validation and result.
+// JobPage guides an import through its steps: mapping, validation and result, or plan and result for an archive.
 export function JobPage() {
   const { id = "" } = useParams({ strict: false });
   const job = useJob(id);
@@ -40,7 +41,10 @@ function ImportWizard({ job, schema }: { job: Job; schema: Schema }) {
     job.state === "uploaded" || (dryRunStarted && returnedToMapping && !isActive(job)) ? 0 : dryRunStarted ? 1 : 2;
   const entity = schema.entities.find((e) => e.name === (step === 0 ? draft.entity : job.spec?.entity));
   const stepProps = { job, schema, entity, setup: draft.setup, onChange: updateDraft };
-  const stepLabels = [i18n.t("Column mapping"), i18n.t("Validation"), i18n.t("Import")];
+  const isArchive = job.file?.archive;
+  const preparation = isArchive ? [i18n.t("Plan")] : [i18n.t("Column mapping"), i18n.t("Validation")];
+  const stepLabels = [...preparation, i18n.t("Import")];
+  const currentLabel = Math.min(step, preparation.length);
   return (
     <Stack>
       <div>
@@ -54,15 +58,17 @@ function ImportWizard({ job, schema }: { job: Job; schema: Schema }) {
               component="li"
               key={name}
               size="sm"
-              fw={i === step ? 700 : 400}
-              aria-current={i === step ? "step" : undefined}
+              fw={i === currentLabel ? 700 : 400}
+              aria-current={i === currentLabel ? "step" : undefined}
             >
               {i + 1}. {name}
             </Text>
           ))}
         </Group>
       </div>
-      {step === 0 ? (
+      {step === 0 && isArchive ? (
+        <PlanStep job={job} />
+      ) : step === 0 ? (
         <MappingStep {...stepProps} onChecked={() => setReturnedToMapping(false)} />
       ) : isActive(job) ? (
         <JobProgress job={job} />

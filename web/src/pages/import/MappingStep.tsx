@@ -10,6 +10,7 @@ import { ColumnTable } from "./ColumnTable";
 import { TextFileOptions } from "./FormatOptions";
 import { ImportOptions } from "./ImportOptions";
 import { ImportPreview } from "./ImportPreview";
+import { rowsText, sourceName } from "./labels";
 import {
   duplicateColumns,
   emptySettings,
@@ -138,8 +139,9 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
   return (
     <>
       <Text>
-        {i18n.t("{rows, plural, one {# row} other {# rows}}", { rows: analysis.rows })}
-        {analysis.source_system && ` · ${i18n.t("exported from {source}", { source: analysis.source_system })}`}
+        {rowsText(analysis.rows)}
+        {analysis.source_system &&
+          ` · ${i18n.t("exported from {source}", { source: sourceName(analysis.source_system) })}`}
         {analysis.skipped_items?.map(
           (skippedItem) => ` · ${i18n.t("skipped: {n} {name}", { n: skippedItem.count, name: skippedItem.name })}`,
         )}

@@ -58,7 +58,7 @@ export function ValidationStep({ job, entity, setup, onChange, onBack }: Props) 
   return (
     <Stack>
       <Title order={2}>{i18n.t("Import preview")}</Title>
-      <RowCounts counts={counts} />
+      <RowCounts job={job} />
       {job.profile?.warnings?.map((warning) => (
         <Alert key={warning} color="orange">
           {importText(warning)}

@@ -41,7 +41,9 @@ export const emptySettings: ImportSettings = {
   delimiter: "",
 };
 
-const rootFieldOf = (path: string) => path.split(/[.+?]/)[0] ?? "";
+const recordTimes = ["created_at", "updated_at"];
+
+export const rootFieldOf = (path: string) => path.split(/[.+?]/)[0] ?? "";
 
 // mappedPathOf returns the field path that a column maps to: the user's choice, or else the server's
 // suggestion. It returns "" if the column is not imported.
@@ -106,7 +108,7 @@ const addressPartLabels = () => ({
 export function mappingTargetsOf(schema: Schema, entity: Entity): MappingTarget[] {
   const writableFields = [
     ...entity.fields.filter((f) => !f.retired && (!f.read_only || f.historical)),
-    ...fieldsOf(entity).filter((f) => f.name === "created_at"),
+    ...fieldsOf(entity).filter((f) => recordTimes.includes(f.name)),
   ];
   const first = fieldOf(entity, "first_name");
   const last = fieldOf(entity, "last_name");
@@ -165,7 +167,7 @@ function sharedPaths(setup: ImportSettings, columns: ImportColumn[]): [string, s
 // isJoinable reports whether several columns can be joined into the path. Joined numbers or choices would
 // most likely be a mistake in the mapping.
 function isJoinable(entity: Entity, path: string): boolean {
-  const kind = path === "created_at" ? "instant" : fieldOf(entity, rootFieldOf(path))?.kind;
+  const kind = recordTimes.includes(path) ? "instant" : fieldOf(entity, rootFieldOf(path))?.kind;
   return ["text", "instant", "phone", "choices", "address", "link"].includes(kind ?? "");
 }
 

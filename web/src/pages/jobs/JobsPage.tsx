@@ -5,7 +5,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { callApi, get } from "../../api/client";
 import { useEntity } from "../../api/hooks";
-import { isActive, type Job, runJobAction, totalRows } from "../../api/imports";
+import { isActive, type Job, rowsRead, runJobAction, totalRows } from "../../api/imports";
 import { polled, refreshPolled, useQueueStatus } from "../../api/queue";
 import { useUserName } from "../../api/records";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -96,7 +96,7 @@ function LocalJob({ job }: { job: Job }) {
   const userName = useUserName();
   const entity = useEntity(job.mass?.entity ?? "");
   const title = job.mass ? [i18n.t("Mass update"), entity?.plural] : [i18n.t("Import"), job.file?.name];
-  const progress = progressText({ done: totalRows(job.counts), total: job.mass?.matched ?? job.profile?.rows });
+  const progress = progressText({ done: totalRows(job.counts), total: job.mass?.matched ?? rowsRead(job) });
   return (
     <LogEntry
       title={title.filter(Boolean).join(" · ")}
