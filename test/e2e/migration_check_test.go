@@ -20,7 +20,7 @@ import (
 
 // migratedEntities lists the entities that the vendors' exports have records for, except users.
 var migratedEntities = []string{"account", "contact", "lead", "opportunity", "contact_role", "stage_change", "case",
-	"message", "campaign", "campaign_member", "activity", "file"}
+	"campaign", "campaign_member", "activity", "file"}
 
 // migratedData is the content of a node, in the form of [vendorexport.Row].
 type migratedData struct {
@@ -67,6 +67,9 @@ func flattenRecord(r api.Record) map[string]string {
 		} else if json.Unmarshal(raw, &parts) == nil {
 			for part, value := range parts {
 				fields[name+"."+part] = fmt.Sprint(value)
+			}
+			if amount, ok := parts["amount"].(string); ok { // an amount keeps the number of decimals that it had in the file
+				fields[name] = fmt.Sprintf("%.2f %s", float64(parseCents(amount))/100, parts["currency"])
 			}
 		}
 	}

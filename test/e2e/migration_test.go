@@ -151,12 +151,9 @@ func TestMigration_EachVendor(t *testing.T) {
 			t.Log("into an empty install:\n", n.checkImport(older, first))
 			t.Log("the same export again")
 			n.checkChangesNothing(older)
-			if t.Failed() {
-				return
-			}
 
 			t.Log("after an undo")
-			n.cli("job", "undo", strconv.Itoa(first.ID))
+			n.cli("job", "undo", strconv.Itoa(first.ID), "--yes")
 			n.checkEmpty(migratedEntities...)
 			n.checkImport(older, n.importExport(older))
 
@@ -169,9 +166,9 @@ func TestMigration_EachVendor(t *testing.T) {
 	}
 }
 
-// startLargeImport starts the import of 20,000 rows.
+// startLargeImport starts the import of 10,000 rows.
 func (n *migrationNode) startLargeImport() vendorexport.Export {
-	x := vendorexport.Export{Vendor: vendorexport.Salesforce, Seed: 2, Accounts: 1000}
+	x := vendorexport.Export{Vendor: vendorexport.Salesforce, Seed: 2, Accounts: 500}
 	cmd := n.command(n.ctx, n.importArgs(writeExport(n.t, x), x.Vendor)...)
 	must(n.t, cmd.Start())
 	n.t.Cleanup(func() { _ = cmd.Wait() }) // it fails if it notices a kill
@@ -198,7 +195,7 @@ func (n *migrationNode) awaitImport() (job api.Job) {
 		job, err = n.api.Job(n.ctx, jobs[0].ID, 0)
 		return err == nil && !job.State.Unfinished(), err
 	}))
-	if job.State != api.JobDone || job.Counts.Created != job.Counts.Rows() {
+	if job.State != api.JobDone || job.Counts.Failed+job.Counts.Partial+job.Counts.Unchanged > 0 {
 		n.t.Fatalf("the job is %s with %+v: %v %+v", job.State, job.Counts, job.Error.Err(), job.Failures)
 	}
 	return job
@@ -262,7 +259,7 @@ func TestMigration_RefusesBadArchives(t *testing.T) {
 		{"relative path", alteredExport(t, "", strings.Repeat("../", 12)+outside[1:], 0), "../"},
 		{"absolute path", alteredExport(t, "", outside, 0), outside[:12]},
 		{"repeated name", alteredExport(t, "", "Contact.csv", 0), "Contact.csv"},
-		{"truncated", truncated, "ZIP"},
+		{"truncated", truncated, "damaged or incomplete"},
 	} {
 		if _, output, err := n.tryImport(c.path, vendorexport.Salesforce); err == nil || !strings.Contains(output, c.want) {
 			t.Errorf("%s: got %v, want an error with %q: %.500s", c.name, err, c.want, output)

@@ -52,7 +52,7 @@ var kinds = []kind{
 	{"role", "contact_role", "00K", 0, 4, Export.role, nil},
 	{"history", "stage_change", "008", 0, 6, Export.history, nil},
 	{"case", "case", "500", 0, 1, Export.supportCase, nil},
-	{"comment", "message", "00a", 8, 0, Export.comment, nil},
+	{"comment", "activity", "00a", 8, 0, Export.comment, nil},
 	{"member", "campaign_member", "00v", 8, 0, Export.member, nil},
 	{"task", "activity", "00T", 0, 1, activity("task"), nil},
 	{"call", "activity", "00T", 0, 1, activity("call"), nil},
@@ -210,6 +210,10 @@ func (x Export) lead(n int, _ *rand.Rand) record {
 	r["own_status"] = cycle(n, "Brochure mailed", "Awaiting budget")
 	r["source_status"], r["status"] = r["own_status"], unspecified{}
 	if n%5 == 4 {
+		contact := x.person(3*n, "c") // the same person, so the opt-outs are equal
+		for _, name := range []string{"opt_out", "has_opted_out_of_email", "do_not_call"} {
+			r[name] = contact[name]
+		}
 		maps.Copy(r, record{"source_status": "Qualified", "own_status": unspecified{}, "status": "converted",
 			"converted_account": ref{"account", n}, "converted_contact": ref{"contact", 3 * n},
 			"converted_opportunity": ref{"deal", 2 * n}, "converted_on": date{modified.Truncate(24 * time.Hour)}})
