@@ -166,7 +166,8 @@ func checkMember(archive, name string, f *zip.File) error {
 	refuse := func(format string) error { return archiveError(crm.CodeInvalid, archive, format, name) }
 	hasDrive := len(name) > 2 && name[1:3] == ":/"
 	switch {
-	case name == "" || len(name) > maxMemberName || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' }):
+	case name == "" || path.Base(name) == "." && !strings.HasSuffix(name, "/") ||
+		len(name) > maxMemberName || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' }):
 		return refuse("the archive has a file with the invalid name %.80q; rename it")
 	case name[0] == '/' && name != "/" || hasDrive || slices.Contains(strings.Split(name, "/"), ".."):
 		return refuse("the path %q leads outside the archive; export the data again")
@@ -281,5 +282,5 @@ func damagedError(name string, err error) error {
 	if _, fromStorage := errors.AsType[*crm.Error](err); err == nil || fromStorage || isCanceled(err) {
 		return err
 	}
-	return archiveError(crm.CodeInvalid, name, "the archive is damaged or incomplete; download it again")
+	return archiveError(crm.CodeInvalid, name, "the ZIP file is damaged or incomplete; download it again")
 }

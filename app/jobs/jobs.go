@@ -52,6 +52,7 @@ type Jobs struct {
 	cluster     *cluster      // nil at a branch
 	durations   *prometheus.HistogramVec
 	workbooks   importer.Limiter
+	planning    chan struct{} // has an element while an archive is planned, because its list of files can take 120 MiB
 
 	filesMu sync.Mutex // held while the running job or Purge writes job files; lock before mu
 
@@ -136,7 +137,8 @@ func Open(c Config) (*Jobs, error) {
 		c.Now = time.Now
 	}
 	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), workbooks: importer.NewLimiter(),
-		wake: make(chan struct{}, 1), nextID: 1, locked: map[int]bool{}, reservations: map[*reservation]bool{}, stateChanged: make(chan struct{})}
+		planning: make(chan struct{}, 1),
+		wake:     make(chan struct{}, 1), nextID: 1, locked: map[int]bool{}, reservations: map[*reservation]bool{}, stateChanged: make(chan struct{})}
 	if c.Masters != nil {
 		j.cluster = newCluster(j)
 	}

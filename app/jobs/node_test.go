@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -39,6 +40,7 @@ type testNode struct {
 	app.Node // nil: jobs call only the methods below
 
 	checkEncryption func() error // see Config.CheckEncryption
+	master          bool         // see app.Config.Master
 	tb              testing.TB
 	base            *store.DB
 
@@ -176,9 +178,10 @@ func readJobFile(tb testing.TB, j *Jobs, path string) []byte {
 // startJobs opens the jobs in dir and runs them until the test ends or stop is called.
 func (n *testNode) startJobs(dir string) (j *Jobs, stop func()) {
 	n.tb.Helper()
-	blobs := blobsync.New(blobsync.Config{Dir: blob.Dir(filepath.Join(dir, "blobs"))}) // a copy of dir includes the uploads
-	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: n, Blobs: blobs, Audit: n.audit}), Site: "lisbon",
-		Keys: &keys, CheckEncryption: n.checkEncryption, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
+	blobs := blobsync.New(blobsync.Config{Replica: true, Dir: blob.Dir(filepath.Join(dir, "blobs"))}) // a copy of dir includes the uploads
+	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: n, Blobs: blobs, Audit: n.audit, Master: n.master}), Site: "lisbon",
+		MediaType: func(_ string, head []byte) string { return http.DetectContentType(head) },
+		Keys:      &keys, CheckEncryption: n.checkEncryption, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
 		Now:             func() time.Time { return noon },
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
 	must(n.tb, err)

@@ -66,6 +66,12 @@ func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSp
 	} else if err := j.checkOnline(ctx); err != nil {
 		return nil, err
 	}
+	select {
+	case j.planning <- struct{}{}:
+		defer func() { <-j.planning }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	content := &uploadReaderAt{jobs: j, id: upload.content}
 	defer content.release()
 	archive, err := importer.OpenArchive(upload.file, content, upload.Bytes)

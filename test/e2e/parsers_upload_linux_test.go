@@ -92,6 +92,26 @@ func TestParsers_Imports(t *testing.T) {
 	})
 }
 
+func TestParsers_Archives(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	plan := func(files map[string]string) hostileInput { return analyzeImport("a.zip", "", zipOf(t, files)) }
+	part := zipOf(t, map[string]string{"Account.csv": strings.Repeat("\n", 100<<20)})
+	var many strings.Builder
+	z := zip.NewWriter(&many)
+	for range 600_000 {
+		_, err := z.CreateRaw(&zip.FileHeader{Name: "a"})
+		must(t, err)
+	}
+	must(t, z.Close())
+	runParserCases(t, nil, []parserCase{
+		{"archive expansion", plan(map[string]string{"1.zip": part, "2.zip": part, "3.zip": part}), "unpacks to more than"},
+		{"archive path", plan(map[string]string{"../Account.csv": "Id"}), "leads outside"},
+		{"archive directory, 3 at once", copiesAtOnce(3, analyzeImport("a.zip", "", many.String())), "^(.*too many files.*\n){3}$"},
+	})
+}
+
 func TestParsers_Requests(t *testing.T) {
 	rep := strings.Repeat
 	logo := func(format, content string) hostileInput {
@@ -165,6 +185,9 @@ func analyzeImport(name, entity, content string) hostileInput {
 		var job api.Job
 		if err := org.Do(t.Context(), "POST", "/api/v1/jobs?name="+name, strings.NewReader(content), &job); err != nil {
 			return err.Error()
+		}
+		if entity == "" {
+			return resultOf(t, org, "POST", fmt.Sprintf("jobs/%d/plan", job.ID), api.Fields{})
 		}
 		return resultOf(t, org, "POST", fmt.Sprintf("jobs/%d/analyze", job.ID), api.Fields{"entity": entity})
 	}
