@@ -37,7 +37,7 @@ func TestImportFolder_AsksBeforeChangingAnything(t *testing.T) {
 	if jobs := mustRun(t, d, "job", "list", "-o", "json"); strings.Contains(jobs, `"state"`) {
 		t.Errorf("a job was left: %s", jobs)
 	}
-	if r := runWithProcess(t, d, withTTY, "\nNOK\ny\n", "import", dir); r.code != cli.ExitOK {
+	if r := runWithProcess(t, d, withTTY, "\nSEK\nc\nNOK\n\ny\n", "import", dir); r.code != cli.ExitOK {
 		t.Fatalf("confirmed: exit %d\n%s", r.code, r.stderr)
 	}
 	if got := exportedRows(t, d, "opportunity", "amount", `name == "Kiln"`); !strings.Contains(got, "NOK") {

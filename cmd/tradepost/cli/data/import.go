@@ -40,7 +40,7 @@ folder.
 
 The command first shows a plan: the order of the files, the users, pipelines, stages,
 options and fields to create, and all its questions. --dry-run stops there. On a terminal,
-it asks the questions and waits for confirmation. Otherwise, or with --yes, it uses the
+it asks the open questions and waits for confirmation. Otherwise, or with --yes, it uses the
 proposed answers, and fails if a question has none; pass those with --answer. Failed rows
 are written to PATH.failed.zip, which you can correct and import.
 

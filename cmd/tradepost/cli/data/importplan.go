@@ -35,40 +35,56 @@ type planOutput struct {
 // confirmPlan shows the plan of an archive. On a terminal, it adds the user's answers to spec, and asks whether to
 // continue. Otherwise, every question must have a given or proposed answer.
 func confirmPlan(ctx context.Context, c *cli.Env, cl *client.Client, job int, spec *api.ImportSpec) error {
-	out, in, asked := c.Stdout, bufio.NewScanner(c.Stdin), map[string]bool{}
+	out, in := c.Stdout, bufio.NewScanner(c.Stdin)
 	interactive := c.StdinTTY && !c.NoInput && !c.Yes
 	if interactive || c.Format != cli.FormatTable {
 		out = c.Stderr
 	}
-	for changed := true; changed; {
+	for {
 		plan, err := cl.PlanImport(ctx, job, *spec)
 		if err != nil {
 			return err
 		}
 		writePlan(out, plan)
-		if fmt.Fprintln(out); !interactive {
-			return checkAnswered(plan.Questions)
+		fmt.Fprintln(out)
+		toAsk := slices.DeleteFunc(slices.Clone(plan.Questions), func(q api.ImportQuestion) bool { return q.Answer != "" })
+		if !interactive {
+			return openQuestionsError(toAsk)
 		}
-		changed = false
-		for _, q := range plan.Questions {
-			isGiven := slices.ContainsFunc(spec.Answers, func(a string) bool { return strings.HasPrefix(a, q.ID+"=") })
-			if isGiven || asked[q.ID] {
-				continue
+		if len(toAsk) == 0 {
+			if change, err := askToStart(c, in, len(plan.Questions) > 0); !change {
+				return err
 			}
+			toAsk = plan.Questions
+		}
+		for _, q := range toAsk {
 			answer, err := ask(c, in, q)
 			if err != nil {
 				return err
 			}
-			if asked[q.ID] = true; answer != q.Answer {
-				spec.Answers, changed = append(spec.Answers, q.ID+"="+answer), true
+			if answer != q.Answer {
+				isEarlier := func(a string) bool { return strings.HasPrefix(a, q.ID+"=") }
+				spec.Answers = append(slices.DeleteFunc(spec.Answers, isEarlier), q.ID+"="+answer)
 			}
 		}
 	}
-	c.Note("Import these files? [y/N]")
-	if !in.Scan() || !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(in.Text()))) {
-		return errImportCanceled
+}
+
+// askToStart reports whether the user wants to change the answers first. It returns an error if they decline.
+func askToStart(c *cli.Env, in *bufio.Scanner, hasAnswers bool) (change bool, err error) {
+	if hasAnswers {
+		c.Note("Import these files? Enter c to change the answers. [y/N/c]")
+	} else {
+		c.Note("Import these files? [y/N]")
 	}
-	return nil
+	in.Scan()
+	switch strings.ToLower(strings.TrimSpace(in.Text())) {
+	case "y", "yes":
+		return false, nil
+	case "c":
+		return true, nil
+	}
+	return false, errImportCanceled
 }
 
 var errImportCanceled = cli.UsageError("", "canceled; nothing was changed")
@@ -91,12 +107,10 @@ func ask(c *cli.Env, in *bufio.Scanner, q api.ImportQuestion) (string, error) {
 	return "", errImportCanceled
 }
 
-func checkAnswered(questions []api.ImportQuestion) error {
+func openQuestionsError(questions []api.ImportQuestion) error {
 	var flags []string
 	for _, q := range questions {
-		if q.Answer == "" {
-			flags = append(flags, answerFlag(q))
-		}
+		flags = append(flags, answerFlag(q))
 	}
 	if flags == nil {
 		return nil
@@ -112,7 +126,7 @@ func answerFlag(q api.ImportQuestion) string {
 
 func writePlan(w io.Writer, plan api.ImportPlan) {
 	fmt.Fprintf(w, "source: %s\n", cli.Sanitize(plan.SourceSystem))
-	var files, omitted, settings, refusals, questions, warnings [][]any
+	var files, omitted [][]any
 	for _, f := range plan.Files {
 		if f.Entity == "" {
 			omitted = append(omitted, []any{f.Name, f.Rows, f.Reason})
@@ -126,25 +140,21 @@ func writePlan(w io.Writer, plan api.ImportPlan) {
 		}
 		files = append(files, []any{f.Name, f.Entity, f.Rows, abbreviate(dropped)})
 	}
-	for _, g := range groupSettings(plan.Settings) {
-		if g.Refusal == "" {
-			settings = append(settings, []any{g.Kind, g.Parent, abbreviate(g.names)})
-		} else {
-			refusals = append(refusals, []any{g.Kind, g.Parent, abbreviate(g.names), g.Refusal})
-		}
-	}
-	for _, q := range plan.Questions {
-		questions = append(questions, []any{q.Text, cmp.Or(q.Answer, "(required)"), answerFlag(q)})
-	}
-	for _, warning := range plan.Warnings {
-		warnings = append(warnings, []any{warning})
-	}
 	writePlanSection(w, files, "file", "entity", "rows", "columns not kept")
 	writePlanSection(w, omitted, "not imported", "rows", "reason")
-	writePlanSection(w, settings, "to create", "in", "names")
-	writePlanSection(w, refusals, "cannot create", "in", "names", "reason")
-	writePlanSection(w, warnings, "warning")
-	writePlanSection(w, questions, "question", "answer", "flag")
+	for _, g := range groupSettings(plan.Settings) {
+		writeWrappedList(w, g.heading(), g.names)
+	}
+	for _, warning := range plan.Warnings {
+		fmt.Fprintf(w, "\nwarning: %s\n", cli.Sanitize(warning))
+	}
+	if len(plan.Questions) > 0 {
+		fmt.Fprintln(w, "\nquestions:")
+	}
+	for _, q := range plan.Questions {
+		answer := cmp.Or(q.Answer, "no answer yet") + " (" + answerFlag(q) + ")"
+		fmt.Fprintf(w, "  %s\n    %s\n", cli.Sanitize(q.Text), cli.Sanitize(answer))
+	}
 }
 
 func writePlanSection(w io.Writer, rows [][]any, header ...string) {
@@ -166,6 +176,17 @@ type settingGroup struct {
 	names []string
 }
 
+func (g settingGroup) heading() string {
+	kinds := strings.Replace(g.Kind+"s", "entitys", "entities", 1)
+	if g.Parent != "" {
+		kinds += " of " + g.Parent
+	}
+	if g.Refusal != "" {
+		return kinds + " that are not created (" + g.Refusal + ")"
+	}
+	return "new " + kinds
+}
+
 func groupSettings(settings []api.PlannedSetting) (groups []settingGroup) {
 	for _, s := range settings {
 		name := s.Name
@@ -184,7 +205,7 @@ func groupSettings(settings []api.PlannedSetting) (groups []settingGroup) {
 
 // abbreviate lists as many names as fit on a line. The JSON output has all of them.
 func abbreviate(names []string) string {
-	const maxBytes = 80
+	const maxBytes = 50
 	for n := 1; n < len(names); n++ {
 		if len(strings.Join(names[:n+1], ", ")) > maxBytes {
 			return fmt.Sprintf("%s and %d more", strings.Join(names[:n], ", "), len(names)-n)

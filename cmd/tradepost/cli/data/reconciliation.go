@@ -61,21 +61,30 @@ func writeSums(w io.Writer, list []api.Reconciliation, dryRun bool) {
 
 // writeDroppedColumns writes a paragraph for each file, because an export can have hundreds of such columns.
 func writeDroppedColumns(w io.Writer, list []api.Reconciliation) {
-	const width = 100
 	for _, r := range list {
 		if len(r.NotKept) == 0 {
 			continue
 		}
-		fmt.Fprintf(w, "\ncolumns of %s that are not kept (rows with a value):\n", cli.Sanitize(r.File))
-		line := ""
+		var columns []string
 		for _, c := range r.NotKept {
-			text := fmt.Sprintf(" %s (%d),", cli.Sanitize(c.Header), c.Rows)
-			if line != "" && len(line)+len(text) > width {
-				fmt.Fprintf(w, " %s\n", line)
-				line = ""
-			}
-			line += text
+			columns = append(columns, fmt.Sprintf("%s (%d)", c.Header, c.Rows))
 		}
-		fmt.Fprintf(w, " %s\n", strings.TrimSuffix(line, ","))
+		writeWrappedList(w, "columns of "+r.File+" that are not kept (rows with a value)", columns)
 	}
+}
+
+// writeWrappedList writes a heading and an indented paragraph of items.
+func writeWrappedList(w io.Writer, heading string, items []string) {
+	const width = 100
+	fmt.Fprintf(w, "\n%s:\n", cli.Sanitize(heading))
+	line := ""
+	for _, item := range items {
+		text := " " + cli.Sanitize(item) + ","
+		if line != "" && len(line)+len(text) > width {
+			fmt.Fprintf(w, " %s\n", line)
+			line = ""
+		}
+		line += text
+	}
+	fmt.Fprintf(w, " %s\n", strings.TrimSuffix(line, ","))
 }
