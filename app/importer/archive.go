@@ -18,7 +18,7 @@ import (
 
 // Limits on an archive together with its parts.
 const (
-	maxArchiveDirectory = 24 << 20 // bytes of the list of files, which is about 250,000 files
+	maxArchiveDirectory = 16 << 20 // bytes of the list of files, which is about 200,000 files
 	maxMemberName       = 1024     // bytes
 	maxArchiveParts     = 1000
 	maxBufferedParts    = 32 << 20 // bytes of the parts that were compressed again, and so have no random access

@@ -52,7 +52,7 @@ type Jobs struct {
 	cluster     *cluster      // nil at a branch
 	durations   *prometheus.HistogramVec
 	workbooks   importer.Limiter
-	planning    chan struct{} // has an element while an archive is planned, because its list of files can take 120 MiB
+	planning    chan struct{} // has an element while an archive is planned, because its list of files can take 80 MiB
 
 	filesMu sync.Mutex // held while the running job or Purge writes job files; lock before mu
 
