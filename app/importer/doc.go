@@ -8,6 +8,9 @@
 //
 // Rows are imported in file order, except that a row follows the rows that it links to.
 //
+// For another system's export, package preset computes the values of each row. [PlanArchive] first surveys all its files
+// for the users, stages and fields that the rows need.
+//
 // A cell is stored only if it has one meaning. The analysis narrows down each column's date order, decimal
 // separator and unit of percentages, and a cell that stays ambiguous fails its row.
 //

@@ -151,19 +151,20 @@ func (m *migration) askFormats() {
 		spec.Zone = m.ask(api.ImportQuestion{Kind: "zone", Text: "What is the time zone of the user who exported the files?",
 			Answer: cmp.Or(spec.Zone, spec.DefaultZone, "UTC")})
 	}
-	settle := func(kind readings, q api.ImportQuestion) string {
+	settle := func(kind readings, given string, q api.ImportQuestion) string {
 		switch possible := seen.possible & kind; {
 		case seen.ambiguous&kind == 0 || possible == 0:
-			return q.Answer
+			return given
 		case possible.single():
-			return cmp.Or(q.Answer, possible.name())
+			return cmp.Or(given, possible.name())
 		default:
-			q.Choices = possible.names()
+			q.Choices, q.Answer = possible.names(), cmp.Or(given, q.Answer)
 			return m.ask(q)
 		}
 	}
-	spec.Dates = settle(dateOrders, api.ImportQuestion{Kind: "dates", Answer: spec.Dates, Text: "In which order are day, month and year?"})
-	spec.Decimals = settle(separators, api.ImportQuestion{Kind: "decimals", Answer: spec.Decimals, Text: "What is the decimal separator?"})
+	spec.Dates = settle(dateOrders, spec.Dates, api.ImportQuestion{Kind: "dates", Text: "In which order are day, month and year?"})
+	spec.Decimals = settle(separators, spec.Decimals,
+		api.ImportQuestion{Kind: "decimals", Answer: m.preset.Decimals, Text: "What is the decimal separator?"})
 }
 
 // mostCommon returns the first of the keys with the highest count, or "".
@@ -188,10 +189,10 @@ func (m *migration) planSteps() (steps []PlannedStep) {
 	var linkSteps []PlannedStep
 	for i, s := range m.sources {
 		m.listSource(s)
-		if s.listsFiles() {
-			if _, hasLinks := last[preset.FileLink]; !hasLinks || s.Table.Entity != preset.FileVersion {
-				steps = append(steps, m.fileStep(s))
-			}
+		if s.listsFiles() && (s.Table.Entity != preset.FileLink || m.files.hasMoreLinks) {
+			steps = append(steps, m.fileStep(s))
+		} else if s.Table.Entity == "user" {
+			steps = append(steps, m.users.step(s))
 		}
 		if !s.hasRecords() {
 			continue
@@ -233,7 +234,7 @@ func (m *migration) listSource(s *source) {
 				c.Paths, c.MatchedBy = append(c.Paths, u.Path), "preset"
 			}
 		}
-		if s.filled[i] && s.Names[i] != "" && (c.Paths != nil || !s.secondary && !slices.Contains(s.SkipColumns(), i)) {
+		if s.filled[i] > 0 && s.Names[i] != "" && (c.Paths != nil || !s.secondary && !slices.Contains(s.SkipColumns(), i)) {
 			f.Columns = append(f.Columns, c)
 		}
 	}

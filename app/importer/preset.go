@@ -261,6 +261,8 @@ func (tr *translator) value(row *fileRow, field string) *ruleValue {
 	return &ruleValue{}
 }
 
+const maxExpandedRows = 500
+
 // expand makes the table return one row for each element of the list in a column, unless that is -1. The rows are numbered
 // as if the file had been written that way, because results are tracked by line.
 func (t *fileTable) expand(column int) {
@@ -275,7 +277,10 @@ func (t *fileTable) expand(column int) {
 			if row, err = next(); err != nil {
 				return row, err
 			}
-			elements = preset.Elements(row.cells[column])
+			if elements = preset.Elements(row.cells[column]); len(elements) > maxExpandedRows {
+				row.malformed = fmt.Sprintf("the list in column %d has more than %d elements; shorten it", column+1, maxExpandedRows)
+				elements = []string{row.cells[column]}
+			}
 		}
 		line++
 		out = row

@@ -44,6 +44,9 @@ func PlanArchive(ctx context.Context, a *Archive, env Env) (*Import, error) {
 func (imp *Import) checkPermission(rd *store.Reader) error {
 	var refused []string
 	for _, step := range imp.Steps {
+		if step.Entity == "user" { // the setup creates them, if the caller may
+			continue
+		}
 		if err := CheckPermission(rd, step.Entity); err != nil && crm.CodeOf(err) != crm.CodeForbidden {
 			return err
 		} else if err != nil && step.Entity != fileEntity || rd.Restricted() && rd.Schema().Entity(step.Entity) == nil {

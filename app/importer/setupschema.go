@@ -89,7 +89,7 @@ func fitsKind(s string, k crm.Kind, now time.Time) bool {
 func (p *columnProfile) field() *crm.Field {
 	for _, k := range p.kinds {
 		switch {
-		case k == crm.Bool && p.filled < p.rows && slices.ContainsFunc(p.values, isDigits): // a checkbox is never empty
+		case k == crm.Bool && 2*p.filled < p.rows && slices.ContainsFunc(p.values, isDigits): // a rarely used number
 		case k == crm.Choice && (len(p.values) > maxChoiceValues || p.filled < 3*len(p.values)):
 		case k == crm.Decimal:
 			return &crm.Field{Kind: k, Scale: uint8(min(p.scale, crm.MaxScale))}

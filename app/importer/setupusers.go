@@ -29,6 +29,8 @@ const placeholderDomain = "imported.invalid"
 type sourceUser struct {
 	key, name, email, login, active, title, department string
 
+	file   string // that lists it, if any
+	isNew  bool
 	wanted bool // it is staff, or owns a record
 	id     crm.RecordID
 }
@@ -49,12 +51,13 @@ func tooManyUsersError(limit int) error {
 	return &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("the archive has more than %d users; import it in parts", limit)}
 }
 
-func (p *userPlan) addListed(get func(string) string, isStaff bool) error {
+func (p *userPlan) addListed(get func(string) string, file string, isStaff bool) error {
 	if len(p.users) == maxListedUsers {
 		return tooManyUsersError(maxListedUsers)
 	}
 	u := &sourceUser{key: retain(get("external_id")), email: retain(get("email")), login: retain(get("login")),
-		active: retain(get("active")), title: retain(get("title")), department: retain(get("department")), wanted: isStaff}
+		active: retain(get("active")), title: retain(get("title")), department: retain(get("department")),
+		file: file, wanted: isStaff}
 	if u.name = cmp.Or(retain(get("name")), u.email, u.key); u.name != "" {
 		p.users = append(p.users, u)
 	}
@@ -139,6 +142,7 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset) {
 		if local.byKey(u.key) != nil { // the same number from another system
 			u.key = ""
 		}
+		u.isNew = true
 		local.add(u)
 		d.addRecord(api.PlannedSetting{Kind: "user", Name: u.name, Detail: u.email}, e, id, map[string]string{
 			"external_id": u.key, "name": u.name, "email": u.email, "active": u.active, "title": u.title, "department": u.department})
@@ -229,4 +233,56 @@ func (p *userPlan) existing(ctx context.Context, node Node) (map[string]crm.Reco
 		return nil
 	})
 	return ids, err
+}
+
+const unusedUserSkipReason = "the user is not staff and owns nothing, or you may not create users"
+
+// A userList is the [Step] for a file of users. It only reports what the setup did with them.
+type userList struct {
+	*source
+	users []*sourceUser
+}
+
+func (p *userPlan) step(s *source) PlannedStep {
+	open := func(context.Context, *crm.Schema) (Step, error) { return userList{s, p.users}, nil }
+	return PlannedStep{File: s.file.Name, Entity: s.entity.Name, Rows: s.rows, Open: open}
+}
+
+func (l userList) FailedRowFormat() FailedRowFormat { return FailedRowFormat{} }
+
+func (l userList) Reconciliation() api.Reconciliation {
+	r := api.Reconciliation{File: l.file.Name, Entity: l.entity.Name, Read: l.rows}
+	for i, h := range l.header {
+		if l.filled[i] > 0 && !slices.ContainsFunc(l.uses, func(u *ruleUse) bool { return slices.Contains(u.Columns, i) }) {
+			r.NotKept = append(r.NotKept, api.DroppedColumn{Header: h, Rows: l.filled[i]})
+		}
+	}
+	return r
+}
+
+func (l userList) Run(ctx context.Context, run Run) error {
+	if run.From > 0 || run.Retry != nil {
+		return nil
+	}
+	var results Results
+	_, err := run.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
+		for _, u := range l.users {
+			switch rec, err := rd.Record(catalog.User, u.id); {
+			case err != nil:
+				return err
+			case rec == nil || u.file != l.file.Name:
+			case u.isNew:
+				results.Created++
+			default:
+				results.Unchanged++
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	results.Skipped = l.rows - results.Rows()
+	results.Problems = slices.Repeat([]Problem{{Subject: unusedUserSkipReason}}, results.Skipped)
+	return run.OnBatchDone(1, results)
 }

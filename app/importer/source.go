@@ -42,7 +42,7 @@ type source struct {
 	secondary bool        // the table is in the Also of another
 
 	rows   int
-	filled []bool // by column
+	filled []int // by column, the rows with a value
 	uses   []*ruleUse
 	custom map[int]*columnProfile // by column
 }

@@ -31,10 +31,13 @@ func sourceFileOf(get func(string) string) sourceFile {
 type fileIndex struct {
 	members  map[string]string     // by the ID of a listed file; "" if the archive lacks it
 	versions map[string]sourceFile // by the ID of a document, its latest version
+	records  map[string]string     // by the ID of a document, the first record that it is linked to
+
+	hasMoreLinks bool // some link is not covered by attaching each version to that record
 }
 
 func newFileIndex() *fileIndex {
-	return &fileIndex{members: map[string]string{}, versions: map[string]sourceFile{}}
+	return &fileIndex{members: map[string]string{}, versions: map[string]sourceFile{}, records: map[string]string{}}
 }
 
 func (x *fileIndex) add(get func(string) string) {
@@ -44,6 +47,14 @@ func (x *fileIndex) add(get func(string) string) {
 	f := sourceFileOf(get)
 	if x.members[f.key] = ""; get("document") != "" {
 		x.versions[retain(get("document"))] = f
+	}
+}
+
+func (x *fileIndex) addLink(document, record string) {
+	if _, isListed := x.versions[document]; isListed && x.records[document] == "" {
+		x.records[retain(document)] = retain(record)
+	} else if record != "" {
+		x.hasMoreLinks = true
 	}
 }
 
@@ -86,6 +97,9 @@ func (m *migration) fileStep(s *source) PlannedStep {
 		}
 		a := attachment{key: f.key, member: cmp.Or(m.files.members[f.key], f.key), name: f.name, parent: get("record"),
 			entities: entities, owner: owners[f.owner], skip: s.SkipReason(row)}
+		if record, hasLinks := m.files.records[get("document")]; hasLinks && s.Table.Entity == preset.FileVersion {
+			a.parent = record
+		}
 		if parent := m.ids[hashID(a.parent)]; parent != nil {
 			a.entities = []string{parent.entity.Name}
 		}

@@ -80,7 +80,7 @@ func (e *formatEvidence) observeTime(s string, kind crm.Kind, now time.Time) {
 
 // prepare sets s.uses and s.custom.
 func (m *migration) prepare(s *source) {
-	s.filled, s.custom = make([]bool, len(s.header)), map[int]*columnProfile{}
+	s.filled, s.custom = make([]int, len(s.header)), map[int]*columnProfile{}
 	if s.hasRecords() {
 		for _, i := range matchBuiltInFields(s.Binding, s.entity) {
 			k := [2]string{s.entity.Name, s.Names[i]}
@@ -125,8 +125,9 @@ func (m *migration) read(ctx context.Context, s *source) error {
 				return nil
 			}
 			for i, text := range row.cells {
-				cells[i] = surveyText(text, m.preset)
-				s.filled[i] = s.filled[i] || cells[i] != ""
+				if cells[i] = surveyText(text, m.preset); cells[i] != "" {
+					s.filled[i]++
+				}
 			}
 			return m.observe(s, row, cell)
 		})
@@ -159,7 +160,7 @@ func (m *migration) observe(s *source, row fileRow, cell preset.Row) error {
 	err := m.indexID(s, get("external_id"))
 	switch s.Table.Entity {
 	case "user":
-		return m.users.addListed(get, !isSkipped)
+		return m.users.addListed(get, s.file.Name, !isSkipped)
 	case "stage":
 		return m.stages.addListed(get)
 	case preset.Lookup:
@@ -169,6 +170,8 @@ func (m *migration) observe(s *source, row fileRow, cell preset.Row) error {
 		return nil
 	case fileEntity, preset.FileVersion:
 		m.files.add(get)
+	case preset.FileLink:
+		m.files.addLink(get("document"), get("record"))
 	case "opportunity":
 		if m.balances.addDeal(get); s.Index("stage") >= 0 || s.Index("result") >= 0 {
 			err = cmp.Or(err, m.stages.addDeal(get))

@@ -64,7 +64,8 @@ func (p *Preset) Bind(t *Table, header []string) *Binding {
 		}
 		isCustom := p.CustomSuffix != "" && strings.HasSuffix(name, p.CustomSuffix)
 		b.Names = append(b.Names, name)
-		b.known = append(b.known, name == "" || !isCustom && (t.Ignore.Matches(name) || p.Common.Ignore.Matches(name)))
+		isIgnored := t.Ignore.Matches(name) || t.Fields != nil && p.Common.Ignore.Matches(name) // an unlisted table may need any
+		b.known = append(b.known, name == "" || isIgnored && !isCustom)
 	}
 	b.Each = append(t.Each.columns(b.Names), -1)[0]
 	for _, c := range slices.Concat(p.Common.Skip, t.Skip) {

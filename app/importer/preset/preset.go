@@ -26,6 +26,7 @@ type Preset struct {
 	// ByFileName means that only its name shows what a file of an archive holds.
 	ByFileName   bool           `yaml:"by_file_name"`
 	Zone         string         // of times without an offset; "" if it depends on the user who exports
+	Decimals     string         // the proposed decimal separator, if the files do not show one
 	Percentages  string         // percent or fraction
 	IDs          string         // a key of idFormats if no two records have the same ID; "" if each table has its own
 	EmptyID      string         `yaml:"empty_id"`      // matches an empty cell

@@ -1,6 +1,7 @@
 # The export of an object's list, with all properties and associations, in English. Each object numbers its own records.
 name: HubSpot
 signatures: [[Record ID]]
+decimals: point
 percentages: fraction
 inactive_user: '(?i)\s*\((deactivated|removed)[^)]*\)$'
 pipeline: Sales Pipeline

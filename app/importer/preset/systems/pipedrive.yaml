@@ -15,6 +15,7 @@ signatures:
   - [ID, Lead created]
   - [ID, Add time, Update time]
   - [ID, Assigned to user, Done]
+decimals: point
 percentages: percent
 pipeline: Pipeline
 open_stages: true

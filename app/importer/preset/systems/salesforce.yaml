@@ -4,6 +4,7 @@ name: Salesforce
 signatures: [[Id, SystemModstamp], [Id, CreatedById], [Id, IsDeleted, OwnerId], [ID, SYSTEMMODSTAMP]]
 by_file_name: true
 zone: UTC
+decimals: point
 percentages: percent
 ids: case_checksum
 empty_id: 000000000000000AAA
@@ -37,7 +38,7 @@ tables:
     files: User
     skip: [{UserType: "Guest | Automated* | Csn* | Csp* | *Customer* | *Partner* | SelfService | Cloud*"}]
     fields:
-      name: [{join: [FirstName, LastName]}, Name, Username]
+      name: [{join: [FirstName, LastName]}, Name]
       email: Email
       login: Username
       active: IsActive

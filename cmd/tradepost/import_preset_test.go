@@ -1,0 +1,73 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func TestImportPreset_CustomObjectsLinesAndUsers(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "user", "name=Ann Oak", "email=ann@example.com")
+	dir := tempFolder(t,
+		"User.csv", "Id,Name,Email,UserType,SystemModstamp\n005B,Sync,ann@example.com,Standard,\n"+
+			"005A,Ann Oak,ann@example.com,Standard,\n005C,Visitor,v@example.com,Guest,\n",
+		"Group.csv", "Id,Name,Type,SystemModstamp\n00GA,Desk,Queue,\n00GB,,Role,\n",
+		"Account.csv", "Id,IsDeleted,Name,OwnerId,ParentId,Buyer__c,Code__c,Rating,SystemModstamp\n"+
+			"001A0000006Vm9rIAC,0,Acme,005A,001C,003A,007,Boiling,\n001B,1,Gone,005A,,,,,\n",
+		"Account_2.csv", "Id,Name,OwnerId,SystemModstamp\n001C,Caf\xe9,005B,\n",
+		"Contact.csv", "Id,LastName,AccountId,HasOptedOutOfFax,SystemModstamp\n003A,Bell,001A0000006Vm9r,1,\n",
+		"Case.csv", "Id,Subject,OwnerId,SystemModstamp\n500A,,00GA,\n",
+		"Kiln__c.csv", "Id,Name,Site__c,Built__c,SystemModstamp\na00A,K1,001C,2020-05-06 00:00:00,\n",
+		"Product2.csv", "Id,Name,SystemModstamp\n01tA,Brick,\n",
+		"Pricebook2.csv", "Id,Name,IsStandard,SystemModstamp\n01sA,Dealers,0,\n",
+		"PricebookEntry.csv", "Id,Pricebook2Id,Product2Id,UnitPrice,SystemModstamp\n01uA,01sA,01tA,50,\n",
+		"Opportunity.csv", "Id,Name,StageName,Amount,SystemModstamp\n006A,A,Signed,90,\n006B,B,Survey,500,\n",
+		"OpportunityLineItem.csv", "Id,OpportunityId,PricebookEntryId,Quantity,UnitPrice,Discount,SystemModstamp\n"+
+			"00kA,006A,01uA,2,50,10,\n00kB,006B,01uA,1,50,,\n")
+	for range 2 {
+		mustRun(t, d, "import", dir, "--currency", "EUR", "--answer", "stage_result:Signed=won")
+		wantExportedRows(t, d, "user", "name,email,roles", `external_id != null`, "Sync,sync@imported.invalid,")
+		wantExportedRows(t, d, "account", "name,code,rating",
+			`owner.name == "Ann Oak" && buyer.last_name == "Bell" && parent.name == "Café" || name == "Gone"`, "Acme,007,Boiling")
+		wantExportedRows(t, d, "contact", "has_opted_out_of_fax", `account.name == "Acme"`, "true")
+		wantExportedRows(t, d, "case", "subject", `queue.name == "Desk"`, "(no subject)")
+		wantExportedRows(t, d, "kiln", "name,built", `site.name == "Café"`, "K1,2020-05-06")
+		wantExportedRows(t, d, "price", "book", `product.name == "Brick"`, "Dealers")
+		wantExportedRows(t, d, "opportunity", "stage,result,amount", `pipeline == "Salesforce"`, "Signed,won,90.00 EUR\nSurvey,open,500 EUR")
+		wantExportedRows(t, d, "opportunity_line", "external_id", `product.name == "Brick"`, "00kA")
+	}
+}
+
+func TestImportPreset_DataverseTables(t *testing.T) {
+	const account, contact, deal = "aaaaaaaa-0000-0000-0000-000000000001", "aaaaaaaa-0000-0000-0000-000000000002", "d1"
+	d := newTestNode(t)
+	mustRun(t, d, "import", tempFolder(t,
+		"transactioncurrency.csv", "transactioncurrencyid,isocurrencycode\nc1,SEK\n",
+		"account.csv", "accountid,name,statecode,ownerid,owneridname,primarycontactid\n"+account+",Acme,0,u1,Ann Oak,"+contact+"\n",
+		"contact.csv", "contactid,lastname,statecode,ownerid,parentcustomerid,donotbulkemail\n"+contact+",Bell,0,u1,"+account+",True\n",
+		"opportunity.csv", "opportunityid,name,statecode,ownerid,customerid,stepname,actualvalue,transactioncurrencyid\n"+
+			deal+",Kiln,1,u1,"+contact+",2-Develop,70,c1\n",
+		"task.csv", "activityid,subject,statecode,ownerid,regardingobjectid,createdon\nt1,Ring,1,u1,"+deal+",2024-03-04T09:00:00Z\n"))
+	wantExportedRows(t, d, "account", "name", `owner.name == "Ann Oak" && primary_contact.last_name == "Bell"`, "Acme")
+	wantExportedRows(t, d, "contact", "has_opted_out_of_email", `account.name == "Acme"`, "true")
+	wantExportedRows(t, d, "opportunity", "result,amount,source_stage", `contact.last_name == "Bell"`, "won,70 SEK,2-Develop")
+	wantExportedRows(t, d, "activity", "kind,done", `opportunity.name == "Kiln"`, "task,true")
+}
+
+func TestImportPreset_InvalidValueKeepsTheRecord(t *testing.T) {
+	d := newTestNode(t)
+	file := tempCSV(t, "Id,Name,Phone,Website,ParentId,SystemModstamp\n001A,Acme,n/a,no site,,\n001B,B,,,001C,\n001C,C,,,001B,\n")
+	for _, want := range []api.JobCounts{{Created: 3, Partial: 2}, {Unchanged: 3, Partial: 2}} {
+		if got := runImport(t, d, cli.ExitFailed, "account", file); got.JobCounts != want {
+			t.Errorf("got %+v with %+v, want %+v", got.JobCounts, got.Failures, want)
+		}
+	}
+}
+
+func TestImportPreset_RefusesOneIDInTwoFiles(t *testing.T) {
+	d := newTestNode(t)
+	dir := tempFolder(t, "Task.csv", "Id,Subject,SystemModstamp\nX,A,\n", "Note.csv", "Id,Title,SystemModstamp\nX,B,\n")
+	wantContains(t, tradepost(t, d, "", "import", dir).stderr, `Task.csv and Note.csv both have the ID "X"`)
+}
