@@ -38,7 +38,13 @@ type columnProfile struct {
 	formats      formatEvidence
 }
 
-func newColumnProfile() *columnProfile {
+// textLabel matches the labels of columns that hold free text, even if their values are digits or repeat.
+var textLabel = regexp.MustCompile(`(?i)(name|suffix|street|\bcity|postal ?code|zip|phone( number| - \w+)?|fax)$`)
+
+func newColumnProfile(label string) *columnProfile {
+	if textLabel.MatchString(label) {
+		return &columnProfile{kinds: []crm.Kind{crm.Bool}}
+	}
 	return &columnProfile{formats: newFormatEvidence(),
 		kinds: []crm.Kind{crm.Bool, crm.Integer, crm.Decimal, crm.Date, crm.Instant, crm.Email, crm.URL, crm.Choice}}
 }

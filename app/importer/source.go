@@ -44,6 +44,7 @@ type source struct {
 	rows   int
 	filled []int // by column, the rows with a value
 	uses   []*ruleUse
+	warnOf []*preset.Rule         // those whose field has a warning
 	custom map[int]*columnProfile // by column
 }
 

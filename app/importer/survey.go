@@ -84,11 +84,14 @@ func (m *migration) prepare(s *source) {
 	if s.hasRecords() {
 		for _, i := range matchBuiltInFields(s.Binding, s.entity) {
 			k := [2]string{s.entity.Name, s.Names[i]}
-			s.custom[i] = cmp.Or(m.profiles[k], newColumnProfile())
+			s.custom[i] = cmp.Or(m.profiles[k], newColumnProfile(labelOf(m.preset, s.Names[i])))
 			m.profiles[k] = s.custom[i]
 		}
 	}
 	for _, r := range s.Rules {
+		if preset.Definitions()[r.Field].Warning != "" {
+			s.warnOf = append(s.warnOf, r)
+		}
 		u := &ruleUse{Rule: r, field: s.entity.Field(firstField(r.Path))}
 		switch d, isDefined := preset.Definitions()[r.Field]; {
 		case s.listsFiles() && slices.Contains([]string{"external_id", "name", "record", "document", "owner"}, r.Field):
@@ -191,6 +194,11 @@ func (m *migration) observeValues(s *source, row fileRow, cell preset.Row) {
 	now, currency := m.archive.upload.UploadedAt, currencyCode(s.Get(cell, "currency"))
 	if isCurrencyCode(currency) && len(m.currencies) < maxCurrencies {
 		m.currencies[strings.Clone(currency)]++
+	}
+	for _, r := range s.warnOf {
+		if text, _ := s.Value(cell, r); text != "" {
+			m.warn("%s", preset.Definitions()[r.Field].Warning)
+		}
 	}
 	for _, u := range s.uses {
 		if i := u.LookupColumn(); i >= 0 && cell(i) != "" {

@@ -120,6 +120,11 @@ func (b *Binding) bindField(f Field) {
 		r.sources, read = append(r.sources, bound), append(read, bound.columns...)
 		tested = slices.Concat(tested, bound.when.columns(), bound.unless.columns())
 	}
+	if read != nil { // a column that fills its own field is not also listed as filling this one
+		tested = slices.DeleteFunc(tested, func(i int) bool {
+			return slices.ContainsFunc(b.Rules, func(o *Rule) bool { return slices.Index(o.Columns, i) == 0 })
+		})
+	}
 	for _, i := range slices.Concat(read, tested) {
 		if !slices.Contains(r.Columns, i) {
 			r.Columns = append(r.Columns, i)

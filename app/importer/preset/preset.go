@@ -73,6 +73,7 @@ type Table struct {
 // A Definition describes a field that presets fill, and that is created if the entity lacks it.
 type Definition struct {
 	Label, Kind, Target, Policy string
+	Warning                     string // for the plan, if a row has a value
 	Unique, Search              bool
 }
 

@@ -65,9 +65,9 @@ tables:
     files: "*contacts | contact"
     columns: First Name | Last Name | Contact owner
     fields:
-      last_name: [Last Name, {value: (no name), if: {Last Name: "", First Name: "", Email: ""}}]
       first_name: First Name
       email: Email
+      last_name: [Last Name, {value: (no name), if: {Last Name: "", First Name: "", Email: ""}}]
       title: Job Title
       owner: Contact owner
       <<: &company
