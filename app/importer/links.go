@@ -248,6 +248,7 @@ func (r *runner) linkNotFoundMessage(l linkRef) string {
 	}
 	s += "; import those first"
 	switch {
+	case r.planned != nil: // an archive takes none of these flags
 	case !l.create && !l.createByDefault && l.mayBeName() && l.valueSuffices():
 		return s + ", or create them with --create-links " + link
 	case len(title) == 1 && title[0] != l.lookupField.Name && l.column < len(r.mapping.header):

@@ -230,7 +230,7 @@ func (m *migration) listSource(s *source) {
 	for i, h := range s.header {
 		c := api.ImportColumn{Header: h}
 		for _, u := range s.uses {
-			if slices.Contains(u.Columns, i) && !slices.Contains(c.Paths, u.Path) && (u.rows > 0 || u.field.Policy == crm.Strictest) {
+			if slices.Contains(u.Columns, i) && !slices.Contains(c.Paths, u.Path) && (u.rows > 0 || u.isAlwaysFalse()) {
 				c.Paths, c.MatchedBy = append(c.Paths, u.Path), "preset"
 			}
 		}
@@ -247,7 +247,7 @@ func (m *migration) recordStep(s *source, b *preset.Binding, onlyLinks bool) Pla
 	open := func(ctx context.Context, schema *crm.Schema) (_ Step, err error) {
 		spec := api.ImportSpec{Entity: s.entity.Name, Encoding: s.encoding, Delimiter: env.Spec.Delimiter, Currency: env.Spec.Currency,
 			Dates: env.Spec.Dates, Decimals: env.Spec.Decimals, Zone: env.Spec.Zone, DefaultZone: env.Spec.DefaultZone,
-			Percentages: env.Spec.Percentages, Mode: env.Spec.Mode, SkipDuplicates: env.Spec.SkipDuplicates}
+			Percentages: env.Spec.Percentages}
 		tr := &translator{Binding: b, planned: true, stages: stages.choices(schema)}
 		if onlyLinks {
 			spec.Mode = api.ImportUpdate
@@ -266,8 +266,11 @@ func (m *migration) recordStep(s *source, b *preset.Binding, onlyLinks bool) Pla
 			p.markUsed(s.header...)
 		}
 		for _, u := range s.uses {
-			if !slices.Contains(b.Rules, u.Rule) && p.mapping.entity.Field(u.Field) != nil {
-				p.markUsed(s.header[u.Columns[0]])
+			isDeferred := !slices.Contains(b.Rules, u.Rule) && p.mapping.entity.Field(u.Field) != nil
+			if isDeferred || u.isAlwaysFalse() {
+				for _, i := range u.Columns {
+					p.markUsed(s.header[i])
+				}
 			}
 		}
 		return p, nil

@@ -60,6 +60,9 @@ type ruleUse struct {
 	newOptions []string // the values that the field does not allow yet
 }
 
+// isAlwaysFalse reports whether no row sets a flag, so that nothing is lost without its field.
+func (u *ruleUse) isAlwaysFalse() bool { return u.field.Kind == crm.Bool && u.rows == 0 }
+
 // formatEvidence is what dates and numbers show about their formats.
 type formatEvidence struct {
 	columnEvidence
