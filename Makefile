@@ -20,7 +20,7 @@ GOTEST = $(IN_MEMORY) GOGC=400 $(GO) test -vet=off
 TAGS = grafana
 # Packages with tests that need real processes, root or other programs.
 E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./internal/blob/s3blob ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
-E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb
+E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql
 # Packages whose goroutines share state.
 RACE_PACKAGES = ./master ./master/raftlog ./replica ./syncproto/syncserver ./syncproto/blobsync ./internal/peer ./internal/gossip ./app/jobs ./internal/audit ./server ./server/host
 # Their tests that drive state machines from one goroutine. The race detector only makes them ten times slower.
@@ -128,7 +128,7 @@ e2e-programs:
 	@missing=$$(for p in $(E2E_PROGRAMS); do command -v $$p >/dev/null || printf ' %s' $$p; done); \
 	if [ -n "$$missing" ]; then \
 	  echo "The end-to-end tests need programs that are not on the PATH:$$missing"; \
-	  echo "  Debian: apt-get install chromium chromium-headless-shell prometheus nftables iproute2 vde-switch vde-wirefilter rsync dovecot-imapd python3-dkim poppler-utils"; \
+	  echo "  Debian: apt-get install chromium chromium-headless-shell prometheus nftables iproute2 vde-switch vde-wirefilter rsync dovecot-imapd python3-dkim poppler-utils postgresql odbc-postgresql unixodbc python3-sqlalchemy python3-psycopg2 python3-pyodbc"; \
 	  echo "  conda-forge: minio-server duckdb-cli"; \
 	  echo "To skip the tests that need them, add E2E_PROGRAMS=chromium to the make command."; \
 	  exit 1; \

@@ -67,6 +67,7 @@ require (
 	github.com/andybalholm/brotli v1.3.0 // indirect
 	github.com/aymerick/douceur v0.2.0 // indirect
 	github.com/cention-sany/utf7 v0.0.0-20170124080048-26cad61bd60a // indirect
+	github.com/cockroachdb/apd/v3 v3.2.3 // indirect
 	github.com/emersion/go-message v0.18.2 // indirect
 	github.com/goccy/go-json v0.10.6 // indirect
 	github.com/gogs/chardet v0.0.0-20211120154057-b7413eaefb8f // indirect
@@ -91,7 +92,6 @@ require (
 
 require (
 	github.com/bojanz/currency v1.5.1
-	github.com/cockroachdb/apd/v3 v3.2.3
 	github.com/emersion/go-imap/v2 v2.0.0-beta.9
 	github.com/emersion/go-msgauth v0.7.1
 	github.com/go-playground/locales v0.14.2

@@ -89,7 +89,7 @@ type section struct {
 var sections = []section{branchUser, localOperations, creating, consensus, wanLatency, branch, catchUp, links,
 	growth, fleetGrowth, digestCost, importing, archives, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls,
 	customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting,
-	histories, planning}
+	mirroring, histories, planning}
 
 func sectionNames() string {
 	return strings.Join(mapSlice(sections, func(s section) string { return s.name }), ", ")

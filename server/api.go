@@ -56,6 +56,7 @@ func (n *Node) apiConfig() httpapi.Config {
 		Status:    n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
 		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,
 		Hosted: n.env.Hosted, Quota: n.env.Quota, Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters, Plugins: n.plugins,
+		Mirror: n.mirror,
 	}
 	if n.replica != nil {
 		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }

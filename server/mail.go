@@ -11,20 +11,27 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// localNetworks are where a company that runs its own nodes may have its mail server. They exclude link-local
+// localNetworks are where a company that runs its own nodes may have its servers. They exclude link-local
 // addresses, and so the metadata services of clouds.
 var localNetworks = []string{"127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"}
 
+// companyNetworks returns the private networks in which the company's mail server and PostgreSQL server may be.
+func (n *Node) companyNetworks() []netip.Prefix {
+	allowed := config.Prefixes(n.settings.EgressAllow)
+	if n.env.Hosted {
+		return allowed
+	}
+	return append(allowed, config.Prefixes(localNetworks)...)
+}
+
 func (n *Node) mailConfig() app.MailConfig {
 	s := n.settings
-	c := app.MailConfig{WebAddress: strings.TrimRight(s.WebAddress, "/"), Networks: config.Prefixes(s.EgressAllow)}
+	c := app.MailConfig{WebAddress: strings.TrimRight(s.WebAddress, "/"), Networks: n.companyNetworks()}
 	host, _, _ := net.SplitHostPort(cmp.Or(s.Advertise.HTTP, s.Listen.HTTP))
 	if host != "" && !net.ParseIP(host).IsUnspecified() && !s.BehindProxy && !n.env.NoHTTP {
 		c.DirectURL = func() string { return webURL(n) }
 	}
-	if !n.env.Hosted {
-		c.Networks = append(c.Networks, config.Prefixes(localNetworks)...)
-	} else if s.Host.Mail.Server != "" {
+	if n.env.Hosted && s.Host.Mail.Server != "" {
 		c.Provider = &mail.Sender{Settings: s.Host.Mail, AllowedNetworks: config.AllNetworks}
 	}
 	return c

@@ -24,6 +24,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/mirror"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/queue"
@@ -85,7 +86,8 @@ type Node struct {
 	jobsLoaded         atomic.Bool
 	background         *crashloop.Guard
 	workflows          workflow.Engine
-	queue              *queue.Runner // masters only
+	queue              *queue.Runner   // masters only
+	mirror             *mirror.Service // masters only
 	reports            *reports.Service
 	analytics          *analytics.Service
 	accounts           *accounts.Service
@@ -238,7 +240,9 @@ func (n *Node) open() error {
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(n.master.LastEditTime), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
-		n.registry.MustRegister(n.queue.Metrics())
+		n.mirror = mirror.New(n.companyNetworks())
+		n.queue.AddService(n.mirror.Run)
+		n.registry.MustRegister(n.queue.Metrics(), n.mirror.Metrics())
 	}
 	if n.env.NoHTTP {
 		return nil

@@ -328,6 +328,14 @@ groups:
           summary: "{{ $labels.instance }} has not completed a scrub of {{ $labels.db }} in 3 days"
           impact: "Corruption in rarely read records goes undetected."
           description: "Either the node is always busy, which pauses the scrub, or the scrub rate is too low for the file size. Raise scrub.mb_per_second."
+      - alert: MirrorBehind
+        expr: tradepost_mirror_lag_seconds > 600
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The PostgreSQL mirror is more than 10 minutes behind"
+          impact: "BI tools show old data, including records that were since erased or hidden. No edit is lost."
+          description: "Run `tradepost export mirror status`. If the state is failed, fix the cause that the error names, and the mirror continues on its own. Otherwise check the link to PostgreSQL and its load. See docs/api/postgresql.md."
   - name: tradepost-backups
     rules:
       - alert: BackupOld

@@ -259,6 +259,16 @@
   labels: [code]
   roles: [replica]
   help: Leases that this node rejected as forged, replayed or expired.
+- name: tradepost_mirror_failing
+  type: gauge
+  labels: []
+  roles: [master]
+  help: 1 if this master runs the PostgreSQL mirror, and its last attempt failed.
+- name: tradepost_mirror_lag_seconds
+  type: gauge
+  labels: []
+  roles: [master]
+  help: Time since the PostgreSQL mirror last had every change; 0 unless this master runs it.
 - name: tradepost_node_drained
   type: gauge
   labels: []

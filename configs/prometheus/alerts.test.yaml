@@ -1248,6 +1248,26 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="ScrubOld",alertstate="firing"}) or vector(0)
     - input_series:
+        - series: tradepost_mirror_lag_seconds{job="tradepost",instance="a"}
+          values: 700+60x6
+      interval: 1m
+      name: MirrorBehind fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="MirrorBehind",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_mirror_lag_seconds{job="tradepost",instance="a"}
+          values: 1+0x6
+      interval: 1m
+      name: MirrorBehind is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="MirrorBehind",alertstate="firing"}) or vector(0)
+    - input_series:
         - series: tradepost_backup_timestamp_seconds{job="tradepost",instance="a"}
           values: -172800+0x16
       interval: 1m

@@ -477,6 +477,18 @@ groups:
           impact: Corruption in rarely read records goes undetected.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#scrubold
           summary: '{{ $labels.instance }} has not completed a scrub of {{ $labels.db }} in 3 days'
+      - alert: MirrorBehind
+        expr: |-
+          tradepost_mirror_lag_seconds > 600
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="MirrorBehind",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          description: Run `tradepost export mirror status`. If the state is failed, fix the cause that the error names, and the mirror continues on its own. Otherwise check the link to PostgreSQL and its load. See docs/api/postgresql.md.
+          impact: BI tools show old data, including records that were since erased or hidden. No edit is lost.
+          runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#mirrorbehind
+          summary: The PostgreSQL mirror is more than 10 minutes behind
   - name: tradepost-backups
     rules:
       - alert: BackupOld

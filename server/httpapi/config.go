@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/mirror"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
@@ -39,6 +40,7 @@ type Config struct {
 	App       *app.App
 	Workflows *workflow.Engine // nil: workflows cannot be managed
 	Plugins   *plugin.Host
+	Mirror    *mirror.Service    // nil at a replica
 	Reports   *reports.Service   // nil: a service with the default cache
 	Analytics *analytics.Service // nil: a service that shares the cache of Reports
 	Accounts  *accounts.Service  // nil: sign-in is disabled

@@ -33,6 +33,7 @@ var fixedTags = []*huma.Tag{
 	{Name: "company", Description: "The company's name, regional settings and mail server."},
 	{Name: "inbound", Description: "Phone lines, calls, web forms, and the input that channels have refused."},
 	{Name: "webhooks", Description: "Signed requests to other systems for committed changes. Only masters serve these routes."},
+	{Name: "mirror", Description: "A copy of the records in PostgreSQL, for BI tools. Only masters serve these routes."},
 	{Name: "access", Description: "Sessions, credentials and tokens"},
 	{Name: "portal", Description: "Signing in to the customer portal"},
 	{Name: "privacy", Description: "Data protection and the audit log"},

@@ -23,7 +23,7 @@ import (
 
 // routes returns all routes of the API.
 func (s *Server) routes() []route {
-	return slices.Concat(s.recordRoutes(), s.salesRoutes(), campaignRoutes(), s.documentRoutes(), s.reportRoutes(), s.analyticsRoutes(), s.jobRoutes(), s.webhookRoutes(), s.workflowRoutes(), s.emailRoutes(), s.accountRoutes(), s.privacyRoutes(),
+	return slices.Concat(s.recordRoutes(), s.salesRoutes(), campaignRoutes(), s.documentRoutes(), s.reportRoutes(), s.analyticsRoutes(), s.jobRoutes(), s.webhookRoutes(), s.mirrorRoutes(), s.workflowRoutes(), s.emailRoutes(), s.accountRoutes(), s.privacyRoutes(),
 		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes(),
 		s.phoneRoutes(), s.webFormRoutes(), s.companyRoutes())
 }

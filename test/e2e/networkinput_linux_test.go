@@ -227,3 +227,18 @@ func TestMailbox_SuspendedAfterCrashes(t *testing.T) {
 		t.Error("a resync did not resume the mailbox")
 	}
 }
+
+func TestParsers_PostgreSQL(t *testing.T) {
+	answer := func(start, repeated string) func(*testing.T, parserTarget) string {
+		return func(t *testing.T, org parserTarget) string {
+			addr := serveTCP(t, func(c net.Conn) { writeForever(c, start, repeated) })
+			_, err := org.Mirror().Set(t.Context(), api.MirrorInput{Mirror: api.Mirror{URL: "postgres://u@" + addr + "?sslmode=disable"}})
+			return fmt.Sprint(err)
+		}
+	}
+	runParserCases(t, nil, []parserCase{{"private address", answer("", "x"), "not a public address"}})
+	runParserCases(t, func(h *Host) { allowLoopback(t, h) }, []parserCase{
+		{"huge message", answer("E\x3f\xff\xff\xff", "x"), "body length"},
+		{"endless messages", answer("", "S\x00\x00\x00\x08a\x00b\x00"), "EOF"},
+	})
+}

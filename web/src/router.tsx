@@ -106,6 +106,11 @@ const settingsRoutes = [
   }),
   createRoute({
     getParentRoute: () => settingsParentRoute,
+    path: "/admin/mirror",
+    component: lazyPage(() => import("./pages/company/MirrorPage"), "MirrorPage"),
+  }),
+  createRoute({
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/mailboxes",
     component: lazyPage(() => import("./pages/mailboxes/MailboxesPage"), "MailboxesPage"),
   }),

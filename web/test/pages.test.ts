@@ -56,6 +56,7 @@ const masterPages = {
   forms: "/app/admin/forms",
   refusals: "/app/admin/refusals",
   webhooks: "/app/admin/webhooks",
+  mirror: "/app/admin/mirror",
   mailServer: "/app/admin/email",
   mailboxes: "/app/admin/mailboxes",
   jobs: "/app/admin/jobs",

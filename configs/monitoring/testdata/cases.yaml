@@ -259,6 +259,10 @@
   at: 61
   series:
     - {name: 'tradepost_scrub_round_timestamp_seconds{db="base"}', firing: -345600+0x61, silent: -172800+0x61}
+- alert: MirrorBehind
+  at: 6
+  series:
+    - {name: 'tradepost_mirror_lag_seconds', firing: 700+60x6, silent: 1+0x6}
 - alert: BackupOld
   at: 16
   series:

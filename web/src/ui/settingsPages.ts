@@ -232,6 +232,15 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/mirror",
+    group: "system",
+    icon: "chart",
+    label: i18n.t("PostgreSQL mirror"),
+    description: i18n.t("Keep a copy of the records for SQL and BI tools"),
+    keywords: "ODBC, Power BI, Metabase",
+    privilege: "administer",
+  },
+  {
     to: "/admin/phone",
     group: "system",
     icon: "phone",

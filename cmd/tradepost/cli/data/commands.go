@@ -18,8 +18,10 @@ func Commands(c *cli.Env) []*cobra.Command {
 		Long: `Manage entities, fields and rules. The web app calls entities "objects" and link fields
 "lookups".`},
 		entityCommand(c), fieldCommand(c), ruleCommand(c), dependentsCommand(c))
+	export := exportCommand(c)
+	export.AddCommand(mirrorCommand(c))
 	return []*cobra.Command{
-		record, searchCommand(c), importCommand(c), exportCommand(c), jobCommand(c), fileCommand(c), undoCommand(c),
+		record, searchCommand(c), importCommand(c), export, jobCommand(c), fileCommand(c), undoCommand(c),
 		duplicateCommand(c), reviewCommand(c), reportCommand(c), leadCommand(c), sales, schema, webhookCommand(c), workflowCommand(c), pluginCommand(c),
 	}
 }
