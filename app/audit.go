@@ -68,6 +68,7 @@ type auditState struct {
 	requested      int  // number of the entry's records that the request itself named
 	exempt         int  // number of the entry's records that the quota does not count
 	routine        bool
+	admitted       bool // see ExportPlan.Admit
 	edited         bool // the call has committed an edit
 
 	namedEntity string         // the entity in the request, until resolveEntity has checked it
@@ -89,6 +90,11 @@ func (c *Call) BeginAudit(op Operation, at time.Time) {
 		}
 		c.auditState.requested = 1
 	}
+}
+
+// SetReason replaces the caller's justification after [Call.BeginAudit].
+func (c *Call) SetReason(reason string) {
+	c.Reason, c.auditState.entry.Reason = reason, Truncate(RedactReason(reason))
 }
 
 // Identify sets the authenticated caller. If the policy requires it, Identify also writes the audit entry
@@ -133,7 +139,8 @@ func (c *Call) AuditDetail(action, detail string) error {
 }
 
 // AuditExport durably logs that the entity's records are about to be exported, together with the records disclosed
-// since the previous AuditExport. It fails if the caller has exceeded the export quota.
+// since the previous AuditExport. It fails if the caller has exceeded the export quota, unless an
+// [ExportPlan] was admitted.
 func (c *Call) AuditExport(entity string, records []crm.RecordID) error {
 	state := &c.auditState
 	if state.policy == 0 {
@@ -321,6 +328,9 @@ var alertCodes = map[anomaly.Action]crm.Code{anomaly.Alert: codeAccessAnomaly, a
 // it marks the entry as denied and returns the error.
 func (c *Call) enforceQuota(e *audit.Entry, export bool) error {
 	err := c.App.checkQuota(anomaly.Access{Actor: c.Actor, At: e.Time, Addr: c.Address, AuthenticatedAt: c.AuthenticatedAt, Export: export, Records: e.Records})
+	if c.auditState.admitted {
+		err = nil
+	}
 	c.App.metrics.countDisclosed(c.Actor, len(e.Records), export, err != nil)
 	if err != nil {
 		e.Kind, e.Outcome, e.Records = c.auditState.entry.Kind, string(crm.CodeOf(err)), nil

@@ -84,6 +84,27 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 	return out, out.w.Write(c.header())
 }
 
+// TitledLinks returns the link fields for which w writes the title of the target.
+func TitledLinks(w Writer) []*crm.Field {
+	if w, ok := w.(interface{ titledLinks() []*crm.Field }); ok {
+		return w.titledLinks()
+	}
+	return nil
+}
+
+func (c columns) titledLinks() []*crm.Field {
+	return slices.DeleteFunc(slices.Clone(c.fields), func(f *crm.Field) bool { return !c.hasTitle(f) })
+}
+
+func (w *vobjectWriter) titledLinks() (links []*crm.Field) {
+	for _, c := range w.columns {
+		if c.target != 0 {
+			links = append(links, c.field)
+		}
+	}
+	return links
+}
+
 // columns holds the fields of an exported table, in order.
 type columns struct {
 	fields  []*crm.Field

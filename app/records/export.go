@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
@@ -33,7 +32,7 @@ const costPerExportedRecord = 5
 
 // ExportInput is the input of NewExport.
 type ExportInput struct {
-	Entity string `query:"entity" required:"true"`
+	Entity string `query:"entity" doc:"Omit it to get the complete archive, as an administrator at a master"`
 	Format string `query:"format" doc:"csv (the default), xlsx, parquet, jsonl, vcard, vcard3 or ical"`
 	Fields string `query:"fields" doc:"Columns to export; by default, the ID and all importable fields, or all fields in parquet"`
 	Selection
@@ -53,24 +52,58 @@ type Export struct {
 	reveal bool
 	list   query.List
 	out    importer.Writer
+	titled []*crm.Field // the links whose titles out writes
 	buf    bytes.Buffer
 	rd     *app.Reader // reader for the page that is being written
 }
 
-// NewExport validates the input and the caller's permissions, and returns an Export that is ready to
+// NewExport validates the input, the caller's permissions and their quota, and returns an Export that is ready to
 // write.
 func NewExport(ctx context.Context, c *app.Call, in ExportInput) (*Export, error) {
 	if in.Reveal {
-		if err := c.RequireRecentLogin(c.App.Now()); err != nil {
+		if err := c.RequireRevealReason(); err != nil {
 			return nil, err
-		}
-		if strings.TrimSpace(c.Reason) == "" {
-			return nil, app.Invalid(api.HeaderReason, "set this header to your reason for viewing encrypted fields; it is recorded in the audit log with your name")
 		}
 	}
 	in.Format = cmp.Or(in.Format, importer.CSV)
 	x := &Export{MediaType: MediaTypes[in.Format], call: c, reveal: in.Reveal}
-	return x, c.Read(ctx, func(rd *app.Reader) error { return x.prepare(rd, in) })
+	planned := c.PlanExport()
+	err := c.Read(ctx, func(rd *app.Reader) error {
+		if err := x.prepare(rd, in); err != nil {
+			return err
+		}
+		return x.plan(rd, in, planned)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return x, planned.Admit()
+}
+
+// plan lists the records that the export will disclose, including those whose titles it has.
+func (x *Export) plan(rd *app.Reader, in ExportInput, planned *app.ExportPlan) error {
+	exportable, err := app.ExportReader(rd.Reader, x.list.Entity)
+	if err != nil {
+		return err
+	}
+	add := func(rec *crm.Record) (err error) {
+		if planned.Add(in.Entity, rec.ID); len(x.titled) > 0 {
+			rec, err = rd.Record(rec.Entity, rec.ID) // see writePage
+		}
+		for _, f := range x.titled {
+			if err == nil && !rec.Value(f.ID).IsNull() {
+				planned.Add(f.Target, rec.Value(f.ID).Link())
+			}
+		}
+		return err
+	}
+	for list := x.list; !planned.Full(); {
+		page, err := exportable.ListFunc(list, add)
+		if list.Cursor = page.Next; page.Next == "" || err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (x *Export) prepare(rd *app.Reader, in ExportInput) error {
@@ -104,6 +137,7 @@ func (x *Export) prepare(rd *app.Reader, in ExportInput) error {
 		opts.Fields = append(opts.Fields, f.Name)
 	}
 	x.out, err = importer.NewWriter(&x.buf, e, opts, func() *store.Reader { return x.rd.Reader })
+	x.titled = importer.TitledLinks(x.out)
 	return err
 }
 

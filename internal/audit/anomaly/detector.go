@@ -34,6 +34,7 @@ type Access struct {
 	Addr            string    // client address; "" if unknown
 	AuthenticatedAt time.Time // when the actor last authenticated; zero if never
 	Export          bool      // the records are being exported to a file
+	Planned         bool      // the export has yet to start, so its records do not count if it is denied
 	Records         []audit.Record
 }
 
@@ -89,13 +90,31 @@ func (d *Detector) Observe(access Access) Finding {
 	defer d.mu.Unlock()
 	a := d.actorAt(access.Actor, access.At)
 	a.recordNetwork(access.Addr)
+	var before recordSet
+	if access.Planned {
+		before = recordSet{slices.Clone(a.exported.slots), a.exported.n}
+	}
 	t := a.count(access, quota)
 	f := Finding{Action: t.evaluate(access, quota, a.unusualTimeOrNetwork), Until: time.Unix((a.hour+1)*3600, 0).UTC()}
 	if f.Action > t.reportedAction {
 		t.reportedAction, f.New = f.Action, true
 		f.Message = t.describe(access, quota, a.unusualTimeOrNetwork)
 	}
+	if access.Planned && f.Action >= StepUp {
+		a.exported.recordSet = before
+	}
 	return f
+}
+
+// ExportLimit returns the number of records above which the actor's exports are blocked in this hour, or 0 if they never are.
+func (d *Detector) ExportLimit(name string, now time.Time) int {
+	quota := d.policy.quota(name, true)
+	if quota == 0 {
+		return 0
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return 2*quota + d.actorAt(name, now).exported.exempt
 }
 
 // Unblock gives an actor who is blocked or required to re-authenticate a full quota again for the current
@@ -128,7 +147,7 @@ func (d *Detector) Usages(now time.Time) []Usage {
 	defer d.mu.Unlock()
 	var out []Usage
 	for name, a := range d.actors {
-		if a.hour == now.Unix()/3600 && a.viewed.n+a.exported.n > 0 {
+		if a.hour == now.Unix()/3600 && (a.viewed.n+a.exported.n > 0 || a.exported.reportedAction != Allow) {
 			out = append(out, Usage{Actor: name, Viewed: a.viewed.n, Exported: a.exported.n, AnomalyThreshold: a.viewed.threshold, Action: max(a.viewed.reportedAction, a.exported.reportedAction)})
 		}
 	}
@@ -230,6 +249,9 @@ func (t *tally) describe(access Access, quota int, unusualTimeOrNetwork bool) st
 	verb := "viewed"
 	if access.Export {
 		verb = "exported"
+	}
+	if access.Planned && t.reportedAction >= StepUp {
+		verb = "tried to export"
 	}
 	text := fmt.Sprintf("%s %s %d distinct records this hour; the quota is %d", access.Actor, verb, t.n, quota)
 	if t.threshold > 0 && t.n > t.threshold {
