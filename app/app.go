@@ -36,6 +36,7 @@ type Config struct {
 	CheckLease   func() error
 	Blobs        *blobsync.Replicator // stores the content of files; required to use them
 	MaxFileBytes int64                // size limit of an attachment, in bytes; 0 means DefaultMaxFile
+	TempDir      string               // for large temporary files; "" is the system's directory
 	Hook         Hook                 // runs the plug-ins before an edit; may be nil
 	Validators   []Validator          // run in order on every edit
 	Keys         *keyring.Keeper      // encrypts the values of encrypted fields; nil: values pass unchanged
@@ -91,7 +92,7 @@ func (a *App) Env() Env {
 	c := &a.cfg
 	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
 		Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
-		Background: c.Background, Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
+		Background: c.Background, TempDir: c.TempDir, Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
 
 // Env is the part of a [Config] that use cases may use. It lacks the Node, so that they cannot
@@ -110,6 +111,7 @@ type Env struct {
 	EgressAllow  []netip.Prefix
 	Blobs        *blobsync.Replicator // checks no permissions, so read the record first
 	MaxFileBytes int64
+	TempDir      string
 	Background   *crashloop.Guard // runs all background work
 }
 

@@ -280,6 +280,9 @@ type Export struct {
 
 // Export streams records of an entity to w.
 func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Writer) error {
+	if entity == "" {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "export", Message: "name the entity to export"}
+	}
 	q := x.query()
 	setParam(q, "entity", entity)
 	setParam(q, "filter", x.Filter)
@@ -288,18 +291,39 @@ func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Write
 	if x.Raw {
 		q.Set("raw", "true")
 	}
-	header := x.header()
-	if x.Reason != "" {
-		q.Set("reveal", "true")
-		header = header.Clone()
-		if header == nil {
-			header = http.Header{}
-		}
-		header.Set(api.HeaderReason, x.Reason)
+	trailer, err := c.export(ctx, request{anyNode: true, query: q, header: x.header()}, x.Reason, w)
+	if n := trailer.Get(api.HeaderUnreadable); n != "" {
+		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: "the file is complete, but " + n + " encrypted values could not be decrypted and appear as " + api.UnreadableCell + "; enter them again"}
 	}
-	resp, err := c.withoutTimeout().open(ctx, request{method: "GET", anyNode: true, path: path("export"), query: q, header: header})
+	return err
+}
+
+// ArchiveOptions select the content of a complete archive.
+type ArchiveOptions struct {
+	Territory string // a code; "" for all
+	Reason    string // the reason for including encrypted fields; "" omits them
+}
+
+// ExportAll streams the complete archive, a ZIP file, to w. It needs an administrator and a master. It returns sentences
+// that say what the archive lacks.
+func (c *Client) ExportAll(ctx context.Context, o ArchiveOptions, w io.Writer) (leftOut []string, err error) {
+	q := url.Values{}
+	setParam(q, "territory", o.Territory)
+	trailer, err := c.export(ctx, request{query: q}, o.Reason, w)
+	return trailer.Values(api.HeaderLeftOut), err
+}
+
+func (c *Client) export(ctx context.Context, q request, reason string, w io.Writer) (trailer http.Header, err error) {
+	if q.method, q.path = "GET", path("export"); reason != "" {
+		q.query.Set("reveal", "true")
+		if q.header = q.header.Clone(); q.header == nil {
+			q.header = http.Header{}
+		}
+		q.header.Set(api.HeaderReason, reason)
+	}
+	resp, err := c.withoutTimeout().open(ctx, q)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(w, resp.Body); err != nil {
@@ -307,10 +331,7 @@ func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Write
 		if _, schemaErr := c.Schema(ctx); crm.CodeOf(schemaErr) == crm.CodeUnauthorized || crm.CodeOf(schemaErr) == crm.CodeForbidden {
 			code, err = crm.CodeOf(schemaErr), schemaErr // a second request shows that the caller lost access during the export
 		}
-		return &crm.Error{Code: code, Op: "export", Item: c.BaseURL, Message: "the download was interrupted, so the file is incomplete", Err: err}
+		return nil, &crm.Error{Code: code, Op: "export", Item: c.BaseURL, Message: "the download was interrupted, so the file is incomplete", Err: err}
 	}
-	if n := resp.Trailer.Get(api.HeaderUnreadable); n != "" {
-		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: "the file is complete, but " + n + " encrypted values could not be decrypted and appear as " + api.UnreadableCell + "; enter them again"}
-	}
-	return nil
+	return resp.Trailer, nil
 }

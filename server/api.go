@@ -34,7 +34,7 @@ func (n *Node) appConfig() app.Config {
 	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators(), []app.Validator{webform.Validate}),
 		Blobs: n.blobs, MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys,
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
-		Rand: n.env.Rand, Background: n.background}
+		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir}
 	c.Validators = append(c.Validators, merge.RenameTranslations, merge.ValidateTemplates, app.ResolveLookups)
 	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency)
 	if n.env.Hosted {

@@ -56,6 +56,9 @@ func scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
 			if err != nil {
 				return err
 			}
+			if campaign.Loading() {
+				continue
+			}
 			if campaign.has("test_to") {
 				work = append(work, queue.Work{Key: fmt.Sprint(testKeyPrefix, campaign.ID, campaign.stampOf("test_to").Rev), Source: campaign.ID})
 			}

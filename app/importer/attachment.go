@@ -306,7 +306,7 @@ func (l *attachmentList) create(ctx context.Context, run Run, e *crm.Entity, row
 	if rows = slices.DeleteFunc(rows, func(r *attachmentRow) bool { return r.err != nil }); err != nil || len(rows) == 0 {
 		return err
 	}
-	return bisect(rows, func(rows []*attachmentRow) error {
+	return Bisect(rows, func(rows []*attachmentRow) error {
 		req := crm.Request{Actor: run.Actor, Intent: app.IntentImportContent}
 		for _, r := range rows {
 			req.Ops = append(req.Ops, r.op(e))

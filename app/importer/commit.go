@@ -193,7 +193,7 @@ func needsNumbering(e *crm.Entity, steps []*step) bool {
 // sendAll sends the steps as one mutation. If that is refused, it retries each half to isolate the steps
 // at fault.
 func (r *runner) sendAll(ctx context.Context, steps []*step) error {
-	return bisect(steps, func(steps []*step) error { return r.send(ctx, steps) }, func(s *step, err error) error { return r.handleRefusal(ctx, s, err) })
+	return Bisect(steps, func(steps []*step) error { return r.send(ctx, steps) }, func(s *step, err error) error { return r.handleRefusal(ctx, s, err) })
 }
 
 // send sends one mutation with the steps and the link targets that they still lack.

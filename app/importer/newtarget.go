@@ -96,7 +96,7 @@ func (r *runner) createStep(nt *newTarget) (*step, error) {
 
 // tryTargets sets the error of each target that the node would refuse to create.
 func (r *runner) tryTargets(ctx context.Context, targets []*newTarget) error {
-	return bisect(targets, func(targets []*newTarget) error {
+	return Bisect(targets, func(targets []*newTarget) error {
 		steps := make([]*step, len(targets))
 		for i, nt := range targets {
 			steps[i] = nt.step

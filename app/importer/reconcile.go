@@ -258,3 +258,24 @@ func (r *runner) addStored(rd *store.Reader, to amountSums, drafts []*draft) err
 	}
 	return nil
 }
+
+// AddAmounts adds the amounts of a record that was read, and those of the stored one, which may be nil.
+func (r *Results) AddAmounts(e *crm.Entity, read, stored *crm.Record) {
+	if r.sums == nil {
+		r.sums = amountSums{}
+	}
+	for _, f := range e.Fields {
+		if !f.Money {
+			continue
+		}
+		if v := read.Value(f.ID); !v.IsNull() {
+			r.sums.of(f.Name, v.Currency()).read.add(big.NewInt(v.Int()), int(v.Scale()))
+		}
+		if stored == nil || stored.Deleted {
+			continue
+		}
+		if v := stored.Value(f.ID); !v.IsNull() {
+			r.sums.of(f.Name, v.Currency()).stored.add(big.NewInt(v.Int()), int(v.Scale()))
+		}
+	}
+}

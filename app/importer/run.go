@@ -87,7 +87,7 @@ type Results struct {
 	Problems  []Problem   // in the order of import
 	Tentative []Tentative // the results that the masters have yet to confirm
 
-	sums amountSums // only of a dry run; see SumFunc
+	sums amountSums // only of a dry run, or from AddAmounts; see SumFunc
 }
 
 // A Problem is a row that failed, was skipped, or had an invalid value dropped.

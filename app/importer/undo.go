@@ -304,7 +304,7 @@ func linksTo(schema *crm.Schema, target crm.EntityID) []crm.Child {
 // send commits the reversals. If they are refused, it retries them in smaller groups, and skips each record
 // whose reversal is refused on its own.
 func (u Undo) send(ctx context.Context, reversals []reversal, commit func(crm.Request) error, n *api.ImportUndoResult) error {
-	return bisect(reversals, func(reversals []reversal) error {
+	return Bisect(reversals, func(reversals []reversal) error {
 		req := crm.Request{Actor: u.Actor, Intent: crm.IntentImportUndo}
 		for _, r := range reversals {
 			req.Ops = append(req.Ops, r.ops...)
@@ -333,9 +333,9 @@ func (u Undo) send(ctx context.Context, reversals []reversal, commit func(crm.Re
 	})
 }
 
-// bisect sends the items together. If they are refused it retries each half, so that only the offending
+// Bisect sends the items together. If they are refused it retries each half, so that only the offending
 // items fail.
-func bisect[T any](items []T, send func([]T) error, refused func(T, error) error) error {
+func Bisect[T any](items []T, send func([]T) error, refused func(T, error) error) error {
 	err := send(items)
 	switch {
 	case err == nil || !isRowError(crm.CodeOf(err)):
@@ -344,8 +344,8 @@ func bisect[T any](items []T, send func([]T) error, refused func(T, error) error
 		return refused(items[0], err)
 	}
 	half := len(items) / 2
-	if err := bisect(items[:half], send, refused); err != nil {
+	if err := Bisect(items[:half], send, refused); err != nil {
 		return err
 	}
-	return bisect(items[half:], send, refused)
+	return Bisect(items[half:], send, refused)
 }

@@ -184,7 +184,7 @@ func (r *runner) dropOverridden(ctx context.Context, steps []*step) ([]*step, er
 	suspects := slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return !s.onlyReplacesDerived() })
 	dropped := map[*step]bool{}
 	for _, group := range r.groupSteps(suspects) {
-		err := bisect(group, func(group []*step) error {
+		err := Bisect(group, func(group []*step) error {
 			dec, err := r.Node.Try(ctx, r.request(nil, group))
 			if err != nil || dec.Outcome.Kind != crm.Accepted {
 				return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/archive"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -74,17 +75,20 @@ func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSp
 	}
 	content := &uploadReaderAt{jobs: j, id: upload.content}
 	defer content.release()
-	archive, err := importer.OpenArchive(upload.file, content, upload.Bytes)
+	opened, err := importer.OpenArchive(upload.file, content, upload.Bytes)
 	if err != nil {
 		return nil, err
 	}
-	planned, err := planArchive(ctx, archive, env)
+	planned, err := planArchive(ctx, opened, env)
 	return &importPlan{Import: planned, release: content.release}, err
 }
 
 // planArchive calls the planner for the system that wrote the archive.
-func planArchive(ctx context.Context, archive *importer.Archive, env importer.Env) (*importer.Import, error) {
-	return importer.PlanArchive(ctx, archive, env)
+func planArchive(ctx context.Context, a *importer.Archive, env importer.Env) (*importer.Import, error) {
+	if archive.Detect(a) {
+		return archive.Plan(ctx, a, env)
+	}
+	return importer.PlanArchive(ctx, a, env)
 }
 
 // checkArchiveSpec refuses the settings that refer to the columns of one file.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/archive"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -257,6 +258,10 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 		OnSkip: func(entity string, id crm.RecordID, title, reason string) {
 			skipped = append(skipped, api.SkippedRecord{Entity: entity, ID: id.String(), Title: title, Reason: reason})
 		}}
+	revert := u.Revert
+	if entry.Plan != nil && entry.Plan.ArchiveID != "" {
+		revert = (&archive.Undo{Undo: u, App: j.cfg.App, ArchiveID: entry.Plan.ArchiveID, StartRev: entry.Windows[0].Rev}).Revert
+	}
 	lastSave := time.Now()
 	for entry.UndoneBlocks < len(blocks) {
 		list, err := edits.readAt(blocks[len(blocks)-1-entry.UndoneBlocks])
@@ -264,7 +269,7 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 			return diskError("undo", err)
 		}
 		skipped = nil
-		n, err := u.Revert(ctx, list)
+		n, err := revert(ctx, list)
 		if err != nil {
 			return err
 		}

@@ -35,7 +35,7 @@ func (f *finder) recent(field string) string { return field + " >= " + instant(f
 
 // byOther reports whether someone else made an edit of rec within the window. A derived or migrated value has no author.
 func (f *finder) byOther(rec *crm.Record, s crm.Stamp) bool {
-	return s.Actor != "" && !strings.EqualFold(s.Actor, f.rd.Actor) && s.HLC.Time().After(f.since) && !rec.IsMigrated(s)
+	return s.Actor != "" && !s.Loaded() && !strings.EqualFold(s.Actor, f.rd.Actor) && s.HLC.Time().After(f.since) && !rec.IsMigrated(s)
 }
 
 // migratedAfter reports whether a migration set a field of rec after the time at.

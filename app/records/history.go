@@ -27,6 +27,9 @@ func History(rd *app.Reader, in app.Ref) (api.RecordHistory, error) {
 }
 
 func newHistoryEntry(kind string, s crm.Stamp) api.HistoryEntry {
+	if s.Loaded() { // it was made in another cluster
+		s.Node = 0
+	}
 	return api.HistoryEntry{Kind: kind, At: s.HLC.Time(), By: s.Actor, Node: s.Node, Seq: s.Seq, Pending: s.Rev == crm.Pending}
 }
 

@@ -70,7 +70,7 @@ func lastEditOf(rd *app.Reader, actor string) (crm.Stamp, error) {
 			break
 		}
 		for s := range stampsOf(rec) {
-			if s.Actor != actor || s.Derived() || s.Rev < last.Rev || s.Rev == last.Rev && s.Seq <= last.Seq {
+			if s.Actor != actor || s.Derived() || s.Loaded() || s.Rev < last.Rev || s.Rev == last.Rev && s.Seq <= last.Seq {
 				continue
 			}
 			if copied, err := copiedByMerge(rd, rec, s); err != nil {
@@ -101,7 +101,7 @@ func recordsChangedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
 			break
 		}
 		for s := range stampsOf(rec) {
-			if s.Node != edit.Node || s.Seq == 0 || s.Seq > edit.Seq || s.Rev < minRev || s.Rev == crm.Pending && s.Seq < edit.Seq {
+			if s.Node != edit.Node || s.Seq == 0 || s.Loaded() || s.Seq > edit.Seq || s.Rev < minRev || s.Rev == crm.Pending && s.Seq < edit.Seq {
 				continue
 			}
 			copied, err := copiedByMerge(rd, rec, s)

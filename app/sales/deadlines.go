@@ -91,6 +91,9 @@ func openCasePatches(ctx context.Context, c *app.Call) ([]crm.Op, error) {
 				if err != nil {
 					return err
 				}
+				if r.Loading() {
+					continue
+				}
 				patches = append(patches, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: rd.Version(r)})
 			}
 		}

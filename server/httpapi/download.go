@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/archive"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -45,8 +46,49 @@ func (w chunkWriter) Write(b []byte) (int, error) {
 	return w.x.Write(b)
 }
 
-func exportRecords(x *exchange, in records.ExportInput) error {
-	file, err := records.NewExport(x.ctx(), &x.call, in)
+type exportInput struct {
+	records.ExportInput
+	Territory string `query:"territory" doc:"Limit the complete archive to the territory with this code, and the shared records"`
+	Reason    string `query:"reason" doc:"For the complete archive, replaces the header Tradepost-Reason, which a link cannot send"`
+	DryRun    bool   `query:"dry_run" doc:"Only check that the complete archive can be exported, and send no content"`
+}
+
+func exportArchive(x *exchange, in exportInput) error {
+	if in.ExportInput != (records.ExportInput{Reveal: in.Reveal}) {
+		return app.Invalid("entity", "name the entity to export; the complete archive takes no format, fields or filter")
+	}
+	if site := x.r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" { // a link sends the cookie
+		return &crm.Error{Code: crm.CodeForbidden, Item: "export", Message: "another site cannot start this export; start it in the settings"}
+	}
+	if in.Reason != "" {
+		x.call.SetReason(in.Reason)
+	}
+	options := archive.Options{Territory: in.Territory, Reveal: in.Reveal}
+	if in.DryRun {
+		return x.download(archive.MediaType, func(io.Writer) error { return archive.Check(x.ctx(), &x.call, options) })
+	}
+	name := "tradepost-" + cmp.Or(in.Territory, "all") + x.call.App.Now().UTC().Format("-2006-01-02.zip")
+	x.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	x.Header().Set("Trailer", api.HeaderLeftOut)
+	return x.download(archive.MediaType, func(w io.Writer) error {
+		manifest, err := archive.Export(x.ctx(), &x.call, options, w)
+		if err != nil {
+			x.Header().Del("Content-Disposition")
+			return err
+		}
+		x.Header()[api.HeaderLeftOut] = manifest.Notes()
+		return nil
+	})
+}
+
+func exportRecords(x *exchange, in exportInput) error {
+	if in.Entity == "" {
+		return exportArchive(x, in)
+	}
+	if in.Territory != "" || in.Reason != "" || in.DryRun {
+		return app.Invalid("entity", "territory, reason and dry_run apply only to the complete archive; omit them or the entity")
+	}
+	file, err := records.NewExport(x.ctx(), &x.call, in.ExportInput)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/archive"
 	"github.com/tradepost-crm/tradepost/app/notifications"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -60,7 +61,7 @@ func (s *Server) recordRoutes() []route {
 		newRoute("GET /api/v1/search", "search", staffAndCustomers, app.AuditRead, handleRead("search", records.Search), "Search records by keyword or phone number"),
 		newRoute("GET /api/v1/changes", "changes", staffAndCustomers, app.AuditRead, handleStream(s.streamChanges, mediaEventStream), "Stream changes as server-sent events: ready, change, call, reload and ended", noDeadline),
 		newRoute("GET /api/v1/events", "list_events", staff, app.AuditRead, handleCall(feed.Events).onlyIf(s.cfg.App.Env().Master, "list events", "a master"), "Read the change feed from a cursor, at a master", longPoll),
-		newRoute("GET /api/v1/export", "export", staff, app.AuditExport, handleStream(exportRecords, mediaTypes(records.MediaTypes)...), "Export records to a file"),
+		newRoute("GET /api/v1/export", "export", staff, app.AuditExport, handleStream(exportRecords, append(mediaTypes(records.MediaTypes), archive.MediaType)...), "Export records to a file, or all data to an archive"),
 		newRoute("GET /api/v1/duplicates", "list_duplicates", staff, app.AuditRead, handleCall(records.ListDuplicates).withQueryMetrics("duplicates"), "List likely duplicates, most likely first", noDeadline),
 		newRoute("GET /api/v1/recycle-bin", "list_deleted", staff, app.AuditRead, handleRead("bin", records.RecycleBin), "List deleted records that can be restored"),
 		newRoute("GET /api/v1/tags", "list_tags", staff, app.AuditRead, handleRead("report", records.Tags), "Count the values of a multi-value field"),

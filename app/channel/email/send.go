@@ -98,6 +98,7 @@ func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err e
 			switch job, err := rd.Record(crm.EntityQueuedJob, queue.Task{Kind: jobKind}.JobID(jobKey(r))); {
 			case err != nil:
 				return err
+			case r.Loading():
 			case job == nil:
 				queued = append(queued, queuedMessage{queue.Work{Key: jobKey(r), Source: r.ID}, r.Cell(catalog.ActivityDelivery).Stamp.Node})
 			case queue.Job{Record: job}.State() != api.QueuedWaiting && len(ended.Ops) < 100:

@@ -91,7 +91,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
                 {i18n.t("Pending sync")}
               </Badge>
             )}
-            {edit.seq && edit.entries.some((historyEntry) => historyEntry.kind === "changed") && (
+            {edit.node && edit.entries.some((historyEntry) => historyEntry.kind === "changed") && (
               <Button
                 size="compact-xs"
                 variant="subtle"
