@@ -116,6 +116,14 @@ func TestImport_NeverReplacesANewerVersion(t *testing.T) {
 		const rows = "external_id,name,stage,probability\nD,First,Closed Won,50\nD,Second,Closed Won,50\n"
 		master.wantImport(t, deals, rows, api.JobCounts{Created: 1, Updated: 1})
 		master.wantImport(t, deals, rows, api.JobCounts{Unchanged: 1, Skipped: 1}, "1 a later row has the same key")
+
+		// The source may have made several transitions.
+		const dealHeader = "external_id,name,stage,Modified On\n"
+		master.wantImport(t, deals, dealHeader+"E,Turned,Closed Lost,1990-01-01\n", api.JobCounts{Created: 1})
+		won := master.wantImport(t, deals, dealHeader+"E,Turned,Closed Won,1991-01-01\n", api.JobCounts{Updated: 1})
+		master.wantUndo(t, won, api.ImportUndoResult{Restored: 1})
+		master.wantColumn(t, "opportunity", `name == "Turned"`, "stage", "Closed Lost")
+		master.wantColumn(t, "stage_change", "", "to_stage")
 	})
 }
 

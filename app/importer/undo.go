@@ -211,7 +211,7 @@ func (u Undo) revertOps(rd *store.Reader, rec *crm.Record, e Edit) (ops []crm.Op
 			at = e.Changes[0].Old
 		}
 		if op.Cells != nil || !at.Equal(rec.SourceTime()) {
-			op.Cells = append(op.Cells, crm.Input{Field: crm.FieldUpdatedAt, Value: at})
+			op.Cells = slices.Insert(op.Cells, 0, crm.Input{Field: crm.FieldUpdatedAt, Value: at}) // it applies to the cells after it
 		}
 	}
 	if op.Cells == nil {

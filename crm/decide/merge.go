@@ -82,7 +82,8 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	case op.Kind == crm.OpFill && cur != nil && !cur.Value.IsNull() && !f.Stricter(in.Value, cur.Value):
 		d.keepExisting(i, e, r, f, *cur, in.Value, op)
 		return nil
-	case f.ConflictPolicy() == crm.Transition && cur != nil && !d.allowsTransition(f, cur.Value.Str(), in.Value.Str()):
+	case f.ConflictPolicy() == crm.Transition && cur != nil && !d.allowsTransition(f, cur.Value.Str(), in.Value.Str()) &&
+		!followsSource(d, r, f, cur):
 		if d.env.Business != nil && d.env.Business.AllowsTransition(&Draft{d}, r, f, in.Value) {
 			d.put(r, f.ID, in.Value)
 			return nil
@@ -139,7 +140,8 @@ func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Inp
 }
 
 // resolveConcurrent resolves an edit whose author had not seen the current value. An allowed transition always
-// wins, regardless of when it was made, because only the order of transitions can be validated.
+// wins, regardless of when it was made, because only the order of transitions can be validated. A migrated one
+// must be later.
 func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.Field, cur crm.Cell, v crm.Value, op *crm.Op) error {
 	if derived, err := d.derives(r, f); derived || err != nil {
 		d.put(r, f.ID, v)
@@ -152,7 +154,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	}
 	kept, lost := cur.Stamp, d.stamp
 	keptValue, lostValue := cur.Value, v
-	wins := f.ConflictPolicy() == crm.Transition || isLater(d, r, &cur, op)
+	wins := f.ConflictPolicy() == crm.Transition && sourceTimeOf(op).IsNull() || isLater(d, r, &cur, op)
 	if isMonotonic(e, f) {
 		wins = crm.Compare(v, cur.Value) > 0
 	}

@@ -72,3 +72,9 @@ func isLater(d *decider, r *crm.Record, cur *crm.Cell, op *crm.Op) bool {
 	}
 	return concurrentOrder(own, other) > 0
 }
+
+// followsSource reports whether a migration may skip the transitions of a field, because the other system made any number
+// of them between two exports. That applies to the values that it set, and to stages, which can all be reached.
+func followsSource(d *decider, r *crm.Record, f *crm.Field, cur *crm.Cell) bool {
+	return (&Draft{d}).Migrates(r) && (r.IsMigrated(cur.Stamp) || f.Source == "stage")
+}
