@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -86,10 +87,12 @@ func (s *csvReader) next() (fileRow, error) {
 		return fileRow{}, err
 	}
 	row.line, row.end = first.number, s.ahead[lines-1].end
-	s.ahead = s.ahead[lines:]
-	for i, c := range row.cells {
-		row.cells[i] = norm.NFC.String(c)
+	if slices.ContainsFunc(s.ahead[:lines], func(l csvLine) bool { return !norm.NFC.IsNormalString(l.text) }) {
+		for i, c := range row.cells {
+			row.cells[i] = norm.NFC.String(c)
+		}
 	}
+	s.ahead = s.ahead[lines:]
 	return row, nil
 }
 
@@ -174,6 +177,11 @@ func (p *cellSplitter) add(line string) bool {
 				var cell string
 				cell, line, more = strings.Cut(line, p.delimiter)
 				p.cells = append(p.cells, unwrapTextFormula(cell))
+				continue
+			}
+			// Most quoted cells need no copy. Some systems quote every cell.
+			if end := strings.IndexByte(rest, '"'); end >= 0 && strings.HasPrefix(rest[end+1:], p.delimiter) {
+				p.cells, line = append(p.cells, rest[:end]), rest[end+1+len(p.delimiter):]
 				continue
 			}
 			p.open, p.quoted, p.openedAt, line = true, p.quoted[:0], line, rest

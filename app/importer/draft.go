@@ -345,25 +345,30 @@ type change struct {
 // all non-null values. An existing record keeps its historical values, such as created_at, and an empty cell
 // does not clear a calculated value or the territory.
 func (d *draft) changes(c *existingRecord) ([]change, error) {
-	out := make([]change, 0, len(d.values)+len(d.address))
-	add := func(f *crm.Field, newValue crm.Value) {
-		if oldValue := c.value(f); !equalInFile(f, newValue, oldValue) {
+	fields := make([]*crm.Field, 0, len(d.values)+len(d.address)) // sorted first, because a change is large
+	for f, v := range d.values {
+		switch {
+		case c != nil && f.Historical:
+		case v.IsNull() && (c == nil || c.isCalculated(f) || f.Name == "territory" && f.Lookup != ""):
+		default:
+			fields = append(fields, f)
+		}
+	}
+	fields = slices.AppendSeq(fields, maps.Keys(d.address))
+	slices.SortFunc(fields, func(a, b *crm.Field) int { return cmp.Compare(a.ID, b.ID) })
+	out := make([]change, 0, len(fields)+1) // with room for the source time
+	for _, f := range fields {
+		oldValue, newValue := c.value(f), d.values[f]
+		if parts, ok := d.address[f]; ok { // overlay the file's address parts on the record's
+			newValue = crm.AddressValue(mergeAddress(oldValue.Address(), parts))
+			if err := f.CheckInput(newValue); err != nil {
+				return nil, err
+			}
+		}
+		if !equalInFile(f, newValue, oldValue) {
 			out = append(out, change{f.ID, oldValue, newValue})
 		}
 	}
-	for f, newValue := range d.values {
-		if c == nil || !f.Historical && !(newValue.IsNull() && (c.isCalculated(f) || f.Name == "territory" && f.Lookup != "")) {
-			add(f, newValue)
-		}
-	}
-	for f, list := range d.address { // overlay the file's address parts on the record's
-		newValue := crm.AddressValue(mergeAddress(c.value(f).Address(), list))
-		if err := f.CheckInput(newValue); err != nil {
-			return nil, err
-		}
-		add(f, newValue)
-	}
-	slices.SortFunc(out, func(a, b change) int { return cmp.Compare(a.field, b.field) })
 	return out, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -59,6 +60,9 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 		}
 	}
 	add := func(rec *crm.Record, v crm.Value) {
+		if v.Kind() == crm.Text { // a substring would keep its row or record in the cache
+			v = crm.TextValue(strings.Clone(v.Str()))
+		}
 		k := linkKeyOf(lookupField, v)
 		r.linkTargets[k] = addCandidate(r.linkTargets[k], candidate{rec.ID, v})
 		if r.priorEdits[rec.ID] && rec.ID == r.targetID(linkRef{linkMapping: list[0].linkMapping, value: v}) { // created for a link before the import was interrupted
