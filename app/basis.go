@@ -47,7 +47,10 @@ func toAPICoverage(c access.Coverage, territories map[crm.TerritoryID]*crm.Recor
 	} else if c.Territories != nil {
 		out.LimitedBy = "branch"
 	}
-	for _, id := range c.Territories {
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(c.Territories))) { // reserved territories have records too
+		if id == crm.Shared && len(c.Territories) > 1 {
+			continue
+		}
 		t, reserved := reservedTerritories[id]
 		if !reserved {
 			t.Code = territories[id].Value(crm.TerritoryCode).Str()

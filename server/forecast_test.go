@@ -29,10 +29,10 @@ func TestForecastModel_BranchGetsNoForeignAmounts(t *testing.T) {
 		hq.stop()
 		waitConnected(t, branch, false)
 
-		var parameters map[string]float64
+		var parameters map[string]any
 		must(t, json.Unmarshal([]byte(branch.awaitModel(t, q.Model).Parameters), &parameters))
 		for name, value := range parameters {
-			if name != "season" && math.Abs(value) > 1 {
+			if number, _ := value.(float64); name != "season" && math.Abs(number) > 1 {
 				t.Errorf("parameter %s is %v, which may be an amount", name, value)
 			}
 		}
@@ -41,7 +41,7 @@ func TestForecastModel_BranchGetsNoForeignAmounts(t *testing.T) {
 
 		addOrders(branch, api.Fields{"name": "Acme"}, 10)
 		f, _, err := branch.api.Analytics().Forecast(t.Context(), q)
-		if err != nil || f.Forecast[0].Value != 10 || f.Forecast[6].High95 != 70 || f.Backtest.BaselineName != "seasonal_naive" || f.Tested != nil {
+		if err != nil || f.Forecast[0].Value != 10 || f.Forecast[6].High95 != 70 || f.Method.Baseline != "seasonal_naive" || f.Tested != nil {
 			t.Errorf("got %+v, %v", f, err)
 		}
 	})

@@ -22,17 +22,22 @@ import (
 // minBaskets is the number of orders that rules and suggestions need.
 const minBaskets = 20
 
-func basketSelection(asOf time.Time, filter string) Selection {
-	return Selection{Entity: "order_line", Paths: []string{"order", "product", "order.account", "order.order_date"}, Filter: filter, Where: PurchasedLines(asOf)}
+// basketSelection selects the lines that are not returns.
+func basketSelection(src source, asOf time.Time, filter string) Selection {
+	lines := src.lines()
+	return Selection{Entity: lines.entity(), Paths: []string{src.document, "product", lines.path("account"), lines.date()},
+		Filter: filter, Where: lines.upTo(asOf) + " && quantity > 0"}
 }
 
 // basketLines holds the columns of a basketSelection.
 type basketLines struct {
+	source                        source
+	basis                         api.SalesBasis
 	asOf                          time.Time
 	order, product, account, date report.Vector
 }
 
-func (s *Service) basketLines(ctx context.Context, rd *app.Reader, asOfText, filter string) (basketLines, error) {
+func (s *Service) basketLines(ctx context.Context, rd *app.Reader, sourceName, asOfText, filter string) (basketLines, error) {
 	asOf, err := AsOf(rd, asOfText)
 	if err == nil {
 		_, err = app.EntityOf(rd.Schema(), "product")
@@ -40,11 +45,15 @@ func (s *Service) basketLines(ctx context.Context, rd *app.Reader, asOfText, fil
 	if err != nil {
 		return basketLines{}, err
 	}
-	f, err := s.Select(ctx, rd, basketSelection(asOf, filter))
+	src, err := s.chooseSource(ctx, rd, sourceName, asOf)
 	if err != nil {
 		return basketLines{}, err
 	}
-	return basketLines{asOf, f.Columns[0], f.Columns[1], f.Columns[2], f.Columns[3]}, nil
+	f, err := s.Select(ctx, rd, basketSelection(src, asOf, filter))
+	if err != nil {
+		return basketLines{}, err
+	}
+	return basketLines{src, src.basis(f), asOf, f.Columns[0], f.Columns[1], f.Columns[2], f.Columns[3]}, nil
 }
 
 // group returns the orders by date, and the IDs of their products in ascending order. Sorting by ID makes the results
@@ -61,7 +70,7 @@ func (l basketLines) group() (orders []basket.Order, products []crm.RecordID, _ 
 	}
 	orders = slices.DeleteFunc(orders, func(o basket.Order) bool { return o.Products == nil })
 	if len(orders) < minBaskets {
-		return nil, nil, analytics.InsufficientOrders("orders with products", len(orders), minBaskets)
+		return nil, nil, analytics.InsufficientOrders(l.source.name+" with products", len(orders), minBaskets)
 	}
 	for i, o := range orders {
 		slices.Sort(o.Products)
@@ -113,7 +122,9 @@ func (s *Service) Rules(ctx context.Context, c *app.Call, in api.AssociationQuer
 	if err != nil {
 		return out, err
 	}
-	lines, err := app.Query(ctx, c, func(rd *app.Reader) (basketLines, error) { return s.basketLines(ctx, rd, in.AsOf, in.Filter) })
+	lines, err := app.Query(ctx, c, func(rd *app.Reader) (basketLines, error) {
+		return s.basketLines(ctx, rd, in.Source, in.AsOf, in.Filter)
+	})
 	if err != nil {
 		return out, err
 	}
@@ -129,11 +140,12 @@ func (s *Service) Rules(ctx context.Context, c *app.Call, in api.AssociationQuer
 		slices.SortStableFunc(rules, func(a, b basket.Rule) int { return cmp.Compare(measure(b), measure(a)) })
 	}
 	out = api.AssociationRules{AsOf: lines.asOf.Format(time.DateOnly), Orders: len(orders), Products: len(products), Total: len(rules), Items: []api.AssociationRule{}}
+	out.SalesBasis = lines.basis
 	freshness := *c.Freshness
 	defer func() { c.Freshness = &freshness }() // the second read adds only names
 	return app.Query(ctx, c, func(rd *app.Reader) (api.AssociationRules, error) {
 		for _, r := range rules[:min(len(rules), cmp.Or(in.Limit, 50))] {
-			item := api.AssociationRule{Orders: r.Count, Support: r.Support(), Confidence: r.Confidence(), Lift: r.Lift(), Filter: PlacedOrders("", lines.asOf)}
+			item := api.AssociationRule{Orders: r.Count, Support: r.Support(), Confidence: r.Confidence(), Lift: r.Lift(), Filter: lines.source.upTo(lines.asOf)}
 			var refs []api.RecordRef
 			for _, p := range append(r.If, r.Then) {
 				ref, err := productRef(rd, products[p])
@@ -141,7 +153,8 @@ func (s *Service) Rules(ctx context.Context, c *app.Call, in api.AssociationQuer
 					return out, err
 				}
 				refs = append(refs, ref)
-				item.Filter += fmt.Sprintf(" && exists(order_line, %s)", report.AndFilters(in.Filter, fmt.Sprintf("product == %q && quantity > 0", ref.ID)))
+				item.Filter += fmt.Sprintf(" && exists(%s, %s)", lines.source.lines().entity(),
+					report.AndFilters(in.Filter, fmt.Sprintf("product == %q && quantity > 0", ref.ID)))
 			}
 			item.If, item.Then = refs[:len(r.If)], refs[len(r.If)]
 			out.Items = append(out.Items, item)

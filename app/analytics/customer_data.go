@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -24,6 +25,8 @@ type customerData struct {
 	log      purchase.Log
 	fields   []segment.Field
 
+	source       source
+	basis        api.SalesBasis
 	missingRates []api.MissingRate
 }
 
@@ -32,9 +35,9 @@ type customerCurrencies struct {
 	FieldCurrency string `json:"field_currency,omitempty"` // of the fields of the account
 }
 
-// selections returns the orders, and then the accounts if their fields are needed.
-func (spec customerSpec) selections(asOf time.Time) []Selection {
-	out := []Selection{orderSelection(asOf, spec.Filter, spec.Currency)}
+// selections returns the sales, and then the accounts if their fields are needed.
+func (spec customerSpec) selections(src source, asOf time.Time) []Selection {
+	out := []Selection{src.revenue(asOf, spec.Filter, spec.Currency, "account")}
 	out[0].Where += " && has(account.created_at)" // the account is visible and not deleted
 	if len(spec.fields) > 0 {
 		out = append(out, Selection{Entity: "account", Paths: spec.fields, IDs: true, Currency: spec.Currency})
@@ -44,19 +47,22 @@ func (spec customerSpec) selections(asOf time.Time) []Selection {
 
 func (s *Service) loadCustomers(ctx context.Context, rd *app.Reader, spec customerSpec) (d customerData, _ error) {
 	asOf, err := AsOf(rd, spec.AsOf)
+	if err == nil {
+		d.source, err = s.chooseSource(ctx, rd, spec.Source, asOf)
+	}
 	if err != nil {
 		return d, err
 	}
 	if spec.params != nil {
 		d.customerCurrencies = spec.params.customerCurrencies
 	}
-	selections := spec.selections(asOf)
+	selections := spec.selections(d.source, asOf)
 	orders, err := s.selectInCurrency(ctx, rd, selections[0], &d.Currency)
 	if err != nil {
 		return d, err
 	}
 	c := orders.Columns
-	d.missingRates = orders.MissingRates
+	d.basis, d.missingRates = d.source.basis(orders), orders.MissingRates
 	d.asOf, d.accounts = int32(crm.DateValue(asOf).Int()), c[0].Links
 	d.log = purchase.Log{Accounts: len(d.accounts), Account: c[0].Codes, Day: c[1].Days, Total: c[2].Numbers}
 	if len(spec.fields) == 0 {
@@ -134,5 +140,6 @@ func (d customerData) staleNote() string {
 	if len(d.log.Day) == 0 || d.asOf-slices.Max(d.log.Day) <= 90 {
 		return ""
 	}
-	return "The last order is dated " + crm.DateDays(int64(slices.Max(d.log.Day))).String() + ". If later orders are missing, use that as the as-of date."
+	return fmt.Sprintf("The last %s is dated %s. If later %s are missing, use that as the as-of date.",
+		d.source.document, crm.DateDays(int64(slices.Max(d.log.Day))), d.source.name)
 }

@@ -58,10 +58,12 @@ func (s *Service) customerKinds() []Kind {
 }
 
 func (s *Service) customerKind(name string, settings ...string) Kind {
-	return Kind{Name: name, Settings: append(settings, "filter", "currency", "holdout"),
+	return Kind{Name: name, Settings: append(settings, "filter", "currency", "holdout", "source"),
+		SetDefaults: s.setSource,
 		Inputs: func(settings Settings) ([]Selection, error) {
 			spec, err := parseCustomerSettings(name, settings)
-			return spec.selections(time.Unix(0, 0)), err
+			src, sourceErr := parseSource(spec.Source)
+			return spec.selections(src, time.Unix(0, 0)), cmp.Or(err, sourceErr)
 		},
 		Fit: func(ctx context.Context, c *app.Call, settings Settings) (Fit, error) {
 			return s.fitCustomerModel(ctx, c, name, settings, nil)
@@ -128,6 +130,7 @@ func roundLimit(limit, sign float64, customers []purchase.Customer) float64 {
 
 func parseCustomerSettings(kind string, settings Settings) (spec customerSpec, err error) {
 	spec = customerSpec{kind: kind, CustomerQuery: api.CustomerQuery{AsOf: settings["as_of"], Filter: settings["filter"], Currency: settings["currency"]}}
+	spec.Source = settings["source"]
 	spec.fields, err = parseClusterFields(settings["fields"])
 	number := func(name string, least, most int) int {
 		n, _ := strconv.Atoi(settings[name]) // invalid text gives a number outside the range
@@ -151,8 +154,8 @@ func parseClusterFields(text string) ([]string, error) {
 // withModel returns the spec that scores with m. The request's as-of date and horizon replace the model's, and its
 // filter narrows the model's.
 func (spec customerSpec) withModel(m *Model) (customerSpec, error) {
-	if spec.Currency != "" || spec.Holdout != 0 || spec.clusters != 0 || len(spec.fields) > 0 {
-		return spec, app.Invalid("model", "a model has its own currency, holdout, clusters and fields; omit them, or omit the model")
+	if spec.Source != "" || spec.Currency != "" || spec.Holdout != 0 || spec.clusters != 0 || len(spec.fields) > 0 {
+		return spec, app.Invalid("model", "a model has its own source, currency, holdout, clusters and fields; omit them, or omit the model")
 	}
 	saved, err := parseCustomerSettings(m.Kind, m.Settings)
 	if err != nil {
@@ -162,7 +165,7 @@ func (spec customerSpec) withModel(m *Model) (customerSpec, error) {
 		spec.Filter = report.AndFilters(spec.Filter, "("+saved.Filter+")")
 	}
 	spec.AsOf, spec.horizon = cmp.Or(spec.AsOf, saved.AsOf), cmp.Or(spec.horizon, saved.horizon)
-	spec.Model, spec.kind, spec.fields, spec.savedFit = m.Name, m.Kind, saved.fields, m.Fit
+	spec.Model, spec.kind, spec.Source, spec.fields, spec.savedFit = m.Name, m.Kind, saved.Source, saved.fields, m.Fit
 	spec.params, err = Parameters[customerParams](m)
 	return spec, err
 }

@@ -83,7 +83,7 @@ func (s *Service) analyzeCustomers(ctx context.Context, c *app.Call, request cus
 
 // matchesNamedSegments reports whether a request has the same segments as the predicate in filters.
 func (spec customerSpec) matchesNamedSegments() bool {
-	return (spec.Model != "" || spec.kind == kindRFM) && spec.Filter == "" && spec.Currency == "" && spec.horizon == 0
+	return (spec.Model != "" || spec.kind == kindRFM) && spec.Filter == "" && spec.Currency == "" && spec.Source == "" && spec.horizon == 0
 }
 
 func (r *customerResult) compute(ctx context.Context, d customerData) (err error) {
@@ -91,7 +91,7 @@ func (r *customerResult) compute(ctx context.Context, d customerData) (err error
 		return err
 	}
 	r.CustomerAnalysis = api.CustomerAnalysis{AsOf: crm.DateDays(int64(d.asOf)).String(), Currency: d.Currency, Customers: len(r.customers), Items: []api.Customer{}}
-	r.MissingRates = d.missingRates
+	r.SalesBasis, r.MissingRates = d.basis, d.missingRates
 	if fit := r.spec.savedFit; fit != nil {
 		r.Backtest, r.Note = fit.Backtest, fit.Note
 		return nil

@@ -30,6 +30,9 @@ func (s *Service) Describe(_ *store.Reader, r *crm.Record) (d dependency.Definit
 // checkNames returns an error unless the schema has everything that the selection names.
 func (sel Selection) checkNames(schema *crm.Schema) error {
 	e, err := app.EntityOf(schema, sel.Entity)
+	if err == nil && sel.credits != nil {
+		err = sel.credits.checkNames(schema)
+	}
 	if err != nil {
 		return err
 	}

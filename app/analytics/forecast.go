@@ -16,10 +16,12 @@ import (
 // forecastKind saves only the smoothing parameters and relative errors. The level, trend and season would reveal the
 // company's revenue, so each node computes them from the orders that its caller may read.
 func (s *Service) forecastKind() Kind {
-	return Kind{Name: "forecast", Settings: []string{"measure", "period", "horizon", "filter", "currency"},
+	return Kind{Name: "forecast", Settings: []string{"measure", "period", "horizon", "filter", "currency", "source"},
+		SetDefaults: s.setSource,
 		Inputs: func(settings Settings) ([]Selection, error) {
 			q, err := forecastQueryOf(settings)
-			return []Selection{forecastSelection(q, time.Unix(0, 0))}, err
+			src, sourceErr := parseSource(q.Source)
+			return []Selection{forecastSelection(src, q, time.Unix(0, 0))}, cmp.Or(err, sourceErr)
 		},
 		Fit: func(ctx context.Context, c *app.Call, settings Settings) (Fit, error) {
 			q, err := forecastQueryOf(settings)
@@ -32,7 +34,8 @@ func (s *Service) forecastKind() Kind {
 }
 
 func forecastQueryOf(s Settings) (q api.ForecastQuery, err error) {
-	q = api.ForecastQuery{Measure: s["measure"], Period: s["period"], Filter: s["filter"], Currency: s["currency"], AsOf: s["as_of"]}
+	q = api.ForecastQuery{Measure: s["measure"], Period: s["period"], Filter: s["filter"], Currency: s["currency"], AsOf: s["as_of"],
+		Source: s["source"]}
 	if q.Horizon, err = strconv.Atoi(cmp.Or(s["horizon"], "0")); err != nil {
 		return q, app.Invalid("horizon", "%q is not a whole number", app.Truncate(s["horizon"]))
 	}
@@ -55,21 +58,20 @@ func completeForecastQuery(q api.ForecastQuery) (api.ForecastQuery, error) {
 	return q, nil
 }
 
-func forecastSelection(q api.ForecastQuery, asOf time.Time) Selection {
-	sel := Selection{Entity: "order", Paths: []string{"order_date"}, Filter: q.Filter, Where: PlacedOrders("", asOf)}
+func forecastSelection(src source, q api.ForecastQuery, asOf time.Time) Selection {
 	if q.Measure == "revenue" {
-		sel.Revenue, sel.Currency, sel.RateDate = true, q.Currency, "order_date"
+		return src.revenue(asOf, q.Filter, q.Currency)
 	}
-	return sel
+	return src.dates(asOf, q.Filter)
 }
 
 // A forecastInput is what a forecast reads.
 type forecastInput struct {
 	api.ForecastQuery
 	timeline
-	saved  *Model // nil unless the query names one
-	asOf   int64
-	orders Frame
+	saved *Model // nil unless the query names one
+	asOf  int64
+	sales Frame
 }
 
 func (s *Service) readForecast(ctx context.Context, rd *app.Reader, q api.ForecastQuery) (in forecastInput, err error) {
@@ -92,13 +94,16 @@ func (s *Service) readForecast(ctx context.Context, rd *app.Reader, q api.Foreca
 	if in.openDay = in.asOf; !isToday {
 		in.openDay++
 	}
+	if in.source, err = s.chooseSource(ctx, rd, in.Source, asOf); err != nil {
+		return in, err
+	}
 	if in.calendar, err = rd.Calendar(); err == nil {
-		in.orders, err = s.Select(ctx, rd, forecastSelection(in.ForecastQuery, asOf))
+		in.sales, err = s.Select(ctx, rd, forecastSelection(in.source, in.ForecastQuery, asOf))
 	}
 	return in, err
 }
 
-// Forecast predicts the revenue or the number of the placed orders that the caller may read. Both include returns.
+// Forecast predicts the revenue or the number of the sales that the caller may read; see source.
 // The errors are those of [Service.Select], [Service.FittedByName] and [forecast.Fit].
 func (s *Service) Forecast(ctx context.Context, c *app.Call, q api.ForecastQuery) (out api.Forecast, err error) {
 	in, err := app.Query(ctx, c, func(rd *app.Reader) (forecastInput, error) { return s.readForecast(ctx, rd, q) })
@@ -107,18 +112,19 @@ func (s *Service) Forecast(ctx context.Context, c *app.Call, q api.ForecastQuery
 	}
 	var amounts report.Vector
 	if in.Measure == "revenue" {
-		amounts = in.orders.Columns[1]
+		amounts = in.sales.Columns[1]
 	}
-	y, partial, err := in.series(in.orders.Columns[0].Days, amounts.Numbers)
+	y, partial, err := in.series(in.sales.Columns[0].Days, amounts.Numbers)
 	if err != nil {
 		return out, err
 	}
-	out = api.Forecast{Measure: in.Measure, Period: in.Period, Currency: in.orders.Currency, MissingRates: in.orders.MissingRates}
+	out = api.Forecast{Measure: in.Measure, Period: in.Period, Currency: in.sales.Currency, MissingRates: in.sales.MissingRates}
+	out.SalesBasis = in.source.basis(in.sales)
 	for i, total := range y {
-		out.History = append(out.History, in.period(i-len(y)).sales(total, "", in.Filter))
+		out.History = append(out.History, in.source.period(in.period(i-len(y)), total, in.Filter))
 	}
 	if begun := (dayRange{in.period(0).first, in.asOf}); begun.first <= begun.last {
-		out.Partial = new(begun.sales(partial, "", in.Filter))
+		out.Partial = new(in.source.period(begun, partial, in.Filter))
 	}
 	if err := in.fit(ctx, y, &out); err != nil {
 		return out, err
@@ -131,7 +137,7 @@ func (s *Service) Forecast(ctx context.Context, c *app.Call, q api.ForecastQuery
 	return out, err
 }
 
-// fit sets the method and the back-test of out.
+// fit sets the method and the back-test of out. The method is the baseline if smoothing does not beat it.
 func (in forecastInput) fit(ctx context.Context, y []float64, out *api.Forecast) error {
 	if in.saved != nil {
 		m, err := Parameters[forecast.Model](in.saved)

@@ -152,7 +152,8 @@ func (in *funnelInput) describe(f funnel.Funnel) api.Funnel {
 	}
 	won, lost := in.isIn(in.won...), in.isIn(in.lost...)
 	hasHistory := in.wasIn(in.open...)
-	out := api.Funnel{Pipeline: in.pipeline, Total: count(in.opportunities.Len), Won: count(f.Won, won), Lost: count(f.Lost, lost),
+	out := api.Funnel{Basis: cmp.Or(in.opportunities.Basis, in.changes.Basis), Pipeline: in.pipeline,
+		Total: count(in.opportunities.Len), Won: count(f.Won, won), Lost: count(f.Lost, lost),
 		WinRate: optionalRatio(f.Won, f.Won+f.Lost), WonWithHistory: count(f.Stages[len(f.Stages)-1].Advanced, won, hasHistory),
 		NoHistory: count(f.NoHistory, "!"+hasHistory)}
 	for i, s := range f.Stages {

@@ -28,7 +28,7 @@ type Kind struct {
 	Name     string
 	Settings []string // the names that it accepts, besides as_of
 	// SetDefaults fills in missing settings when a model is saved. It may be nil.
-	SetDefaults func(*app.Reader, Settings) error
+	SetDefaults func(context.Context, *app.Reader, Settings) error
 	// Inputs validates the settings and lists everything that Fit reads. A caller can use the model only if all these
 	// entities and fields are visible to them.
 	Inputs func(Settings) ([]Selection, error)
@@ -62,7 +62,7 @@ func (s *Service) kind(name string) (Kind, error) {
 func (k Kind) settingNames() []string { return slices.Concat(k.Settings, []string{"as_of"}) }
 
 // complete validates the settings of a new definition, and returns a copy with the defaults.
-func (k Kind) complete(rd *app.Reader, given Settings) (Settings, error) {
+func (k Kind) complete(ctx context.Context, rd *app.Reader, given Settings) (Settings, error) {
 	settings := Settings{}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if !slices.Contains(k.settingNames(), name) {
@@ -74,7 +74,7 @@ func (k Kind) complete(rd *app.Reader, given Settings) (Settings, error) {
 		return nil, err
 	}
 	if k.SetDefaults != nil {
-		if err := k.SetDefaults(rd, settings); err != nil {
+		if err := k.SetDefaults(ctx, rd, settings); err != nil {
 			return nil, err
 		}
 	}

@@ -79,7 +79,7 @@ func (s *Service) SaveModel(ctx context.Context, c *app.Call, in api.ModelDefini
 	}
 	k, err := s.kind(in.Kind)
 	if err == nil {
-		in.Settings, err = app.Query(ctx, c, func(rd *app.Reader) (Settings, error) { return k.complete(rd, in.Settings) })
+		in.Settings, err = app.Query(ctx, c, func(rd *app.Reader) (Settings, error) { return k.complete(ctx, rd, in.Settings) })
 	}
 	if err != nil {
 		return api.Model{}, err

@@ -43,7 +43,7 @@ func (s *Service) Scores(ctx context.Context, c *app.Call, in api.ScoreQuery) (o
 		return cmp.Or(cmp.Compare(scores[b], scores[a]), bytes.Compare(frame.IDs[a][:], frame.IDs[b][:]))
 	})
 	out = api.Scores{Entity: set["entity"], Outcome: set["outcome"], Evaluation: p.Evaluation, Total: frame.Len, Items: []api.ScoredRecord{}}
-	out.MissingRates = slices.Concat(frame.MissingRates, p.missingRates)
+	out.Basis, out.MissingRates = frame.Basis, slices.Concat(frame.MissingRates, p.missingRates)
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
 		e, err := app.EntityOf(rd.Schema(), out.Entity)
 		if err != nil {
@@ -76,7 +76,7 @@ func (s *Service) scoreModel(ctx context.Context, c *app.Call, in api.ScoreQuery
 		return m.Settings, p, err
 	}
 	set, err := app.Query(ctx, c, func(rd *app.Reader) (Settings, error) {
-		return s.scoreKind().complete(rd, Settings{"entity": in.Entity, "outcome": in.Outcome, "closed": in.Closed, "fields": in.Fields,
+		return s.scoreKind().complete(ctx, rd, Settings{"entity": in.Entity, "outcome": in.Outcome, "closed": in.Closed, "fields": in.Fields,
 			"filter": in.Filter, "date": in.Date, "currency": in.Currency, "as_of": in.AsOf})
 	})
 	if err != nil {

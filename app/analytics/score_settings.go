@@ -2,6 +2,7 @@ package analytics
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -51,7 +52,7 @@ func scoreInputs(set Settings) ([]Selection, error) {
 	return []Selection{sel}, nil
 }
 
-func setScoreDefaults(rd *app.Reader, set Settings) error {
+func setScoreDefaults(_ context.Context, rd *app.Reader, set Settings) error {
 	if set["entity"] == "" {
 		return app.Invalid("entity", "specify the entity to score, such as lead or opportunity")
 	}

@@ -15,8 +15,10 @@ import (
 // Segments lists the segments that the caller can use in filters: the built-in RFM groups, and those of models.
 func (s *Service) Segments(rd *app.Reader, _ app.None) (api.Items[api.Segment], error) {
 	out := api.Items[api.Segment]{Items: []api.Segment{}}
-	if _, err := (customerSpec{}).selections(time.Unix(0, 0))[0].parse(rd); err == nil {
-		out.Items = (&customerParams{RFM: new(segment.RFM)}).segments("", "")
+	for _, src := range sources {
+		if _, err := (customerSpec{}).selections(src, time.Unix(0, 0))[0].parse(rd); err == nil {
+			out.Items = (&customerParams{RFM: new(segment.RFM)}).segments("", "")
+		}
 	}
 	specs, err := s.customerModels(rd, crm.RecordID{})
 	for _, spec := range specs {
@@ -115,7 +117,8 @@ func (s *Service) CustomerScores(ctx context.Context, c *app.Call, in CustomerRe
 
 // scoreAccount scores the one account that spec selects.
 func (s *Service) scoreAccount(ctx context.Context, rd *app.Reader, spec customerSpec) (api.CustomerScore, error) {
-	out, scanned := api.CustomerScore{Model: spec.Model, AsOf: spec.AsOf, Currency: spec.params.Currency, Backtest: spec.savedFit.Backtest}, rd.RecordsScanned
+	out, scanned := api.CustomerScore{Model: spec.Model, Source: spec.Source, AsOf: spec.AsOf,
+		Currency: spec.params.Currency, Backtest: spec.savedFit.Backtest}, rd.RecordsScanned
 	scores, err := s.scoreCustomers(ctx, rd, spec)
 	rd.RecordsScanned = scanned + len(scores.data.log.Day) // opening an account must not use up the rate limit like a report
 	if err != nil || len(scores.customers) == 0 {

@@ -28,11 +28,14 @@ type Selection struct {
 	// all in one currency stay in it, and others are converted to the organization's.
 	Currency string
 	RateDate string // path of the date whose exchange rate applies; see [report.Report.Convert]
+
+	credits *creditSelection // nil unless the selection is the revenue of invoices
 }
 
 // A Frame is a copy of columns whose amounts are all in one currency.
 type Frame struct {
 	*report.Frame
+	api.Basis
 	Currency     string            // "" if no amount has a currency
 	MissingRates []api.MissingRate // the records that are left out
 }
@@ -43,32 +46,46 @@ type Frame struct {
 // A hidden entity or field gives the same error as an unknown one. The error has crm.CodeInvalid if there is no
 // currency to convert to, or if missing rates leave no record.
 func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Frame, error) {
-	def, err := sel.parse(rd)
+	if sel.credits != nil {
+		return s.selectNet(ctx, rd, sel)
+	}
+	result, basis, err := s.run(ctx, rd, sel)
 	if err != nil {
 		return Frame{}, err
-	}
-	result, err := s.Columns.Run(ctx, rd.Reader, def)
-	if err != nil {
-		return Frame{}, err
-	}
-	rd.RecordsScanned += result.Scanned
-	if sel.Revenue {
-		subtractTax(result.Frame)
 	}
 	currencies := result.Frame.Currencies
 	switch {
-	case result.MixedCurrencies > 0:
-		return Frame{}, app.Invalid("currency", "the amounts have more than one currency in %d of the records; correct them, or exclude them with a filter", result.MixedCurrencies)
 	case len(result.Unrated) > 0 && result.Frame.Len == 0:
-		return Frame{}, missingRate(result.Unrated[0], def.Conversion.Currency)
+		return Frame{}, missingRate(result.Unrated[0], currencies[0])
 	case len(currencies) <= 1:
-		return Frame{result.Frame, cmp.Or(currencies...), app.MissingRates(result.Unrated)}, nil
+		return Frame{result.Frame, basis, cmp.Or(currencies...), app.MissingRates(result.Unrated)}, nil
 	}
 	if sel.Currency = money.CompanyCurrency(rd.Schema()); sel.Currency == "" {
 		currencies[0] = cmp.Or(currencies[0], "none")
 		return Frame{}, app.Invalid("currency", "the amounts are in several currencies (%s); specify a currency to convert them to, or select one with a filter", strings.Join(currencies, ", "))
 	}
 	return s.Select(ctx, rd, sel)
+}
+
+// run copies the columns of a selection, whose amounts may be in several currencies.
+func (s *Service) run(ctx context.Context, rd *app.Reader, sel Selection) (_ *report.Result, basis api.Basis, _ error) {
+	def, err := sel.parse(rd)
+	if err != nil {
+		return nil, basis, err
+	}
+	result, err := s.Columns.Run(ctx, rd.Reader, def)
+	if err != nil {
+		return nil, basis, err
+	}
+	rd.RecordsScanned += result.Scanned
+	if result.MixedCurrencies > 0 {
+		return nil, basis, app.Invalid("currency", "the amounts have more than one currency in %d of the records; correct them, or exclude them with a filter", result.MixedCurrencies)
+	}
+	if sel.Revenue {
+		subtractTax(result.Frame)
+	}
+	basis, err = rd.Basis(def.Entities()...)
+	return result, basis, err
 }
 
 // paths returns every path that the selection reads.
@@ -101,6 +118,9 @@ func missingRate(u report.Unrated, target string) error {
 
 func (sel Selection) parse(rd *app.Reader) (*report.Report, error) {
 	e, err := app.EntityOf(rd.Schema(), sel.Entity)
+	if err == nil && sel.credits != nil {
+		_, err = sel.credits.parse(rd)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics"
 	"github.com/tradepost-crm/tradepost/crm/analytics/forecast"
@@ -19,15 +18,7 @@ type dayRange struct{ first, last int64 }
 func (r dayRange) from() string { return crm.DateDays(r.first).String() }
 func (r dayRange) to() string   { return crm.DateDays(r.last).String() }
 
-// placedOrders is [PlacedOrders] for the days of r.
-func (r dayRange) placedOrders(prefix string) string {
-	return fmt.Sprintf("%sorder_date >= date(%q) && %s", prefix, r.from(), PlacedOrders(prefix, crm.DateDays(r.last).Time()))
-}
-
-// sales returns the total of the records in r that pass filter.
-func (r dayRange) sales(total float64, prefix, filter string) api.SalesPeriod {
-	return api.SalesPeriod{From: r.from(), To: r.to(), Value: round3(total), Filter: report.AndFilters(filter, r.placedOrders(prefix))}
-}
+func (r dayRange) contains(day int32) bool { return r.first <= int64(day) && int64(day) <= r.last }
 
 // round3 rounds to three decimals. The last digits of a sum depend on the order of the rows, and so on the node.
 func round3(x float64) float64 { return math.Round(x*1e3) / 1e3 }
@@ -62,6 +53,7 @@ var frequencies = map[string]frequency{
 // A timeline numbers the periods of a series. Period 0 is the first that is not complete.
 type timeline struct {
 	frequency
+	source   source
 	calendar report.Calendar
 	openDay  int64 // the first day that is not complete
 }
@@ -95,7 +87,7 @@ func (t timeline) series(days []int32, amounts []float64) (complete []float64, p
 		}
 	}
 	if len(days) > 0 && latest < t.period(-t.maxGap).first {
-		return nil, 0, ordersEnded(latest)
+		return nil, 0, t.source.ended(latest)
 	}
 	first, count := t.maxHistory, 0
 	for i := first - 1; i >= max(0, first-t.maxGap); i-- {
@@ -112,7 +104,8 @@ func (t timeline) series(days []int32, amounts []float64) (complete []float64, p
 	return totals[first:t.maxHistory], totals[t.maxHistory], nil
 }
 
-func ordersEnded(lastDay int64) error {
+// ended returns the error for sales that end long before the as-of date.
+func (src source) ended(lastDay int64) error {
 	return &crm.Error{Code: analytics.CodeInsufficientData,
-		Message: fmt.Sprintf("not enough data: there are no orders after %s; to analyze the earlier ones, use that as the as-of date", crm.DateDays(lastDay))}
+		Message: fmt.Sprintf("not enough data: there are no %s after %s; to analyze the earlier ones, use that as the as-of date", src.name, crm.DateDays(lastDay))}
 }

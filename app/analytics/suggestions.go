@@ -28,8 +28,10 @@ func (s *Service) Suggestions(rd *app.Reader, in api.SuggestionQuery) (api.Sugge
 	if err != nil {
 		return api.Suggestions{}, err
 	}
-	items, err := model.suggest(rd, in.SuggestionTarget, "")
-	return api.Suggestions{Model: m.Name, Items: items, Backtest: m.Fit.Backtest, AccountBacktest: model.AccountBacktest, Note: m.Fit.Note}, err
+	basis := api.SalesBasis{Source: m.Settings["source"]} // a model covers the whole company
+	items, err := model.suggest(rd, in.SuggestionTarget, basis.Source, "")
+	return api.Suggestions{SalesBasis: basis, Model: m.Name, Items: items, Backtest: m.Fit.Backtest,
+		AccountBacktest: model.AccountBacktest, Note: m.Fit.Note}, err
 }
 
 func (s *Service) suggestionsModel(rd *app.Reader, name string) (*Model, error) {
@@ -47,13 +49,20 @@ func (s *Service) SuggestionsOnDemand(ctx context.Context, c *app.Call, in api.O
 		return api.Suggestions{}, err
 	}
 	model := fit.Parameters.(*suggester)
-	items, err := app.Query(ctx, c, func(rd *app.Reader) ([]api.Suggestion, error) { return model.suggest(rd, in.SuggestionTarget, in.AsOf) })
-	return api.Suggestions{Items: items, Backtest: fit.Backtest, AccountBacktest: model.AccountBacktest, Note: fit.Note}, err
+	items, err := app.Query(ctx, c, func(rd *app.Reader) ([]api.Suggestion, error) {
+		return model.suggest(rd, in.SuggestionTarget, model.basis.Source, in.AsOf)
+	})
+	return api.Suggestions{SalesBasis: model.basis, Items: items, Backtest: fit.Backtest,
+		AccountBacktest: model.AccountBacktest, Note: fit.Note}, err
 }
 
 // suggest leaves out products that are no longer sold, or that the caller may not read.
-func (m *suggester) suggest(rd *app.Reader, target api.SuggestionTarget, asOf string) ([]api.Suggestion, error) {
-	ids, err := targetProducts(rd, target, asOf)
+func (m *suggester) suggest(rd *app.Reader, target api.SuggestionTarget, sourceName, asOf string) ([]api.Suggestion, error) {
+	src, err := parseSource(sourceName)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := targetProducts(rd, src, target, asOf)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +96,7 @@ func (m *suggester) suggest(rd *app.Reader, target api.SuggestionTarget, asOf st
 }
 
 // targetProducts returns the listed products, and those of the account's recent orders.
-func targetProducts(rd *app.Reader, target api.SuggestionTarget, asOf string) (ids []crm.RecordID, _ error) {
+func targetProducts(rd *app.Reader, src source, target api.SuggestionTarget, asOf string) (ids []crm.RecordID, _ error) {
 	for text := range strings.FieldsSeq(strings.ReplaceAll(target.Products, ",", " ")) {
 		id, err := app.ParseID("products", text)
 		if err != nil {
@@ -112,20 +121,20 @@ func targetProducts(rd *app.Reader, target api.SuggestionTarget, asOf string) (i
 	if err != nil {
 		return nil, err
 	}
-	recent, err := recentProducts(rd, fmt.Sprintf("account == %q && %s", rd.Disclose("account", account.ID), PlacedOrders("", day)))
+	recent, err := recentProducts(rd, src, fmt.Sprintf("account == %q && %s", rd.Disclose("account", account.ID), src.upTo(day)))
 	return append(ids, recent...), err
 }
 
 // recentProducts returns what was purchased in the latest orders that match a filter. It reads through indexes, so its
 // cost does not depend on the size of the database or on the column cache.
-func recentProducts(rd *app.Reader, filter string) (ids []crm.RecordID, err error) {
-	if _, err := basketSelection(rd.App.Now(), "").parse(rd); err != nil { // the fields below must be visible
+func recentProducts(rd *app.Reader, src source, filter string) (ids []crm.RecordID, err error) {
+	if _, err := basketSelection(src, rd.App.Now(), "").parse(rd); err != nil { // the fields below must be visible
 		return nil, err
 	}
-	order, line := rd.Schema().Entity("order"), rd.Schema().Entity("order_line")
+	order, line := rd.Schema().Entity(src.document), rd.Schema().Entity(src.lines().entity())
 	list := query.List{Entity: order, Limit: basket.RecentOrders, Fields: []*crm.Field{}}
 	if list.Where, err = query.Parse(rd.Schema(), order, filter); err == nil {
-		list.Sort, err = query.ParseSort(order, "-order_date")
+		list.Sort, err = query.ParseSort(order, "-"+src.date())
 	}
 	if err != nil {
 		return nil, err
@@ -133,7 +142,7 @@ func recentProducts(rd *app.Reader, filter string) (ids []crm.RecordID, err erro
 	page, err := rd.List(list)
 	product, quantity := line.Field("product").ID, line.Field("quantity").ID
 	for _, o := range page.Records {
-		for l, err := range rd.Having(line, line.Field("order"), crm.LinkValue(o.ID)) {
+		for l, err := range rd.Having(line, line.Field(src.document), crm.LinkValue(o.ID)) {
 			if err != nil {
 				return nil, err
 			}

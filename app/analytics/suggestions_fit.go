@@ -29,13 +29,18 @@ type suggester struct {
 	Products []crm.RecordID `json:"products"` // ascending; one for each entry of Model
 	*basket.Model
 	AccountBacktest *api.Backtest `json:"account_backtest,omitempty"`
+
+	basis api.SalesBasis // of a fit on demand
 }
 
 func (s *Service) suggestionsKind() Kind {
-	return Kind{Name: kindSuggestions, Settings: []string{"filter", "test_days"},
+	return Kind{Name: kindSuggestions, Settings: []string{"filter", "test_days", "source"},
+		SetDefaults: s.setSource,
 		Inputs: func(settings Settings) ([]Selection, error) {
 			in, err := suggestionSettings(settings)
-			return []Selection{basketSelection(time.Unix(0, 0), in.Filter), {Entity: "product", Paths: []string{"family", "unit_price"}}}, err
+			src, sourceErr := parseSource(in.Source)
+			products := Selection{Entity: "product", Paths: []string{"family", "unit_price"}}
+			return []Selection{basketSelection(src, time.Unix(0, 0), in.Filter), products}, cmp.Or(err, sourceErr)
 		},
 		Fit: func(ctx context.Context, c *app.Call, settings Settings) (Fit, error) {
 			in, err := suggestionSettings(settings)
@@ -47,7 +52,7 @@ func (s *Service) suggestionsKind() Kind {
 }
 
 func suggestionSettings(settings Settings) (in api.OnDemandSuggestionQuery, err error) {
-	in.AsOf, in.Filter = settings["as_of"], settings["filter"]
+	in.Source, in.AsOf, in.Filter = settings["source"], settings["as_of"], settings["filter"]
 	if text := settings["test_days"]; text != "" {
 		if in.TestDays, err = strconv.Atoi(text); err != nil || in.TestDays < 1 || in.TestDays > 366 {
 			return in, app.Invalid("test_days", "%q is not an integer from 1 to 366", app.Truncate(text))
@@ -58,7 +63,9 @@ func suggestionSettings(settings Settings) (in api.OnDemandSuggestionQuery, err 
 
 // fitSuggestions returns a Fit whose Parameters are a *suggester.
 func (s *Service) fitSuggestions(ctx context.Context, c *app.Call, in api.OnDemandSuggestionQuery) (Fit, error) {
-	lines, err := app.Query(ctx, c, func(rd *app.Reader) (basketLines, error) { return s.basketLines(ctx, rd, in.AsOf, in.Filter) })
+	lines, err := app.Query(ctx, c, func(rd *app.Reader) (basketLines, error) {
+		return s.basketLines(ctx, rd, in.Source, in.AsOf, in.Filter)
+	})
 	if err != nil {
 		return Fit{}, err
 	}
@@ -85,11 +92,11 @@ func (s *Service) fitSuggestions(ctx context.Context, c *app.Call, in api.OnDema
 		return Fit{}, adviseOnPatterns(err, "filter", "select fewer orders, such as those of the last year")
 	}
 	byOrder, byCustomer, err := basket.BackTest(ctx, orders[:split], orders[split:], products, limit)
-	model.AccountBacktest = backtest(byCustomer)
+	model.AccountBacktest, model.basis = backtest(byCustomer), lines.basis
 	fit := Fit{Parameters: model, Records: len(orders), Backtest: backtest(byOrder)}
 	if fit.Backtest == nil {
-		fit.Note = fmt.Sprintf("A back-test needs %d orders with several products in the last %d days and %d orders before them, and found %d and %d.",
-			minSuggestionTrials, to-from+1, minBaskets, byOrder.Trials, split)
+		fit.Note = fmt.Sprintf("A back-test needs %d %s with several products in the last %d days and %d %s before them, and found %d and %d.",
+			minSuggestionTrials, lines.source.name, to-from+1, minBaskets, lines.source.name, byOrder.Trials, split)
 	}
 	if b := model.AccountBacktest; b != nil && !b.BeatsBaseline() {
 		fit.Note = strings.TrimSpace(fit.Note + " For accounts, the suggestions did no better than the most popular products.")

@@ -40,9 +40,9 @@ func (s *Service) Trends(ctx context.Context, c *app.Call, q api.TrendsQuery) (o
 		return out, err
 	}
 	total, groups := in.groups()
-	out = api.Trends{By: q.By, Entity: in.entity, Currency: in.sales.Currency, Total: in.trend(total), Grew: []api.Trend{}, Shrank: []api.Trend{}}
-	out.MissingRates = in.sales.MissingRates
-	if first := int64(slices.Min(in.orderDays)); first > in.previous.first {
+	out = api.Trends{By: q.By, Entity: in.source.entity(), Currency: in.sales.Currency, Total: in.trend(total), Grew: []api.Trend{}, Shrank: []api.Trend{}}
+	out.SalesBasis, out.MissingRates = in.source.basis(in.sales), in.sales.MissingRates
+	if first := int64(slices.Min(in.saleDays)); first > in.previous.first {
 		out.FirstOrder = crm.DateDays(first).String()
 	}
 	err = c.Read(ctx, func(rd *app.Reader) error {
@@ -70,19 +70,24 @@ func (s *Service) Trends(ctx context.Context, c *app.Call, q api.TrendsQuery) (o
 // A trendsInput is what Trends reads.
 type trendsInput struct {
 	api.TrendsQuery
-	entity, prefix    string // prefix is the path from entity to the order
+	source            source
 	previous, current dayRange
-	sales             Frame   // group, date and amount, in the two periods
-	orderDays         []int32 // of all placed orders
+	sales             Frame   // group, date and amount, in the two periods; also the earlier invoices that they credit
+	saleDays          []int32 // of all documents
 	members           Membership
 }
 
 func (s *Service) readTrends(ctx context.Context, rd *app.Reader, q api.TrendsQuery) (trendsInput, error) {
-	in, group := trendsInput{TrendsQuery: q, entity: "order"}, q.By
+	in, group := trendsInput{TrendsQuery: q}, q.By
 	asOf, _, err := pastAsOf(rd, q.AsOf)
 	if err != nil {
 		return in, err
 	}
+	documents, err := s.chooseSource(ctx, rd, q.Source, asOf)
+	if err != nil {
+		return in, err
+	}
+	in.source = documents
 	ending := func(t time.Time) dayRange {
 		return dayRange{crm.DateValue(t).Int() - int64(q.Days) + 1, crm.DateValue(t).Int()}
 	}
@@ -91,25 +96,24 @@ func (s *Service) readTrends(ctx context.Context, rd *app.Reader, q api.TrendsQu
 		in.previous = ending(asOf.AddDate(-1, 0, 0))
 	}
 	if path, ok := map[string]string{"product": "product", "family": "product.family"}[q.By]; ok {
-		in.entity, in.prefix, group = "order_line", "order.", path
+		in.source, group = documents.lines(), path
 	} else if q.By == "segment" {
 		group = "account"
 		if in.members, err = s.Membership(ctx, rd, api.CustomerQuery{Model: q.Model, AsOf: q.AsOf}); err != nil {
 			return in, err
 		}
 	}
-	date := in.prefix + "order_date"
-	sel := Selection{Entity: in.entity, Paths: []string{group, date}, Filter: q.Filter, Currency: q.Currency, RateDate: date,
-		Where: "(" + in.previous.placedOrders(in.prefix) + " || " + in.current.placedOrders(in.prefix) + ")"}
-	if sel.Revenue = in.entity == "order"; !sel.Revenue {
-		sel.Paths = append(sel.Paths, "amount")
+	sel := in.source.revenue(asOf, q.Filter, q.Currency, group)
+	if sel.Where = in.source.within(in.previous, in.current); sel.credits != nil {
+		sel.Where += fmt.Sprintf(" || %s && %s(credit_note, %s)",
+			in.source.upTo(asOf), in.source.path("exists"), issuedCreditNotes.within(in.previous, in.current))
 	}
 	if in.sales, err = s.Select(ctx, rd, sel); err != nil {
 		return in, err
 	}
-	orders, err := s.Select(ctx, rd, Selection{Entity: "order", Paths: []string{"order_date"}, Where: PlacedOrders("", asOf)})
+	all, err := s.Select(ctx, rd, documents.dates(asOf, ""))
 	if err == nil {
-		in.orderDays = orders.Columns[0].Days
+		in.saleDays = all.Columns[0].Days
 	}
 	return in, err
 }
@@ -118,9 +122,9 @@ func (in trendsInput) check() error {
 	switch kind := in.sales.Columns[0].Path.Kind(); {
 	case kind != crm.Text && kind != crm.Choice && kind != crm.Link:
 		return app.Invalid("by", "cannot group by a field of kind %s; use a text, choice or link field", kind)
-	case len(in.orderDays) > 0 && int64(slices.Max(in.orderDays)) < in.previous.first:
-		return ordersEnded(int64(slices.Max(in.orderDays)))
-	case len(in.orderDays) == 0 || in.sales.Len == 0 || int64(slices.Min(in.sales.Columns[1].Days)) > in.previous.last:
+	case len(in.saleDays) > 0 && int64(slices.Max(in.saleDays)) < in.previous.first:
+		return in.source.ended(int64(slices.Max(in.saleDays)))
+	case len(in.saleDays) == 0 || !slices.ContainsFunc(in.sales.Columns[1].Days, in.previous.contains):
 		return analytics.InsufficientOrders(fmt.Sprintf("sale from %s to %s to compare with", in.previous.from(), in.previous.to()), 0, 1)
 	}
 	return nil
@@ -145,10 +149,10 @@ func (in trendsInput) groups() (total trendGroup, groups []trendGroup) {
 	keys, days, amounts := in.sales.Columns[0], in.sales.Columns[1].Days, in.sales.Columns[2].Numbers
 	groups = make([]trendGroup, len(keys.Links)+len(keys.Values))
 	for row, code := range keys.Codes {
-		if int64(days[row]) < in.current.first {
-			groups[code].previous += amounts[row]
-		} else {
+		if in.current.contains(days[row]) {
 			groups[code].current += amounts[row]
+		} else if in.previous.contains(days[row]) {
+			groups[code].previous += amounts[row]
 		}
 	}
 	for code := range groups {
@@ -193,6 +197,6 @@ func (in trendsInput) bySegment(accounts []trendGroup) (groups []trendGroup) {
 
 func (in trendsInput) trend(g trendGroup) api.Trend {
 	filter := report.AndFilters(in.Filter, g.condition)
-	return api.Trend{Name: g.key.String(), Previous: in.previous.sales(g.previous, in.prefix, filter), Current: in.current.sales(g.current, in.prefix, filter),
+	return api.Trend{Name: g.key.String(), Previous: in.source.period(in.previous, g.previous, filter), Current: in.source.period(in.current, g.current, filter),
 		Change: g.change(), Growth: optionalRatio(g.change(), round3(g.previous))}
 }

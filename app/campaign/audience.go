@@ -150,5 +150,6 @@ func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
 	}
 	out.Recipients = len(addresses)
 	rd.RecordsScanned += out.Total
-	return out, nil
+	out.Basis, err = rd.Basis(a.entity.ID)
+	return out, err
 }

@@ -24,6 +24,9 @@ func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
 	if err != nil {
 		return out, err
 	}
+	if out.Basis, err = rd.Basis(catalog.CampaignMember, catalog.Lead, catalog.Opportunity); err != nil {
+		return out, err
+	}
 	link := crm.LinkValue(campaign.ID)
 	responses := map[string]*int{"replied_at": &out.Replied, "bounced_at": &out.Bounced, "unsubscribed_at": &out.Unsubscribed}
 	countMember := func(m record) {

@@ -293,7 +293,7 @@ type TagsInput struct {
 }
 
 // Tags counts the values of a multi-value field, the most frequent first.
-func Tags(rd *app.Reader, in TagsInput) (out api.Items[api.TagCount], err error) {
+func Tags(rd *app.Reader, in TagsInput) (out api.TagCounts, err error) {
 	e, err := app.EntityOf(rd.Schema(), in.Entity)
 	if err != nil {
 		return out, err
@@ -306,7 +306,11 @@ func Tags(rd *app.Reader, in TagsInput) (out api.Items[api.TagCount], err error)
 	case f.Kind != crm.Choices:
 		return out, app.Invalid("field", "%s is a %s field, not a set", f.Name, f.Kind)
 	}
+	if out.Basis, err = rd.Basis(e.ID); err != nil {
+		return out, err
+	}
 	counts, err := rd.Elements(e, f)
+	out.Items = make([]api.TagCount, 0, len(counts))
 	for tag, n := range counts {
 		out.Items = append(out.Items, api.TagCount{Tag: tag, Count: n})
 	}

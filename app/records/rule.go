@@ -34,6 +34,9 @@ func countViolations(ctx context.Context, in api.TestRuleRequest, rd *app.Reader
 		return out, err
 	}
 	preview, err := newPreview(rd, &crm.Rule{Name: in.Name, Entity: in.Entity, Kind: crm.RuleKind(in.Kind), Field: in.Field, Expression: in.Expression, Message: in.Message, Active: true})
+	if err == nil && in.Record == "" {
+		out.Basis, err = rd.Basis(preview.Entity().ID)
+	}
 	if err != nil {
 		return out, err
 	}

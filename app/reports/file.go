@@ -185,7 +185,7 @@ func (s *Service) sheet(ctx context.Context, rd *app.Reader, part documentPart, 
 	}
 	v := &app.Encoder{Reader: rd}
 	identified := slices.Clone(result.Result.Identified)
-	sheet := render.New(part.title, result.Def, result.Result, texts, func(link *crm.Field, id crm.RecordID) string {
+	sheet := render.New(part.title, result.Def, result.Result, result.Coverage, texts, func(link *crm.Field, id crm.RecordID) string {
 		if target := rd.Schema().Entity(link.Target); target != nil {
 			identified = append(identified, target.Ref(id))
 		}

@@ -64,11 +64,7 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 		}
 		columns = append(columns, column)
 	}
-	columnsJSON, err := json.Marshal(columns)
-	if err != nil {
-		panic("reports: encode columns: " + err.Error())
-	}
-	dst = append(append(dst, `{"columns":`...), columnsJSON...)
+	dst = appendJSON(append(dst, `{"columns":`...), columns)
 	dst = append(dst, `,"rows":[`...)
 	for i, row := range result.Rows {
 		if i > 0 {
@@ -96,20 +92,23 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 	if in := result.Def.Conversion; in != nil {
 		dst = app.AppendString(append(dst, `,"currency":`...), in.Currency)
 		dst = app.AppendString(append(dst, `,"rate_date":`...), in.Date.String())
-		dst = appendMissingRates(dst, result.Unrated)
+	}
+	if len(result.Unrated) > 0 {
+		dst = appendJSON(append(dst, `,"missing_rates":`...), app.MissingRates(result.Unrated))
+	}
+	if result.Coverage != nil {
+		dst = appendJSON(append(dst, `,"coverage":`...), result.Coverage)
 	}
 	return append(dst, '}')
 }
 
-func appendMissingRates(dst []byte, unrated []report.Unrated) []byte {
-	if len(unrated) == 0 {
-		return dst
-	}
-	list, err := json.Marshal(app.MissingRates(unrated))
+// appendJSON appends a value whose type can always be encoded.
+func appendJSON(dst []byte, v any) []byte {
+	encoded, err := json.Marshal(v)
 	if err != nil {
-		panic("reports: encode missing rates: " + err.Error())
+		panic("reports: encode a result: " + err.Error())
 	}
-	return append(append(dst, `,"missing_rates":`...), list...)
+	return append(dst, encoded...)
 }
 
 func appendRow(dst []byte, row []crm.Value, groups []report.Group, enc *app.Encoder) []byte {

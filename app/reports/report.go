@@ -22,6 +22,7 @@ const noConversion = "off"
 // A computedReport is a report's definition together with its result.
 type computedReport struct {
 	*report.Result
+	api.Basis
 	Def            *report.Report
 	PreviousTotals []crm.Value // totals of the previous period, if there is one and the report is not grouped
 }
@@ -82,6 +83,9 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 	mixed := len(currencies) > 1 && q.Currency == "" && !out.Def.GroupsByCurrency()
 	if mixed && out.Def.Convert(rd.Schema(), report.OwnCurrency, "") == nil { // fails without a currency, or access to the rates
 		_, err = s.compute(ctx, rd, &out)
+	}
+	if err == nil {
+		out.Basis, err = rd.Basis(out.Def.Entities()...)
 	}
 	if err != nil {
 		return out, err

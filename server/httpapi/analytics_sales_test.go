@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -116,8 +115,8 @@ func TestForecast_UsesCompletePeriodsOfVisibleOrders(t *testing.T) {
 	if !slices.Equal(values, append(slices.Repeat([]float64{100}, 10), 0, 100, 70)) || now.Partial.Value != 9100 || now.Backtest.BaselineName != "last_period" {
 		t.Errorf("history %v, partial %+v, back-test %+v", values, now.Partial, now.Backtest)
 	}
-	if p := now.Forecast[0]; p.From != "2026-11-01" || math.Abs(p.Value-90) > 1 {
-		t.Errorf("got %+v, want the mean of 90 for November", p)
+	if p := now.Forecast[0]; p.From != "2026-11-01" || p.Value != 70 || now.Method.Baseline != "last_period" {
+		t.Errorf("got %+v, want October's 70 for November, because smoothing only ties with the baseline", p)
 	}
 	s.wantDrillDown("order", append(now.History, *now.Partial)...)
 	if s.get("analytics/forecast?as_of=2026-10-31", &october); october.Partial != nil || !slices.Equal(october.Forecast, now.Forecast) {

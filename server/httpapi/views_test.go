@@ -133,7 +133,7 @@ func TestFavoritesAndTags(t *testing.T) {
 
 	tags, err := s.client.Tags(t.Context(), "account", "")
 	must(t, err)
-	if !slices.Equal(tags, []api.TagCount{{Tag: "vip", Count: 2}, {Tag: "old", Count: 1}}) {
+	if !slices.Equal(tags.Items, []api.TagCount{{Tag: "vip", Count: 2}, {Tag: "old", Count: 1}}) {
 		t.Errorf("got tags %v, want vip twice and old once", tags)
 	}
 	if _, err := s.client.Tags(t.Context(), "account", "name"); crm.CodeOf(err) != crm.CodeInvalid {

@@ -27,7 +27,9 @@ func tools(r *reports.Service) []*tool {
 		newTool("get_record", Point, read(getRecord), "Get one record, with the titles of the records that it links to."),
 		newTool("get_history", Query, read(getHistory), "List the latest changes of one record, newest first, with their authors."),
 		newTool("get_overview", Query, read(getOverview), "Get an account or a contact with its related records, such as opportunities, orders and cases."),
-		newTool("run_report", Report, runReport(r), "Group, count and sum the records of an entity. Rows beyond the limit are left out, so sort by the measure that matters."),
+		newTool("run_report", Report, runReport(r), "Group, count and sum the records of an entity. Rows beyond the limit are left out, so sort by the measure that matters. "+
+			"A result with coverage includes only some territories or owners: say which when you quote it. "+
+			"If a column is overlapping, use the totals instead of adding up rows."),
 		newTool("preview_change", Point, previewChange, "Check a new or changed record without saving it. Returns the resulting records, or the error that saving would cause."),
 		newTool("create_record", Point, createRecord, "Create one record and return its ID. Search first, to avoid a duplicate.").writes(false),
 		newTool("update_record", Point, updateRecord, "Set fields of one record. Other fields keep their values.").writes(true),

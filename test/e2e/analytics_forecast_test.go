@@ -13,7 +13,7 @@ import (
 func TestAnalytics_RetailForecastAndTrends(t *testing.T) {
 	n := newRetailNode(t)
 	// The default horizon must beat the baseline. Seven days ahead, the test covers only the six weeks of the
-	// Christmas peak, where the forecast is 8% worse than the baseline.
+	// Christmas peak, where smoothing is 8% worse than the baseline.
 	for horizon, maxRatio := range map[string]float64{"28": 1, "7": 1.1} {
 		var got struct{ Item api.Forecast }
 		n.cliJSON(&got, "analyze", "forecast", "--as-of", "2011-12-08", "--period", "day", "--horizon", horizon)
@@ -22,6 +22,9 @@ func TestAnalytics_RetailForecastAndTrends(t *testing.T) {
 			horizon, b.From, b.To, b.Model, b.Baseline, f.Tested.Coverage, f.Method)
 		if f.Method.Season != 7 || b.BaselineName != "seasonal_naive" || b.Model >= maxRatio*b.Baseline {
 			t.Errorf("want a weekly season, and less than %v times the seasonal naive error: %+v", maxRatio, b)
+		}
+		if repeats := f.Forecast[0].Value == f.History[len(f.History)-7].Value; repeats == b.BeatsBaseline() {
+			t.Errorf("want the baseline if and only if smoothing is no better: %+v, %+v", f.Method, b)
 		}
 	}
 	t.Log("\n" + n.cli("analyze", "forecast", "--as-of", "2011-12-08", "--period", "week", "--horizon", "4"))

@@ -210,5 +210,6 @@ func (s *Service) matchRate(ctx context.Context, rd *app.Reader, j crm.Join) (ou
 		}
 	}
 	out.Records = out.Matched + out.Empty + unmatched
-	return out, nil
+	out.Basis, err = rd.Basis(rd.Schema().Entity(j.Entity).ID)
+	return out, err
 }

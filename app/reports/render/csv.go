@@ -45,5 +45,8 @@ func (s *Sheet) csvRows() (lines [][]string) {
 			lines = append(lines, line)
 		}
 	}
+	if s.Basis != "" { // last, so that the header is on the same line at every node
+		lines = append(lines, []string{s.Basis})
+	}
 	return lines
 }

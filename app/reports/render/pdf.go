@@ -55,6 +55,7 @@ func (f *File) PDF(w io.Writer) error {
 			doc.AddPage()
 		}
 		doc.drawParagraph(s.Title, headingStyle)
+		doc.drawParagraph(s.Basis, bodyStyle)
 		doc.drawParagraph(s.Note, bodyStyle)
 		if s.Headers != nil {
 			s.drawTable(doc)

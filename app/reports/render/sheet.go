@@ -1,9 +1,11 @@
 package render
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
@@ -14,6 +16,7 @@ import (
 type Sheet struct {
 	Title   string // if empty, the file's title applies
 	Note    string // why the table is missing, or what it omits
+	Basis   string // which records the table covers, and how it counts them; may be ""
 	Headers []string
 	Kinds   []crm.Kind // one per column
 	Rows    [][]Cell
@@ -31,8 +34,12 @@ func ErrorSheet(name, reason string) *Sheet { return &Sheet{Title: name, Note: r
 
 // New lays out a report result as a sheet. name is the sheet's title, and linkTitle returns the title of a
 // linked record.
-func New(name string, def *report.Report, result *report.Result, texts *web.Texts, linkTitle func(*crm.Field, crm.RecordID) string) *Sheet {
-	s := &Sheet{Title: name, Note: omissionNote(result, texts), texts: texts}
+func New(name string, def *report.Report, result *report.Result, coverage *api.Coverage, texts *web.Texts,
+	linkTitle func(*crm.Field, crm.RecordID) string) *Sheet {
+	s := &Sheet{Title: name, Note: omissionNote(result, texts), Basis: CoverageNote(coverage, texts), texts: texts}
+	if slices.ContainsFunc(def.Groups, report.Group.Overlaps) {
+		s.Basis = strings.TrimSpace(s.Basis + " " + texts.Say(OverlapNote))
+	}
 	firstMeasure := len(result.Columns) - len(def.Measures)
 	for i, c := range result.Columns {
 		s.Kinds = append(s.Kinds, c.Kind)

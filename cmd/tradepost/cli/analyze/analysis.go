@@ -14,7 +14,7 @@ import (
 )
 
 // An analysis requests a result R for a query Q, and prints it.
-type analysis[Q, R any] struct {
+type analysis[Q any, R cli.Aggregate] struct {
 	kind    string // of the saved models that work with too little data for a fit; may be ""
 	request func(client.Analytics, context.Context, Q) (R, crm.Freshness, error)
 	write   func(io.Writer, R)
@@ -36,6 +36,7 @@ func (a analysis[Q, R]) bind(c *cli.Env, cmd *cobra.Command, q *Q) {
 			return err
 		}
 		defer cli.NoteFreshness(c, freshness)
+		defer cli.NoteBasis(c, r)
 		if !*asCSV {
 			return c.Print(cli.NewDetail(r), func(w io.Writer) { a.write(w, r) })
 		}
@@ -62,3 +63,11 @@ func noteSavedModels(ctx context.Context, c *cli.Env, cl *client.Client, kind st
 		c.Note("A saved model needs less data. Try %s.", strings.Join(flags, " or "))
 	}
 }
+
+func addSourceFlag(cmd *cobra.Command, value *string) {
+	cmd.Flags().StringVar(value, "source", "", "`documents` to analyze: orders or invoices (default orders, or invoices if there are none)")
+	cli.CompleteFlagChoices(cmd, "source", "orders", "invoices")
+}
+
+// documentOf returns the singular of a result's source.
+func documentOf(source string) string { return strings.TrimSuffix(source, "s") }

@@ -22,7 +22,8 @@ func rulesCommand(c *cli.Env) *cobra.Command {
 		Example: "  tradepost analyze rules --support 0.02 --confidence 0.5"}
 	f := cmd.Flags()
 	addAsOfFlag(cmd, &q.AsOf)
-	f.StringVar(&q.Filter, "filter", "", "use only the order lines that match this `condition`")
+	addSourceFlag(cmd, &q.Source)
+	f.StringVar(&q.Filter, "filter", "", "use only the order or invoice lines that match this `condition`")
 	f.StringVar(&q.Support, "support", "", "minimum `share` of orders with all the products (default 0.01, and at least 5 orders)")
 	f.StringVar(&q.Confidence, "confidence", "", "minimum `share` of the orders with the left side that include the right (default 0.25)")
 	f.StringVar(&q.Lift, "lift", "", "minimum `ratio` of the confidence to the share of orders with the right side")
@@ -35,13 +36,13 @@ func rulesCommand(c *cli.Env) *cobra.Command {
 }
 
 func writeRules(w io.Writer, rules api.AssociationRules) {
-	g := cli.NewGrid("if", "then", "orders", "support", "confidence", "lift")
+	g := cli.NewGrid("if", "then", rules.Source, "support", "confidence", "lift")
 	g.NoTruncate = true
 	for _, r := range rules.Items {
 		g.Add(leftSide(r), r.Then.Title, r.Orders, fmt.Sprintf("%.4f", r.Support), fmt.Sprintf("%.3f", r.Confidence), fmt.Sprintf("%.2f", r.Lift))
 	}
 	g.Render(w)
-	fmt.Fprintf(w, "Showing %d of %s, from %s with %s.\n", len(rules.Items), cli.FormatCount(rules.Total, "rule"), cli.FormatCount(rules.Orders, "order"), cli.FormatCount(rules.Products, "product"))
+	fmt.Fprintf(w, "Showing %d of %s, from %s with %s.\n", len(rules.Items), cli.FormatCount(rules.Total, "rule"), cli.FormatCount(rules.Orders, documentOf(rules.Source)), cli.FormatCount(rules.Products, "product"))
 }
 
 func leftSide(r api.AssociationRule) string {
@@ -60,15 +61,16 @@ func suggestCommand(c *cli.Env) *cobra.Command {
 		Example: "  tradepost analyze suggest --product OF-101\n  tradepost analyze suggest --model suggestions --account 019b76da-a801-7329-adab-29a127995653"}
 	f := cmd.Flags()
 	addAsOfFlag(cmd, &q.AsOf)
+	addSourceFlag(cmd, &q.Source)
 	f.StringVar(&q.Account, "account", "", "`ID` of an account, whose recent orders are used")
 	codes := f.StringArray("product", nil, "`code` of a product in the order; can be repeated")
 	model := f.String("model", "", "`name` of a saved model to use")
-	f.StringVar(&q.Filter, "filter", "", "learn only from the order lines that match this `condition`")
+	f.StringVar(&q.Filter, "filter", "", "learn only from the order or invoice lines that match this `condition`")
 	f.IntVar(&q.TestDays, "test-days", 30, "length of the back-test, which ends with the latest order")
 	f.IntVar(&q.Limit, "limit", 5, "number of suggestions, up to 100")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) (err error) {
-		if *model != "" && (q.AsOf != "" || q.Filter != "" || f.Changed("test-days")) {
-			return cli.UsageError("--model", "a saved model has its own settings; omit --as-of, --filter and --test-days")
+		if *model != "" && (q.Source != "" || q.AsOf != "" || q.Filter != "" || f.Changed("test-days")) {
+			return cli.UsageError("--model", "a saved model has its own settings; omit --source, --as-of, --filter and --test-days")
 		}
 		if q.Products, err = productIDs(ctx, cl, *codes); err != nil {
 			return err
@@ -84,6 +86,7 @@ func suggestCommand(c *cli.Env) *cobra.Command {
 			return err
 		}
 		defer cli.NoteFreshness(c, freshness)
+		defer cli.NoteBasis(c, out)
 		return c.Print(cli.NewDetail(out), func(w io.Writer) { writeSuggestions(w, out, q.Account+q.Products != "") })
 	})
 	return cmd
@@ -111,7 +114,7 @@ func writeSuggestions(w io.Writer, out api.Suggestions, hasTarget bool) {
 	g := cli.NewGrid("product", "kind", "confidence", "reason")
 	g.NoTruncate = true
 	for _, s := range out.Items {
-		reason := fmt.Sprintf("in %d of %d orders with %s (lift %.1f)", s.Count, s.Of, s.Because.Title, s.Lift)
+		reason := fmt.Sprintf("in %d of %d %s with %s (lift %.1f)", s.Count, s.Of, out.Source, s.Because.Title, s.Lift)
 		if s.Kind == "up_sell" {
 			reason = fmt.Sprintf("%d of %d customers switched to it from %s", s.Count, s.Of, s.Because.Title)
 		}

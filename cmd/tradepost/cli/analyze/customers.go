@@ -18,9 +18,10 @@ import (
 
 func addCustomerFlags(cmd *cobra.Command, q *api.CustomerQuery) {
 	addAsOfFlag(cmd, &q.AsOf)
+	addSourceFlag(cmd, &q.Source)
 	f := cmd.Flags()
 	f.StringVar(&q.Model, "model", "", "use the saved model with this `name` instead of fitting one")
-	f.StringVar(&q.Filter, "filter", "", "use only the orders that match this `condition`")
+	f.StringVar(&q.Filter, "filter", "", "use only the orders or invoices that match this `condition`")
 	f.StringVar(&q.Currency, "currency", "", "convert amounts to the currency with this `code`")
 	f.BoolVar(&q.Backtest, "backtest", true, "test the method on the latest orders")
 	f.IntVar(&q.Holdout, "holdout", 0, "`days` that the back-test predicts (default a quarter of the history, up to a year)")
@@ -102,7 +103,7 @@ func writeCustomers(w io.Writer, r api.CustomerAnalysis) {
 	if len(r.Items) == 0 {
 		return
 	}
-	g := cli.NewGrid("account", "segment", "days since order", "orders", "revenue")
+	g := cli.NewGrid("account", "segment", "days since "+documentOf(r.Source), r.Source, "revenue")
 	g.RightAligned = []int{2, 3, 4}
 	if r.Items[0].Prediction != nil {
 		g.ColumnNames, g.RightAligned = append(g.ColumnNames, "predicted value", "churn risk"), append(g.RightAligned, 5, 6)

@@ -74,6 +74,11 @@ func referenceList(c *cli.Env) *cobra.Command {
 				return err
 			}
 			defer cli.NoteFreshness(c, freshness)
+			var joins []api.ReferenceJoin
+			for _, t := range tables {
+				joins = append(joins, t.Joins...)
+			}
+			defer cli.NoteBasis(c, joins...)
 			return c.Print(cli.NewListing(tables), referenceGrid(tables...).Render)
 		})}
 }

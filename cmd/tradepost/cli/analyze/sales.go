@@ -16,17 +16,19 @@ import (
 func forecastCommand(c *cli.Env) *cobra.Command {
 	var q api.ForecastQuery
 	cmd := &cobra.Command{Use: "forecast", Short: "Forecast revenue or the number of orders", Args: cli.WantArgs(),
-		Long:    "Forecast placed orders by exponential smoothing, with prediction intervals. A back-test compares\nthe method with repeating the last week or year.",
+		Long: "Forecast sales by exponential smoothing, with prediction intervals. A back-test compares it with\n" +
+			"repeating the last period and with repeating the last season. The forecast uses the best of the three.",
 		Example: "  tradepost analyze forecast --period week --horizon 8"}
 	analysis[api.ForecastQuery, api.Forecast]{request: client.Analytics.Forecast, write: writeForecast, rows: forecastRows}.bind(c, cmd, &q)
 	f := cmd.Flags()
 	f.StringVar(&q.Measure, "measure", "", "what to forecast: revenue or orders (default revenue)")
 	f.StringVar(&q.Period, "period", "", "day, week or month (default month)")
 	f.IntVar(&q.Horizon, "horizon", 0, "`periods` to forecast (default 28 days, 13 weeks or 6 months)")
-	f.StringVar(&q.Filter, "filter", "", "`condition` on the orders")
+	f.StringVar(&q.Filter, "filter", "", "`condition` on the orders or invoices")
 	f.StringVar(&q.Currency, "currency", "", "convert amounts to this `currency`")
 	f.StringVar(&q.Model, "model", "", "use the settings and parameters of the saved model with this `name`")
 	addAsOfFlag(cmd, &q.AsOf)
+	addSourceFlag(cmd, &q.Source)
 	cli.CompleteFlagChoices(cmd, "measure", "revenue", "orders")
 	cli.CompleteFlagChoices(cmd, "period", "day", "week", "month")
 	return cmd
@@ -38,20 +40,14 @@ func writeForecast(w io.Writer, r api.Forecast) {
 	g.RightAligned = []int{1, 2, 3}
 	format := func(x float64) string { return wholeAmount(x, "") }
 	if r.Measure == "orders" {
+		g.ColumnNames[1] = r.Source
 		format = func(x float64) string { return fmt.Sprintf("%.1f", x) }
 	}
 	for _, p := range r.Forecast {
 		g.Add(p.From, format(p.Value)+" "+r.Currency, format(p.Low80)+" to "+format(p.High80), format(p.Low95)+" to "+format(p.High95))
 	}
 	g.Render(w)
-	components := "level"
-	if r.Method.Phi > 0 {
-		components += ", damped trend"
-	}
-	if r.Method.Season > 0 {
-		components += ", season of " + cli.FormatCount(r.Method.Season, r.Period)
-	}
-	fmt.Fprintf(w, "\nExponential smoothing (%s) of %s from %s.\n", components, cli.FormatCount(len(r.History), r.Period), r.History[0].From)
+	fmt.Fprintf(w, "\n%s\n", describeMethod(r))
 	if r.Partial != nil {
 		fmt.Fprintf(w, "The first %s has %s so far, which the forecast does not use.\n", r.Period, wholeAmount(r.Partial.Value, r.Currency))
 	}
@@ -59,6 +55,24 @@ func writeForecast(w io.Writer, r api.Forecast) {
 	if r.Tested != nil {
 		fmt.Fprintf(w, "The 80%% interval contained %.0f%% of the actual values.\n", 100*r.Tested.Coverage)
 	}
+}
+
+func describeMethod(r api.Forecast) string {
+	if r.Method.Baseline != "" {
+		repeated := r.Period
+		if r.Method.Season > 0 {
+			repeated = cli.FormatCount(r.Method.Season, r.Period)
+		}
+		return "The forecast repeats the last " + repeated + ", because exponential smoothing was no better in the back-test."
+	}
+	components := "level"
+	if r.Method.Phi > 0 {
+		components += ", damped trend"
+	}
+	if r.Method.Season > 0 {
+		components += ", season of " + cli.FormatCount(r.Method.Season, r.Period)
+	}
+	return fmt.Sprintf("Exponential smoothing (%s) of %s from %s.", components, cli.FormatCount(len(r.History), r.Period), r.History[0].From)
 }
 
 func funnelCommand(c *cli.Env) *cobra.Command {
@@ -100,9 +114,10 @@ func trendsCommand(c *cli.Env) *cobra.Command {
 	f.IntVar(&q.Days, "days", 0, "length of each period (default 90)")
 	f.StringVar(&q.Compare, "compare", "", "`period` to compare with: previous, or year for a year earlier (default previous)")
 	f.IntVar(&q.Limit, "limit", 0, "maximum number of groups in each direction (default 10)")
-	f.StringVar(&q.Filter, "filter", "", "`condition` on the order lines for product and family, and on the orders otherwise")
+	f.StringVar(&q.Filter, "filter", "", "`condition` on the lines for product and family, and on the orders or invoices otherwise")
 	f.StringVar(&q.Currency, "currency", "", "convert amounts to this `currency`")
 	addAsOfFlag(cmd, &q.AsOf)
+	addSourceFlag(cmd, &q.Source)
 	cli.CompleteFlagChoices(cmd, "by", "product", "family", "region", "segment", "account", "owner")
 	cli.CompleteFlagChoices(cmd, "compare", "previous", "year")
 	return cmd
@@ -122,7 +137,7 @@ func writeTrends(w io.Writer, r api.Trends) {
 		fmt.Fprintf(w, "\nThe total includes %s not listed here; raise --limit to list more.\n", cli.FormatCount(r.Omitted, "group"))
 	}
 	if r.FirstOrder != "" {
-		fmt.Fprintf(w, "\nThe first order is dated %s, so the earlier period may be incomplete.\n", r.FirstOrder)
+		fmt.Fprintf(w, "\nThe first %s is dated %s, so the earlier period may be incomplete.\n", documentOf(r.Source), r.FirstOrder)
 	}
 }
 

@@ -131,7 +131,7 @@ func campaignEdit(c *cli.Env, verb, short string, edit func(client.Campaign, con
 	return cmd
 }
 
-func campaignReport[T any](c *cli.Env, verb, short string, get func(client.Campaign, context.Context) (T, error), write func(io.Writer, T)) *cobra.Command {
+func campaignReport[T cli.Aggregate](c *cli.Env, verb, short string, get func(client.Campaign, context.Context) (T, error), write func(io.Writer, T)) *cobra.Command {
 	cmd := namedCampaignCommand(verb, short)
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		campaign, err := findCampaign(ctx, cl, args[0])
@@ -142,6 +142,7 @@ func campaignReport[T any](c *cli.Env, verb, short string, get func(client.Campa
 		if err != nil {
 			return err
 		}
+		cli.NoteBasis(c, out)
 		return c.Print(cli.NewDetail(out), func(w io.Writer) { write(w, out) })
 	})
 	return cmd

@@ -3,11 +3,13 @@ package data
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
@@ -31,7 +33,8 @@ A group is a field of the entity or of a linked record. For dates, append :day, 
 For ranges of a number, append their width, as in (today-due_date):30. For cohorts, use
 first(order_date, account):month and since_first(order_date, account):month. Days begin in
 the time zone of --zone, and weeks on the first weekday of the user's locale. Text is
-grouped as filters compare it.
+grouped as filters compare it. With tags or multiple choices, a record is in the group of
+each of its values, and totals count it once.
 
 A measure is a formula with +, -, * and / over these functions:
 
@@ -42,7 +45,8 @@ X is a formula over fields, and M is a measure. The functions in the first line 
 condition, as in sum(total where status == "invoiced"). Subtracting two dates gives days,
 and subtracting two times gives seconds. See docs/user-guide/report-formulas.md.
 
-The revision and time of the data are written to standard error.
+The revision and time of the data are written to standard error, as are the territories
+that the result covers if it does not cover all.
 
 Table output uses thousands separators and rounds amounts to the currency's minor unit.
 Use -o json or -o yaml for exact numbers.
@@ -94,6 +98,10 @@ func showReport(ctx context.Context, c *cli.Env, cl *client.Client, reportQuery 
 		return err
 	}
 	cli.NoteFreshness(c, freshness)
+	cli.NoteBasis(c, r)
+	if slices.ContainsFunc(r.Columns, func(col api.ReportColumn) bool { return col.Overlapping }) {
+		c.Note(render.OverlapNote)
+	}
 	if r.Omitted > 0 {
 		c.Note("%d more rows are included only in the total; pass --filter or use fewer groups", r.Omitted)
 	}

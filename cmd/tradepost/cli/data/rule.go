@@ -225,6 +225,7 @@ rule, or both to test a change to a rule.`,
 		if err != nil {
 			return err
 		}
+		cli.NoteBasis(c, result)
 		if err := c.Print(cli.NewDetail(result), func(w io.Writer) { writeRuleTestResult(w, req, result) }); err != nil {
 			return err
 		}

@@ -159,20 +159,26 @@ use "tradepost record update" or "tradepost record mass update".`,
 	}
 	cmd.Flags().StringVar(&field, "field", "tags", "multi-value field whose values to count")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
+		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
-		tags, err := api.Tags(cmd.Context(), args[0], field)
+		tags, err := cl.Tags(cmd.Context(), args[0], field)
 		if err != nil {
 			return err
 		}
 		g := cli.NewGrid("tag", "records")
 		g.RightAligned = []int{1}
-		for _, t := range tags {
+		for _, t := range tags.Items {
 			g.Add(t.Tag, t.Count)
 		}
-		return c.Print(cli.NewListing(tags), g.Render)
+		cli.NoteBasis(c, tags)
+		return c.Print(tagsOutput{cli.SchemaVersion, tags}, g.Render)
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "tag", Short: "Inspect record tags"}, cmd)
+}
+
+type tagsOutput struct {
+	SchemaVersion int `json:"schema_version"`
+	api.TagCounts
 }
