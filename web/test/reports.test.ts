@@ -108,3 +108,20 @@ test("a user builds cohorts and conditional metrics, and drills down into a week
   await dialog.getByRole("link").first().click();
   await page.waitForURL(/\/order\/[0-9a-f-]{36}/);
 });
+
+test("numbers at a branch state their basis", async ({ open }) => {
+  const page = await open("sydney");
+  const coverage = page.getByText(/Covers only these territories: \S/);
+  for (const path of ["", "opportunity?board=stage", "dashboards", "insights/trends"]) {
+    await page.goto(`/app/${path}`);
+    await coverage.waitFor();
+  }
+  await page.getByLabel("Based on").selectOption("invoices");
+  await page.getByText("Based on issued invoices").waitFor();
+
+  await page.goto("/app/reports/new?entity=opportunity&group=account.tags&measure=count&chart=table");
+  await coverage.waitFor();
+  await page.getByText("A record can be in several groups").waitFor();
+  await page.getByRole("table").getByRole("link").last().click();
+  await page.getByText(/^[1-9]\d* records?$/).waitFor();
+});

@@ -113,6 +113,7 @@ export const useReport = (
   useQuery({
     queryKey: ["list", params.entity, "report", params],
     queryFn: ({ signal }) => get("reports", params, signal),
+    meta: { aggregate: true }, // see PageCoverage
     placeholderData: keepPreviousData,
     enabled,
   });

@@ -13,6 +13,7 @@ import { ActionDialog } from "../../ui/form/ActionDialog";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { fieldsNamed } from "../../ui/labels";
 import { Panel, RowsSkeleton } from "../../ui/Panel";
+import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { textOf } from "../../ui/Value";
 import { AudienceDialog, EmailDialog, SendDialog, TestDialog } from "./dialogs";
 import { Fact, Facts, SkipReasons } from "./Facts";
@@ -105,6 +106,7 @@ function AudienceCount({ campaign }: { campaign: Item }) {
         <Fact label={i18n.t("Skipped")}>{data.total - data.recipients}</Fact>
         <SkipReasons counts={data.skipped} />
       </Facts>
+      <BasisNote text={coverageText(data)} />
       {isMaster === false && (
         <Text size="xs" c="dimmed" mt="xs">
           {i18n.t("Head office also skips suppressed addresses.")}

@@ -6,8 +6,8 @@ import { useTotals } from "../../api/totals";
 import type { Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { LeftOut, Sum } from "../../ui/FieldValue";
-import { useIsMaster } from "../../ui/HeadOffice";
 import { Panel } from "../../ui/Panel";
+import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { Fact, Facts, SkipReasons, useMemberOptions } from "./Facts";
 import { useResults } from "./queries";
 
@@ -15,59 +15,63 @@ import { useResults } from "./queries";
 export function Results({ campaign }: { campaign: Item }) {
   const { data, error } = useResults(campaign);
   const statuses = useMemberOptions("status");
-  const note = useIsMaster() === false ? i18n.t("At this site") : undefined;
   if (!data || data.members + data.leads + data.opportunities === 0) return <ErrorAlert error={error} />;
   const filter = `campaign == "${campaign.id}"`;
   const members = (condition: string) => ({ entity: "campaign_member", filter: `${filter} && ${condition}` });
   const { pending = 0, unknown = 0 } = data.statuses;
   return (
-    <SimpleGrid cols={{ base: 1, sm: 3 }} spacing="sm">
-      <Panel title={i18n.t("Emails")} note={note}>
-        {pending > 0 && <Progress mb="xs" aria-label={i18n.t("Emails")} value={100 * (1 - pending / data.members)} />}
-        <Facts>
-          {statuses.map(({ value, label = value }) => (
-            <Fragment key={value}>
-              <Fact label={label} list={members(`status == "${value}"`)}>
-                {data.statuses[value]}
-              </Fact>
-              {value === "skipped" && <SkipReasons counts={data.skipped} listOf={members} />}
-            </Fragment>
-          ))}
-        </Facts>
-        {unknown > 0 && (
-          <Text size="xs" c="dimmed">
-            {i18n.t("Emails with an unknown status may have arrived, so they are not sent again.")}
-          </Text>
-        )}
-      </Panel>
-      <Panel title={i18n.t("Responses")} note={note}>
-        <Facts>
-          <Fact label={i18n.t("Replies")} list={members("replied_at != null")}>
-            {data.replied}
-          </Fact>
-          <Fact label={i18n.t("Bounces")} list={members("bounced_at != null")}>
-            {data.bounced}
-          </Fact>
-          <Fact label={i18n.t("Unsubscribes")} list={members("unsubscribed_at != null")}>
-            {data.unsubscribed}
-          </Fact>
-        </Facts>
-      </Panel>
-      <Panel title={i18n.t("Attribution")} note={note}>
-        <Facts>
-          <Fact label={i18n.t("Leads")} list={{ entity: "lead", filter }}>
-            {data.leads}
-          </Fact>
-          <Fact label={i18n.t("Opportunities")} list={{ entity: "opportunity", filter }}>
-            {data.opportunities}
-          </Fact>
-          <Fact label={i18n.t("Won opportunities")} list={{ entity: "opportunity", filter: data.won_filter }}>
-            {data.won}
-          </Fact>
-          <Fact label={i18n.t("Revenue")}>{data.revenue?.length ? <Revenue filter={data.won_filter ?? ""} /> : 0}</Fact>
-        </Facts>
-      </Panel>
-    </SimpleGrid>
+    <>
+      <SimpleGrid cols={{ base: 1, sm: 3 }} spacing="sm">
+        <Panel title={i18n.t("Emails")}>
+          {pending > 0 && <Progress mb="xs" aria-label={i18n.t("Emails")} value={100 * (1 - pending / data.members)} />}
+          <Facts>
+            {statuses.map(({ value, label = value }) => (
+              <Fragment key={value}>
+                <Fact label={label} list={members(`status == "${value}"`)}>
+                  {data.statuses[value]}
+                </Fact>
+                {value === "skipped" && <SkipReasons counts={data.skipped} listOf={members} />}
+              </Fragment>
+            ))}
+          </Facts>
+          {unknown > 0 && (
+            <Text size="xs" c="dimmed">
+              {i18n.t("Emails with an unknown status may have arrived, so they are not sent again.")}
+            </Text>
+          )}
+        </Panel>
+        <Panel title={i18n.t("Responses")}>
+          <Facts>
+            <Fact label={i18n.t("Replies")} list={members("replied_at != null")}>
+              {data.replied}
+            </Fact>
+            <Fact label={i18n.t("Bounces")} list={members("bounced_at != null")}>
+              {data.bounced}
+            </Fact>
+            <Fact label={i18n.t("Unsubscribes")} list={members("unsubscribed_at != null")}>
+              {data.unsubscribed}
+            </Fact>
+          </Facts>
+        </Panel>
+        <Panel title={i18n.t("Attribution")}>
+          <Facts>
+            <Fact label={i18n.t("Leads")} list={{ entity: "lead", filter }}>
+              {data.leads}
+            </Fact>
+            <Fact label={i18n.t("Opportunities")} list={{ entity: "opportunity", filter }}>
+              {data.opportunities}
+            </Fact>
+            <Fact label={i18n.t("Won opportunities")} list={{ entity: "opportunity", filter: data.won_filter }}>
+              {data.won}
+            </Fact>
+            <Fact label={i18n.t("Revenue")}>
+              {data.revenue?.length ? <Revenue filter={data.won_filter ?? ""} /> : 0}
+            </Fact>
+          </Facts>
+        </Panel>
+      </SimpleGrid>
+      <BasisNote text={coverageText(data)} />
+    </>
   );
 }
 

@@ -23,6 +23,7 @@ import { Icon } from "../../ui/Icon";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { PageHeader } from "../../ui/Panel";
 import { AsOf } from "../../ui/report/AsOf";
+import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { displayName } from "../../ui/report/names";
 import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
 import { Schedules } from "../../ui/report/Schedules";
@@ -215,6 +216,8 @@ function Cards({
 }) {
   const arrange = useArrangeCards(dashboard.id);
   const { cards } = dashboard;
+  const coverages = new Set(cards.flatMap((c) => (c.result ? coverageText(c.result) : [])));
+  const coverageStated = coverages.size === 1;
   // Put a new card at the top, where the user can see it without scrolling.
   const add = (report: string) =>
     arrange.mutate(addCardOps(dashboard.id, { report, position: positionBefore(cards, 0), width: 2 }));
@@ -232,12 +235,14 @@ function Cards({
         </Text>
       )}
       {arrange.error && <Alert color="red">{arrange.error.message}</Alert>}
+      {coverageStated && <BasisNote text={[...coverages][0]} />}
       <ul className={classes.grid} aria-label={i18n.t("Widgets")}>
         {cards.map((card, i) => (
           <ReportCard
             key={card.id}
             cards={cards}
             index={i}
+            coverageStated={coverageStated}
             currency={currency}
             editing={editing}
             onArrange={arrange.mutate}

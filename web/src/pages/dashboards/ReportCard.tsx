@@ -18,11 +18,12 @@ interface Props {
   index: number;
   editing: boolean;
   currency: string; // the one that the dashboard says it converts to
+  coverageStated: boolean; // all cards have the same coverage, which the dashboard states
   onArrange: (ops: Op[]) => void;
 }
 
 // ReportCard shows a report on a dashboard. In edit mode it can be moved, resized and removed.
-export function ReportCard({ cards, index, editing, currency, onArrange }: Props) {
+export function ReportCard({ cards, index, editing, currency, coverageStated, onArrange }: Props) {
   const card = cards[index] as Card;
   const name = displayName(card.report);
   const moveCard = (cardID: string, to: number) =>
@@ -86,6 +87,7 @@ export function ReportCard({ cards, index, editing, currency, onArrange }: Props
             name={name}
             height={230}
             statedCurrency={currency}
+            coverageStated={coverageStated}
           />
         </Deferred>
       ) : (

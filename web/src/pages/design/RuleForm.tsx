@@ -9,6 +9,7 @@ import { queryClient, useSchema } from "../../api/hooks";
 import { createRecord, etagOf, updateRecord } from "../../api/records";
 import type { Item } from "../../api/types";
 import { InputLink } from "../../ui/InputLink";
+import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { ExpressionInput } from "./ExpressionInput";
 import { ruleKinds } from "./rules";
 
@@ -194,6 +195,7 @@ function TestResult({ result, entity }: { result: RuleTestResult; entity: string
         {i18n.t("{n, plural, one {The record passes this rule.} other {All # records pass this rule.}}", {
           n: checked,
         })}
+        <BasisNote text={coverageText(result)} />
       </Alert>
     );
   }
@@ -218,6 +220,7 @@ function TestResult({ result, entity }: { result: RuleTestResult; entity: string
           </List.Item>
         ))}
       </List>
+      <BasisNote text={coverageText(result)} />
     </Alert>
   );
 }

@@ -16,6 +16,7 @@ import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Rows } from "../../ui/Rows";
+import { PageCoverage } from "../../ui/report/Coverage";
 import { UpdateRow } from "../../ui/UpdateRow";
 import { useLogCall } from "../call/LogCall";
 import classes from "./home.module.css";
@@ -89,6 +90,7 @@ function Overview({ isAdmin }: { isAdmin: boolean }) {
             <Tile key={ref.entity + ref.view} source={ref} owner={owner} />
           ))}
         </ul>
+        <PageCoverage />
         <div className={classes.columns}>
           <Stack gap="sm">
             {layout.pipeline && hasActivities && <Tasks owner={owner} />}

@@ -9,25 +9,29 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { LeftOut } from "../../ui/FieldValue";
 import { EmptyState, RowsSkeleton } from "../../ui/Panel";
 import { AsOf } from "../../ui/report/AsOf";
+import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import classes from "./insights.module.css";
+import { sourceOf } from "./source";
 
 // Analysis shows the result of useAnalysis and how fresh it is, or why there is no result.
 export function Analysis<T>(props: { query: UseQueryResult<WithRevision<T>>; children: (result: T) => ReactNode }) {
   const { data, error, isPlaceholderData } = props.query;
   if (error) return <AnalysisError error={error} />;
   if (!data) return <RowsSkeleton rows={6} />;
+  const basis = data.data as Basis;
   return (
     <Stack gap="sm" className={classes.result} aria-busy={isPlaceholderData}>
-      <MissingRates of={data.data as WithMissingRates} />
+      <BasisNote text={[basis.source && sourceOf(basis).note, coverageText(basis)].join(" ").trim()} />
+      <MissingRates of={basis} />
       {props.children(data.data)}
       <AsOf rev={data.rev} asOf={data.asOf} />
     </Stack>
   );
 }
 
-type WithMissingRates = Pick<Api["Forecast"], "missing_rates">;
+type Basis = Pick<Api["Forecast"], "missing_rates" | "coverage" | "source">;
 
-const MissingRates = ({ of: { missing_rates: missing = [] } }: { of: WithMissingRates }) => (
+const MissingRates = ({ of: { missing_rates: missing = [] } }: { of: Basis }) => (
   <LeftOut
     records={missing.reduce((n, m) => n + m.records, 0)}
     currencies={[...new Set(missing.map((m) => m.currency))]}

@@ -10,18 +10,22 @@ import { Backtest } from "./Backtest";
 import { DataTable } from "./DataTable";
 import { DrillChart } from "./DrillChart";
 import { formatNumber, formatPercent } from "./format";
-import { useAnalysis, useSetting } from "./useAnalysis";
+import { SourceChoice } from "./settings";
+import { sourceOf } from "./source";
+import { useAnalysis, useSetting, useSource } from "./useAnalysis";
 
 const percentages = (...values: number[]) => values.map((v) => ({ value: String(v), label: formatPercent(v, 1) }));
 const leftSide = (rule: Api["AssociationRule"]) => rule.if.map((product) => product.title).join(" + ");
 
 // CrossSellTab shows which products are bought together, and how good the suggestions are.
 export function CrossSellTab() {
+  const [source, setSource] = useSetting("source");
   const [support, setSupport] = useSetting("support");
   const [confidence, setConfidence] = useSetting("confidence", "0.25");
   const [maxItems, setMaxItems] = useSetting("max_items", "2");
   const [sort, setSort] = useSetting("sort", "support");
-  const rules = useAnalysis("analytics/rules", { support, confidence, sort, max_items: maxItems, lift: 1 });
+  const rules = useAnalysis("analytics/rules", { support, confidence, sort, max_items: maxItems, lift: 1, source });
+  const documents = useSource(source, rules.data?.data);
   return (
     <>
       <Settings>
@@ -46,20 +50,23 @@ export function CrossSellTab() {
         <NativeSelect
           label={i18n.t("Sort by")}
           data={[
-            { value: "support", label: i18n.t("Orders") },
+            { value: "support", label: documents.plural },
             { value: "confidence", label: i18n.t("Confidence") },
             { value: "lift", label: i18n.t("Lift") },
           ]}
           value={sort}
           onChange={(e) => setSort(e.currentTarget.value)}
         />
+        <SourceChoice value={source} onChange={setSource} />
       </Settings>
       <Analysis query={rules}>{(result) => <Rules result={result} />}</Analysis>
     </>
   );
 }
 
-function Rules({ result: { items, total, orders } }: { result: Api["AssociationRules"] }) {
+function Rules({ result }: { result: Api["AssociationRules"] }) {
+  const { items, total, orders } = result;
+  const documents = sourceOf(result);
   if (total === 0)
     return (
       <EmptyState icon="trend" title={i18n.t("No results")} hint={i18n.t("Lower the minimum support or confidence.")} />
@@ -67,15 +74,16 @@ function Rules({ result: { items, total, orders } }: { result: Api["AssociationR
   // A rule and its reverse are about the same orders.
   const titles = (rule: Api["AssociationRule"]) => [...rule.if, rule.then].map((product) => product.title).sort();
   const top = [...new Map(items.map((rule) => [titles(rule).join(" + ").replace(" + ", "\n+ "), rule]))].slice(0, 6);
+  const counts = { shown: items.length, total: formatNumber(total), orders: formatNumber(orders) };
   const rows = top.map(([, rule]) => rule);
-  const series = [{ name: i18n.t("Orders"), values: rows.map((rule) => rule.orders), rows }];
+  const series = [{ name: documents.plural, values: rows.map((rule) => rule.orders), rows }];
   return (
     <>
       <Columns>
-        <Panel title={i18n.t("Bought together")} note={i18n.t("Orders")}>
+        <Panel title={i18n.t("Bought together")} note={documents.plural}>
           <DrillChart
             kind="bars"
-            entity="order"
+            entity={documents.entity}
             chart={{ labels: top.map(([label]) => label), series, timeSeries: false }}
           />
         </Panel>
@@ -83,11 +91,11 @@ function Rules({ result: { items, total, orders } }: { result: Api["AssociationR
       </Columns>
       <Panel
         title={i18n.t("Association rules")}
-        note={i18n.t("{shown} of {total}, from {orders} orders", {
-          shown: items.length,
-          total: formatNumber(total),
-          orders: formatNumber(orders),
-        })}
+        note={
+          result.source === "invoices"
+            ? i18n.t("{shown} of {total}, from {orders} invoices", counts)
+            : i18n.t("{shown} of {total}, from {orders} orders", counts)
+        }
       >
         <Text size="sm" c="dimmed">
           {i18n.t(
@@ -98,12 +106,12 @@ function Rules({ result: { items, total, orders } }: { result: Api["AssociationR
           label={i18n.t("Association rules")}
           rows={items}
           columns={[
-            { label: i18n.t("Orders with"), cell: leftSide },
+            { label: documents.having, cell: leftSide },
             { label: i18n.t("Also include"), cell: (r) => r.then.title, text: true },
             {
-              label: i18n.t("Orders"),
+              label: documents.plural,
               cell: (r) => (
-                <DrillDownLink entity="order" filter={r.filter}>
+                <DrillDownLink entity={documents.entity} filter={r.filter}>
                   {formatNumber(r.orders)}
                 </DrillDownLink>
               ),
@@ -120,7 +128,10 @@ function Rules({ result: { items, total, orders } }: { result: Api["AssociationR
 
 // SuggestionQuality tests on a quarter, because a month has too few orders at many branches.
 function SuggestionQuality() {
-  const { data, error } = useAnalysis("analytics/suggestions/on-demand", { test_days: 90 });
+  const { data, error } = useAnalysis("analytics/suggestions/on-demand", {
+    test_days: 90,
+    source: useSetting("source")[0],
+  });
   const saved = useQuery({ queryKey: ["suggestions"], queryFn: () => get("analytics/suggestions"), staleTime: 0 }).data;
   const { backtest, account_backtest: byAccount, note } = data?.data ?? {};
   const details = [

@@ -11,6 +11,7 @@ import { Figures } from "./Analysis";
 import { formatAmount, formatPercent } from "./format";
 import { backtestWarning } from "./models";
 import { usePaths } from "./ScoreReasons";
+import { sourceOf } from "./source";
 
 // CustomerPanel shows an account's segments, predicted value and churn risk. It is empty if no model applies.
 export default function CustomerPanel({ id }: { id: string }) {
@@ -19,17 +20,22 @@ export default function CustomerPanel({ id }: { id: string }) {
     queryKey: ["customer scores", id],
     queryFn: ({ signal }) => get(`analytics/customers/${id}/scores`, {}, signal),
     staleTime: 0,
-    meta: { dependsOn: ["account", "order"] },
+    meta: { dependsOn: ["account", "order", "invoice", "credit_note"] },
   });
   if (!data?.items.length) return null;
   return (
     <Panel title={i18n.t("Customer insights")}>
       <Stack gap="xs">
         <LeftOut currencies={[...new Set(data.items.flatMap((i) => i.missing_rates ?? []).map((m) => m.currency))]} />
-        {data.items.map(({ model, segment, customer, currency, horizon, as_of, backtest, error }) => (
+        {data.items.map(({ model, source, segment, customer, currency, horizon, as_of, backtest, error }) => (
           <div key={model}>
             <Text size="xs" c="dimmed">
-              {[modelLabel(model), as_of && formatDate(as_of), horizon && i18n.t("Next {days} days", { days: horizon })]
+              {[
+                modelLabel(model),
+                sourceOf({ source }).plural,
+                as_of && formatDate(as_of),
+                horizon && i18n.t("Next {days} days", { days: horizon }),
+              ]
                 .filter(Boolean)
                 .join(" · ")}
             </Text>

@@ -6,10 +6,11 @@ import { Backtest } from "./Backtest";
 import { CustomerList, Outcomes, SaveAsModel, useCustomerLimit } from "./Customers";
 import { formatAmount, formatNumber } from "./format";
 import { modelTerm, useModels } from "./models";
-import { Choice, FilterSetting, ModelChoice } from "./settings";
-import { useAnalysis, useSetting } from "./useAnalysis";
+import { Choice, FilterSetting, ModelChoice, SourceChoice } from "./settings";
+import { useAnalysis, useSetting, useSource } from "./useAnalysis";
 
 export default function CustomerValueTab() {
+  const [source, setSource] = useSetting("source");
   // A branch often has too few customers for a fit of its own.
   const saved = useModels().data?.items.find((m) => m.fit && m.kind === "customer-value");
   const [model, setModel] = useSetting("model", saved?.name);
@@ -17,7 +18,7 @@ export default function CustomerValueTab() {
   const [show, setShow] = useSetting("show", "risk");
   const [filter, setFilter] = useSetting("filter");
   const [limit, onMore] = useCustomerLimit();
-  const settings = { filter, horizon: model ? "" : horizon };
+  const settings = { filter, source: model ? "" : source, horizon: model ? "" : horizon };
   const query = useAnalysis("analytics/customer-value", {
     ...settings,
     model,
@@ -25,6 +26,7 @@ export default function CustomerValueTab() {
     segment: show === "risk" ? "At risk" : "",
     backtest: "true",
   });
+  const { entity } = useSource(settings.source, query.data?.data);
   const periodOf = (days: number) => i18n.t("Next {days} days", { days });
   return (
     <>
@@ -44,8 +46,9 @@ export default function CustomerValueTab() {
           value={show}
           onChange={setShow}
         />
+        {!model && <SourceChoice value={source} onChange={setSource} />}
         {!model && <SaveAsModel kind="customer-value" settings={settings} />}
-        <FilterSetting entity="order" value={filter} onChange={setFilter} />
+        <FilterSetting entity={entity} value={filter} onChange={setFilter} />
       </Settings>
       <Analysis query={query}>
         {(result) => (

@@ -10,6 +10,7 @@ import { type Column, DataTable } from "./DataTable";
 import { formatAmount, formatNumber, formatPercent } from "./format";
 import { ModelDialog } from "./ModelDialog";
 import { useModels } from "./models";
+import { sourceOf } from "./source";
 
 // The parts that the Segments and Customer value tabs share.
 
@@ -20,12 +21,12 @@ export function useCustomerLimit() {
 }
 
 interface Props {
-  result: Pick<Api["Segmentation"], "items" | "currency" | "customers"> & { segments?: Api["Segment"][] };
+  result: Pick<Api["Segmentation"], "items" | "currency" | "customers" | "source"> & { segments?: Api["Segment"][] };
   segment?: Api["SegmentSummary"]; // that the items are from
   onMore?: () => void;
 }
 
-export function CustomerList({ result: { items, currency, customers, segments }, segment, onMore }: Props) {
+export function CustomerList({ result: { items, currency, customers, segments, source }, segment, onMore }: Props) {
   const segmentLabel = useSegmentLabel(segments);
   const title = segment ? segmentLabel(segment.name) : i18n.t("Top customers");
   const columns: Column<Api["Customer"]>[] = [
@@ -37,8 +38,8 @@ export function CustomerList({ result: { items, currency, customers, segments },
         </Anchor>
       ),
     },
-    { label: i18n.t("Days since last order"), cell: (c) => formatNumber(c.recency) },
-    { label: i18n.t("Orders"), cell: (c) => formatNumber(c.orders) },
+    { label: sourceOf({ source }).recency, cell: (c) => formatNumber(c.recency) },
+    { label: sourceOf({ source }).plural, cell: (c) => formatNumber(c.orders) },
     { label: i18n.t("Revenue"), cell: (c) => formatAmount(c.revenue, currency) },
   ];
   if (items[0]?.rfm) columns.push({ label: i18n.t("Scores (1–5)"), cell: (c) => c.rfm?.split("").join("/") });

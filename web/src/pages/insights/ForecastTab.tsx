@@ -10,19 +10,22 @@ import { Backtest } from "./Backtest";
 import { DataTable } from "./DataTable";
 import { DrillChart } from "./DrillChart";
 import { formatAmount, formatNumber, formatPercent } from "./format";
-import { Choice, FilterSetting, ModelChoice } from "./settings";
-import { useAnalysis, useSetting } from "./useAnalysis";
+import { Choice, FilterSetting, ModelChoice, SourceChoice } from "./settings";
+import { sourceOf } from "./source";
+import { useAnalysis, useSetting, useSource } from "./useAnalysis";
 
 type Forecast = Api["Forecast"];
 
 export default function ForecastTab() {
-  const seesTotals = useEntity("order")?.fields.some((f) => f.name === "total");
+  const [source, setSource] = useSetting("source");
+  const seesTotals = [useEntity("order"), useEntity("invoice")].find(Boolean)?.fields.some((f) => f.name === "total");
   const [measure, setMeasure] = useSetting("measure", seesTotals ? "revenue" : "orders");
   const [period, setPeriod] = useSetting("period", "month");
   const [filter, setFilter] = useSetting("filter");
   const [model, setModel] = useSetting("model");
-  const query = useAnalysis("analytics/forecast", model ? { model } : { measure, period, filter });
-  const measures = { revenue: i18n.t("Revenue"), orders: i18n.t("Orders") };
+  const query = useAnalysis("analytics/forecast", model ? { model } : { measure, period, filter, source });
+  const documents = useSource(model ? "" : source, query.data?.data);
+  const measures = { revenue: i18n.t("Revenue"), orders: documents.plural };
   const periods = { day: i18n.t("Day"), week: i18n.t("Week"), month: i18n.t("Month") };
   return (
     <>
@@ -32,7 +35,8 @@ export default function ForecastTab() {
           <>
             {seesTotals && <Choice label={i18n.t("Metric")} options={measures} value={measure} onChange={setMeasure} />}
             <Choice label={i18n.t("Period")} options={periods} value={period} onChange={setPeriod} />
-            <FilterSetting entity="order" value={filter} onChange={setFilter} />
+            <SourceChoice value={source} onChange={setSource} />
+            <FilterSetting entity={documents.entity} value={filter} onChange={setFilter} />
           </>
         )}
       </Settings>
@@ -55,7 +59,7 @@ const formatValue = (f: Forecast, n?: number) =>
   f.measure === "orders" ? formatNumber(n, 1) : formatAmount(n, f.currency);
 
 const actualLink = (f: Forecast, p: Api["SalesPeriod"]) => (
-  <DrillDownLink entity="order" filter={p.filter}>
+  <DrillDownLink entity={sourceOf(f).entity} filter={p.filter}>
     {formatValue(f, p.value)}
   </DrillDownLink>
 );
@@ -65,7 +69,13 @@ const periodColumn = (f: Forecast) => ({
   cell: (p: { from: string }) => bucketLabel(f.period, p.from),
 });
 
-function patternOf({ method: { phi, season }, history, period }: Forecast) {
+function baselineLabel(name: string, period: Forecast["period"]) {
+  if (name !== "seasonal_naive") return i18n.t("Repeat the last period");
+  return period === "day" ? i18n.t("Repeat the last week") : i18n.t("Repeat the last year");
+}
+
+function patternOf({ method: { phi, season, baseline }, history, period }: Forecast) {
+  if (baseline) return i18n.t("Uses the baseline: {name}", { name: baselineLabel(baseline, period) });
   if (history.length < 2 * { day: 7, week: 52, month: 12 }[period])
     return i18n.t("Too little history to find seasonality");
   if (phi) return season ? i18n.t("Trend and seasonality found") : i18n.t("Trend found");
@@ -93,7 +103,7 @@ function Overview({ title, f }: { title: string; f: Forecast }) {
       <Figures items={figures} />
       <DrillChart
         kind="line"
-        entity="order"
+        entity={sourceOf(f).entity}
         chart={{
           labels,
           currency: f.currency,
@@ -141,8 +151,7 @@ function Predictions({ f }: { f: Forecast }) {
 
 function Accuracy({ f }: { f: Forecast }) {
   if (!f.backtest) return <Panel title={i18n.t("Back-test")}>{f.note}</Panel>;
-  const seasonal = f.period === "day" ? i18n.t("Repeat the last week") : i18n.t("Repeat the last year");
-  const baseline = f.backtest.baseline_name === "seasonal_naive" ? seasonal : i18n.t("Repeat the last period");
+  const baseline = baselineLabel(f.backtest.baseline_name, f.period);
   return (
     <Backtest
       test={f.backtest}
@@ -150,6 +159,11 @@ function Accuracy({ f }: { f: Forecast }) {
       baseline={baseline}
       format={(n) => formatPercent(n, 1)}
     >
+      {f.method.baseline && (
+        <Text size="sm">
+          {i18n.t("The model was no more accurate, so the forecast and its intervals come from the baseline.")}
+        </Text>
+      )}
       {f.tested ? (
         <TestedPeriods f={f} tested={f.tested} baseline={baseline} />
       ) : (
@@ -174,7 +188,7 @@ function TestedPeriods({ f, tested, baseline }: { f: Forecast; tested: Api["Fore
       </Text>
       <DrillChart
         kind="line"
-        entity="order"
+        entity={sourceOf(f).entity}
         height={200}
         chart={{ labels, series, currency: f.currency, timeSeries: true }}
       >

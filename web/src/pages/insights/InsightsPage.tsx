@@ -9,17 +9,21 @@ import classes from "./insights.module.css";
 import { tabs } from "./tabs";
 import { useSetting } from "./useAnalysis";
 
-// InsightsPage shows one analysis at a time. The as-of date applies to all of them.
+// InsightsPage shows one analysis at a time. The as-of date and the source apply to all of them.
 export function InsightsPage() {
   const { tab } = useParams({ strict: false }) as { tab?: string };
   const navigate = useNavigate();
   const [asOf, setAsOf] = useSetting("as_of");
+  const [source] = useSetting("source");
   const entities = useSchema().data?.entities;
   if (!entities) return <RowsSkeleton />;
   const readable = new Set(entities.flatMap((e) => [e.name, ...e.fields.map((f) => `${e.name}.${f.name}`)]));
-  const visible = tabs.filter((t) => t.needs.every((name) => readable.has(name)));
+  const visible = tabs.filter((t) =>
+    ["order", "invoice"].some((sale) => t.needs.every((name) => readable.has(name.replace("{sale}", sale)))),
+  );
   const current = visible.find((t) => t.id === tab) ?? visible[0];
-  const open = (id: string) => navigate({ to: `/insights/${id}`, search: (asOf ? { as_of: asOf } : {}) as never });
+  const search = { as_of: asOf || undefined, source: source || undefined };
+  const open = (id: string) => navigate({ to: `/insights/${id}`, search: search as never });
   return (
     <Stack gap="sm">
       <PageHeader

@@ -10,6 +10,7 @@ import { modelLabel } from "../../ui/filter/segments";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { modelTerm, scheduleLabels } from "./models";
 import { usePaths } from "./ScoreReasons";
+import { sourceOptions } from "./source";
 
 type Settings = Record<string, string>;
 
@@ -86,6 +87,13 @@ export function ModelDialog({
               label={modelTerm(setting)}
               value={settings.as_of ?? ""}
               onChange={(as_of) => setSettings({ ...settings, as_of })}
+            />
+          ) : setting === "source" ? (
+            <NativeSelect
+              key={setting}
+              label={modelTerm(setting)}
+              data={Object.entries(sourceOptions()).map(([value, label]) => ({ value, label }))}
+              {...bind(settings, setSettings, setting)}
             />
           ) : (
             <TextInput key={setting} label={modelTerm(setting)} {...bind(settings, setSettings, setting)} />

@@ -24,6 +24,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { pathOptions } from "../../ui/filter/allPaths";
 import { fieldsOf, nestedField, partsOf } from "../../ui/filter/paths";
 import { EmptyState, Panel } from "../../ui/Panel";
+import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { Analysis } from "./Analysis";
 import { DataTable } from "./DataTable";
 import { formatNumber, formatPercent } from "./format";
@@ -157,6 +158,7 @@ function TablePanel({ table, onReplace }: { table: Table; onReplace?: () => void
           { label: i18n.t("Unmatched values"), text: true, cell: (j) => j.unmatched.join(", ") },
         ]}
       />
+      <BasisNote text={coverageText(table.joins.find((j) => j.coverage))} />
     </Panel>
   );
 }

@@ -12,14 +12,16 @@ import { DataTable } from "./DataTable";
 import { formatAmount, formatNumber } from "./format";
 import { modelTerm, useModels } from "./models";
 import { usePaths } from "./ScoreReasons";
-import { Choice, FilterSetting } from "./settings";
-import { useAnalysis, useSetting } from "./useAnalysis";
+import { Choice, FilterSetting, SourceChoice } from "./settings";
+import { sourceOf } from "./source";
+import { useAnalysis, useSetting, useSource } from "./useAnalysis";
 
 const ChartCanvas = lazy(() => import("../../ui/report/ChartCanvas"));
 
 const clusterCounts = Object.fromEntries([2, 3, 4, 5, 6, 7, 8, 9, 10].map((n) => [n, String(n)]));
 
 export default function SegmentsTab() {
+  const [source, setSource] = useSetting("source");
   const [method, setMethod] = useSetting("method", "rfm"); // KIND or KIND/MODEL
   const [clusters, setClusters] = useSetting("clusters", "4");
   const [fields, setFields] = useSetting("fields");
@@ -32,7 +34,7 @@ export default function SegmentsTab() {
   const [kind = "", model] = method.split("/");
   const prefix = `${method}/${clusters}/`; // other settings have other segments
   const segment = selection.startsWith(prefix) ? selection.slice(prefix.length) : "";
-  const settings = { filter, ...(method === "clusters" && { clusters, fields }) };
+  const settings = { filter, source: model ? "" : source, ...(method === "clusters" && { clusters, fields }) };
   const query = useAnalysis(kind === "rfm" ? "analytics/rfm" : "analytics/clusters", {
     ...settings,
     model,
@@ -40,6 +42,7 @@ export default function SegmentsTab() {
     limit,
     backtest: "true",
   });
+  const { entity } = useSource(settings.source, query.data?.data);
   const select = ({ name }: Api["Segment"]) => setSelection(name === segment ? "" : prefix + name);
   return (
     <>
@@ -71,8 +74,9 @@ export default function SegmentsTab() {
             />
           </>
         )}
+        {!model && <SourceChoice value={source} onChange={setSource} />}
         {!model && <SaveAsModel kind={kind} settings={settings} />}
-        <FilterSetting entity="order" value={filter} onChange={setFilter} />
+        <FilterSetting entity={entity} value={filter} onChange={setFilter} />
       </Settings>
       <Analysis query={query}>
         {(result) => (
@@ -125,8 +129,8 @@ function SegmentTable({ result, onSelect }: Props) {
           },
           { label: i18n.t("Description"), text: true, cell: (s) => describeSegment(s, paths) },
           { label: i18n.t("Customers"), cell: (s) => formatNumber(s.customers) },
-          { label: i18n.t("Days since last order"), cell: (s) => formatNumber(s.customers ? s.average_recency : null) },
-          { label: i18n.t("Orders per customer"), cell: (s) => formatNumber(s.customers ? s.average_orders : null, 1) },
+          { label: sourceOf(result).recency, cell: (s) => formatNumber(s.customers ? s.average_recency : null) },
+          { label: sourceOf(result).frequency, cell: (s) => formatNumber(s.customers ? s.average_orders : null, 1) },
           { label: i18n.t("Revenue"), cell: (s) => formatAmount(s.revenue, result.currency) },
         ]}
       />

@@ -9,8 +9,9 @@ import { Analysis, Columns, Figures, Settings } from "./Analysis";
 import { DataTable } from "./DataTable";
 import { DrillChart } from "./DrillChart";
 import { formatAmount } from "./format";
-import { Choice, FilterSetting, ModelChoice } from "./settings";
-import { useAnalysis, useSetting } from "./useAnalysis";
+import { Choice, FilterSetting, ModelChoice, SourceChoice } from "./settings";
+import { sourceOf } from "./source";
+import { useAnalysis, useSetting, useSource } from "./useAnalysis";
 
 type Trends = Api["Trends"];
 type Trend = Api["Trend"];
@@ -26,13 +27,24 @@ const groupings = (): Record<string, string> => ({
 });
 
 export default function TrendsTab() {
+  const [source, setSource] = useSetting("source");
   const [by, setBy] = useSetting("by", "product");
-  const entity = by === "product" || by === "family" ? "order_line" : "order";
+  const byLine = by === "product" || by === "family";
   const [days, setDays] = useSetting("days", "90");
   const [compare, setCompare] = useSetting("compare", "previous");
   const [model, setModel] = useSetting("model");
-  const [filter, setFilter] = useSetting(`${entity}_filter`);
-  const query = useAnalysis("analytics/trends", { by, days, compare, filter, model: by === "segment" ? model : "" });
+  const [filter, setFilter] = useSetting(byLine ? "line_filter" : "filter");
+  const query = useAnalysis("analytics/trends", {
+    by,
+    days,
+    compare,
+    filter,
+    source,
+    model: by === "segment" ? model : "",
+  });
+  const { entity } = useSource(source, query.data?.data);
+  const options = groupings();
+  if (entity === "invoice" && by !== "region") delete options.region; // only orders have one
   const lengths = [30, 90, 180, 365].map((n) => [
     n,
     numberFormat({ style: "unit", unit: "day", unitDisplay: "long" }).format(n),
@@ -41,11 +53,12 @@ export default function TrendsTab() {
   return (
     <>
       <Settings>
-        <Choice label={i18n.t("Group by")} options={groupings()} value={by} onChange={setBy} />
+        <Choice label={i18n.t("Group by")} options={options} value={by} onChange={setBy} />
         {by === "segment" && <ModelChoice kinds={["rfm", "clusters"]} value={model} onChange={setModel} />}
         <Choice label={i18n.t("Period")} options={Object.fromEntries(lengths)} value={days} onChange={setDays} />
         <Choice label={i18n.t("Compare with")} options={comparisons} value={compare} onChange={setCompare} />
-        <FilterSetting entity={entity} value={filter} onChange={setFilter} />
+        <SourceChoice value={source} onChange={setSource} />
+        <FilterSetting entity={byLine ? `${entity}_line` : entity} value={filter} onChange={setFilter} />
       </Settings>
       <Analysis query={query}>
         {(trends) => (
@@ -80,7 +93,7 @@ function Totals({ trends }: { trends: Trends }) {
   return (
     <Panel
       title={i18n.t("Revenue")}
-      note={trends.entity === "order" ? i18n.t("Sum of order totals without tax") : i18n.t("Sum of line amounts")}
+      note={trends.entity.endsWith("_line") ? i18n.t("Sum of line amounts") : sourceOf(trends).totals}
     >
       <Figures
         items={[
@@ -91,7 +104,7 @@ function Totals({ trends }: { trends: Trends }) {
       />
       {trends.first_order && (
         <Text size="sm" c="var(--app-warning)">
-          {i18n.t("The first order is dated {day}, so the earlier period may be incomplete.", {
+          {i18n.t("The first sale is dated {day}, so the earlier period may be incomplete.", {
             day: formatDate(trends.first_order),
           })}
         </Text>

@@ -23,6 +23,7 @@ export function modelTerm(name: string): string {
   const labels: Record<string, string> = {
     score: i18n.t("Scoring"),
     as_of: i18n.t("As of"),
+    source: i18n.t("Based on"),
     filter: i18n.t("Filter"),
     currency: i18n.t("Currency"),
     brier_score: i18n.t("Brier score"),

@@ -7,6 +7,7 @@ import { modelLabel } from "../../ui/filter/segments";
 import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
 import { useModels } from "./models";
+import { sourceOptions } from "./source";
 
 const FilterPanel = lazy(() => import("../../ui/filter/FilterPanel").then((m) => ({ default: m.FilterPanel })));
 
@@ -24,6 +25,12 @@ export const Choice = ({ options, onChange, ...props }: Props & { label: string;
     onChange={(e) => onChange(e.currentTarget.value)}
   />
 );
+
+// SourceChoice selects orders or invoices. It is hidden unless the user can read both.
+export function SourceChoice(props: Props) {
+  const readsBoth = [useEntity("order"), useEntity("invoice")].every(Boolean);
+  return readsBoth && <Choice {...props} label={i18n.t("Based on")} options={sourceOptions()} />;
+}
 
 // ModelChoice selects a saved model of one of the kinds. It is hidden if there is none.
 export function ModelChoice({ kinds, ...props }: Props & { kinds: string[] }) {

@@ -6,36 +6,36 @@ import { lazy } from "../../ui/lazy";
 export interface InsightTab {
   id: string;
   label: () => string;
-  needs: string[]; // the entities, or fields such as "order.total", that the user must be able to read
+  needs: string[]; // the entities or fields that the user must be able to read; {sale} is order or invoice
   Content: ComponentType; // loaded with lazy
 }
 
 // The tabs, in order: sales, customers, products, models, then reference tables.
 export const tabs: InsightTab[] = [
-  { id: "forecast", label: () => i18n.t("Forecast"), needs: ["order"], Content: lazy(() => import("./ForecastTab")) },
+  { id: "forecast", label: () => i18n.t("Forecast"), needs: ["{sale}"], Content: lazy(() => import("./ForecastTab")) },
   {
     id: "funnel",
     label: () => i18n.t("Funnel"),
     needs: ["opportunity", "stage_change", "pipeline", "stage"],
     Content: lazy(() => import("./FunnelTab")),
   },
-  { id: "trends", label: () => i18n.t("Trends"), needs: ["order.total"], Content: lazy(() => import("./TrendsTab")) },
+  { id: "trends", label: () => i18n.t("Trends"), needs: ["{sale}.total"], Content: lazy(() => import("./TrendsTab")) },
   {
     id: "segments",
     label: () => i18n.t("Segments"),
-    needs: ["account", "order"],
+    needs: ["account", "{sale}"],
     Content: lazy(() => import("./SegmentsTab")),
   },
   {
     id: "customer-value",
     label: () => i18n.t("Customer value"),
-    needs: ["account", "order"],
+    needs: ["account", "{sale}"],
     Content: lazy(() => import("./CustomerValueTab")),
   },
   {
     id: "cross-sell",
     label: () => i18n.t("Cross-sell"),
-    needs: ["order", "order_line", "product"],
+    needs: ["{sale}", "{sale}_line", "product"],
     Content: lazy(() => import("./CrossSellTab").then((m) => ({ default: m.CrossSellTab }))),
   },
   {

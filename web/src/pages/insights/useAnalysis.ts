@@ -1,6 +1,8 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useNavigate, useSearch } from "@tanstack/react-router";
+import { useState } from "react";
 import { getWithRevision } from "../../api/client";
+import { sourceOf } from "./source";
 
 // useSetting keeps a setting of an analysis in the URL, so that it survives a drill-down and can be shared.
 export function useSetting(name: string, initial = ""): [string, (value: string) => void] {
@@ -27,4 +29,12 @@ export function useAnalysis<Path extends string>(path: Path, settings: Parameter
     staleTime: 0,
     refetchOnWindowFocus: false,
   });
+}
+
+// useSource returns the documents that the user has chosen, or else those of the latest result. An error keeps them, so
+// that the filter that caused it can be corrected.
+export function useSource(chosen: string, result?: { source?: string }) {
+  const [latest, setLatest] = useState(result?.source);
+  if (result && result.source !== latest) setLatest(result.source);
+  return sourceOf({ source: chosen || latest });
 }

@@ -17,6 +17,7 @@ import { pluralOf } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { PageHeader, RowsSkeleton } from "../../ui/Panel";
 import { defaultSortOf, presetsOf } from "../../ui/presets";
+import { PageCoverage } from "../../ui/report/Coverage";
 import { groupsOf, inGroup } from "../../ui/stages";
 import { statusFields } from "../../ui/status";
 import { titleFieldNames } from "../../ui/title";
@@ -297,6 +298,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
           )}
         </Suspense>
       </div>
+      <PageCoverage />
     </div>
   );
 }

@@ -12,22 +12,24 @@ import type { Product } from "./ProductCell";
 type Suggestion = Api["Suggestion"];
 
 // useSuggestions returns nothing after an error, because the page works without suggestions.
-function useSuggestions(target: { account?: string; products?: string }, limit: number): Suggestion[] {
+function useSuggestions(target: { account?: string; products?: string }, limit: number) {
   const { data } = useQuery({
     queryKey: ["suggestions", target, limit],
     queryFn: ({ signal }) => get("analytics/suggestions", { ...target, limit }, signal),
     enabled: Boolean(target.account || target.products),
     placeholderData: (previous) => (target.products ? previous : undefined), // keeps the Save button in place
-    meta: { dependsOn: ["order", "order_line", "product"] },
+    meta: { dependsOn: ["order", "order_line", "invoice", "product"] },
     staleTime: 0, // the model may have been refitted
   });
-  return data?.items ?? [];
+  return data?.items.map((s) => ({ ...s, reason: reasonOf(s, data.source) })) ?? [];
 }
 
-const reasonOf = ({ kind, count, of, because }: Suggestion) =>
+const reasonOf = ({ kind, count, of, because }: Suggestion, source?: string) =>
   kind === "up_sell"
     ? i18n.t("Up-sell: {count} of {of} customers switched from {product}", { count, of, product: because.title })
-    : i18n.t("In {count} of {of} orders with {product}", { count, of, product: because.title });
+    : source === "invoices"
+      ? i18n.t("In {count} of {of} invoices with {product}", { count, of, product: because.title })
+      : i18n.t("In {count} of {of} orders with {product}", { count, of, product: because.title });
 
 // AccountSuggestions lists products that go with the account's recent orders.
 export function AccountSuggestions({ account }: { account: string }) {
@@ -42,7 +44,7 @@ export function AccountSuggestions({ account }: { account: string }) {
               <Link to={`/product/${s.product.id}` as string} className={css.rowTitle}>
                 {s.product.title}
               </Link>
-              <span className={css.muted}>{reasonOf(s)}</span>
+              <span className={css.muted}>{s.reason}</span>
             </div>
           </li>
         ))}
@@ -75,7 +77,7 @@ export function LineSuggestions(props: { account?: string; products: string[]; o
             </Button>
             <div className={css.rowMain}>
               <span>{s.product.title}</span>
-              <span className={css.muted}>{reasonOf(s)}</span>
+              <span className={css.muted}>{s.reason}</span>
             </div>
           </li>
         ))}

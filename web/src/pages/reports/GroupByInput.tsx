@@ -139,7 +139,7 @@ function GroupRow({ n, paths, group: g, onChange }: GroupRowProps) {
             w={150}
             aria-label={i18n.t("Customer field for group {n}", { n })}
             allowDeselect={false}
-            {...pathOptions(paths)}
+            {...pathOptions(paths.filter((f) => f.kind !== "choices"))}
             value={cohort.key}
             onChange={(key) => key && onChange({ ...g, cohort: { ...cohort, key } })}
           />

@@ -58,7 +58,12 @@ function unusedMeasure(measures: Measure[], paths: Field[]): Measure {
 
 // argumentsOf returns the fields that a function accepts.
 const argumentsOf = (fn: Measure["fn"], paths: Field[]) =>
-  paths.filter((f) => fn === "count_distinct" || isNumber(f) || (isDateOrInstant(f) && (fn === "min" || fn === "max")));
+  paths.filter(
+    (f) =>
+      (fn === "count_distinct" && f.kind !== "choices") ||
+      isNumber(f) ||
+      (isDateOrInstant(f) && (fn === "min" || fn === "max")),
+  );
 
 // withFunction changes the function of a measure, and keeps its argument if possible.
 function withFunction(m: Measure, fn: Measure["fn"], paths: Field[]): Measure {

@@ -8,6 +8,7 @@ import { numberLocale } from "../format";
 import { lazy } from "../lazy";
 import { EmptyState } from "../Panel";
 import { BigNumber } from "./BigNumber";
+import { BasisNote, coverageText } from "./Coverage";
 import { chartOf } from "./chart";
 import { Pivot } from "./Pivot";
 import { RecordsDialog, ReportTable } from "./ReportTable";
@@ -25,10 +26,11 @@ interface Props {
   name: string;
   height?: number; // chart height in pixels
   statedCurrency?: string; // the page already says that amounts are converted to it
+  coverageStated?: boolean; // the page already says which records the result covers
 }
 
 // ReportView shows a report's result. It falls back to a table if the chart type does not fit.
-export function ReportView({ query, chartType, result, name, height = 260, statedCurrency }: Props) {
+export function ReportView({ query, chartType, result, name, height = 260, statedCurrency, coverageStated }: Props) {
   const schema = useSchema().data;
   const shape = useMemo(() => schema && shapeOf(schema, query, result), [schema, query, result]);
   if (!shape) return null;
@@ -49,6 +51,10 @@ export function ReportView({ query, chartType, result, name, height = 260, state
           height={height}
         />
       )}
+      {!coverageStated && <BasisNote text={coverageText(result)} />}
+      {shape.groups.some((g) => g.overlapping) && (
+        <BasisNote text={i18n.t("A record can be in several groups. Totals count it once.")} />
+      )}
       <ExclusionNotes result={result} statedCurrency={statedCurrency} />
     </>
   );
@@ -60,6 +66,7 @@ function effectiveChartType(chartType: ChartType, shape: Pick<Shape, "groups">):
   if (chartType === "number") return groups === 0 ? chartType : "table";
   if (chartType === "pivot") return groups === 2 ? chartType : "table";
   if (groups === 0 || groups > 2) return "table";
+  if (chartType === "funnel" && shape.groups[0]?.overlapping) return "bars"; // its steps would look like parts of a whole
   return groups === 2 && (chartType === "funnel" || chartType === "map") ? "bars" : chartType;
 }
 
@@ -116,11 +123,7 @@ function ExclusionNotes({ result, statedCurrency }: { result: ReportResult; stat
   }
   return (
     <>
-      {currency && currency !== statedCurrency && (
-        <Text size="xs" c="dimmed">
-          {i18n.t("Converted to {currency}", { currency })}
-        </Text>
-      )}
+      {currency && currency !== statedCurrency && <BasisNote text={i18n.t("Converted to {currency}", { currency })} />}
       {warnings.length > 0 && (
         <Text size="xs" c="var(--app-warning)">
           {warnings.join(" ")}

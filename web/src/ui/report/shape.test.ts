@@ -11,6 +11,7 @@ i18n.loadAndActivate({ locale: "en", messages: {} });
 const fields = [
   { name: "stage", label: "Stage", kind: "text" },
   { name: "account", label: "Account", kind: "link", target: "account" },
+  { name: "tags", label: "Tags", kind: "choices", options: [{ value: "vip", label: "VIP" }] },
   { name: "amount", label: "Amount", kind: "decimal", money: true },
 ];
 const schema = { entities: [{ name: "opportunity", fields }] } as unknown as Schema;
@@ -77,4 +78,23 @@ test("a month without records has a count of 0 and no average", () => {
   };
   expect(valuesOf("count")).toEqual([4, 0, 5]);
   expect(valuesOf("avg(amount)")).toEqual([4, null, 5]);
+});
+
+test("an element of a set has its label, and drills down to the records that contain it", () => {
+  const columns: ReportColumn[] = [
+    { name: "tags", kind: "choice", overlapping: true },
+    { name: "count", kind: "integer" },
+  ];
+  const result = {
+    columns,
+    rows: [
+      [null, 1],
+      ["vip", 2],
+    ],
+    totals: [null, 3],
+    mixed: 0,
+  };
+  const byTag = shapeOf(schema, { entity: "opportunity", group: "tags", measure: "count" }, result) as Shape;
+  expect(byTag.rows.map((r) => r.filter)).toEqual(["tags == null", '"vip" in tags']);
+  expect(chartOf(byTag).labels).toEqual(["(empty)", "VIP"]);
 });

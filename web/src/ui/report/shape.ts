@@ -41,6 +41,7 @@ export interface Header {
   fiscalYearStart?: number; // for a fiscal bucket: the first month, from 1 to 12
   cycle?: ReportColumn["cycle"];
   width?: number; // the values are the lower bounds of ranges
+  overlapping?: boolean; // the values are elements of a set, so a record can be in several rows
   percent?: boolean;
   condition?: string; // the filter of a conditional measure
   adds?: boolean; // the values can be summed
@@ -69,7 +70,8 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
     return {
       name: column.name,
       label: groupingLabel(g, paths),
-      field,
+      field: column.overlapping ? { ...field, kind: column.kind } : field,
+      overlapping: column.overlapping,
       cycle: column.cycle,
       width: column.width,
       bucket: column.bucket,
@@ -210,7 +212,7 @@ function sortByOptions(shape: Shape) {
 
 // groupablePaths returns the fields that an entity's records can be grouped by.
 export const groupablePaths = (schema: Schema, entity: Entity): Field[] =>
-  allPathsOf(schema, entity).filter((f) => !["choices", "address", "encrypted"].includes(f.kind));
+  allPathsOf(schema, entity).filter((f) => !["address", "encrypted"].includes(f.kind));
 
 const syntheticField = (name: string, column: ReportColumn): Field => ({ id: 0, name, label: name, kind: column.kind });
 
@@ -295,7 +297,8 @@ export const groupLabel = (header: Header, value: unknown) => formatValue(header
 export const numberOf = (value: unknown): number =>
   value && typeof value === "object" ? Number((value as Money).amount) : Number(value ?? 0);
 
-function groupFilter({ field, bucket, width }: Header, path: string, value: unknown): string {
+function groupFilter({ field, bucket, width, overlapping }: Header, path: string, value: unknown): string {
+  if (overlapping && value !== null) return `${quoted(String(value))} in ${path}`;
   if (width && value !== null) return `${path} >= ${value} && ${path} < ${Number(value) + width}`;
   if (bucket && value) {
     // The node groups instants by the days of the browser's time zone.
