@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -198,7 +199,17 @@ func (t *trigger) moveTimer(p *program, ev store.Event) error {
 	if err != nil || ev.Kind == store.EventErased {
 		return err
 	}
-	return t.setTimer(p, r, t.causeOf(ev), !ev.Imported || p.Trigger.Imports && !isMigration(r, ev))
+	return t.setTimer(p, r, t.causeOf(ev), !ev.Imported || p.Trigger.Imports && !(isMigration(r, ev) && p.exempts(t.rd, ev.Actor, t.now)))
+}
+
+// exempts reports whether the workflow leaves out the actor's migrations. Anyone who may import can write such a file,
+// so only a user who is known to have full access avoids an approval.
+func (p *program) exempts(rd *store.Reader, actor string, now time.Time) bool {
+	if !p.hasApproval {
+		return true
+	}
+	scope, err := access.At(rd, actor, 0, now)
+	return scope == nil && err == nil
 }
 
 // isMigration reports whether an event is a change that a migration or a complete archive made to r, or has replaced.
@@ -262,7 +273,8 @@ func (p *program) firesOn(rd *store.Reader, ev store.Event, now time.Time) (bool
 		return false, nil
 	}
 	if ev.Imported {
-		if r, err := rd.Record(ev.Record.Entity, ev.Record.ID); err != nil || isMigration(r, ev) {
+		r, err := rd.Record(ev.Record.Entity, ev.Record.ID)
+		if err != nil || isMigration(r, ev) && p.exempts(rd, ev.Actor, now) {
 			return false, err
 		}
 	}

@@ -131,7 +131,9 @@ func (e entity) resolveImportedStages(d *decide.Draft, r *crm.Record) error {
 // made the changes, not on when the masters decided them.
 func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
 	change := e.entityNamed(d, "stage_change")
-	if !change.isChildOf("opportunity") || d.Migrates(now) { // the other system has the history, with the real times
+	created := now.Cell(crm.FieldCreatedAt)
+	hasOtherHistory := d.Migrates(now) && created != nil && now.IsMigrated(created.Stamp) // which has the real times
+	if !change.isChildOf("opportunity") || hasOtherHistory {
 		return nil
 	}
 	cells := []crm.Input{{Field: change.Field(change.Parent).ID, Value: crm.LinkValue(now.ID)}}
