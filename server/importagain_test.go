@@ -1,9 +1,11 @@
 package server
 
 import (
+	"archive/zip"
 	"fmt"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -244,4 +246,66 @@ func TestImport_MigrationStartsNothing(t *testing.T) {
 	w.advance(25 * time.Hour)
 	awaitRuns(t, w.api, "activity", w.importedRecord(t, "activity", "Plain").ID.String(), "created waiting wait", "daily waiting wait", "due waiting wait")
 	awaitRuns(t, w.api, "activity", w.importedRecord(t, "activity", "Migrated").ID.String())
+}
+
+func TestImport_MigrationNeedsApprovalWithoutFullAccess(t *testing.T) {
+	w := newWebhookTest(t)
+	w.mustCreate(t, "user", api.Fields{"name": "Max", "email": "max@example.com", "roles": []string{"manager"}, "site": "hq"})
+	w.applyWorkflow(t, `{name: ask, entity: lead, trigger: {type: created, imports: true},
+		steps: [{type: wait, duration: 1d}, {type: approval, to: ["role:manager"], subject: Accept}]}`)
+	for _, actor := range []string{"test", "max@example.com"} {
+		job := importAs(t, w.jobs, actor, api.ImportSpec{Entity: "lead"}, "external_id,last_name,updated_at\n"+actor+",Lund,1990-01-01\n")
+		wantJob(t, w.jobs, job, api.JobDone, api.JobCounts{Created: 1})
+	}
+	awaitRuns(t, w.api, "lead", w.importedRecord(t, "lead", "max@example.com").ID.String(), "ask waiting wait")
+	awaitRuns(t, w.api, "lead", w.importedRecord(t, "lead", "test").ID.String())
+}
+
+func TestImport_NewerArchiveReplacesLines(t *testing.T) {
+	w := newWebhookTest(t)
+	load := func(year, deals, lines string) api.Job {
+		t.Helper()
+		file := func(header, rows string) *fstest.MapFile {
+			return &fstest.MapFile{Data: []byte(header + ",SystemModstamp\n" + strings.ReplaceAll(rows, ";", ","+year+"-01-01 10:00:00\n"))}
+		}
+		var content strings.Builder
+		z := zip.NewWriter(&content)
+		must(t, z.AddFS(fstest.MapFS{"Opportunity.csv": file("Id,Name,Amount,StageName", deals),
+			"OpportunityLineItem.csv": file("Id,OpportunityId,Quantity,UnitPrice,Description", lines)}))
+		must(t, z.Close())
+		caller := app.Caller{Actor: "test"}
+		job, err := w.jobs.Upload(t.Context(), "export.zip", caller, strings.NewReader(content.String()))
+		must(t, err)
+		_, err = w.jobs.Start(t.Context(), job.ID, caller, api.ImportSpec{Currency: "EUR"}, false)
+		must(t, err)
+		return awaitJob(t, w.jobs, job.ID)
+	}
+	older := func() api.Job {
+		return load("1990", "006A,A,300,Prospecting;006B,B,100,Prospecting;", "00k1,006A,1,100,a;00k2,006A,1,200,b;00k4,006B,1,100,d;")
+	}
+	wantStored := func(job api.Job, want string) {
+		t.Helper()
+		if sums := job.Reconciliation[0].Sums; len(sums) != 1 || sums[0].Stored != want || job.Counts.Failed > 0 {
+			t.Errorf("got %+v, %+v, %+v, want the stored amount %s", job.Reconciliation, job.Failures, job.Error, want)
+		}
+	}
+	wantStored(older(), "400.00")
+	newer := load("1991", "006A,A,350,Prospecting;006B,B,90,Prospecting;", "00k1,006A,1,100,a;00k3,006A,1,250,c;00k4,006B,1,100,d;")
+	wantStored(newer, "440.00")
+	wantStored(older(), "440.00")
+	w.wantUndo(t, newer, api.ImportUndoResult{Deleted: 1, Restored: 3})
+	w.wantColumn(t, "opportunity_line", "", "description", "a", "b", "d")
+	wantStored(older(), "400.00")
+}
+
+func TestImport_MigrationSkipsAnErasedPerson(t *testing.T) {
+	w := newWebhookTest(t)
+	const contacts, reason = "external_id,last_name,updated_at\nZ,Zed,1990-01-01\n", "1 deleted in Tradepost"
+	w.wantImport(t, api.ImportSpec{Entity: "contact"}, contacts, api.JobCounts{Created: 1})
+	person := "contact:" + w.importedRecord(t, "contact", "Z").ID.String()
+	_, err := w.api.ErasePerson(t.Context(), api.ErasureRequest{Records: []string{person}, Reason: "asked"})
+	must(t, err)
+	w.wantImport(t, api.ImportSpec{Entity: "contact"}, contacts, api.JobCounts{Skipped: 1}, reason)
+	w.wantImport(t, api.ImportSpec{Entity: "activity", Map: []string{"person=contact.external_id?"}},
+		"external_id,subject,at,person,updated_at\nN,About Zed,1991-01-01,Z,1991-01-01\n", api.JobCounts{Skipped: 1}, reason)
 }

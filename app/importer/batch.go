@@ -67,11 +67,17 @@ func (r *runner) process(ctx context.Context, items []*item) error {
 			return err
 		}
 	}
+	if err := r.deleteStaleLines(ctx, unmerged); err != nil {
+		return err
+	}
 	_, err := r.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		if err := r.findExisting(rd, unmerged); err != nil {
 			return err
 		}
 		if err := r.resolveLinks(rd, unmerged); err != nil {
+			return err
+		}
+		if err := r.skipRowsOfErased(rd, unmerged); err != nil {
 			return err
 		}
 		resolveStages(r.mapping.entity, unmerged)
@@ -281,7 +287,7 @@ func (r *runner) planUnchanged(it *item) *step {
 		it.skipReason = it.keptReason
 	case r.priorEdits[d.id]:
 		it.outcome = Created
-	case editedEarlier:
+	case editedEarlier || it.lostLines:
 		it.outcome = Updated
 	case d.namesByID(existing):
 		it.seqs = nil // an export repeats pending edits that have their own outcomes

@@ -254,6 +254,8 @@ func (m *migration) recordStep(s *source, b *preset.Binding, onlyLinks bool) Pla
 		}
 		if s.entity.Name == "opportunity_line" {
 			tr.unbalanced = balances.isUnbalanced
+		} else if s.entity.Name == "opportunity" && balances.needed && !s.secondary {
+			tr.importsLine = balances.importsLine
 		}
 		if tr.owners, err = users.existing(ctx, env.Node); err != nil {
 			return nil, err

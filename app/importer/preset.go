@@ -20,6 +20,8 @@ type translator struct {
 	owners     map[string]crm.RecordID // by the text that names them
 	stages     map[stageKey]stageChoice
 	unbalanced func(opportunity string) bool
+	// importsLine, if not nil, reports whether the archive has the opportunity line with that key, and does not skip it.
+	importsLine func(key string) bool
 }
 
 // A ruleValue is the result of a preset's rule for one row.

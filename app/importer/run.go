@@ -194,6 +194,7 @@ type item struct {
 	err               *rowError       // why it failed
 	skipReason        string          // why the row is skipped: a skip pattern, or a constant such as mergedSkipReason
 	keptReason        string          // why the record keeps values that differ from the row; see keepNewer
+	lostLines         bool            // see deleteStaleLines
 	superseded        bool            // see rowStats.repeats
 	level             int             // see batch.levels
 	possibleDuplicate bool            // the new record may duplicate one with another key

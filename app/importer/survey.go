@@ -269,6 +269,7 @@ func (m *migration) indexID(s *source, id string) error {
 type balances struct {
 	needed bool               // the archive has lines
 	byDeal map[uint64]balance // by the hash of the ID, and of the name
+	dealOf map[uint64]uint64  // the key in byDeal, by the hash of a line's ID
 }
 
 type balance struct {
@@ -286,6 +287,12 @@ func (b *balances) addDeal(get func(string) string) {
 func (b *balances) addLine(get func(string) string) {
 	const roundHalfUp = 1 + 1e-13
 	k := hashID(get("opportunity"))
+	if b.dealOf == nil {
+		b.dealOf = map[uint64]uint64{}
+	}
+	if len(b.dealOf) < maxIndexedIDs {
+		b.dealOf[hashID(get("external_id"))] = k
+	}
 	if deal, ok := b.byDeal[k]; ok {
 		cents := approximate(get("quantity")) * approximate(get("unit_price")) * (100 - approximate(get("discount")))
 		b.byDeal[k] = balance{deal.cents - math.Round(cents*roundHalfUp), true}
@@ -293,6 +300,14 @@ func (b *balances) addLine(get func(string) string) {
 }
 
 func (b *balances) isUnbalanced(deal string) bool { return b.byDeal[hashID(deal)].cents != 0 }
+
+func (b *balances) importsLine(id string) bool {
+	if deal, ok := b.dealOf[hashID(id)]; ok {
+		return b.byDeal[deal].cents == 0
+	}
+	_, lacksIDs := b.dealOf[hashID("")]
+	return lacksIDs || len(b.dealOf) == maxIndexedIDs // unknown, so the line stays
+}
 
 func (b *balances) countUnbalanced() (n int) {
 	for _, deal := range b.byDeal {

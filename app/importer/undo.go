@@ -158,6 +158,10 @@ func (u Undo) reportSkipped(rd *store.Reader, e Edit, reason string) error {
 // edit before it was interrupted, the edit is counted in n.
 func (u Undo) checkAlreadyReverted(rec *crm.Record, e Edit, n *api.ImportUndoResult) bool {
 	switch {
+	case e.deletes() && !rec.Deleted && u.IsByUndo(rec.Stamp):
+		n.Restored++
+	case e.deletes():
+		return !rec.Deleted || !u.IsOwn(rec.Stamp)
 	case rec.Deleted && e.Changes == nil && u.IsByUndo(rec.Stamp):
 		n.Deleted++
 	case !rec.Deleted && u.counts(rec, e) && slices.ContainsFunc(e.Changes, func(c Change) bool {
@@ -174,6 +178,9 @@ func (u Undo) checkAlreadyReverted(rec *crm.Record, e Edit, n *api.ImportUndoRes
 // revertOps returns the ops that revert the edit, or the reason why it cannot be reverted. Both are empty
 // if there is nothing to do.
 func (u Undo) revertOps(rd *store.Reader, rec *crm.Record, e Edit) (ops []crm.Op, reason string, err error) {
+	if e.deletes() {
+		return []crm.Op{{Kind: crm.OpRestore, Entity: e.Entity, Record: e.Record, BaseVersion: rd.Version(rec)}}, "", nil
+	}
 	if e.Changes == nil {
 		if created := rec.Cell(crm.FieldCreatedAt); created == nil || !u.IsOwn(created.Stamp) {
 			return nil, "", nil // another user created it concurrently

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // The reasons reported for a row, or for some of its values, that would replace something newer.
@@ -149,6 +150,33 @@ func (r *runner) keepsLink(d *draft, l linkRef, rec *existingRecord) bool {
 	isKnownVersion := d.hasSourceOf(rec) && crm.Compare(d.sourceTime, rec.SourceTime()) <= 0
 	wasFound := e.Name != "user" && !rec.Cell(l.field.ID).Stamp.Derived() // an unknown owner is replaced by the importing user
 	return isKnownVersion && wasFound || current == crm.KeyedID(e, l.lookupField, l.value)
+}
+
+// personalEntities are those whose records are about the person that they link to.
+var personalEntities = []string{"activity", "campaign_member", "case", "consent", "contact_role", "feedback", "lead", "message"}
+
+// skipRowsOfErased skips the new rows of a migration that belong to an erased record, such as a note on an erased
+// contact. Stored without its link, such a row would bring back personal data that no erasure finds.
+func (r *runner) skipRowsOfErased(rd *store.Reader, items []*item) error {
+	if !r.migrates || !slices.Contains(personalEntities, r.mapping.entity.Name) {
+		return nil
+	}
+	for _, it := range items {
+		for _, l := range it.draft.links {
+			e := l.mapping.entity
+			if it.existing != nil || e.Name == "user" || e.Field("external_id") == nil || len(r.linkTargets[l.key()]) > 0 {
+				continue
+			}
+			target, err := new(draft).recordByID(rd, e, crm.KeyedID(e, e.Field("external_id"), crm.TextValue(l.text)))
+			if err != nil {
+				return err
+			}
+			if target != nil && target.Erased() {
+				it.skipReason = deletedSkipReason
+			}
+		}
+	}
+	return nil
 }
 
 // sourceTimeChange returns the change of the source time that goes with other changes of a migration. An undo restores

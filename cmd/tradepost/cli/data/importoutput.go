@@ -76,6 +76,8 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		problems = append(problems, fmt.Sprintf("%d of %d rows were imported with an invalid value omitted", counts.Partial, counts.Rows()))
 	}
 	switch {
+	case problems == nil && linesChangedAmounts(job):
+		problems = []string{"the stored amounts of opportunities differ from the file; check their lines"}
 	case problems == nil:
 		return nil
 	case job.DryRun:

@@ -88,3 +88,13 @@ func writeWrappedList(w io.Writer, heading string, items []string) {
 	}
 	fmt.Fprintf(w, " %s\n", strings.TrimSuffix(line, ","))
 }
+
+// linesChangedAmounts reports whether an archive with opportunity lines has other amounts than its opportunities, although
+// none of their rows was skipped.
+func linesChangedAmounts(job api.Job) bool {
+	hasLines := func(r api.Reconciliation) bool { return r.Entity == "opportunity_line" }
+	differs := func(s api.AmountSum) bool { return s.Field == "amount" && s.Read != s.Stored }
+	return slices.ContainsFunc(job.Reconciliation, hasLines) && slices.ContainsFunc(job.Reconciliation, func(r api.Reconciliation) bool {
+		return r.Entity == "opportunity" && r.Counts.Skipped == 0 && slices.ContainsFunc(r.Sums, differs)
+	})
+}
