@@ -55,7 +55,7 @@ func (b *bench) measureArchive(ctx context.Context) error {
 		}
 		ratio := archive.rate() / flat.rate()
 		b.add(row{operation: opArchive, clients: 1, ours: archive.String(), peers: []string{"flat CSV file of order lines: " + flat.String()},
-			ratio: times(ratio), budget: "≥ 0.5× the flat file", met: ratio >= 0.5})
+			ratio: fmt.Sprintf("%.2f×", ratio), budget: "≥ 0.5× the flat file", met: ratio >= 0.5})
 	}
 	if b.selected(opArchiveMemory) {
 		b.add(row{operation: opArchiveMemory, ours: fmt.Sprintf("%d MiB peak, excluding mapped files", archive.peakMiB),
