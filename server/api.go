@@ -78,7 +78,8 @@ func (n *Node) cookieSuffix() string {
 }
 
 func (n *Node) jobsConfig() jobs.Config {
-	c := jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, CheckEncryption: n.keys.CheckCanEncrypt, Now: n.env.Now, Logger: n.log(),
+	c := jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, Now: n.env.Now, Logger: n.log(),
+		CheckEncryption: n.keys.CheckCanEncrypt, FetchKeys: n.keySync.fetchMissing,
 		MaxTotalJobs: n.env.Quota.Jobs, MaxTotalBytes: n.env.Quota.StorageBytes(),
 		MediaType:       records.Files{DetectType: http.DetectContentType}.MediaType,
 		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}

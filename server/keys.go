@@ -32,12 +32,15 @@ type keySync struct {
 	erasedMu  sync.Mutex  // held while the list of erased persons is updated
 	openedAt  time.Time
 	lost      bool // keysLost has returned true; used only by Run
+
+	// fetchRequests makes Run fetch missing keys at once. Run closes each request after the attempt.
+	fetchRequests chan chan struct{}
 }
 
 // openKeys opens the keyrings. A master stores them in files. A replica fetches them from its upstream
 // node and keeps them in memory only, so that a stolen disk cannot be decrypted.
 func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
-	n.keySync.openedAt = n.env.Now()
+	n.keySync.openedAt, n.keySync.fetchRequests = n.env.Now(), make(chan chan struct{})
 	if n.gossipKeys.keys, err = openGossipKeys(n.settings, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
 		return err
 	}
@@ -118,6 +121,7 @@ func (k *keySync) Run(ctx context.Context) error {
 	var fetchedAt, diskKeyCheckedAt time.Time
 	var fetchedFrom keySource
 	var retry backoff
+	var request chan struct{}
 	erasuresPending := true // there may be unapplied erasures
 	for {
 		if changes == nil {
@@ -148,11 +152,17 @@ func (k *keySync) Run(ctx context.Context) error {
 			diskKeyCheckedAt = now
 			n.rotateDiskKey()
 		}
+		if request != nil {
+			close(request)
+			request = nil
+		}
 		for waiting := true; waiting; {
 			select {
 			case <-ctx.Done():
 				return nil
 			case <-tick.C:
+				waiting = false
+			case request = <-k.fetchRequests:
 				waiting = false
 			case c, open := <-changes:
 				if !open {
@@ -162,6 +172,23 @@ func (k *keySync) Run(ctx context.Context) error {
 				}
 			}
 		}
+	}
+}
+
+// fetchMissing makes a master without keys try once to fetch or create them, and waits for that or for the end of ctx.
+// A new master is ready up to keyPollInterval before it would do so on its own.
+func (k *keySync) fetchMissing(ctx context.Context) {
+	if k.node.master == nil || k.node.keys.CheckCanEncrypt() == nil {
+		return
+	}
+	done := make(chan struct{})
+	select {
+	case k.fetchRequests <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
 	}
 }
 

@@ -30,6 +30,9 @@ type Config struct {
 	Masters Masters
 	// CheckEncryption returns an error if the node cannot encrypt field values right now. It may be nil.
 	CheckEncryption func() error
+	// FetchKeys tries to get missing keys before an upload, which would otherwise be encrypted with a key that a
+	// restart loses. It may be nil.
+	FetchKeys func(context.Context)
 	// MediaType returns the type of an imported attachment, given its name and its first bytes.
 	MediaType func(name string, head []byte) string
 	// WriteFileAtomic creates or replaces a file atomically and durably.

@@ -34,6 +34,9 @@ func (e *jobEntry) hasUpload() bool { return e.upload != blob.ID{} }
 
 // storeUpload encrypts and stores the file of a new job.
 func (j *Jobs) storeUpload(ctx context.Context, entry *jobEntry, owner crm.RecordID, r io.Reader) error {
+	if j.cfg.FetchKeys != nil {
+		j.cfg.FetchKeys(ctx)
+	}
 	if err := j.cluster.checkSharedKey(); err != nil {
 		return err
 	}

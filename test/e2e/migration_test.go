@@ -212,6 +212,21 @@ func TestMigration_ResumesAfterKills(t *testing.T) {
 	n.checkImport(x, n.awaitImport())
 }
 
+// A new cluster is ready shortly before it creates its encryption keys.
+func TestMigration_FirstUploadSurvivesKill(t *testing.T) {
+	archive, err := os.ReadFile(writeExport(t, smallExport(vendorexport.Salesforce)))
+	must(t, err)
+	n := newMigrationNode(t)
+	job, err := n.api.Upload(n.ctx, "export.zip", bytes.NewReader(archive))
+	must(t, err)
+	must(t, n.Kill())
+	must(t, n.Start())
+	must(t, n.AwaitReady(n.ctx))
+	_, err = n.api.Import(n.ctx, job.ID, api.ImportSpec{Currency: "EUR"}, false)
+	must(t, err)
+	n.awaitImport()
+}
+
 func TestMigration_AnotherMasterTakesOver(t *testing.T) {
 	c := startCluster(t.Context(), t, t.TempDir(), 3, nil)
 	first, second := migrationNodeOf(t, c.Masters[0]), migrationNodeOf(t, c.Masters[1])
