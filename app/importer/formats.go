@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/money"
@@ -157,13 +158,6 @@ const lostDigitsMessage = "a spreadsheet has rounded this long number; format th
 // roundedNumber matches a long number as a spreadsheet writes it to a CSV file.
 var roundedNumber = regexp.MustCompile(`^\d[.,]\d+E\+\d\d$`)
 
-// booleans holds the folded spellings that exports use in addition to those of crm.Field.ParseText.
-var booleans = map[string]bool{
-	"t": true, "f": false, "1.0": true, "0.0": false,
-	"vrai": true, "faux": false, "oui": true, "non": false, "verdadero": true, "falso": false, "si": true,
-	"wahr": true, "falsch": false, "ja": true, "nein": false, "pravda": true, "nepravda": false, "ano": true, "nie": false,
-}
-
 // parse returns the value that a cell means for a field, or an error if it has none or more than one.
 func (o cellOptions) parse(f *crm.Field, s string) (crm.Value, error) {
 	switch s = strings.TrimSpace(s); {
@@ -173,7 +167,7 @@ func (o cellOptions) parse(f *crm.Field, s string) (crm.Value, error) {
 	case f.Kind == crm.Date || f.Kind == crm.Instant:
 		return o.parseTime(f, s)
 	case f.Kind == crm.Bool:
-		if b, ok := booleans[crm.FoldText(s)]; ok {
+		if b, ok := preset.ParseBool(s); ok {
 			return crm.BoolValue(b), nil
 		}
 	case (f.Kind == crm.Phone || f.Unique) && strings.Contains(s, "E+") && roundedNumber.MatchString(s):

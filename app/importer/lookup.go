@@ -23,6 +23,9 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 		case rec.Deleted, rec.Erased():
 			it.err = r.mapping.rowError(it.draft.row, -1, deletedError(r.mapping.entity, rec))
 		default:
+			if it.err = cmp.Or(it.err, r.mapping.checkSameSource(it.draft, rec)); it.err != nil {
+				continue
+			}
 			it.existing = newExistingRecord(rd, rec)
 			if err := keepAutomaticValues(rd, r.mapping.entity, it.draft, rec); err != nil {
 				return err

@@ -28,6 +28,8 @@ const (
 	unbalancedWarning    = "the lines of %d opportunities are not imported, because they would change the amount"
 	secretColumnWarning  = "the column %s of %s is not kept, because it belongs in an encrypted field; import it separately"
 	tooManyFieldsWarning = "%s would get more than %d custom fields; its remaining columns are not kept"
+	noKeyWarning         = "%s has no ID column, so a later export would add its records again; export it with its IDs"
+	widerFieldWarning    = "the values of %s no longer fit the field %s, and go to a new field"
 	moreFilesWarning     = "%d more files are not attached to a record"
 )
 
@@ -49,13 +51,15 @@ type planDraft struct {
 	plan    api.ImportPlan
 	omitted []api.PlannedFile
 	setup   setup
-	answers map[string]string // by the ID of the question
-	err     error             // the first invalid answer or failed read
+	answers map[string]string   // by the ID of the question
+	settled map[string][]string // by the ID of a question that needs no asking, what the files or the settings say
+	err     error               // the first invalid answer or failed read
 }
 
 // planVendorExport returns the import of an archive, without its SetUp and its Plan.Settings, which follow from the setup.
 func planVendorExport(ctx context.Context, a *Archive, env Env) (*Import, *setup, error) {
-	m := &migration{archive: a, env: env, survey: newSurvey(), planDraft: &planDraft{answers: map[string]string{}}}
+	m := &migration{archive: a, env: env, survey: newSurvey(),
+		planDraft: &planDraft{answers: map[string]string{}, settled: map[string][]string{}}}
 	for _, text := range env.Spec.Answers {
 		id, answer, _ := cutLast(text, "=")
 		m.answers[id] = strings.TrimSpace(answer)
@@ -73,9 +77,16 @@ func planVendorExport(ctx context.Context, a *Archive, env Env) (*Import, *setup
 	m.sources = slices.DeleteFunc(m.sources, func(s *source) bool { return s.rows == 0 })
 	m.planSchema()
 	m.askFormats()
+	if m.hasPrivate {
+		m.ask(api.ImportQuestion{Kind: "private", Choices: []string{skipPrivate, importPrivate}, Answer: skipPrivate,
+			Text: "Skip private records, or import them and let other users see them?"})
+	}
 	_, err = env.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
 		m.users.plan(rd, m.planDraft, m.preset)
 		m.stages.plan(rd, m.planDraft, m.preset)
+		if !env.Resumed {
+			m.checkAnswers()
+		}
 		return cmp.Or(m.err, m.env.Spec.Validate())
 	})
 	if err != nil {
@@ -102,6 +113,39 @@ func (d *planDraft) ask(q api.ImportQuestion) string {
 	}
 	d.plan.Questions = append(d.plan.Questions, q)
 	return q.Answer
+}
+
+// settle notes the answer to a question that is not asked.
+func (d *planDraft) settle(kind, subject, answer string) {
+	id := questionID(kind, subject)
+	d.settled[id] = append(d.settled[id], answer)
+}
+
+// requireAnswers withdraws the proposed answers, and reports whether there were any.
+func (d *planDraft) requireAnswers() (withdrawn bool) {
+	for i, q := range d.plan.Questions {
+		if d.answers[q.ID] == "" {
+			d.plan.Questions[i].Answer, withdrawn = "", true
+		}
+	}
+	return withdrawn
+}
+
+// checkAnswers refuses the answers that would have no effect. One that agrees with the settings, or that only applies if
+// needed, is accepted, so that a command can be repeated.
+func (d *planDraft) checkAnswers() {
+	for _, id := range slices.Sorted(maps.Keys(d.answers)) {
+		agrees := func(s string) bool { return strings.EqualFold(s, d.answers[id]) }
+		switch {
+		case slices.ContainsFunc(d.plan.Questions, func(q api.ImportQuestion) bool { return q.ID == id }), agrees(""):
+		case slices.Contains([]string{"currency", "zone", "dates", "decimals", "pipeline", "private"}, id):
+		case d.settled[id] == nil:
+			d.fail(usageError(id, "the plan has no such question; remove the answer"))
+		case !slices.ContainsFunc(d.settled[id], agrees):
+			const format = "this is already %q; remove the answer, or first change the stage or user in Settings"
+			d.fail(usageError(id, format, d.settled[id][0]))
+		}
+	}
 }
 
 func (d *planDraft) fail(err error) { d.err = cmp.Or(d.err, err) }
@@ -197,6 +241,9 @@ func (m *migration) planSteps() (steps []PlannedStep) {
 		if !s.hasRecords() {
 			continue
 		}
+		if s.Index("external_id") < 0 {
+			m.warn(noKeyWarning, s.file.Name)
+		}
 		deferred := map[*preset.Rule]bool{}
 		for _, u := range s.uses {
 			switch at, inArchive := last[u.field.Target]; {
@@ -209,7 +256,8 @@ func (m *migration) planSteps() (steps []PlannedStep) {
 		}
 		steps = append(steps, m.recordStep(s, s.Only(func(r *preset.Rule) bool { return !deferred[r] }), false))
 		if len(deferred) > 0 {
-			links := s.Only(func(r *preset.Rule) bool { return deferred[r] || r.Field == "external_id" || r.Field == "updated_at" })
+			always := []string{"external_id", "updated_at", "was_private"}
+			links := s.Only(func(r *preset.Rule) bool { return deferred[r] || slices.Contains(always, r.Field) })
 			linkSteps = append(linkSteps, m.recordStep(s, links, true))
 		}
 	}

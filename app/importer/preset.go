@@ -55,6 +55,11 @@ func (m *mapping) detectPreset(file string) *translator {
 			b.Copy(i, pathOfCustomField(f, p.IDs != "" && p.CustomSuffix != ""))
 		}
 	}
+	if i := b.Index("owner_name"); i >= 0 { // only an archive gives users the other system's IDs
+		byName := b.Rules[i]
+		b = b.Only(func(r *preset.Rule) bool { return r.Field != "owner" })
+		byName.Path, byName.Field = "owner", "owner"
+	}
 	return &translator{Binding: b}
 }
 
@@ -242,6 +247,10 @@ func (m *mapping) translateRow(row *fileRow) {
 			v.text = currencyCode(v.text)
 		}
 	}
+	if i := tr.InvalidFlag(cell); i >= 0 {
+		row.err = m.rowError(*row, i, cellError(cell(i), "is not yes or no"))
+		return
+	}
 	switch row.skipReason = tr.SkipReason(cell); {
 	case row.skipReason != "":
 	case m.entity.Name == "opportunity":
@@ -290,6 +299,24 @@ func (t *fileTable) expand(column int) {
 		out.cells[column], elements = elements[0], elements[1:]
 		return out, nil
 	}
+}
+
+// checkSameSource fails a row whose record came from another account of the same system, which has the same numbers.
+// The creation times show that; they may differ by the time zones of two exports.
+func (m *mapping) checkSameSource(d *draft, rec *crm.Record) *rowError {
+	if m.preset == nil || m.preset.IDPrefix == "" || d.merged {
+		return nil
+	}
+	const tolerance = 2 * 24 * 60 * 60 * 1000 // milliseconds
+	stored, read := rec.Cell(crm.FieldCreatedAt), d.values[m.entity.FieldByID(crm.FieldCreatedAt)]
+	if read.IsNull() || stored == nil || stored.Stamp.HLC.Millis()-stored.Value.Int() < tolerance { // it may not be imported
+		return nil
+	}
+	if diff := read.Int() - stored.Value.Int(); max(diff, -diff) < tolerance {
+		return nil
+	}
+	return m.rowError(d.row, -1, &crm.Error{Code: crm.CodeDuplicateKey, Item: "external_id", Message: "a record with another " +
+		"creation date has this ID; if it is from another account, undo this import, and import the folder with --answer id_prefix=TEXT"})
 }
 
 // choosePolymorphic keeps one of the links for a text that can refer to several entities: the one that has a target.

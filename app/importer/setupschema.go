@@ -38,6 +38,9 @@ type columnProfile struct {
 	formats      formatEvidence
 }
 
+// narrowKinds are the inferred kinds that do not hold every text. A whole number is a decimal, as the next export may show.
+var narrowKinds = []crm.Kind{crm.Bool, crm.Decimal, crm.Date, crm.Instant, crm.Email, crm.URL}
+
 // textLabel matches the labels of columns that hold free text, even if their values are digits or repeat.
 var textLabel = regexp.MustCompile(`(?i)(name|suffix|street|\bcity|postal ?code|zip|phone( number| - \w+)?|fax)$`)
 
@@ -46,7 +49,7 @@ func newColumnProfile(label string) *columnProfile {
 		return &columnProfile{kinds: []crm.Kind{crm.Bool}}
 	}
 	return &columnProfile{formats: newFormatEvidence(),
-		kinds: []crm.Kind{crm.Bool, crm.Integer, crm.Decimal, crm.Date, crm.Instant, crm.Email, crm.URL, crm.Choice}}
+		kinds: append(slices.Clone(narrowKinds), crm.Choice)}
 }
 
 func (p *columnProfile) observe(s string, typed bool, now time.Time) {
@@ -76,8 +79,8 @@ func fitsKind(s string, k crm.Kind, now time.Time) bool {
 	switch k {
 	case crm.Bool:
 		return slices.Contains([]string{"0", "1", "true", "false", "yes", "no"}, strings.ToLower(s))
-	case crm.Integer, crm.Decimal:
-		return plainNumber.MatchString(s) && (k == crm.Decimal || !strings.Contains(s, "."))
+	case crm.Decimal:
+		return plainNumber.MatchString(s)
 	case crm.Date, crm.Instant:
 		w, ok := scanTime(s)
 		_, hasOffset := parseOffset(w.zone)
@@ -113,9 +116,9 @@ func isCustom(e *crm.Entity, f *crm.Field) bool {
 	return f.ID >= crm.FirstCustomField || e.ID >= crm.FirstCustomEntity && f.ID >= crm.FirstField
 }
 
-// customFieldFor returns the field that was created for a column, or nil.
+// customFieldFor returns the last field that was created for a column, or nil.
 func customFieldFor(e *crm.Entity, column string) *crm.Field {
-	for _, f := range e.Fields {
+	for _, f := range slices.Backward(e.Fields) {
 		if isCustom(e, f) && slices.Contains(f.Aliases, column) {
 			return f
 		}
@@ -195,6 +198,10 @@ func (m *migration) planColumn(p *entityPlan, s *source, column int) {
 		inferred = &crm.Field{Kind: crm.Link, Target: target, AllowCycles: target == p.Name}
 	}
 	f := cmp.Or(p.byColumn[name], customFieldFor(p.Entity, name), p.preparedField(label))
+	if f != nil && f.Aliases != nil && !f.Retired && !f.Money && slices.Contains(narrowKinds, f.Kind) && !slices.Contains(profile.kinds, f.Kind) {
+		m.warn(widerFieldWarning, s.header[column], f.Name)
+		f, label = nil, label+" ("+inferred.Kind.String()+")"
+	}
 	builtIn, _ := catalog.MatchHeader(p.Entity, label)
 	switch {
 	case profile.filled == 0 && (f == nil || f.Kind == crm.Encrypted), f != nil && f.Retired:
@@ -232,7 +239,7 @@ func (m *migration) planColumn(p *entityPlan, s *source, column int) {
 func (m *migration) targetOf(p *columnProfile) string {
 	counts := map[string]int{}
 	for _, text := range p.values {
-		if id := m.preset.ID(text); m.ids[hashID(id)] != nil {
+		if id := m.preset.ID(text); m.ids[hashID(id)] != nil && !isDigits(id) {
 			counts[m.ids[hashID(id)].entity.Name]++
 		}
 	}

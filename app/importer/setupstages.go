@@ -25,7 +25,7 @@ var (
 	stageResults = []string{crm.ResultOpen, crm.ResultWon, crm.ResultLost}
 	// fallbackStages names the stage that a pipeline gets for a result if the other system has none.
 	fallbackStages = map[string]string{crm.ResultOpen: "Open", crm.ResultWon: "Closed Won", crm.ResultLost: "Closed Lost"}
-	closedWord     = regexp.MustCompile(`(?i)(?:\b|closed)(won|lost)\b`)
+	closedWord     = regexp.MustCompile(`(?i)^[\d\W_]*(?:closed|deal)?[\W_]*(won|lost)\W*$`)
 )
 
 // A sourceStage is a stageKey that occurs in an archive.
@@ -123,9 +123,12 @@ func (p *stagePlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset) 
 		if i < 0 {
 			i, pipelines = len(pipelines), append(pipelines, newPipelinePlan(rd, d, system, name))
 		}
-		pipelines[i].add(s)
+		pipelines[i].sources = append(pipelines[i].sources, s)
 	}
 	for _, pipeline := range pipelines {
+		for _, s := range pipeline.sources {
+			pipeline.add(s)
+		}
 		pipeline.finish()
 	}
 }
@@ -214,10 +217,11 @@ func (p *pipelinePlan) ensure(name, result string) *plannedStage {
 
 // add sets the target of a stage, unless only its result counts.
 func (p *pipelinePlan) add(s *sourceStage) {
-	if p.sources = append(p.sources, s); s.name == "" {
+	if s.name == "" {
 		return
 	}
 	result := p.resultOf(s)
+	p.settle("stage_result", s.name, result)
 	stage := p.ensure(s.name, result)
 	if stage.isNew {
 		stage.position = min(stage.position, s.position)
@@ -227,24 +231,38 @@ func (p *pipelinePlan) add(s *sourceStage) {
 	}
 }
 
+// namedResult returns won or lost if that is all that a stage's name says, and otherwise "".
+func namedResult(name string) string {
+	if word := closedWord.FindStringSubmatch(name); word != nil {
+		return strings.ToLower(word[1])
+	}
+	return ""
+}
+
 // resultOf returns the result of the stage that s names, and asks if nothing shows it.
 func (p *pipelinePlan) resultOf(s *sourceStage) string {
-	known, proposed := p.named(s.name), crm.ResultOpen
-	if word := closedWord.FindStringSubmatch(s.name); word != nil {
-		proposed = strings.ToLower(word[1])
+	known, proposed := p.named(s.name), namedResult(s.name)
+	hasOther := func(result string) bool {
+		return slices.ContainsFunc(p.sources, func(o *sourceStage) bool { return cmp.Or(o.result, namedResult(o.name)) == result })
 	}
-	switch {
+	switch i, probability := p.system.StageIndex(s.name), s.probability(p.system); {
 	case s.result != "" && (!p.system.OpenStages || s.result == proposed || known != nil && known.result == s.result):
 		return s.result
 	case s.result == "" && known != nil:
 		return known.result
-	case p.system.OpenStages, proposed == crm.ResultOpen && p.system.StageIndex(s.name) >= 0:
+	case p.system.OpenStages:
 		return crm.ResultOpen
-	case proposed == crm.ResultOpen && s.probability(p.system) == "100":
+	case i >= 0:
+		return cmp.Or(namedResult(p.system.Stages[i].Closest), crm.ResultOpen)
+	case proposed != "":
+	case probability == "100":
 		proposed = crm.ResultWon
+	case probability != "0" && (probability != "" || hasOther(crm.ResultWon) && hasOther(crm.ResultLost)):
+		proposed = crm.ResultOpen
 	}
-	return p.ask(api.ImportQuestion{Kind: "stage_result", Subject: s.name, Choices: stageResults, Answer: proposed,
+	answer := p.ask(api.ImportQuestion{Kind: "stage_result", Subject: s.name, Choices: stageResults, Answer: proposed,
 		Text: "Is an opportunity in the stage " + s.name + " open, won or lost?"})
+	return cmp.Or(answer, crm.ResultOpen) // the import cannot start without an answer
 }
 
 // finish orders the new stages, sets the remaining targets, and adds the new stages to the setup.

@@ -107,11 +107,13 @@ func (x userIndex) byName(name string) *sourceUser {
 // plan gives each wanted user an ID, and adds the new ones to the setup. They have no role and no way to sign in.
 func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset) {
 	e, local := rd.FullSchema().EntityByID(catalog.User), userIndex{}
+	emails := map[crm.RecordID]string{}
 	for rec, err := range rd.Scan(e) {
 		if d.fail(err); err != nil {
 			return
 		}
 		text := func(field string) string { return rec.Value(e.Field(field).ID).Str() }
+		emails[rec.ID] = text("email")
 		local.add(&sourceUser{key: text("external_id"), name: text("name"), email: text("email"), id: rec.ID})
 	}
 	slices.SortStableFunc(p.users, func(a, b *sourceUser) int { return b.claim(local) - a.claim(local) })
@@ -123,8 +125,16 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset) {
 	}
 	for _, u := range p.users {
 		id, exists := d.findSetting(rd, e.ID, crm.ImportedID("user", system.Name, cmp.Or(u.key, crm.FoldCase(u.name))))
-		if same := local.byKey(u.key); same != nil && !exists && system.IDs != "" {
+		if same := local.byKey(u.key); same != nil && !exists {
 			id, exists = same.id, true
+		}
+		if !exists && listed.byName(u.name) == u { // an earlier export may have had only the name
+			if named, ok := d.findSetting(rd, e.ID, crm.ImportedID("user", system.Name, crm.FoldCase(u.name))); ok {
+				id, exists = named, true
+			}
+		}
+		for _, subject := range []string{u.name, u.name + " " + u.key} {
+			d.settle("user_email", subject, cmp.Or(emails[id], u.email))
 		}
 		if u.id = id; exists {
 			continue
@@ -138,9 +148,6 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset) {
 		}
 		if slices.ContainsFunc(d.setup.records, func(r setupRecord) bool { return r.op.Record == id }) { // a repeated row
 			continue
-		}
-		if local.byKey(u.key) != nil { // the same number from another system
-			u.key = ""
 		}
 		u.isNew = true
 		local.add(u)
@@ -170,7 +177,15 @@ func (p *userPlan) matchOwners(local userIndex, system *preset.Preset) userIndex
 	for _, u := range p.users {
 		listed.add(u)
 	}
+	var keys, names []string // keys come first, so that a name can refer to their users
 	for _, text := range slices.Sorted(maps.Keys(p.names)) {
+		if text == p.names[text] {
+			names = append(names, text)
+		} else {
+			keys = append(keys, text)
+		}
+	}
+	for _, text := range append(keys, names...) {
 		unlisted := &sourceUser{name: p.names[text]}
 		if system.InactiveUser != nil && system.InactiveUser.MatchString(text) {
 			unlisted.name, unlisted.active = cmp.Or(system.InactiveUser.ReplaceAllString(text, ""), text), "false"

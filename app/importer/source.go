@@ -25,10 +25,17 @@ const (
 // noEntity is the answer for a file that is not imported.
 const noEntity = "none"
 
+// The answers for private records.
+const (
+	skipPrivate   = "skip"
+	importPrivate = "import"
+)
+
 // A sheet is a member of an archive that is a table.
 type sheet struct {
 	file     File
 	header   []string
+	first    []string // the start of each cell of the first row
 	encoding string
 	err      error // why the header cannot be read
 }
@@ -44,7 +51,6 @@ type source struct {
 	rows   int
 	filled []int // by column, the rows with a value
 	uses   []*ruleUse
-	warnOf []*preset.Rule         // those whose field has a warning
 	custom map[int]*columnProfile // by column
 }
 
@@ -115,7 +121,10 @@ func readHeaders(ctx context.Context, a *Archive, spec api.ImportSpec) (sheets [
 		s.file, _ = a.File(name)
 		s.err = s.read(ctx, spec, func(t *fileTable) error {
 			s.header = t.header
-			_, err := t.next()
+			row, err := t.next()
+			for _, cell := range row.cells {
+				s.first = append(s.first, retain(cell))
+			}
 			return err
 		})
 		if p := preset.Detect(s.header); p != nil {
@@ -142,6 +151,9 @@ func (m *migration) recognize(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if p == nil || m.answers["system"] != "" {
+		p = m.askSystem(sheets)
+	}
 	if p == nil {
 		if i := slices.IndexFunc(sheets, func(s *sheet) bool { return s.err != nil }); i >= 0 {
 			return sheets[i].err
@@ -154,6 +166,13 @@ func (m *migration) recognize(ctx context.Context) error {
 		return usageError(m.archive.Name(), format, strings.Join(names, ", "))
 	}
 	m.preset, m.plan.SourceSystem = p, p.Name
+	idPrefix, private := p.IDPrefix, map[string]bool{}
+	if idPrefix != "" && m.answers["id_prefix"] != "" {
+		idPrefix = m.ask(api.ImportQuestion{Kind: "id_prefix", Text: "What precedes the external IDs of these records?"})
+	}
+	if m.answers["private"] == importPrivate {
+		private = nil
+	}
 	for _, s := range sheets {
 		t, reason := m.tableOf(s)
 		if s.err != nil && (t != nil || !p.ByFileName) { // it may have records
@@ -165,24 +184,48 @@ func (m *migration) recognize(ctx context.Context) error {
 		}
 		for i, table := range append([]*preset.Table{t}, t.Also...) {
 			b := p.Bind(table, withoutGenerated(s.header))
-			if b.Lookups = m.lookups; table.Each == nil || b.Each >= 0 {
+			if b.Lookups, b.IDPrefix, b.Private = m.lookups, idPrefix, private; table.Each == nil || b.Each >= 0 {
 				m.sources = append(m.sources, &source{sheet: s, Binding: b, entity: m.entityOf(s, table),
 					order: slices.Index(p.Tables, t), secondary: i > 0})
 			}
 		}
+	}
+	if m.sources == nil && !m.requireAnswers() {
+		return cmp.Or(m.err, usageError(m.archive.Name(), "no file of the archive has rows that can be imported; check the export"))
 	}
 	slices.SortStableFunc(m.sources, func(a, b *source) int { return a.order - b.order })
 	m.balances.needed = slices.ContainsFunc(m.sources, func(s *source) bool { return s.entity.Name == "opportunity_line" })
 	return ctx.Err()
 }
 
+// askSystem is for sheets without a signature. It proposes the preset that maps the most columns of files with IDs, and
+// returns nil if there is neither such a preset nor an answer.
+func (m *migration) askSystem(sheets []*sheet) *preset.Preset {
+	q, rules := api.ImportQuestion{Kind: "system", Text: "Which system exported the files?"}, map[string]int{}
+	for _, p := range preset.All() {
+		q.Choices = append(q.Choices, p.Name)
+		for _, s := range sheets {
+			if t := p.Recognize(s.file.Name, s.header, s.first); t != nil {
+				if b := p.Bind(t, s.header); b.Index("external_id") >= 0 {
+					rules[p.Name] += len(b.Rules)
+				}
+			}
+		}
+	}
+	q.Answer = mostCommon(rules)
+	if i := slices.Index(q.Choices, m.ask(q)); i >= 0 {
+		return preset.All()[i]
+	}
+	return nil
+}
+
 // tableOf returns the table for a sheet, or why there is none.
 func (m *migration) tableOf(s *sheet) (_ *preset.Table, reason string) {
 	p, detected := m.preset, preset.Detect(s.header)
-	if detected != nil && detected != p {
+	if detected != nil && p.Signature(s.header) == 0 {
 		return nil, otherSystemReason
 	}
-	t := p.Recognize(s.file.Name, s.header)
+	t := p.Recognize(s.file.Name, s.header, s.first)
 	if m.answers[questionID("entity", s.file.Name)] == "" && (t != nil || p.ByFileName || detected == nil) {
 		return t, unknownFileReason
 	}

@@ -36,6 +36,7 @@ type survey struct {
 	stages     *stagePlan
 	balances   *balances
 	files      *fileIndex
+	hasPrivate bool
 }
 
 func newSurvey() survey {
@@ -92,9 +93,6 @@ func (m *migration) prepare(s *source) {
 		}
 	}
 	for _, r := range s.Rules {
-		if preset.Definitions()[r.Field].Warning != "" {
-			s.warnOf = append(s.warnOf, r)
-		}
 		u := &ruleUse{Rule: r, field: s.entity.Field(firstField(r.Path))}
 		switch d, isDefined := preset.Definitions()[r.Field]; {
 		case s.listsFiles() && slices.Contains([]string{"external_id", "name", "record", "document", "owner"}, r.Field):
@@ -158,7 +156,13 @@ func surveyText(s string, p *preset.Preset) string {
 
 func (m *migration) observe(s *source, row fileRow, cell preset.Row) error {
 	get := func(field string) string { return s.Get(cell, field) }
-	isSkipped := s.SkipReason(cell) != ""
+	reason := s.SkipReason(cell)
+	isSkipped := reason != "" || s.InvalidFlag(cell) >= 0
+	if m.hasPrivate = m.hasPrivate || s.IsPrivate(cell); reason == preset.PrivateReason && len(s.Private) < maxIndexedIDs {
+		if id := get("external_id"); id != "" && len(id) <= maxNameBytes {
+			s.Private[s.entity.Name+" "+id], s.Private["record "+id] = true, true
+		}
+	}
 	if isSkipped && s.Table.Entity != "user" {
 		return nil
 	}
@@ -198,14 +202,9 @@ func (m *migration) observeValues(s *source, row fileRow, cell preset.Row) {
 	if isCurrencyCode(currency) && len(m.currencies) < maxCurrencies {
 		m.currencies[strings.Clone(currency)]++
 	}
-	for _, r := range s.warnOf {
-		if text, _ := s.Value(cell, r); text != "" {
-			m.warn("%s", preset.Definitions()[r.Field].Warning)
-		}
-	}
 	for _, u := range s.uses {
 		if i := u.LookupColumn(); i >= 0 && cell(i) != "" {
-			if _, ok := m.lookups[m.preset.ID(cell(i))]; !ok {
+			if _, ok := m.lookups[s.IDPrefix+m.preset.ID(cell(i))]; !ok {
 				m.warn(missingLookupWarning, s.header[i], s.file.Name)
 			}
 		}

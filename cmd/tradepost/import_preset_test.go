@@ -27,7 +27,7 @@ func TestImportPreset_CustomObjectsLinesAndUsers(t *testing.T) {
 		"OpportunityLineItem.csv", "Id,OpportunityId,PricebookEntryId,Quantity,UnitPrice,Discount,SystemModstamp\n"+
 			"00kA,006A,01uA,2,50,10,\n00kB,006B,01uA,1,50,,\n")
 	for range 2 {
-		mustRun(t, d, "import", dir, "--currency", "EUR", "--answer", "stage_result:Signed=won")
+		mustRun(t, d, "import", dir, "--currency", "EUR", "--answer", "stage_result:Signed=won", "--answer", "stage_result:Survey=open")
 		wantExportedRows(t, d, "user", "name,email,roles", `external_id != null`, "Sync,sync@imported.invalid,")
 		wantExportedRows(t, d, "account", "name,code,rating",
 			`owner.name == "Ann Oak" && buyer.last_name == "Bell" && parent.name == "Café" || name == "Gone"`, "Acme,007,Boiling")
@@ -70,4 +70,41 @@ func TestImportPreset_RefusesOneIDInTwoFiles(t *testing.T) {
 	d := newTestNode(t)
 	dir := tempFolder(t, "Task.csv", "Id,Subject,SystemModstamp\nX,A,\n", "Note.csv", "Id,Title,SystemModstamp\nX,B,\n")
 	wantContains(t, tradepost(t, d, "", "import", dir).stderr, `Task.csv and Note.csv both have the ID "X"`)
+}
+
+func TestImportPreset_SystemsWithEqualNumbers(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "import", tempFolder(t, "companies.csv", "Record ID,Company name,Company owner\n1,Hub,Ann Oak\n",
+		"users.csv", "First Name,Last Name,Email\nAnn,Oak,ann@example.com\n"))
+	const header = "ID,Name,Organization created,Owner,Owner ID\n"
+	mustRun(t, d, "import", tempFolder(t, "organizations.csv", header+"1,Pipe,2020-01-01,Jo Kim,1\n2,Tube,2020-01-01,Jo Kim,2\n"))
+	other := tempFolder(t, "organizations.csv", header+"1,Other,2022-01-01,,\n")
+	wantContains(t, tradepost(t, d, "", "import", other).stdout, "another creation date")
+	mustRun(t, d, "import", other, "--answer", "id_prefix=west-")
+	wantExportedRows(t, d, "account", "name", `name != ""`, "Hub\nPipe\nTube\nOther")
+	wantExportedRows(t, d, "account", "name", `owner.email in ["ann@example.com", "jo.kim.2@imported.invalid"]`, "Hub\nTube")
+}
+
+func TestImportPreset_GuessesNoResult(t *testing.T) {
+	d := newTestNode(t)
+	dir := tempFolder(t, "deals.csv", "Record ID,Deal Name,Deal Stage\n1,A,Not won\n2,B,Closed_Won\n")
+	wantContains(t, tradepost(t, d, "", "import", dir).stderr, "stage_result:Not won")
+	mustRun(t, d, "import", dir, "--answer", "stage_result:Not won=lost")
+	wantContains(t, tradepost(t, d, "", "import", dir, "--answer", "stage_result:Not won=open").stderr, `already "lost"`)
+	wantContains(t, tradepost(t, d, "", "import", dir, "--answer", "nonsense=1").stderr, "no such question")
+	importCounting(t, d, api.JobCounts{Failed: 1}, "opportunity", "Record ID,Deal Name,Is Closed Won\n3,C,perhaps\n")
+	wantExportedRows(t, d, "opportunity", "result", `name != ""`, "lost\nwon")
+}
+
+func TestImportPreset_PrivateRecordsAndWiderFields(t *testing.T) {
+	d := newTestNode(t)
+	export := func(seats string) string { // without a signature
+		return tempFolder(t, "Opportunity.csv", "Id,Name,IsPrivate,Seats__c\n006A,A,0,"+seats+"\n006B,B,1,0\n",
+			"Note.csv", "Id,Title,ParentId,IsPrivate,CreatedDate\n1,X,006A,0,2024-03-04\n2,Y,006A,1,2024-03-04\n3,Z,006B,0,2024-03-04\n")
+	}
+	mustRun(t, d, "import", export("1"))
+	wantExportedRows(t, d, "activity", "subject", `kind == "note"`, "X")
+	mustRun(t, d, "import", export("7"), "--answer", "private=import")
+	wantExportedRows(t, d, "activity", "subject", `kind == "note"`, "X\nY\nZ")
+	wantExportedRows(t, d, "opportunity", "seats_decimal", `name != ""`, "7\n0")
 }

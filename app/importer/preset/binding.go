@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // A Binding is a table applied to the header of a file.
@@ -15,6 +17,11 @@ type Binding struct {
 	Each    int               // the column of Table.Each, or -1
 	Lookups map[string]string // by ID, the values of the archive's Lookup tables
 
+	IDPrefix string // initially that of the preset
+	// Private has the private records that were skipped, as "ENTITY ID". If it is nil, private rows are imported.
+	Private map[string]bool
+
+	flags []int // the columns that are tested for <yes> or <no>
 	skips []condition
 	known []bool // by column: the table uses or ignores it
 }
@@ -57,7 +64,7 @@ type Row func(column int) string
 
 // Bind applies a table to a header. Columns whose header is "" are not used.
 func (p *Preset) Bind(t *Table, header []string) *Binding {
-	b := &Binding{Preset: p, Table: t}
+	b := &Binding{Preset: p, Table: t, IDPrefix: p.IDPrefix, Private: map[string]bool{}}
 	for _, name := range header {
 		if strip := cmp.Or(t.Strip, p.Common.Strip); strip != nil {
 			name = strip.ReplaceAllString(name, "")
@@ -98,6 +105,9 @@ func (b *Binding) bindCondition(c Condition) (out condition) {
 		columns := b.find(t.headers)
 		if columns == nil {
 			return nil
+		}
+		if slices.ContainsFunc(t.cells, isFlag) {
+			b.flags = append(b.flags, columns...)
 		}
 		out = append(out, boundTest{columns, t.cells})
 	}
@@ -192,11 +202,38 @@ func (b *Binding) SkipColumns() (out []int) {
 	return out
 }
 
-// SkipReason returns the header of the column that excludes a row, or "".
+// InvalidFlag returns a column whose cell should be yes or no but is neither, or -1.
+func (b *Binding) InvalidFlag(row Row) int {
+	for _, i := range b.flags {
+		if _, ok := ParseBool(row(i)); !ok && !isBlank(row(i)) {
+			return i
+		}
+	}
+	return -1
+}
+
+// PrivateReason is the result of SkipReason for a private record, and for its activities, lines and files.
+const PrivateReason = "the record is private"
+
+// IsPrivate reports whether only its owner could see a row's record.
+func (b *Binding) IsPrivate(row Row) bool { return b.Get(row, "was_private") != "" }
+
+// SkipReason returns why a row is not imported, as "Header=cell" or PrivateReason, or "" if it is imported.
 func (b *Binding) SkipReason(row Row) string {
 	for _, c := range b.skips {
-		if b.holds(c, row) {
-			return b.Names[c[0].columns[0]]
+		if i := c[0].columns[0]; b.holds(c, row) {
+			return b.Names[i] + "=" + crm.Clip(row(i))
+		}
+	}
+	if b.Private != nil && b.IsPrivate(row) {
+		return PrivateReason
+	}
+	if len(b.Private) == 0 || slices.Contains([]string{"account", "contact", "opportunity", "lead", "case"}, b.Table.Entity) {
+		return ""
+	}
+	for _, r := range b.Rules {
+		if r.IsKey() && b.Private[r.Field+" "+b.Get(row, r.Field)] {
+			return PrivateReason
 		}
 	}
 	return ""
@@ -234,12 +271,12 @@ func (b *Binding) Value(row Row, r *Rule) (text string, column int) {
 			}
 		}
 		if s.Convert == Lookup {
-			text = b.Lookups[b.Preset.ID(text)]
+			text = b.Lookups[b.IDPrefix+b.Preset.ID(text)]
 		} else if s.Convert != "" {
 			text = conversions[s.Convert](text)
 		}
-		if r.IsKey() {
-			text = b.Preset.ID(text)
+		if text != "" && r.IsKey() {
+			return b.IDPrefix + s.Prefix + b.Preset.ID(text), column
 		}
 		if text != "" {
 			return s.Prefix + text, column

@@ -11,10 +11,7 @@ source_status: {label: Original status, kind: choice}
 source_stage: {label: Last open stage, kind: choice}
 source_type: {label: Original type, kind: choice}
 record_type: {label: Record type, kind: choice}
-was_private:
-  label: Was private
-  kind: bool
-  warning: private notes, events and files become visible to everyone who can see their records
+was_private: {label: Was private, kind: bool}
 
 # Links
 queue: {label: Queue, kind: link, target: queue}

@@ -23,12 +23,13 @@ type Preset struct {
 	Name string
 	// Signatures identify a file of the system: it has all the headers of one of them, in exactly this spelling.
 	Signatures [][]string
-	// ByFileName means that only its name shows what a file of an archive holds.
+	// ByFileName means that only its name or its IDs show what a file of an archive holds.
 	ByFileName   bool           `yaml:"by_file_name"`
 	Zone         string         // of times without an offset; "" if it depends on the user who exports
 	Decimals     string         // the proposed decimal separator, if the files do not show one
 	Percentages  string         // percent or fraction
 	IDs          string         // a key of idFormats if no two records have the same ID; "" if each table has its own
+	IDPrefix     string         `yaml:"id_prefix"`     // for IDs that are plain numbers, which other systems also have
 	EmptyID      string         `yaml:"empty_id"`      // matches an empty cell
 	CustomSuffix string         `yaml:"custom_suffix"` // of the names of custom columns and tables
 	InactiveUser *regexp.Regexp `yaml:"inactive_user"` // what follows the name of an owner who has left
@@ -60,6 +61,7 @@ const (
 type Table struct {
 	Entity  string
 	Files   Pattern        // the file's name, without its extension and a trailing number
+	IDs     string         // how its IDs start, for a file whose name matches no table
 	Columns Pattern        // headers that only this kind of file has
 	Strip   *regexp.Regexp // is removed from each header before any other pattern is applied
 	Each    Pattern        // a column with a list; each element makes a row
@@ -73,7 +75,6 @@ type Table struct {
 // A Definition describes a field that presets fill, and that is created if the entity lacks it.
 type Definition struct {
 	Label, Kind, Target, Policy string
-	Warning                     string // for the plan, if a row has a value
 	Unique, Search              bool
 }
 
@@ -105,17 +106,25 @@ func mustLoad[T any](name string) (out T) {
 	return out
 }
 
-// Detect returns the preset whose signature the header has, or nil.
-func Detect(header []string) *Preset {
-	isMissing := func(name string) bool { return !slices.Contains(header, name) }
+// Detect returns the preset with the longest signature that the header has, or nil.
+func Detect(header []string) (best *Preset) {
+	longest := 0
 	for _, p := range All() {
-		for _, signature := range p.Signatures {
-			if !slices.ContainsFunc(signature, isMissing) {
-				return p
-			}
+		if n := p.Signature(header); n > longest {
+			best, longest = p, n
 		}
 	}
-	return nil
+	return best
+}
+
+// Signature returns the length in bytes of the longest signature that the header has, or 0.
+func (p *Preset) Signature(header []string) (n int) {
+	for _, signature := range p.Signatures {
+		if !slices.ContainsFunc(signature, func(name string) bool { return !slices.Contains(header, name) }) {
+			n = max(n, len(strings.Join(signature, "")))
+		}
+	}
+	return n
 }
 
 var partNumber = regexp.MustCompile(`(?i)([ _.(-]+(part)?\d+\)?)+$`)
@@ -125,12 +134,23 @@ func BaseName(file string) string {
 	return partNumber.ReplaceAllString(strings.TrimSuffix(path.Base(file), path.Ext(file)), "")
 }
 
-// Recognize returns the table for a file of an archive, or nil.
-func (p *Preset) Recognize(file string, header []string) *Table {
-	if p.ByFileName {
-		header = nil
+// Recognize returns the table for a file of an archive, or nil. first is its first row, and may be nil.
+func (p *Preset) Recognize(file string, header, first []string) *Table {
+	if named := bestTable(p.Tables, file, nil); named != nil && (p.ByFileName || p.Signature(header) == 0) {
+		return named
 	}
-	return bestTable(p.Tables, file, header)
+	if !p.ByFileName {
+		return bestTable(p.Tables, file, header)
+	}
+	if len(first) == len(header) {
+		id := p.Bind(&Table{}, header).Get(func(i int) string { return first[i] }, "external_id")
+		for _, t := range p.Tables {
+			if t.IDs != "" && strings.HasPrefix(id, t.IDs) {
+				return t
+			}
+		}
+	}
+	return nil
 }
 
 // TableFor returns the table for a file that is known to hold records of the entity.
@@ -151,7 +171,7 @@ func bestTable(tables []*Table, file string, header []string) (best *Table) {
 		if i := slices.IndexFunc(header, t.Columns.Matches); i >= 0 {
 			score = 1 + len(header) - i
 		}
-		if t.Files.Matches(name) {
+		if t.Files.Matches(name) || t.Files.Matches(strings.TrimSuffix(name, "s")) {
 			score = 1 + score*(len(header)+1)
 		}
 		if score > bestScore {

@@ -51,21 +51,23 @@ func TestBinding_Values(t *testing.T) {
 			"contact", "account=001A0000006Vm9rIAC reports_to= owner= queue=00G1"},
 		{"Task.csv", "Id,SystemModstamp,WhatId,WhoId,Type,IsClosed", "t,,7011,00Q1,Call,0",
 			"activity", "kind=task related_id=7011 opportunity= lead=00Q1 contact="},
+		{"people_export.csv", "Id,SystemModstamp,Record ID,DoNotCall", "003A,,5,FAUX", "contact", "external_id=003A do_not_call="},
+		{"deals.csv", "Record ID,Is Closed Won,Is Deal Closed?", "1,FALSCH,WAHR", "opportunity", "result=lost"},
 		{"AccountHistory.csv", "Id,SystemModstamp,Priority", ",,", "", ""},
 		{"hubspot-crm-exports-my-view-2024-03-04.csv", "Record ID,Note body,Associated Contact IDs", "7,<p>Hi</p>,1; 2",
-			"activity", "external_id=note-7 body=Hi contact=1"},
+			"activity", "external_id=hubspot-note-7 body=Hi contact=hubspot-1"},
 		{"all-contacts.csv", "Record ID,Opted out of email: A,Opted out of email: B", "1,false,Wahr",
 			"contact", "has_opted_out_of_email=true"},
 		{"export.xlsx", "Deal - ID,Deal - Title,Organization - Name,Deal - Status", "1,Kiln,Acme,Won",
-			"opportunity", "external_id=1 name=Kiln account=Acme result=Won"},
+			"opportunity", "external_id=pipedrive-1 name=Kiln account=Acme result=Won"},
 		{"activities-12-3.csv", "ID,Assigned to user,Done,Duration", "7,Ann,To do,01:30",
-			"activity", "external_id=activity-7 done=false duration_minutes=90"},
+			"activity", "external_id=pipedrive-activity-7 done=false duration_minutes=90"},
 		{"opportunities.csv", "opportunityid,statecode,modifiedon,estimatedvalue,actualvalue,_ownerid_value", "{AB},1,,5,7,CD",
 			"opportunity", "external_id=ab result=won amount=7 owner=cd"},
 	} {
 		header, cells := strings.Split(c.header, ","), strings.Split(c.row, ",")
 		p := Detect(header)
-		table := p.Recognize(c.file, header)
+		table := p.Recognize(c.file, header, cells)
 		if table == nil {
 			table = &Table{}
 		}

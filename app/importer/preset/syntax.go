@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // A Pattern matches a header or a cell, ignoring case. In YAML, it is a text with | between its alternatives. In an
-// alternative, * stands for any text, but never matches an empty cell. <no> matches the usual spellings of false, and
-// <yes> any other text, so that an unusual spelling does not lose an opt-out.
+// alternative, * stands for any text, but never matches an empty cell. <yes> and <no> match what [ParseBool] accepts, and any
+// other text in their columns fails the row. <set> matches all but false, so that an unusual spelling loses no opt-out.
 type Pattern [][]string // for each alternative, the parts between its wildcards
 
 // UnmarshalText parses a pattern.
@@ -21,7 +23,23 @@ func (p *Pattern) UnmarshalText(text []byte) error {
 	return nil
 }
 
-var falseWords = []string{"0", "0.0", "false", "no", "n", "f", "allow", "send"}
+var booleans = map[string]bool{
+	"true": true, "false": false, "yes": true, "no": false, "y": true, "n": false, "t": true, "f": false,
+	"1": true, "0": false, "1.0": true, "0.0": false, "on": true, "off": false,
+	"vrai": true, "faux": false, "oui": true, "non": false, "verdadero": true, "falso": false, "si": true,
+	"wahr": true, "falsch": false, "ja": true, "nein": false, "pravda": true, "nepravda": false, "ano": true, "nie": false,
+	"waar": true, "onwaar": false, "nee": false, "vero": true, "verdadeiro": true, "sant": true, "falskt": false,
+}
+
+// ParseBool parses true or false as exports and spreadsheet programs write it in several languages.
+func ParseBool(s string) (value, ok bool) {
+	value, ok = booleans[crm.FoldText(s)]
+	return value, ok
+}
+
+func isBlank(s string) bool { return strings.Trim(s, "-") == "" || strings.EqualFold(s, "(no value)") }
+
+func isFlag(parts []string) bool { return parts[0] == "<yes>" || parts[0] == "<no>" }
 
 // Matches reports whether one of the alternatives matches s.
 func (p Pattern) Matches(s string) bool {
@@ -31,10 +49,12 @@ func (p Pattern) Matches(s string) bool {
 
 func matchParts(parts []string, s string) bool {
 	switch {
-	case parts[0] == "<no>":
-		return slices.Contains(falseWords, s)
-	case parts[0] == "<yes>":
-		return s != "" && !slices.Contains(falseWords, s)
+	case isFlag(parts):
+		value, ok := ParseBool(s)
+		return ok && value == (parts[0] == "<yes>")
+	case parts[0] == "<set>":
+		value, ok := ParseBool(s)
+		return value || !ok && !isBlank(s) && s != "allow" && s != "send"
 	case len(parts) == 1:
 		return s == parts[0]
 	}

@@ -26,6 +26,7 @@ common:
   fields:
     owner.external_id: ownerid
     owner: Owner | owneridname
+    was_private: {value: true, if: {isprivate | Is Private: <set>}}
     owner_name: owneridname
     created_at: Created On | createdon
     updated_at: (Do Not Modify) Modified On | Modified On | Last Updated | modifiedon
@@ -37,7 +38,7 @@ common:
     exchangerate | overriddencreatedon | importsequencenumber | timezoneruleversionnumber | utcconversiontimezonecode |
     versionnumber | processid | stageid | traversedpath | entityimage* | merged | masterid | participatesinworkflow |
     address*_addressid | address*_composite | address*typecode | address*methodcode | address*termscode | Sink*On |
-    msdyn_* | adx_* | followemail | isprivate | onholdtime | lastonholdtime | slaid | slainvokedid | statecode | statuscode
+    msdyn_* | adx_* | followemail | onholdtime | lastonholdtime | slaid | slainvokedid | statecode | statuscode
 
 tables:
   - entity: user
@@ -106,14 +107,14 @@ tables:
       <<: &preferences
         source_status: *reason
         has_opted_out_of_email:
-          - {value: true, if: {Do not allow Emails | Do not allow Bulk Emails | donotemail | donotbulkemail: <yes>}}
+          - {value: true, if: {Do not allow Emails | Do not allow Bulk Emails | donotemail | donotbulkemail: <set>}}
           - {value: true, if: {Send Marketing Materials | Marketing Material | Bulk Email: Do Not *}}
-          - {value: true, if: {donotsendmm: <yes>}}
-        do_not_call: {value: true, if: {Do not allow Phone Calls | donotphone: <yes>}}
-        has_opted_out_of_fax: {value: true, if: {Do not allow Faxes | donotfax: <yes>}}
+          - {value: true, if: {donotsendmm: <set>}}
+        do_not_call: {value: true, if: {Do not allow Phone Calls | donotphone: <set>}}
+        has_opted_out_of_fax: {value: true, if: {Do not allow Faxes | donotfax: <set>}}
         has_opted_out_of_mail:
           value: true
-          if: {Do not allow Mails | Do not allow Bulk Mails | donotpostalmail | donotbulkpostalmail: <yes>}
+          if: {Do not allow Mails | Do not allow Bulk Mails | donotpostalmail | donotbulkpostalmail: <set>}
 
   - entity: contact
     files: contact | contacts

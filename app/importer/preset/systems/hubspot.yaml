@@ -1,6 +1,7 @@
 # The export of an object's list, with all properties and associations, in English. Each object numbers its own records.
 name: HubSpot
 signatures: [[Record ID]]
+id_prefix: hubspot-
 decimals: point
 percentages: fraction
 inactive_user: '(?i)\s*\((deactivated|removed)[^)]*\)$'
@@ -32,6 +33,7 @@ common:
 tables:
   - entity: user
     files: "*users | *owners"
+    columns: User ID | Owner ID
     fields:
       external_id: User ID | Owner ID
       name: [{join: [First Name, Last Name]}, Name]
@@ -49,8 +51,7 @@ tables:
       name: [Company name | Name, Company Domain Name, {value: (no name), if: {Company name: ""}}]
       owner: Company owner
       website: [Website URL, Company Domain Name]
-      parent.external_id: Parent Company IDs | Parent Company ID
-      parent: Parent Company
+      parent.external_id: Parent Company IDs | Parent Company ID | Parent Company
       description: Description
       annual_revenue: Annual Revenue
       number_of_employees: Number of Employees
@@ -80,7 +81,7 @@ tables:
       lead_source: Original Traffic Source | Original Source
       mailing_address.state: [State/Region, State/Region Code]
       mailing_address.country: [Country/Region | Country, Country/Region Code]
-      has_opted_out_of_email: {value: true, if: {Unsubscribed from all email | Opted out of email*: <yes>}}
+      has_opted_out_of_email: {value: true, if: {Unsubscribed from all email | Opted out of email*: <set>}}
     keep: "Company Name | Opted out of email: *"
     ignore: >-
       Average Pageviews | Close Date | Contact unworked | Currently in Sequence | Email Domain | Email Confirmed |

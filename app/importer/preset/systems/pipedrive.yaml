@@ -15,6 +15,7 @@ signatures:
   - [ID, Lead created]
   - [ID, Add time, Update time]
   - [ID, Assigned to user, Done]
+id_prefix: pipedrive-
 decimals: point
 percentages: percent
 pipeline: Pipeline
@@ -30,11 +31,14 @@ stages:
 common:
   fields:
     external_id: ID
-    owner: Owner | Assigned to user | User
+    owner.external_id: Owner ID | Assigned to user ID | User ID
+    owner: &owner Owner | Assigned to user | User
+    owner_name: *owner
+    was_private: {value: true, if: {Visible to: Item owner | Owner only | Owner & followers* | Owner and followers*}}
     created_at: Add time | Deal created | Person created | Organization created | Lead created | Product created
     updated_at: Update time
   ignore: >-
-    Deal - * | Person - * | Organization - * | Creator* | Owner ID | User ID | Assigned to user ID | Visible to |
+    Deal - * | Person - * | Organization - * | Creator* |
     Open deals | Won deals | Lost deals | Closed deals | Total activities | Done activities | Activities to do |
     Next activity * | Last activity date | Email messages count | Last email * | Profile picture | Latitude of * |
     Longitude of * | Source origin* | Source channel ID | Last notification * | Label IDs

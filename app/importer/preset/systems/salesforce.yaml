@@ -29,13 +29,14 @@ common:
     updated_at: [SystemModstamp, LastModifiedDate]
     currency: CurrencyIsoCode
     record_type: {from: RecordTypeId, convert: lookup}
-    was_private: {from: IsPrivate, if: {IsPrivate: <yes>}}
+    was_private: {value: true, if: {IsPrivate: <set>}}
   ignore: >-
     *Id | Is* | Has* | Last*Date | *Latitude | *Longitude | *GeocodeAccuracy | Jigsaw* | CleanStatus | PhotoUrl
 
 tables:
   - entity: user
     files: User
+    ids: "005"
     skip: [{UserType: "Guest | Automated* | Csn* | Csp* | *Customer* | *Partner* | SelfService | Cloud*"}]
     fields:
       name: [{join: [FirstName, LastName]}, Name]
@@ -69,6 +70,7 @@ tables:
 
   - entity: campaign
     files: Campaign
+    ids: "701"
     fields:
       name: Name
       description: Description
@@ -82,6 +84,7 @@ tables:
 
   - entity: product
     files: Product2
+    ids: "01t"
     fields: {name: Name, code: ProductCode, family: Family, description: Description, active: IsActive}
 
   - entity: price_book
@@ -102,7 +105,8 @@ tables:
         fields: {value: Product2Id}
 
   - entity: account
-    files: Account | Accounts
+    files: Account
+    ids: "001"
     fields:
       name: [Name, {join: [FirstName, LastName]}]
       parent.external_id: ParentId
@@ -115,15 +119,16 @@ tables:
       shipping_address.country: [ShippingCountry, ShippingCountryCode]
 
   - entity: contact
-    files: Contact | Contacts
+    files: Contact
+    ids: "003"
     fields:
       <<: &person
         first_name: FirstName
         last_name: LastName
         first_name+last_name: Name
-        has_opted_out_of_email: {value: true, if: {HasOptedOutOfEmail: <yes>}}
-        do_not_call: {value: true, if: {DoNotCall: <yes>}}
-        has_opted_out_of_fax: {value: true, if: {HasOptedOutOfFax: <yes>}}
+        has_opted_out_of_email: {value: true, if: {HasOptedOutOfEmail: <set>}}
+        do_not_call: {value: true, if: {DoNotCall: <set>}}
+        has_opted_out_of_fax: {value: true, if: {HasOptedOutOfFax: <set>}}
       account.external_id: AccountId
       reports_to.external_id: ReportsToId
       birthdate: Birthdate
@@ -132,6 +137,7 @@ tables:
 
   - entity: opportunity
     files: Opportunity | Opportunities
+    ids: "006"
     fields:
       name: Name
       account.external_id: AccountId
@@ -151,6 +157,7 @@ tables:
 
   - entity: opportunity_line
     files: OpportunityLineItem
+    ids: "00k"
     fields:
       opportunity.external_id: OpportunityId
       product.external_id: [Product2Id, {from: PricebookEntryId, convert: lookup}]
@@ -163,6 +170,7 @@ tables:
 
   - entity: contact_role
     files: OpportunityContactRole
+    ids: "00K"
     fields: {opportunity.external_id: OpportunityId, contact.external_id: ContactId, role: Role, primary: IsPrimary}
 
   - entity: competitor
@@ -171,6 +179,7 @@ tables:
 
   - entity: stage_change
     files: OpportunityHistory
+    ids: "008"
     fields:
       opportunity.external_id: OpportunityId
       owner.external_id: CreatedById
@@ -180,7 +189,8 @@ tables:
     ignore: "*"
 
   - entity: lead
-    files: Lead | Leads
+    files: Lead
+    ids: "00Q"
     fields:
       <<: *person
       status:
@@ -202,6 +212,7 @@ tables:
 
   - entity: campaign_member
     files: CampaignMember
+    ids: "00v"
     fields:
       campaign.external_id: CampaignId
       contact.external_id: ContactId
@@ -211,7 +222,8 @@ tables:
       replied_at: FirstRespondedDate
 
   - entity: case
-    files: Case | Cases
+    files: Case
+    ids: "500"
     fields:
       number: CaseNumber
       subject: [Subject, {value: (no subject), if: {Subject: ""}}]
@@ -236,7 +248,8 @@ tables:
     fields: {name: Name}
 
   - entity: activity
-    files: Task | Tasks
+    files: Task
+    ids: "00T"
     columns: IsClosed | Priority | TaskSubtype
     fields:
       <<: &related
@@ -264,7 +277,8 @@ tables:
       ProposedEventTimeframe | EndDate
 
   - entity: activity
-    files: Event | Events
+    files: Event
+    ids: "00U"
     columns: IsAllDayEvent | ActivityDateTime | StartDateTime
     skip: [{IsChild: <yes>}] # an invitee's copy
     fields:
@@ -276,7 +290,8 @@ tables:
     ignore: *calendar
 
   - entity: activity
-    files: Note | Notes
+    files: Note
+    ids: "002"
     columns: Body
     fields:
       kind: {value: note}
@@ -292,6 +307,7 @@ tables:
 
   - entity: activity
     files: CaseComment
+    ids: "00a"
     columns: CommentBody
     fields:
       kind: {value: note}
@@ -302,6 +318,7 @@ tables:
 
   - entity: activity
     files: EmailMessage
+    ids: "02s"
     columns: TextBody | FromAddress
     fields:
       kind: {value: email}
@@ -324,6 +341,7 @@ tables:
   # The content of a file is the member of the archive that is named after its ID.
   - entity: file
     files: Attachment
+    ids: "00P"
     fields: {name: Name, record.external_id: ParentId}
 
   - entity: file_version
