@@ -18,6 +18,8 @@ type Env struct {
 	// Resumed means that the job was started, so that some of its settings and records may exist. Spec.Answers then has
 	// the answer to every question of the first plan.
 	Resumed bool
+	// Settings are those of the first plan, if the job is resumed.
+	Settings []api.PlannedSetting
 	// MediaType returns the type of a file, given its name and its first bytes.
 	MediaType func(name string, head []byte) string
 }

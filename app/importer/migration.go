@@ -82,7 +82,7 @@ func planVendorExport(ctx context.Context, a *Archive, env Env) (*Import, *setup
 			Text: "Skip private records, or import them and let other users see them?"})
 	}
 	_, err = env.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
-		m.users.plan(rd, m.planDraft, m.preset)
+		m.users.plan(rd, m.planDraft, m.preset, env.Settings)
 		m.stages.plan(rd, m.planDraft, m.preset)
 		if !env.Resumed {
 			m.checkAnswers()

@@ -105,7 +105,8 @@ func (x userIndex) byName(name string) *sourceUser {
 }
 
 // plan gives each wanted user an ID, and adds the new ones to the setup. They have no role and no way to sign in.
-func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset) {
+// earlier has the settings that the job may have created before it was interrupted.
+func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset, earlier []api.PlannedSetting) {
 	e, local := rd.FullSchema().EntityByID(catalog.User), userIndex{}
 	emails := map[crm.RecordID]string{}
 	for rec, err := range rd.Scan(e) {
@@ -137,6 +138,7 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset) {
 			d.settle("user_email", subject, cmp.Or(emails[id], u.email))
 		}
 		if u.id = id; exists {
+			u.isNew = slices.Contains(earlier, api.PlannedSetting{Kind: "user", Name: u.name, Detail: emails[id]})
 			continue
 		}
 		if first := listed.byEmail(u.email); !isEmail(u.email) || !strings.EqualFold(first.name, u.name) {

@@ -19,7 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// smallExport has a failed row in each of its three steps. "@" stands for a time.
+// smallExport has a failed row in three of its steps. "@" stands for a time.
 var smallExport = map[string]string{
 	"User.csv":    "Id,Username,FirstName,LastName,Email,IsActive,SystemModstamp\n005A,kit@example.com,Kit,Roy,kit@example.com,1,@\n",
 	"Account.csv": "Id,Name,OwnerId,Region__c,SystemModstamp\n001A,Acme,005A,North,@\n001B,Bolt,005A,South,@\n001C,short\n",
@@ -28,8 +28,6 @@ var smallExport = map[string]string{
 		"00PA,001A,a.txt,005A,@,@\n00PB,003A,b.txt,005A,@,@\n00PA,001A,a.txt,005A,@,@\n00PC,001A,missing.txt,005A,@,@\n",
 	"Attachments/00PA": "first", "Attachments/00PB": "second",
 }
-
-var smallExportCounts = api.JobCounts{Created: 5, Unchanged: 1, Failed: 3}
 
 func startSmallExport(t *testing.T, j *Jobs) (api.Job, error) {
 	t.Helper()
@@ -89,9 +87,10 @@ func newMasterNode(t *testing.T) *testNode {
 func TestArchive_RunsAgainAndIsUndone(t *testing.T) {
 	node := newMasterNode(t)
 	j, _ := node.startJobs(t.TempDir())
-	for range 2 {
+	// An undo keeps the user.
+	for _, counts := range []api.JobCounts{{Created: 6, Unchanged: 1, Failed: 3}, {Created: 5, Unchanged: 2, Failed: 3}} {
 		job := importSmallExport(t, j)
-		if job.State != api.JobDone || job.Counts != smallExportCounts {
+		if job.State != api.JobDone || job.Counts != counts {
 			t.Fatalf("got %s, %+v, %v, %v", job.State, job.Counts, job.Error, job.Failures)
 		}
 		for name, want := range map[string]string{"Account.csv": "001C", "Contact.csv": "003B", "Attachment.csv": "the archive has no file"} {
@@ -100,7 +99,7 @@ func TestArchive_RunsAgainAndIsUndone(t *testing.T) {
 			}
 		}
 		edits := node.seq
-		if again := importSmallExport(t, j); again.Counts != (api.JobCounts{Unchanged: 6, Failed: 3}) || node.seq != edits {
+		if again := importSmallExport(t, j); again.Counts != (api.JobCounts{Unchanged: 7, Failed: 3}) || node.seq != edits {
 			t.Errorf("second import: got %+v and %d edits", again.Counts, node.seq-edits)
 		}
 		node.wantRecordCounts(map[string]int{"user": 1, "account": 2, "contact": 1, "file": 2})

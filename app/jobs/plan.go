@@ -60,7 +60,7 @@ func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSp
 	env := importer.Env{App: j.cfg.App, Caller: node.caller(), Node: node, Site: j.cfg.Site, Spec: spec,
 		Resumed: started != nil, MediaType: j.cfg.MediaType}
 	if env.Resumed {
-		env.Spec.Answers = nil
+		env.Spec.Answers, env.Settings = nil, started.Settings
 		for _, q := range started.Questions {
 			env.Spec.Answers = append(env.Spec.Answers, q.ID+"="+q.Answer)
 		}
