@@ -3,7 +3,6 @@ package mirror
 import (
 	"cmp"
 	"fmt"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/queue"
@@ -33,13 +32,12 @@ func findAccount(rd *store.Reader, name string) (*crm.Record, error) {
 
 func hasKey(account *crm.Record) bool { return account.Value(crm.ServiceAccountKeyHash).Str() != noKey }
 
-// denial returns why the mirror may not read as an account, or "". An account without an API key does not expire.
-func denial(account *crm.Record, name string, now time.Time) string {
-	if account != nil && (access.ServiceAccount{Record: account}).Active() &&
-		(!hasKey(account) || now.Before(account.Value(crm.ServiceAccountUntil).Time())) {
+// denial returns why the mirror may not read as an account, or "". Expiry applies only to the API key.
+func denial(account *crm.Record, name string) string {
+	if account != nil && (access.ServiceAccount{Record: account}).Active() {
 		return ""
 	}
-	return fmt.Sprintf("the service account %s is disabled, expired or removed; enable it, or choose another", name)
+	return fmt.Sprintf("the service account %s is disabled or removed; enable it, or choose another", name)
 }
 
 // An accountPlan has two edits, because a role must exist before it is assigned. Either may be empty.
@@ -54,7 +52,7 @@ func (p *accountPlan) build(a *app.App, rd *store.Reader, in api.MirrorInput, pr
 	}
 	role, now := cmp.Or(in.Role, defaultRole), a.Now()
 	v := queue.Values{crm.ServiceAccountRoles: crm.ChoicesValue(role)}
-	switch denied := denial(account, in.ServiceAccount, now); {
+	switch denied := denial(account, in.ServiceAccount); {
 	case account == nil && in.Role == "" && (in.ServiceAccount != defaultAccount || in.ServiceAccount == previous):
 		// A misspelled or removed account must not become one that reads everything.
 		return app.Invalid("service_account", "there is no service account %q; to create it, also give a role", app.Truncate(in.ServiceAccount))

@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// takeoverDelay is how long a schema must have had no writer before another timeline of its cluster takes it over. A
-// backup that is restored for a test therefore leaves the mirror of the running cluster alone.
+// takeoverDelay is how long a schema must have had no writer before another timeline of its cluster takes it over. Two
+// timelines that are both running therefore do not take turns.
 const takeoverDelay = 15 * time.Second
 
 // A checkpoint says what the tables hold. It is committed with their rows.
@@ -25,6 +25,7 @@ type checkpoint struct {
 	Copying   map[string]string   `json:"copying"`   // by unfinished table, the last ID that was copied, or ""
 	Rows      int                 `json:"rows"`      // copied so far
 	Warnings  []string            `json:"warnings"`
+	Failed    map[string]failure  `json:"failed"` // by table
 }
 
 func timelinesOf(l crm.Lineage) (out []uint64) {
@@ -44,9 +45,10 @@ func (cp *checkpoint) checkOwner(timelines []uint64) error {
 
 // A position identifies the state from which a master writes.
 type position struct {
-	timelines []uint64
-	end       store.EventPosition
-	edits     int64
+	timelines   []uint64
+	end         store.EventPosition
+	edits       int64
+	unconfirmed bool // see settings
 }
 
 // advance admits a writer, unless it could replace rows with older ones. idle is the time since the last write.
@@ -54,6 +56,8 @@ func (cp *checkpoint) advance(p position, idle time.Duration) error {
 	switch err := cp.checkOwner(p.timelines); {
 	case err != nil:
 		return err
+	case p.unconfirmed && (cp.Rev == 0 || !slices.Equal(cp.Timelines, p.timelines)):
+		return app.Invalid("schema", "the cluster was restored; resume the job queue or save the mirror again, unless this is a test copy")
 	case cp.Rev == 0:
 		cp.Cursor = p.end
 	case slices.Equal(cp.Timelines, p.timelines):
@@ -70,9 +74,9 @@ func (cp *checkpoint) advance(p position, idle time.Duration) error {
 }
 
 // startCopy schedules a copy of the whole table.
-func (cp *checkpoint) startCopy(t *table) {
+func (cp *checkpoint) startCopy(table string) {
 	if len(cp.Copying) == 0 {
 		cp.Copying, cp.Rows = map[string]string{}, 0
 	}
-	cp.Copying[t.name] = ""
+	cp.Copying[table] = ""
 }

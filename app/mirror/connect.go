@@ -29,17 +29,17 @@ const (
 	maxResponseBytes = 8 << 20
 )
 
-// A login identifies a user at a server.
+// A login identifies a user at a server, and how the password is protected.
 type login struct {
-	user, host string
-	port       uint16
+	user, host, sslMode string
+	port                uint16
 }
 
 // An address is a parsed connection URL.
 type address struct {
 	login
-	password, database, sslMode string
-	url                         string // without the password
+	password, database string
+	url                string // without the password
 }
 
 // parseAddress accepts only URLs of one TCP server. pgx's parser would also let an admin name local files and sockets.
@@ -52,9 +52,9 @@ func parseAddress(text string) (a address, err error) {
 	}
 	params, paramErr := url.ParseQuery(u.RawQuery)
 	port, portErr := strconv.ParseUint(cmp.Or(u.Port(), "5432"), 10, 16)
-	a.login = login{u.User.Username(), u.Hostname(), uint16(port)}
+	a.login = login{u.User.Username(), u.Hostname(), params.Get("sslmode"), uint16(port)}
 	a.password, _ = u.User.Password()
-	a.database, a.sslMode = strings.TrimPrefix(u.Path, "/"), params.Get("sslmode")
+	a.database = strings.TrimPrefix(u.Path, "/")
 	if params.Del("sslmode"); len(params) > 0 {
 		return a, app.Invalid("url", "the URL may have no parameter other than sslmode")
 	}

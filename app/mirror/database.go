@@ -48,7 +48,8 @@ func (db *database) exec(ctx context.Context, sql string, args ...any) error {
 // transact runs fn in a transaction. Waits for locks are short, because queries queue behind a waiting ALTER TABLE.
 func (db *database) transact(ctx context.Context, fn func() error) error {
 	db.input.N = maxResponseBytes
-	err := db.exec(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '3s'; SET LOCAL jit = off`)
+	err := db.exec(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '3s'; SET LOCAL jit = off;
+		SET CONSTRAINTS ALL IMMEDIATE`)
 	if err != nil {
 		return err
 	}
@@ -99,13 +100,14 @@ type databaseState struct {
 	checkpoint
 	idle    time.Duration // since the last write, by the server's clock
 	catalog string        // current value for checkpoint.Catalog
+	now     time.Time     // by the server's clock
 }
 
 func (db *database) load(ctx context.Context) (s databaseState, err error) {
-	sql := `SELECT state, clock_timestamp() - written_at,
+	sql := `SELECT state, now(), clock_timestamp() - written_at,
 		(SELECT md5(concat(string_agg(relname || ` + shapeSQL + `, '' ORDER BY relname))) FROM pg_class c WHERE ` + inSchemaSQL + `)
 		FROM ` + quote(db.schema, stateTable) + ` WHERE name = $2`
-	err = db.conn.QueryRow(ctx, sql, quote(db.schema), stateTable).Scan(&s.checkpoint, &s.idle, &s.catalog)
+	err = db.conn.QueryRow(ctx, sql, quote(db.schema), stateTable).Scan(&s.checkpoint, &s.now, &s.idle, &s.catalog)
 	return s, err
 }
 

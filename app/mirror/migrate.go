@@ -67,9 +67,8 @@ func migrate(ctx context.Context, db *database, s *databaseState, l layout, limi
 	for _, t := range l.tables {
 		r, exists := relations[t.name]
 		if wanted[t.name] = true; exists && r.Key != primaryKey(s.Owner, t.name) {
-			return foreignError(t.name)
-		}
-		if r.Altered || r.Version != t.version {
+			s.fail(t.name, foreignError(t.name), true, s.now)
+		} else if r.Altered || r.Version != t.version {
 			outdated = append(outdated, t)
 		}
 	}
@@ -88,16 +87,17 @@ func migrate(ctx context.Context, db *database, s *databaseState, l layout, limi
 			}
 		}
 	}
+	outdated = slices.DeleteFunc(outdated, func(t *table) bool { return s.paused(t.name) })
 	if s.Layout = ""; len(outdated) == 0 {
 		s.Layout, s.Catalog, s.Warnings = l.digest, s.catalog, warnings[:min(len(warnings), maxWarnings)]
 	}
 	for _, t := range outdated[:min(len(outdated), limit)] {
 		_, exists := relations[t.name]
-		if err := migrateTable(ctx, db, t, s.Owner, exists); err != nil {
+		if err := s.isolate(ctx, db, t.name, func() error { return migrateTable(ctx, db, t, s.Owner, exists) }); err != nil {
 			return err
 		}
 		if wanted[t.name] {
-			s.startCopy(t)
+			s.startCopy(t.name)
 		}
 	}
 	return nil

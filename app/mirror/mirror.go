@@ -52,6 +52,9 @@ type settings struct {
 	saved      report
 	denied     string // why the service account may read nothing, or ""
 	lineage    crm.Lineage
+	// unconfirmed is set after a restore, until an admin resumes the job queue or saves the mirror. A cluster that
+	// was restored for a test must not bring old records back.
+	unconfirmed bool
 }
 
 func readSettings(ctx context.Context, c *app.Call) (s settings, err error) {
@@ -69,8 +72,13 @@ func readSettings(ctx context.Context, c *app.Call) (s settings, err error) {
 		if err := cmp.Or(decode(crm.MirrorSettings, &s.Mirror), decode(crm.MirrorProgress, &s.saved)); err != nil {
 			return err
 		}
+		if forks := s.lineage.Forks; len(forks) > 0 && s.record.Cell(crm.MirrorEdits).Stamp.Rev <= forks[len(forks)-1].Rev {
+			if s.unconfirmed, err = queue.IsPaused(rd); err != nil {
+				return err
+			}
+		}
 		account, err := findAccount(rd, s.ServiceAccount)
-		s.denied = denial(account, s.ServiceAccount, c.App.Now())
+		s.denied = denial(account, s.ServiceAccount)
 		return err
 	})
 	return s, err
@@ -148,7 +156,7 @@ func complete(a *app.App, in api.MirrorInput, old settings) (api.MirrorInput, er
 	if !validSchema.MatchString(in.Schema) || strings.HasPrefix(in.Schema, "pg_") {
 		return in, app.Invalid("schema", "use up to 63 lowercase letters, digits and underscores, such as tradepost")
 	}
-	if was, _ := parseAddress(old.URL); was.login == addr.login { // a password must not reach another server
+	if was, _ := parseAddress(old.URL); was.login == addr.login { // a password must not reach another server, or lose its TLS
 		if in.CACertificate = cmp.Or(in.CACertificate, old.CACertificate); in.Password == "" {
 			in.Password, err = old.password(a)
 		}

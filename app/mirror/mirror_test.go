@@ -75,7 +75,7 @@ func TestCheckpoint_AdmitsOnlyCurrentWriters(t *testing.T) {
 		"restored another backup": {[]uint64{1, 4}, 20, 1, time.Minute, 20},
 	} {
 		cp := checkpoint{Timelines: []uint64{1, 2}, Rev: 100, Edits: 3, Cursor: store.EventPosition{Rev: 90}}
-		err := cp.advance(position{c.timelines, store.EventPosition{Rev: c.rev}, c.edits}, c.idle)
+		err := cp.advance(position{c.timelines, store.EventPosition{Rev: c.rev}, c.edits, false}, c.idle)
 		if (err != nil) != (c.cursor == 0) || err == nil && cp.Cursor.Rev != c.cursor {
 			t.Errorf("%s: got cursor %v, %v", name, cp.Cursor, err)
 		}
@@ -91,6 +91,11 @@ func TestAppendValue(t *testing.T) {
 				t.Errorf("pgx reads %v as %s, %v", v, got, err)
 			}
 		}
+	}
+	var day time.Time
+	err := pgtype.NewMap().Scan(pgtype.DateOID, pgx.BinaryFormatCode, appendValue(nil, crm.Date, crm.DateDays(-3e6))[4:], &day)
+	if err != nil || day.Year() != 1 {
+		t.Errorf("got %v, %v, want a date that PostgreSQL accepts", day, err)
 	}
 	if got := string(appendValue(nil, crm.Text, crm.TextValue("a\x00b\xff"))[4:]); got != "a\uFFFDb\uFFFD" {
 		t.Errorf("got %q, want text that PostgreSQL accepts", got)

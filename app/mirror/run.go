@@ -40,11 +40,13 @@ func (r report) lag(now time.Time) time.Duration {
 
 // update describes a committed transaction, whose records were read after start.
 func (r *report) update(cp *checkpoint, b *batch, start time.Time) {
-	r.Tables, r.TablesLeft, r.RowsCopied, r.Warnings, r.Error = len(b.tables), len(cp.Copying), cp.Rows, cp.Warnings, ""
+	r.Tables, r.TablesLeft, r.RowsCopied, r.Warnings, r.Error = len(b.tables), len(cp.Copying), cp.Rows, cp.Warnings, cp.firstFailure()
 	if b.partial {
 		r.Warnings = append(r.Warnings, "the service account may export only some records, so totals can be incomplete")
 	}
 	switch {
+	case r.Error != "":
+		r.State = api.MirrorFailed
 	case b.current:
 		r.State, r.SyncedAt, r.Since = api.MirrorFollowing, start, start
 	case len(cp.Copying) > 0:
@@ -101,7 +103,7 @@ func (s *Service) supervise(ctx context.Context, c *app.Call, cfg settings) {
 	working.Go(func() { w.run(ctx) })
 	for s.wait(ctx) {
 		current, err := readSettings(ctx, c)
-		if err != nil || current.edits != cfg.edits || current.denied != cfg.denied {
+		if err != nil || current.edits != cfg.edits || current.denied != cfg.denied || current.unconfirmed != cfg.unconfirmed {
 			return
 		}
 		if err := publish(ctx, c, current, w.report()); err != nil && ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard {
@@ -114,7 +116,7 @@ func (s *Service) supervise(ctx context.Context, c *app.Call, cfg settings) {
 func publish(ctx context.Context, c *app.Call, cfg settings, r report) error {
 	now := c.App.Now()
 	if r.State == api.MirrorFailed && r.lag(now) > alertAfter {
-		c.App.AlertFailing("the PostgreSQL mirror has stopped; see its page in Settings")
+		c.App.AlertFailing("the PostgreSQL mirror has stopped; it may still hold erased data; see its page in Settings")
 	}
 	if r.State == api.MirrorFollowing {
 		r.SyncedAt, r.Since = time.Time{}, time.Time{}

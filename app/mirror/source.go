@@ -28,13 +28,14 @@ type change struct {
 	ids         [][16]byte
 	after, last crm.RecordID
 	rows        []row
+	removed     [][16]byte // those of ids that were deleted, hidden or erased
 }
 
 // A batch is what one read has found for one transaction.
 type batch struct {
 	layout
 	changes []*change
-	current bool   // with these changes, the tables equal the records
+	current bool   // with these changes, the tables that have not failed equal the records
 	buf     []byte // holds the rows
 }
 
@@ -58,16 +59,18 @@ func (b *batch) read(v store.ExportView, cp *checkpoint, budget int) error {
 	if errors.Is(err, store.ErrEventsTrimmed) {
 		cp.Cursor, cp.Copying, err = store.EventPosition{Rev: cp.Rev, Index: ^uint32(0)}, nil, nil
 		for _, t := range b.tables {
-			cp.startCopy(t)
+			cp.startCopy(t.name)
 		}
 	}
 	limit := b.size() + budget
 	for _, t := range b.tables {
-		if _, copying := cp.Copying[t.name]; copying && err == nil && b.size() < limit {
+		unfinished := func() bool { _, copying := cp.Copying[t.name]; return copying && !cp.paused(t.name) }
+		if unfinished() && err == nil && b.size() < limit {
 			err = b.readRange(v, cp, t, limit)
 		}
+		more = more || unfinished()
 	}
-	b.current = !more && len(cp.Copying) == 0
+	b.current = !more
 	return err
 }
 
@@ -90,13 +93,19 @@ func (b *batch) readEvents(v store.ExportView, cp *checkpoint, budget int) (more
 		if b.size()+len(seen)*len(lastID) >= budget {
 			return true, nil
 		}
-		refs, err := v.Affected(ev)
-		if err != nil {
-			return false, err
+		refs := []crm.RecordRef{ev.Record}
+		if b.partial {
+			if refs, err = v.Affected(ev); err != nil {
+				return false, err
+			}
 		}
 		for _, ref := range refs {
 			i := slices.IndexFunc(b.tables, func(t *table) bool { return t.entity == ref.Entity })
-			if i < 0 || seen[ref] {
+			if i < 0 {
+				continue
+			}
+			if ref != ev.Record && b.size() >= budget { // too many descendants for one transaction
+				cp.startCopy(b.tables[i].name)
 				continue
 			}
 			c := changes[ref.Entity]
@@ -104,11 +113,19 @@ func (b *batch) readEvents(v store.ExportView, cp *checkpoint, budget int) (more
 				c = &change{table: b.tables[i]}
 				changes[ref.Entity], b.changes = c, append(b.changes, c)
 			}
+			if ev.Kind == store.EventErased && ref == ev.Record {
+				c.removed = append(c.removed, ref.ID)
+			}
+			if seen[ref] {
+				continue
+			}
 			c.ids, seen[ref] = append(c.ids, ref.ID), true
 			if rec, err := v.Record(ref); err != nil {
 				return false, err
 			} else if rec != nil {
 				b.addRow(c, rec)
+			} else {
+				c.removed = append(c.removed, ref.ID)
 			}
 		}
 		cp.Cursor = ev.EventPosition

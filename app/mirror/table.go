@@ -97,6 +97,10 @@ const (
 	copyTrailer = "\xff\xff"
 	nullLength  = 1<<32 - 1
 	epochDays   = 10_957 // PostgreSQL counts from 2000-01-01
+	dayMillis   = 86_400_000
+
+	// Dates are limited to the years 1 to 9999. Only a hostile branch can store others, which PostgreSQL may refuse.
+	firstDay, lastDay = -719_162, 2_932_896
 )
 
 var be = binary.BigEndian
@@ -140,9 +144,10 @@ func appendValue(dst []byte, kind crm.Kind, v crm.Value) []byte {
 	case crm.Bool:
 		dst = append(dst, byte(v.Int()))
 	case crm.Date:
-		dst = be.AppendUint32(dst, uint32(v.Int()-epochDays))
+		dst = be.AppendUint32(dst, uint32(min(max(v.Int(), firstDay), lastDay)-epochDays))
 	case crm.Instant:
-		dst = be.AppendUint64(dst, uint64((v.Int()-epochDays*86_400_000)*1000))
+		ms := min(max(v.Int(), firstDay*dayMillis), (lastDay+2)*dayMillis)
+		dst = be.AppendUint64(dst, uint64((ms-epochDays*dayMillis)*1000))
 	case crm.Link:
 		id := v.Link()
 		dst = append(dst, id[:]...)

@@ -101,7 +101,7 @@ func (w *worker) read(ctx context.Context, fn func(*store.Reader, position) erro
 		if err = cmp.Or(lineageErr, err); err != nil {
 			return err
 		}
-		return fn(rd, position{timelinesOf(lineage), end, w.cfg.edits})
+		return fn(rd, position{timelinesOf(lineage), end, w.cfg.edits, w.cfg.unconfirmed})
 	})
 	if err == nil && !f.Connected {
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "this master has no contact with a leader"}
@@ -146,7 +146,7 @@ func (w *worker) step(ctx context.Context, r *report) (more bool, err error) {
 		return false, err
 	}
 	w.rev, w.buf = s.Rev, b.buf
-	if b.current && len(b.tables) == 0 {
+	if b.current && len(b.tables) == 0 && len(s.Failed) == 0 {
 		r.Tables, r.TablesLeft, r.Warnings = 0, 0, nil
 		reason := cmp.Or(w.cfg.denied, "the service account may export nothing; give its role the read and export permissions")
 		return false, app.Invalid("service_account", "%s", reason)
@@ -158,6 +158,7 @@ func (w *worker) step(ctx context.Context, r *report) (more bool, err error) {
 // write migrates tables if any are outdated, and otherwise fills b and writes its rows.
 func (w *worker) write(ctx context.Context, s *databaseState, b *batch) error {
 	var outdated bool
+	s.retry(s.now, s.Edits != w.cfg.edits)
 	err := w.read(ctx, func(rd *store.Reader, p position) error {
 		v, err := store.NewExportView(rd)
 		if err = cmp.Or(err, s.advance(p, s.idle)); err == nil && w.cfg.denied == "" {
@@ -182,7 +183,7 @@ func (w *worker) write(ctx context.Context, s *databaseState, b *batch) error {
 				return err
 			}
 		}
-		if err := w.db.apply(ctx, c); err != nil {
+		if err := s.apply(ctx, w.db, c); err != nil {
 			return err
 		}
 	}

@@ -154,6 +154,7 @@ func TestMirror_RefusesWhatIsNotItsOwn(t *testing.T) {
 	m.wantRefusal("egress_allow", "postgres://crm@169.254.169.254/postgres")
 	m.cli("export", "mirror", "set", m.pg.URL())
 	m.wantRefusal("refused the sign-in", "postgres://postgres@"+strings.Replace(m.pg.Addr, "127.0.0.1", "localhost", 1))
+	m.wantRefusal("refused the sign-in", "postgres://postgres@"+m.pg.Addr+"?sslmode=disable")
 
 	other := newMirrorTest(m.pg, newCLINode(t))
 	other.wantRefusal("another cluster", m.pg.URL())
@@ -176,6 +177,37 @@ func TestMirror_RefusesWhatIsNotItsOwn(t *testing.T) {
 	m.create("account", api.Fields{"name": "Later"})
 	m.cli("export", "mirror", "set", m.pg.URL())
 	m.wantEqual(m.api, "account")
+}
+
+func TestMirror_IsolatesAFailedTable(t *testing.T) {
+	m := newMirrorTest(startPostgres(t), newCLINode(t))
+	erased := m.create("contact", api.Fields{"first_name": "Zelda", "last_name": "Quixote"})
+	m.create("contact", api.Fields{"last_name": "Twin"})
+	m.cli("export", "mirror", "set", m.pg.URL())
+	m.sync()
+	m.sql(`CREATE VIEW project AS SELECT 1; CREATE UNIQUE INDEX one_each ON contact (last_name)`)
+	m.cli("schema", "entity", "add", "project", "name")
+	m.create("contact", api.Fields{"last_name": "Twin"})
+	m.awaitError("contact: PostgreSQL reported an error")
+	m.cli("privacy", "erase", "contact:"+erased, "--reason", "request", "--confirm", "--yes")
+	m.create("account", api.Fields{"name": "Acme"})
+	m.await("the account", func(api.MirrorStatus) bool { return m.sql(`SELECT 1 FROM account`) != nil })
+	m.want(`SELECT last_name FROM contact`, "Twin")
+	m.sql(`DROP VIEW project; DROP INDEX one_each`)
+	m.wantEqual(m.api)
+}
+
+func TestMirror_FollowsTheImportOfACompleteArchive(t *testing.T) {
+	pg, file := startPostgres(t), filepath.Join(t.TempDir(), "all.zip")
+	source, m := newMirrorTest(pg, newCLINode(t)), newMirrorTest(pg, newCLINode(t))
+	source.cli("schema", "field", "add", "account", "region_code")
+	source.cli("record", "update", "account", source.create("account", api.Fields{"name": "Acme"}), "region_code=N")
+	must(t, os.WriteFile(file, []byte(source.cli("export", "--all")), 0o600))
+	m.cli("export", "mirror", "set", pg.URL())
+	m.sync()
+	m.cli("import", file, "--yes")
+	m.wantEqual(m.api)
+	m.want(`SELECT region_code FROM account`, "N")
 }
 
 func (m *mirrorTest) importAccounts(n int) {
@@ -224,6 +256,9 @@ func TestMirror_RecoversFromLossAndRestores(t *testing.T) {
 	_, err = m.run(t.Context(), "operator snapshot restore", append([]string{backup, "--yes", "--discard-newer-records"}, m.args...)...)
 	must(t, err)
 	must(t, m.Start())
+	m.awaitError("was restored")
+	m.want(`SELECT count(*) FROM account`, "3500")
+	m.cli("job", "queue", "resume")
 	restored := time.Now()
 	m.await("the restore", func(s api.MirrorStatus) bool {
 		m.want(`SELECT count(*) >= 3000 FROM account`, "t")
