@@ -19,6 +19,7 @@ func TestRoleLifecycle(t *testing.T) {
 	}
 	acme := strings.Fields(mustRun(t, d, "record", "create", "account", "name=Acme", "annual_revenue=5000 EUR", "rating=hot"))[1]
 	mustRun(t, d, "role", "set", "interns", "account", "--read", "all", "--edit", "all", "--hide", "annual_revenue", "--read-only", "rating")
+	wantContains(t, tradepost(t, d, "", "role", "set", "interns", "lead", "--hide", "phone").stderr, "would deny everything")
 	mustRun(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis", "--role", "interns")
 	wantContains(t, mustRun(t, d, "role", "list"), "interns", "ana@example.com", "shipping")
 	wantContains(t, mustRun(t, d, "role", "show", "interns"), "account", "annual_revenue", "rating")

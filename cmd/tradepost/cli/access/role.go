@@ -171,6 +171,10 @@ Omitted flags keep their current value. In a new permission they default to none
 			if permission.ID != "" {
 				return cl.Patch(ctx, "permission", permission.ID, permission.ETag, fields, w)
 			}
+			if !slices.ContainsFunc(permissionActions, cmd.Flags().Changed) && args[1] != "*" {
+				return client.EditResult{}, cli.UsageError("role set", "the role has no permission of its own for this entity, "+
+					"and one without access levels would deny everything; pass them too, as in --read all --export all")
+			}
 			for _, action := range permissionActions {
 				if fields[action] == nil {
 					fields[action] = accessLevels[0]
