@@ -46,6 +46,14 @@ func TestErase_LeavesOthersTheirData(t *testing.T) {
 	})
 }
 
+func TestErase_LeavesADealThatHasAnotherContact(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("opportunity/joint name=Roof contact=ann", "opportunity/hers name=Stairlift contact=ann",
+		"contact_role/1 opportunity=joint contact=joann", "contact_role/2 opportunity=hers contact=ann")
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"opportunity/joint.name": "Roof", "opportunity/hers.name": "(erased)"})
+}
+
 func TestErase_FindsFormerIdentifiersInEveryKindOfField(t *testing.T) {
 	tm := newCompany(t)
 	tm.create("contact/ann last_name=Vexholm email=vexholm@acme.example", "contact/twin last_name=Torvik email=torvik@home.example")

@@ -214,6 +214,23 @@ func (s *search) linksToOtherPerson(r Row) bool {
 	return !cmp.Or(contact, lead).ID.IsZero() && !s.person.has(contact) && !s.person.has(lead)
 }
 
+// hasOtherContact reports whether r is an opportunity in which someone else has a contact role.
+func (s *search) hasOtherContact(r Row) (bool, error) {
+	if r.Entity.Name != "opportunity" {
+		return false, nil
+	}
+	e := s.view.Schema().Entity("contact_role")
+	for role, err := range s.view.linking(e, e.Field(e.Parent), r.Record.ID) {
+		if err != nil {
+			return false, err
+		}
+		if !role.Deleted && s.linksToOtherPerson(Row{e, role}) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
 // addDependents adds the records that belong to an item.
 func (s *search) addDependents(parent *Item) error {
 	if parent.isOwn() || parent.isCustomer {
@@ -251,7 +268,11 @@ func (s *search) addLinked(r Row, f *crm.Field, target *Item) error {
 	case !isCustom && f.Name != f.Target: // a reference, such as to a parent case
 	case hasAmounts(r.Entity) || target.Relation == Document:
 		isOwned := account.ID.IsZero() && target.isCustomer && (!isCustom || f.Name == r.Entity.Parent)
-		s.add(r, Document).isCustomer = isOwned || s.person.has(account)
+		isJoint, err := s.hasOtherContact(r)
+		if err != nil {
+			return err
+		}
+		s.add(r, Document).isCustomer = isOwned && !isJoint || s.person.has(account)
 	case s.linksToOtherPerson(r):
 	case isCustom && f.Name != r.Entity.Parent:
 		s.offer(r, Linked, mention.Match{})
