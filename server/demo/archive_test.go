@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 var revealed = client.ArchiveOptions{Reason: "moving"}
@@ -272,13 +273,9 @@ func TestArchive_MovesTerritoryIntoCellInUse(t *testing.T) {
 			c.create("price_book", api.Fields{"name": "Both"})
 		}
 		moves := from.create("account", api.Fields{"name": "Moves", "territory": "tokyo", "parent": stays, "theirs": "x", "price_book": "Both"})
-		// The loading mark keeps the first cluster from sending the campaign, and is not exported.
-		running := &crm.Record{Entity: catalog.Campaign, ID: crm.ImportedID("campaign"), Territory: crm.Shared, Stamp: crm.LoadedStamp(1, "a", 1)}
-		for f, v := range map[crm.FieldID]crm.Value{crm.FieldCreatedAt: crm.InstantMillis(0), crm.FieldCreatedBy: crm.TextValue("a"),
-			crm.FieldArchive: crm.TextValue(crm.LoadingSuffix), 19: crm.ChoiceValue("sending")} {
-			running.SetCell(crm.Cell{Field: f, Value: v, Stamp: running.Stamp})
-		}
-		noError(t, from.loadRecord(from.node(from.cluster.Masters()[0]).Master(), "admin", running))
+		const campaignStatus = 19
+		running := from.addUnsent(catalog.Campaign, campaignStatus, "sending")
+		queued := from.addUnsent(catalog.Activity, catalog.ActivityDelivery, catalog.DeliveryQueued)
 		own, stage := to.create("account", api.Fields{"name": "Own", "ours": 7}), catalog.ProposalStage.String()
 		to.patch("stage", stage, api.Fields{"probability": "42"})
 
@@ -294,7 +291,8 @@ func TestArchive_MovesTerritoryIntoCellInUse(t *testing.T) {
 		to.want("stage", stage, "probability", "42")
 		to.want("account", own, "ours", "7")
 		to.want("account", moves, "theirs", "x")
-		to.want("campaign", running.ID.String(), "status", "paused")
+		to.want("campaign", running, "status", "paused")
+		to.want("activity", queued, "delivery", catalog.DeliveryDraft)
 		if len(to.list("account", "")) != 1+len(from.list("account", `territory == "tokyo"`)) || len(to.list("account", `price_book == "Both"`)) != 1 {
 			t.Error("the accounts or their price book did not arrive")
 		}
@@ -304,6 +302,27 @@ func TestArchive_MovesTerritoryIntoCellInUse(t *testing.T) {
 			t.Errorf("the branch of another territory has %d accounts", n)
 		}
 	})
+}
+
+// addUnsent stores a record that asks to be sent but is marked as loading, and checks that no sender takes it.
+func (c *cell) addUnsent(e crm.EntityID, state crm.FieldID, value string) (id string) {
+	r := &crm.Record{Entity: e, ID: crm.ImportedID(value), Territory: crm.Shared, Stamp: crm.LoadedStamp(1, "a", 1)}
+	for f, v := range map[crm.FieldID]crm.Value{crm.FieldCreatedAt: crm.InstantMillis(0), crm.FieldCreatedBy: crm.TextValue("a"),
+		crm.FieldArchive: crm.TextValue(crm.LoadingSuffix), state: crm.ChoiceValue(value)} {
+		r.SetCell(crm.Cell{Field: f, Value: v, Stamp: r.Stamp})
+	}
+	master := c.node(c.cluster.Masters()[0]).Master()
+	noError(c.t, c.loadRecord(master, "admin", r))
+	<-time.After(20 * time.Second) // of virtual time
+	c.ok(master.Read(c.ctx, app.Local, func(rd *store.Reader) error {
+		for job, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityQueuedJob)) {
+			if noError(c.t, err); strings.Contains(job.Value(crm.JobPayload).Str(), r.ID.String()) {
+				c.t.Errorf("a %s job was queued for an earlier version", job.Value(crm.JobKind))
+			}
+		}
+		return nil
+	}))
+	return r.ID.String()
 }
 
 func (c *cell) node(m *Member) *server.Node {
