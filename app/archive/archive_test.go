@@ -46,6 +46,15 @@ func TestPolicies_DecideEveryEntity(t *testing.T) {
 	}
 }
 
+func TestParseValue_ReadsAnyYear(t *testing.T) {
+	for _, v := range []crm.Value{crm.InstantMillis(253402318799000), crm.DateDays(5_000_000), crm.DateDays(-800_000), crm.DateDays(0)} {
+		raw, _ := v.MarshalJSON()
+		if got, err := parseValue(v.Kind(), raw); !got.Equal(v) {
+			t.Errorf("%s was read as %v, %v", raw, got, err)
+		}
+	}
+}
+
 // Whatever a line is read as must be storable, and must be read again as the same values.
 func FuzzLine(f *testing.F) {
 	const id = `{"id":"01900000-0000-7000-8000-000000000001",`

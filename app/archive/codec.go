@@ -152,10 +152,10 @@ func parseValue(kind crm.Kind, raw json.RawMessage) (crm.Value, error) {
 	}
 	switch kind {
 	case crm.Date:
-		day, err := time.Parse(time.DateOnly, s)
+		day, err := parseTime(time.DateOnly, s)
 		return crm.DateValue(day), err
 	case crm.Instant:
-		at, err := time.Parse(time.RFC3339, s)
+		at, err := parseTime(time.RFC3339, s)
 		return crm.InstantValue(at), err
 	case crm.Choice:
 		return crm.ChoiceValue(s), checkText(s)
@@ -170,6 +170,18 @@ func parseValue(kind crm.Kind, raw json.RawMessage) (crm.Value, error) {
 		return crm.URLValue(s), checkText(s)
 	}
 	return crm.TextValue(s), checkText(s)
+}
+
+// parseTime also accepts a year that does not have four digits, which a conversion to UTC can produce.
+func parseTime(layout, s string) (time.Time, error) {
+	const leapYear = 2000
+	end := strings.IndexByte(s[min(1, len(s)):], '-') + 1
+	year, err := strconv.ParseInt(s[:end], 10, 28)
+	if end == len("2006") || err != nil {
+		return time.Parse(layout, s)
+	}
+	t, err := time.Parse(layout, strconv.Itoa(leapYear)+s[end:])
+	return t.AddDate(int(year)-leapYear, 0, 0), err
 }
 
 var anyText = &crm.Field{Kind: crm.Text, Max: crm.MaxEncodedRecord}

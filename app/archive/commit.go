@@ -16,6 +16,7 @@ type row struct {
 	line     int
 	id       string
 	archived []*crm.Record // its versions in the archive, oldest first
+	cells    int           // of these versions
 
 	stored   *crm.Record   // the record here, which commit updates; nil if there is none
 	versions []*crm.Record // the states that commit has yet to store, in order

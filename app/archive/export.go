@@ -217,6 +217,7 @@ func (w *writer) addContent(ctx context.Context, a *app.App, f file) error {
 		_, err = io.Copy(member, blob.Verified(f.content, content))
 	}
 	w.manifest.Files++
+	w.manifest.FileBytes += f.content.Size
 	return err
 }
 

@@ -32,7 +32,8 @@ const (
 // Limits on what an import reads into memory.
 const (
 	maxDocumentBytes = 8 << 20  // of the manifest, the schema or one line
-	maxVersions      = 1000     // earlier versions of one record; older ones are ignored, as in the app
+	maxVersions      = 1000     // earlier versions of one record, as in the app
+	maxHistoryCells  = 200_000  // values in these versions
 	maxHistoryBytes  = 64 << 20 // of the lines of these versions
 )
 
@@ -45,6 +46,7 @@ type Manifest struct {
 	Territory  string    `json:"territory,omitempty"`
 	Members    []Member  `json:"members"` // without file content, whose checksums are in its records
 	Files      int       `json:"files"`
+	FileBytes  int64     `json:"file_bytes"`
 
 	Revealed       int            `json:"revealed_values,omitempty"`
 	LeftOutRecords []Omission     `json:"left_out_records,omitempty"`
@@ -80,7 +82,7 @@ func (m *Manifest) isSourceOf(r *crm.Record) bool {
 	return strings.HasPrefix(archiveOf(r), m.Source+"-")
 }
 
-// Notes says what the archive lacks, in up to four sentences.
+// Notes says what the archive lacks, in up to five sentences.
 func (m *Manifest) Notes() (notes []string) {
 	values := 0
 	for _, n := range m.LeftOutValues {
@@ -94,6 +96,9 @@ func (m *Manifest) Notes() (notes []string) {
 	add(values, "Encrypted values left out: %d; only an export with --reveal has them, and only if they can be decrypted.")
 	add(len(m.MissingFiles), "Files without content: %d. Head office did not have it; "+manifestFile+" lists them.")
 	add(m.OutsideLinks, "Links to records in other territories: %d; "+outsideLinksFile+" lists them.")
+	if m.FileBytes > 3<<30 || m.Files > 150_000 {
+		notes = append(notes, "An import accepts 4 GiB and about 200,000 files; if this archive has more, export each territory separately.")
+	}
 	var again []string
 	for _, o := range m.LeftOutRecords {
 		if o.Reason == holdsSecrets {

@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -82,31 +83,40 @@ func (r *partReader) nextBatch(ctx context.Context, from int) (rows []*row, err 
 			return nil, err
 		}
 		if row.line > from {
-			rows, cells, size = append(rows, row), cells+len(row.archived)*len(l.Fields), size+r.records.bytes+r.history.bytes-start
+			rows, cells, size = append(rows, row), cells+row.cells, size+r.records.bytes+r.history.bytes-start
 		}
 	}
 	return rows, nil
 }
 
-// readVersions sets row.archived, or row.err if a line is invalid.
+// readVersions sets row.archived, or row.err if the record is invalid.
 func (r *partReader) readVersions(row *row, l *Line) (err error) {
 	var versions []*crm.Record
-	add := func(l *Line) {
-		var v *crm.Record
-		if v, row.err = r.codec.record(r.e, l, r.self); row.err != nil {
-			return
+	start := r.history.bytes
+	add := func(l *Line) error {
+		v, err := r.codec.record(r.e, l, r.self)
+		if err != nil {
+			return err
 		}
 		if n := len(versions); n > 0 {
+			if n > maxVersions || row.cells > maxHistoryCells || r.history.bytes-start > maxHistoryBytes {
+				return errors.New("the history is too large")
+			}
 			v = r.before(versions[n-1], v, l.Unset)
 		}
-		if row.err = r.check(v); row.err == nil {
-			versions, row.err = append(versions, v), r.encrypt(v)
+		if err = r.check(v); err == nil {
+			err = r.encrypt(v)
 		}
+		if err == nil {
+			versions, row.cells = append(versions, v), row.cells+len(v.Cells)
+		}
+		return err
 	}
-	add(l)
-	for start := r.history.bytes; r.earlier != nil && r.earlier.ID == l.ID; {
-		if row.err == nil && len(versions) <= maxVersions && r.history.bytes-start < maxHistoryBytes {
-			add(r.earlier)
+	for row.err = add(l); r.earlier != nil && r.earlier.ID == l.ID; {
+		if row.err == nil && row.notice == nil {
+			if err := add(r.earlier); err != nil {
+				row.notice = app.Invalid("history", "its oldest versions were left out: %v", err)
+			}
 		}
 		if r.earlier, err = r.history.next(); err != nil {
 			return err
@@ -124,7 +134,11 @@ func (r *partReader) readVersions(row *row, l *Line) (err error) {
 func (r *partReader) before(next, changed *crm.Record, unset []string) *crm.Record {
 	v, t := next.Clone(), r.codec.tableOf(r.e, next)
 	v.Stamp, v.Deleted = changed.Stamp, changed.Deleted
-	v.Cells = slices.DeleteFunc(v.Cells, func(c crm.Cell) bool { return slices.Contains(unset, t.byID[c.Field].Name) })
+	isUnset := map[*crm.Field]bool{}
+	for _, name := range unset {
+		isUnset[t.byName[name]] = true
+	}
+	v.Cells = slices.DeleteFunc(v.Cells, func(c crm.Cell) bool { return isUnset[t.byID[c.Field]] })
 	for _, c := range changed.Cells {
 		v.SetCell(c)
 	}

@@ -164,6 +164,7 @@ func (l *loader) describe(change *schemaChange, inUse bool) api.ImportPlan {
 	}
 	for _, w := range [][2]string{
 		{"user", "New users are not invited. Users who already exist keep their ID, roles and sign-in methods."},
+		{"erasure", "The archive's erasures apply to records from its earlier archives, and cannot be undone. Their searches do not continue here."},
 		{"workflow", "New workflows are disabled. Enable them when the other cluster no longer runs them."},
 		{"report_schedule", "Scheduled reports continue at their next date, if this cluster has a mail server."},
 	} {

@@ -70,7 +70,8 @@ var namePattern = regexp.MustCompile(`^[a-z][a-z0-9_]{0,99}$`)
 const maxDefinitions = 10_000
 
 func (c *schemaChange) parse(d Definition, v any) error {
-	if !namePattern.MatchString(d.Name) || len(c.rows) >= maxDefinitions || json.Unmarshal(d.Definition, v) != nil {
+	isLate := d.stamp(c.self).HLC.Time().After(c.ExportedAt.Add(maxClockSkew))
+	if isLate || !namePattern.MatchString(d.Name) || len(c.rows) >= maxDefinitions || json.Unmarshal(d.Definition, v) != nil {
 		return damaged(schemaFile, fmt.Sprintf("the definition of %q is invalid", crm.Clip(d.Name)))
 	}
 	return nil

@@ -8,15 +8,17 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A selection decides which records an archive has. It is valid during one read.
 type selection struct {
 	*codec
-	ctx       context.Context
-	rd        *store.Reader
-	territory crm.TerritoryID // 0: all
+	ctx        context.Context
+	rd         *store.Reader
+	territory  crm.TerritoryID // 0: all
+	suppressed map[string]bool // by address in lower case, whether a record of the territory has it
 }
 
 func newSelection(ctx context.Context, rd *store.Reader, territory string) (*selection, error) {
@@ -24,7 +26,7 @@ func newSelection(ctx context.Context, rd *store.Reader, territory string) (*sel
 	if err != nil {
 		return nil, err
 	}
-	s := &selection{c, ctx, rd, c.territories[crm.FoldCase(territory)]}
+	s := &selection{c, ctx, rd, c.territories[crm.FoldCase(territory)], nil}
 	if territory != "" && s.territory == 0 {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Item: crm.Clip(territory), Message: "no such territory; run `tradepost territory list`"}
 	}
@@ -80,6 +82,9 @@ func (s *selection) includes(e *crm.Entity, r *crm.Record) (bool, error) {
 		return false, nil
 	case s.territory == 0 || r.Territory == s.territory:
 		return true, nil
+	case e.ID == catalog.Suppression:
+		err := s.findSuppressed()
+		return s.suppressed[crm.FoldCase(valueOf(e, r, "email").Str())], err
 	case e.ID == crm.EntityModel: // it was fitted to all territories
 		return false, nil
 	case r.Territory != crm.Shared:
@@ -92,6 +97,36 @@ func (s *selection) includes(e *crm.Entity, r *crm.Record) (bool, error) {
 	}
 	subject, err := s.rd.Record(target.ID, id)
 	return subject != nil && (subject.Territory == s.territory || subject.Territory == crm.Shared), err
+}
+
+// findSuppressed sets s.suppressed, unless it is set.
+func (s *selection) findSuppressed() error {
+	if s.suppressed != nil {
+		return nil
+	}
+	s.suppressed = map[string]bool{}
+	e := s.schema.EntityByID(catalog.Suppression)
+	for r, err := range s.rd.Scan(e) {
+		if err != nil {
+			return err
+		}
+		s.suppressed[crm.FoldCase(valueOf(e, r, "email").Str())] = false
+	}
+	for r, err := range s.rd.Recent(false, nil) {
+		if err != nil {
+			return err
+		}
+		for _, c := range r.Cells {
+			if r.Territory != s.territory || c.Value.Kind() != crm.Email {
+				continue
+			}
+			address := crm.FoldCase(c.Value.Str())
+			if _, ok := s.suppressed[address]; ok {
+				s.suppressed[address] = true
+			}
+		}
+	}
+	return nil
 }
 
 // isAboutData reports whether a review item concerns a record, as opposed to the cluster or its security.

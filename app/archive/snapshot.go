@@ -131,7 +131,7 @@ func (s *snapshot) exportable(t *table, r *crm.Record, leftOut map[string]int) (
 	var newest crm.Stamp
 	for _, c := range r.Cells {
 		f := t.byID[c.Field]
-		if f == nil || r.Entity == crm.EntityWorkflow && f.ID == crm.WorkflowDisabled && cmp.Or(c.Value.Str(), disabledByImport) == disabledByImport {
+		if f == nil || s.omits(r.Entity, c) {
 			continue
 		}
 		if c.Value.Kind() == crm.Encrypted {
@@ -152,6 +152,16 @@ func (s *snapshot) exportable(t *table, r *crm.Record, leftOut map[string]int) (
 		out.Stamp = newest
 	}
 	return &out, nil
+}
+
+func (s *snapshot) omits(e crm.EntityID, c crm.Cell) bool {
+	switch e {
+	case crm.EntityWorkflow:
+		return c.Field == crm.WorkflowDisabled && (c.Value.IsNull() || c.Value.Str() == disabledByImport)
+	case crm.EntityErasure: // it may be about another territory
+		return s.territory != 0 && (c.Field == crm.ErasureReason || c.Field == crm.ErasureFindings)
+	}
+	return false
 }
 
 // decrypt returns "" if the value is not to be revealed, or cannot be.

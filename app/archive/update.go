@@ -33,7 +33,8 @@ var accessFields = []string{"email", "active", "roles", "site", "signin_sites"}
 // An update combines a stored record with the versions of an archive. It does no I/O.
 type update struct {
 	*table
-	stored *crm.Record
+	stored   *crm.Record
+	archived []*crm.Record // oldest first
 	// replaces is set if the archive's values win regardless of their times.
 	replaces bool
 	// continues is set if the stored record came from an earlier archive of the same cluster, or from this one.
@@ -60,8 +61,8 @@ func (u *update) isFixed(id crm.FieldID) bool {
 
 // versions returns the states that lead from the stored record to the last of archived. Earlier ones are replayed only
 // if the record has no changes of its own to be ordered with them.
-func (u *update) versions(archived []*crm.Record) (out []*crm.Record) {
-	last := len(archived) - 1
+func (u *update) versions() (out []*crm.Record) {
+	archived, last := u.archived, len(u.archived)-1
 	hasOwn := slices.ContainsFunc(u.stored.Cells, func(c crm.Cell) bool { return u.byID[c.Field] != nil && u.isOwn(c) })
 	first := last
 	switch {
@@ -126,7 +127,7 @@ func (u *update) keeps(own crm.Cell, archived *crm.Cell) bool {
 		return f.Stricter(own.Value, archived.Value)
 	case !u.isOwn(own):
 		return false
-	case !u.continues || archived.Stamp.HLC <= u.reached():
+	case !u.isConcurrent(&own, archived):
 	case f.Kind == crm.Decimal && (own.Stamp.Derived() || archived.Stamp.Derived()) && !f.Percent:
 		u.computedConflict = f
 	case !own.Value.Equal(archived.Value):
@@ -135,4 +136,14 @@ func (u *update) keeps(own crm.Cell, archived *crm.Cell) bool {
 		}
 	}
 	return own.Stamp.HLC >= archived.Stamp.HLC
+}
+
+// isConcurrent reports whether the archive has a new value that was set without knowing this cluster's own.
+func (u *update) isConcurrent(own, archived *crm.Cell) bool {
+	since := own.Stamp.HLC
+	if u.continues {
+		since = u.reached()
+	}
+	had := func(v *crm.Record) bool { return sameCell(own, v.Cell(own.Field)) }
+	return archived.Stamp.HLC > since && !slices.ContainsFunc(u.archived, had)
 }

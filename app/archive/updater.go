@@ -61,7 +61,8 @@ func (u *updater) decide(r *row) (err error) {
 	} else {
 		u.combine(r)
 	}
-	for _, check := range []func(*row) error{u.checkErased, u.checkPermission, u.followParent, u.checkIssued, u.checkUnique} {
+	checks := []func(*row) error{u.checkErased, u.checkErasure, u.checkPermission, u.followParent, u.checkIssued, u.checkUnique}
+	for _, check := range checks {
 		if r.versions == nil {
 			return nil
 		}
@@ -117,7 +118,7 @@ func (r *row) isNew() bool { return r.stored == nil || r.stored.ImportUndone() |
 // combine decides a row whose record exists.
 func (u *updater) combine(r *row) {
 	stored, last := r.stored, r.last()
-	x := update{table: u.codec.tableOf(u.e, last), stored: stored, continues: u.isSourceOf(stored)}
+	x := update{table: u.codec.tableOf(u.e, last), stored: stored, archived: r.archived, continues: u.isSourceOf(stored)}
 	skipIf := func(isDifferent bool, reason string) {
 		if isDifferent {
 			r.skip(reason)
@@ -126,6 +127,9 @@ func (u *updater) combine(r *row) {
 	switch foreign := isForeign(stored, last); {
 	case stored.Erased():
 		skipIf(!last.Erased(), keptErased)
+		return
+	case last.Erased() && !stored.Deleted: // see checkErasure
+		r.fail(eraseHere(crm.SubjectRef(u.e, stored.ID)))
 		return
 	case u.e.ID == crm.EntityErasure, stored.Merged() && last.Merged():
 		return
@@ -144,7 +148,7 @@ func (u *updater) combine(r *row) {
 		return
 	}
 	x.keepAccess = u.e.ID == catalog.User && !stored.Deleted && (x.replaces || stored.ID == u.caller || u.existing[stored.ID])
-	switch r.versions = x.versions(r.archived); {
+	switch r.versions = x.versions(); {
 	case x.computedConflict != nil:
 		r.fail(changedInBoth(x.computedConflict.Name))
 	case x.conflict != nil:
@@ -170,6 +174,55 @@ func (u *updater) checkErased(r *row) error {
 		}
 	}
 	return nil
+}
+
+func eraseHere(record string) error {
+	return &crm.Error{Code: crm.CodeConflict, Item: record,
+		Message: "the other cluster has erased it, but this one has its own data about it or must retain it; erase it here too"}
+}
+
+// checkErasure refuses an erasure that this cluster must plan itself, under its own retention rules.
+func (u *updater) checkErasure(r *row) error {
+	if u.e.ID != crm.EntityErasure {
+		return nil
+	}
+	set := func(f crm.FieldID) []string { return r.last().Value(f).Set() }
+	for _, ref := range slices.Concat(set(crm.ErasureRecords), set(crm.ErasureNameRetained), set(crm.ErasureAnonymized)) {
+		e, id, err := u.codec.schema.ParseSubject(ref)
+		if err != nil {
+			continue // the decision refuses it
+		}
+		if own, err := u.hasOwnData(e, id); own || err != nil {
+			r.fail(eraseHere(ref))
+			return err
+		}
+	}
+	return nil
+}
+
+// hasOwnData reports whether a record is a financial document, or it or one that links to it is not from the archive's cluster.
+func (u *updater) hasOwnData(e *crm.Entity, id crm.RecordID) (bool, error) {
+	r, err := u.rd.Record(e.ID, id)
+	if r == nil || r.Erased() || r.Merged() {
+		return false, err
+	}
+	financial := []crm.EntityID{catalog.Invoice, catalog.InvoiceLine, catalog.CreditNote, catalog.CreditNoteLine, catalog.Payment}
+	if !u.isSourceOf(r) || slices.Contains(financial, e.ID) {
+		return true, nil
+	}
+	for _, other := range u.codec.schema.Entities {
+		for _, f := range other.Fields {
+			if f.Target != e.Name || other.System {
+				continue
+			}
+			for child, err := range u.rd.Children(crm.Child{Entity: other, Field: f}, id) {
+				if err != nil || !u.isSourceOf(child) && !child.Erased() {
+					return true, err
+				}
+			}
+		}
+	}
+	return false, nil
 }
 
 // checkPermission skips what could lock the caller out, or would extend a role that this cluster keeps.
@@ -296,7 +349,7 @@ func (u *updater) deactivate(r *row, v *crm.Record) {
 		f := u.e.Field(field)
 		at := cmp.Or(v.Cell(f.ID), v.Cell(crm.FieldCreatedAt)).Stamp.HLC
 		v.SetCell(crm.Cell{Field: f.ID, Value: value, Stamp: crm.Stamp{HLC: at, Node: u.self, Actor: u.env.Caller.Actor}})
-		if u.e.ID != crm.EntityWorkflow { // the plan says so
+		if u.e.ID != crm.EntityWorkflow && u.e.ID != crm.EntityErasure { // the plan says so
 			r.notice = &crm.Error{Code: crm.CodeConflict, Item: field,
 				Message: fmt.Sprintf("it was set to %q, so that the record has no effect until you review it", value)}
 		}
@@ -308,7 +361,12 @@ func (u *updater) deactivate(r *row, v *crm.Record) {
 	case v.Cell(crm.FieldCreatedAt) == nil:
 	case id == catalog.Activity && isLoaded("delivery", catalog.DeliveryQueued):
 		set("delivery", crm.ChoiceValue(catalog.DeliveryDraft))
-	case id == catalog.Campaign && isLoaded("status", "scheduled", "sending"):
+	case id == crm.EntityErasure && isLoaded("searching", "true"): // only the other cluster has the identifiers
+		set("searching", crm.BoolValue(false))
+	case id == catalog.Campaign && (isLoaded("status", "sending") || isLoaded("status", "scheduled", "paused") && isLoaded("started_at")):
+		set("finished_at", crm.InstantValue(u.ExportedAt))
+		set("status", crm.ChoiceValue("cancelled")) // without its claims, it could write to an address twice
+	case id == catalog.Campaign && isLoaded("status", "scheduled"):
 		set("status", crm.ChoiceValue("paused"))
 	case id == crm.EntityWorkflow && v.Cell(crm.WorkflowDisabled) == nil:
 		set("disabled", crm.TextValue(disabledByImport))

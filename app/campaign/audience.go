@@ -84,7 +84,7 @@ func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) 
 	if err == nil && person.has("converted_contact") { // the contact has the lead's consents, and any later ones
 		person, err = load(rd, catalog.Contact, person.get("converted_contact").Link())
 	}
-	if !person.exists() {
+	if !person.exists() || person.Loading() {
 		return skipUnavailable, err
 	}
 	optedOut := person.get(optOutField).Bool()

@@ -92,6 +92,11 @@ func (s Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now
 		if !slices.ContainsFunc(hook.Value(crm.WebhookEvents).Set(), func(pattern string) bool { ok, _ := path.Match(pattern, payload.Type); return ok }) {
 			continue
 		}
+		if loaded, err := isLoad(rd, ev); err != nil {
+			return err
+		} else if loaded {
+			continue
+		}
 		body, err := json.Marshal(payload)
 		if err != nil {
 			return err
@@ -107,6 +112,20 @@ func (s Sender) Enqueue(rd *store.Reader, req *crm.Request, id crm.RecordID, now
 		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: hook.Entity, Record: id, Field: crm.WebhookDisabled})
 	}
 	return nil
+}
+
+// isLoad reports whether an event only repeats what happened in the cluster of a complete archive. A receiver must
+// still learn of an erasure.
+func isLoad(rd *store.Reader, ev store.Event) (bool, error) {
+	if !ev.Imported || ev.Kind == store.EventErased {
+		return false, nil
+	}
+	r, err := rd.Record(ev.Record.Entity, ev.Record.ID)
+	if r == nil {
+		return false, err
+	}
+	mark := r.Cell(crm.FieldArchive)
+	return r.Stamp.Loaded() || mark != nil && mark.Stamp.Rev >= ev.Rev, nil
 }
 
 // CheckExists returns a crm.CodeNotFound error unless a webhook has that name.

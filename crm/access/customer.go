@@ -30,7 +30,7 @@ func (s *Scope) loadCustomer() ([]string, error) {
 		return nil, nil
 	}
 	r, err := s.view.Record(e.ID, id)
-	if r == nil || r.Deleted || err != nil {
+	if r == nil || r.Deleted || r.Loading() || err != nil {
 		return nil, err
 	}
 	s.customerIdentity = &customerIdentity{contact: r.ID}

@@ -115,7 +115,7 @@ func (s *Scope) loadActor(e *crm.Entity) ([]string, error) {
 		return crm.Value{}
 	}
 	s.user, s.team, s.site, s.changedRev = user.ID, value("team").Str(), value("site").Str(), user.Stamp.Rev
-	if active := value("active"); !active.IsNull() && !active.Bool() {
+	if active := value("active"); !active.IsNull() && !active.Bool() || user.Loading() {
 		return nil, nil
 	}
 	s.activeUser = true

@@ -43,6 +43,7 @@ func newCell(t *testing.T, o Options) *cell {
 		c.desk.Close()
 		noError(t, errors.Join(cluster.Failure(), cluster.Close()))
 	})
+	<-time.After(5 * time.Second) // of virtual time, in which the leader creates the encryption keys
 	return c.at(cluster.Masters()[0])
 }
 

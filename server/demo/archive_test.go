@@ -215,6 +215,26 @@ func TestArchive_NewerUpdatesAndOlderDoesNot(t *testing.T) {
 	})
 }
 
+func TestArchive_ComesBackWithoutSilentLoss(t *testing.T) {
+	slowInVirtualTime(t, func(t *testing.T) {
+		const optOut = "has_opted_out_of_email"
+		a, b := newCell(t, Options{}), newCell(t, Options{})
+		contact, erased := a.create("contact", api.Fields{"last_name": "One"}), a.create("contact", api.Fields{"last_name": "Quixote"})
+		b.load(a.export(revealed))
+		// In virtual time, equal edits by one actor can also have equal times.
+		a.as("ana@example.com", "admin").patch("contact", contact, api.Fields{optOut: true})
+		b.patch("contact", contact, api.Fields{optOut: true})
+		b.erase(erased)
+		b.patch("contact", contact, api.Fields{optOut: false, "last_name": "Two"})
+		if job := a.finish(a.start(b.export(revealed))); job.Counts.Partial != 1 || !strings.Contains(fmt.Sprint(job.Failures), "erase it here") {
+			t.Errorf("%+v: %+v", job.Counts, job.Failures)
+		}
+		a.want("contact", contact, optOut, "true")
+		a.want("contact", contact, "last_name", "Two")
+		a.want("contact", erased, "last_name", "Quixote")
+	})
+}
+
 func TestArchive_ResumesAndUndoes(t *testing.T) {
 	slowInVirtualTime(t, func(t *testing.T) {
 		from, to := newCell(t, Options{Accounts: 5}), newCell(t, Options{Masters: 3}) // so that commits take time
@@ -279,7 +299,12 @@ func TestArchive_MovesTerritoryIntoCellInUse(t *testing.T) {
 		own, stage := to.create("account", api.Fields{"name": "Own", "ours": 7}), catalog.ProposalStage.String()
 		to.patch("stage", stage, api.Fields{"probability": "42"})
 
+		for address, account := range map[string]string{"stays@example.com": stays, "moves@example.com": moves} {
+			from.create("contact", api.Fields{"last_name": "Suppressed", "email": address, "account": account})
+			from.create("suppression", api.Fields{"email": address})
+		}
 		archive := from.export(client.ArchiveOptions{Territory: "tokyo"})
+		from.wantAbsent(archive, "stays@example.com")
 		from.wantAbsent(archive, "Stays behind")
 		if links := unzip(t, archive)["outside-links.jsonl"]; !strings.Contains(links, stays) {
 			t.Errorf("outside links = %q", links)
@@ -289,9 +314,10 @@ func TestArchive_MovesTerritoryIntoCellInUse(t *testing.T) {
 			t.Errorf("warnings = %s", warnings)
 		}
 		to.want("stage", stage, "probability", "42")
+		to.want("suppression", to.list("suppression", "")[0].ID, "email", "moves@example.com")
 		to.want("account", own, "ours", "7")
 		to.want("account", moves, "theirs", "x")
-		to.want("campaign", running, "status", "paused")
+		to.want("campaign", running, "status", "cancelled")
 		to.want("activity", queued, "delivery", catalog.DeliveryDraft)
 		if len(to.list("account", "")) != 1+len(from.list("account", `territory == "tokyo"`)) || len(to.list("account", `price_book == "Both"`)) != 1 {
 			t.Error("the accounts or their price book did not arrive")

@@ -107,6 +107,8 @@ func TestParsers_Archives(t *testing.T) {
 	must(t, z.Close())
 	runParserCases(t, nil, []parserCase{
 		{"archive expansion", plan(map[string]string{"1.zip": part, "2.zip": part, "3.zip": part}), "unpacks to more than"},
+		{"complete archive values", plan(map[string]string{"records/account.jsonl": "{}",
+			"manifest.json": `{"members":[` + strings.Repeat("{},", 2_000_000) + "{}]}"}), "it is too large"},
 		{"archive path", plan(map[string]string{"../Account.csv": "Id"}), "leads outside"},
 		{"archive directory, 3 at once", copiesAtOnce(3, analyzeImport("a.zip", "", many.String())), "^(.*too many files.*\n){3}$"},
 	})
