@@ -1,6 +1,6 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -161,11 +161,16 @@ async function freeAddresses(...flags: string[]): Promise<string[]> {
 }
 
 // startEmptyInstall runs the commands of `make setup` in an empty directory, and waits for the setup link.
-export async function startEmptyInstall(): Promise<{ node: ClusterNode; link: string; stop: () => Promise<void> }> {
+// config is the node's configuration, as YAML.
+export async function startEmptyInstall(
+  config?: string,
+): Promise<{ node: ClusterNode; link: string; stop: () => Promise<void> }> {
   const cwd = await mkdtemp(join(tmpdir(), "tradepost-web-"));
   const addresses = await freeAddresses("--http", "--sync", "--raft");
   await promisify(execFile)(binary, ["init", "--site", "hq", ...addresses], { cwd });
-  const child = spawn(binary, ["serve", "--log-level", "error"], { cwd, stdio: ["ignore", "pipe", "inherit"] });
+  if (config) await writeFile(join(cwd, "config.yaml"), config);
+  const flags = ["--log-level", "error", ...(config ? ["--config", "config.yaml"] : [])];
+  const child = spawn(binary, ["serve", ...flags], { cwd, stdio: ["ignore", "pipe", "inherit"] });
   const exited = once(child, "exit");
   const stop = async () => {
     child.kill("SIGINT");

@@ -75,6 +75,18 @@ test("a first spreadsheet imports with the default settings", async ({ cluster, 
   expect(await cluster.list("sydney", "contact", 'account.name == "Finch Tearoom"')).toHaveLength(2);
 });
 
+test("the import of a single file ends with a reconciliation", async ({ open }) => {
+  const page = await open("sydney");
+  await page.goto("/app/import?entity=account");
+  const buffer = Buffer.from("Name,Annual revenue,Mascot\nWren Kites,10.25 EUR,Wren\nSwift Sails,20 EUR,\n");
+  await page.locator("input[type=file][accept]").setInputFiles({ name: "kites.csv", mimeType: "text/csv", buffer });
+  await page.getByRole("button", { name: "Validate all rows" }).click();
+  await page.getByRole("button", { name: "Import 2 records" }).click();
+  await page.getByRole("row", { name: "Annual revenue €30.25 €30.25 Equal" }).waitFor();
+  await page.getByRole("region", { name: "Columns not kept" }).getByText("Mascot 1 row").waitFor();
+  expect(await page.getByRole("list", { name: "Rows" }).textContent()).toContain("2Rows read2New records");
+});
+
 test("a row's error is in the user's language, and names the value", async ({ open }) => {
   const page = await open("sydney", { language: "fr" });
   await page.goto("/app/import?entity=contact");
