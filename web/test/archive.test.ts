@@ -82,7 +82,7 @@ test("a dropped folder is planned, imported, reconciled and undone", async ({ br
   expect(await panel(page, "Files to import, in order").textContent()).toMatch(/Account\.csv.*Opportunity\.csv/);
   await panel(page, "Files not imported").getByText("LoginHistory.csv").waitFor();
   await page.getByText("Users (1)").click();
-  await page.getByText("Tom Reed tom@example.com").waitFor();
+  await page.getByText("Tom Reed (tom@example.com)").waitFor();
   const handshake = page.getByRole("combobox", { name: "Handshake" });
   await handshake.click();
   await page.getByRole("option", { name: "Won" }).click();
@@ -100,14 +100,15 @@ test("a dropped folder is planned, imported, reconciled and undone", async ({ br
   expect((await cells(page, "Files", "Attachment.csv")).slice(2)).toEqual(["1", "1", "0", "0", "0", "0"]);
   const sums = await cells(page, "Sums of amounts", "Opportunity.csv");
   expect(sums.slice(1)).toEqual(["Amount", "£1,599.50", "£1,500.50", "Different"]);
-  await panel(page, "Columns not kept").getByText("PhotoUrl 1 row").waitFor();
-  expect(await cluster.list("hq", "opportunity", "is_won")).toMatchObject([
+  await panel(page, "Columns not kept").getByText("PhotoUrl (1 row)").waitFor();
+  expect(await cluster.list("hq", "opportunity", 'result == "won"')).toMatchObject([
     { name: "Lamps", owner: { title: "Tom Reed" } },
   ]);
   const [failed] = await Promise.all([page.waitForEvent("download"), page.getByText("Download error rows").click()]);
   expect(await readFile(await failed.path(), "latin1")).toMatch(/^PK.*Opportunity/s);
 
   await click(page, "Undo import");
+  await page.getByRole("dialog").getByRole("button", { name: "Undo import" }).click();
   await page.getByText("Import undone").waitFor();
   expect(await cluster.list("hq", "account")).toEqual([]);
   await page.getByRole("link", { name: "All imports" }).click();
@@ -131,6 +132,7 @@ test("the plan of 300 files and 400 columns is short, also on a phone", async ({
   await omitted.getByText("Log299.csv").waitFor();
   await page.getByRole("row", { name: "Account.csv" }).getByText("kept").click();
   await page.getByText("Survey_Answer_399__c").waitFor();
+  await checkPage(page, "columns");
 });
 
 test("a manager's plan says in their language what they cannot create", async ({ browser, cluster }) => {

@@ -55,6 +55,7 @@ test("invalid cells can be fixed before an import, and the import can be undone"
   ]);
 
   await page.getByRole("button", { name: "Undo import" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Undo import" }).click();
   await page.getByText("4 new records were deleted").waitFor();
   expect(await importedAccounts()).toEqual([]);
 });
@@ -83,7 +84,7 @@ test("the import of a single file ends with a reconciliation", async ({ open }) 
   await page.getByRole("button", { name: "Validate all rows" }).click();
   await page.getByRole("button", { name: "Import 2 records" }).click();
   await page.getByRole("row", { name: "Annual revenue €30.25 €30.25 Equal" }).waitFor();
-  await page.getByRole("region", { name: "Columns not kept" }).getByText("Mascot 1 row").waitFor();
+  await page.getByRole("region", { name: "Columns not kept" }).getByText("Mascot (1 row)").waitFor();
   expect(await page.getByRole("list", { name: "Rows" }).textContent()).toContain("2Rows read2New records");
 });
 

@@ -2,11 +2,14 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Group, List, Stack, Table, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useNavigate } from "@tanstack/react-router";
+import { useState } from "react";
 import { fetchBlob } from "../../api/download";
 import { deleteJob, failedRowsUrl, type Job, runJobAction, startJob, uploadImportFile } from "../../api/imports";
 import type { Entity } from "../../api/types";
+import { ActionDialog } from "../../ui/form/ActionDialog";
 import { pluralOf } from "../../ui/labels";
 import { Panel } from "../../ui/Panel";
+import { JobStatus } from "./ImportHistory";
 import { OmittedFiles, PlannedSettings, PlanWarnings } from "./PlanDetails";
 import { ShortTable } from "./parts";
 import { AmountSums, DroppedColumns, FileCounts } from "./Reconciliation";
@@ -22,12 +25,13 @@ interface Props {
 // ImportResult shows the reconciliation of an import and offers to undo it.
 export function ImportResult({ job, entity, setup }: Props) {
   const navigate = useNavigate();
-  const undo = useMutation({ mutationFn: () => runJobAction(job.id, "undo") });
+  const [confirmingUndo, setConfirmingUndo] = useState(false);
   const resume = useMutation({ mutationFn: () => runJobAction(job.id, "resume") });
   const remove = useMutation({ mutationFn: () => deleteJob(job.id), onSuccess: () => navigate({ to: "/import" }) });
-  const error = undo.error ?? resume.error ?? remove.error;
+  const error = resume.error ?? remove.error;
   return (
     <Stack maw={1100}>
+      {job.state === "done" && <JobStatus job={job} />}
       {job.state === "stopped" && (
         <Alert color="orange" title={i18n.t("Import stopped")}>
           {importText(job.error?.message ?? i18n.t("Changes made before it stopped are kept."))}
@@ -55,7 +59,7 @@ export function ImportResult({ job, entity, setup }: Props) {
           </Button>
         )}
         {job.state !== "undone" && (
-          <Button variant="default" loading={undo.isPending} onClick={() => undo.mutate()}>
+          <Button variant="default" onClick={() => setConfirmingUndo(true)}>
             {i18n.t("Undo import")}
           </Button>
         )}
@@ -65,6 +69,19 @@ export function ImportResult({ job, entity, setup }: Props) {
           </Button>
         )}
       </Group>
+      {confirmingUndo && (
+        <ActionDialog
+          title={i18n.t("Undo import")}
+          label={i18n.t("Undo import")}
+          color="red"
+          action={() => runJobAction(job.id, "undo")}
+          onClose={() => setConfirmingUndo(false)}
+        >
+          <Text size="sm">
+            {i18n.t("This deletes the records that the import created, and restores the values that it changed.")}
+          </Text>
+        </ActionDialog>
+      )}
       {job.state !== "undone" && (
         <>
           {job.failed_rows && <FailedRows job={job} setup={setup} />}

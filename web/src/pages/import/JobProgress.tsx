@@ -15,6 +15,7 @@ export function JobProgress({ job }: { job: Job }) {
     : totalRows(job.counts);
   const total = undoing ? job.counts.created + job.counts.updated + (job.counts.created_links ?? 0) : rowsRead(job);
   const percent = total > 0 ? Math.min(100, Math.floor((done / total) * 100)) : 0;
+  const currentFile = !undoing && job.reconciliation?.find((step) => totalRows(step.counts) < step.read)?.file;
   const label = undoing ? i18n.t("Undoing import") : job.dry_run ? i18n.t("Validating rows") : i18n.t("Importing rows");
   return (
     <Stack gap="xs" maw={1100}>
@@ -30,6 +31,7 @@ export function JobProgress({ job }: { job: Job }) {
             done: done.toLocaleString(numberLocale()),
             total: total.toLocaleString(numberLocale()),
           })}
+          {job.file?.archive && currentFile && ` · ${currentFile}`}
         </Text>
         <Button variant="default" size="xs" loading={cancel.isPending} onClick={() => cancel.mutate()}>
           {i18n.t("Stop")}

@@ -1,7 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Table, Text } from "@mantine/core";
+import { Alert, Anchor, Stack, Table, Text } from "@mantine/core";
+import { useState } from "react";
 import type { ImportColumn, ImportPlan } from "../../api/imports";
 import type { Api, Kind } from "../../api/types";
+import { FormDialog } from "../../ui/form/FormDialog";
 import { Panel } from "../../ui/Panel";
 import { kindLabel } from "../design/labels";
 import { rowsText, stageResultLabels } from "./labels";
@@ -9,6 +11,8 @@ import { Disclosure, formatCount, groupBy, NameList, ShortTable, useSchemaLabels
 import { importText, rootFieldOf } from "./settings";
 
 type Setting = Api["PlannedSetting"];
+
+const sentence = (message: string) => importText(message).replace(/^./, (letter) => letter.toUpperCase());
 
 // PlanWarnings shows the warnings of a plan, and the settings that the user cannot create.
 export function PlanWarnings({ plan }: { plan: ImportPlan }) {
@@ -30,7 +34,7 @@ export function PlanWarnings({ plan }: { plan: ImportPlan }) {
           {groupBy(refused, (s) => s.refusal ?? "").map(([refusal, settings]) => (
             <div key={refusal}>
               <Alert color="orange" p="xs" mt="xs">
-                {importText(refusal)}
+                {sentence(refusal)}
               </Alert>
               <SettingGroups settings={settings} />
             </div>
@@ -58,7 +62,7 @@ export function PlannedFiles({ plan }: { plan: ImportPlan }) {
           <Table.Tr key={i}>
             <Table.Td>{file.name}</Table.Td>
             <Table.Td>{entityLabel(file.entity)}</Table.Td>
-            <Table.Td w="50%" py={2}>
+            <Table.Td>
               <FileColumns file={file} />
             </Table.Td>
             <Table.Td ta="end">{formatCount(file.rows)}</Table.Td>
@@ -71,25 +75,32 @@ export function PlannedFiles({ plan }: { plan: ImportPlan }) {
 
 const isKept = (column: ImportColumn) => column.paths?.some(Boolean);
 
-function FileColumns({ file: { entity, columns = [] } }: { file: Api["PlannedFile"] }) {
+function FileColumns({ file: { name, entity, columns = [] } }: { file: Api["PlannedFile"] }) {
   const { fieldLabel } = useSchemaLabels();
+  const [open, setOpen] = useState(false);
   if (columns.length === 0) return null;
   const kept = columns.filter(isKept);
   const dropped = columns.filter((column) => !isKept(column));
   const targetOf = (column: ImportColumn) =>
     [...new Set(column.paths?.filter(Boolean).map((path) => fieldLabel(entity, rootFieldOf(path))))].join(", ");
-  const title = i18n.t("{kept} of {total} kept", { kept: kept.length, total: columns.length });
   return (
-    <Disclosure title={title}>
-      {dropped.length > 0 && (
-        <>
-          <b>{i18n.t("Columns not kept")}</b>
-          <NameList items={dropped.map((column) => ({ name: column.header }))} />
-          <b>{i18n.t("Columns kept")}</b>
-        </>
+    <>
+      <Anchor component="button" inherit ta="start" onClick={() => setOpen(true)}>
+        {i18n.t("{kept} of {total} kept", { kept: kept.length, total: columns.length })}
+      </Anchor>
+      {open && (
+        <FormDialog title={name} width={1100} onClose={() => setOpen(false)}>
+          <Stack gap="xs" fz="sm">
+            <Disclosure title={i18n.t("Columns not kept")} count={dropped.length} defaultOpen>
+              <NameList items={dropped.map((column) => ({ name: column.header }))} />
+            </Disclosure>
+            <Disclosure title={i18n.t("Columns kept")} count={kept.length} defaultOpen>
+              <NameList items={kept.map((column) => ({ name: column.header, note: targetOf(column) }))} />
+            </Disclosure>
+          </Stack>
+        </FormDialog>
       )}
-      <NameList items={kept.map((column) => ({ name: column.header, note: targetOf(column) }))} />
-    </Disclosure>
+    </>
   );
 }
 
@@ -139,7 +150,7 @@ export function OmittedFiles({ plan }: { plan: ImportPlan }) {
   return (
     <Panel title={i18n.t("Files not imported")}>
       {groupBy(files, (file) => file.reason ?? "").map(([reason, group]) => (
-        <Disclosure key={reason} title={importText(reason)} count={group.length} defaultOpen={group.length <= 12}>
+        <Disclosure key={reason} title={sentence(reason)} count={group.length} defaultOpen={group.length <= 12}>
           <NameList items={group.map((file) => ({ name: file.name, note: file.rows ? rowsText(file.rows) : "" }))} />
         </Disclosure>
       ))}

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Table, Text } from "@mantine/core";
 import { Children, type ReactNode, useState } from "react";
 import { useSchema } from "../../api/hooks";
+import { fieldsOf } from "../../ui/filter/paths";
 import { numberFormat } from "../../ui/format";
 import classes from "./import.module.css";
 
@@ -24,7 +25,10 @@ export function useSchemaLabels() {
   const find = (name?: string) => entities?.find((e) => e.name === name);
   return {
     entityLabel: (name = "") => find(name)?.plural ?? name,
-    fieldLabel: (entity = "", name = "") => find(entity)?.fields.find((f) => f.name === name)?.label ?? name,
+    fieldLabel: (entityName = "", name = "") => {
+      const entity = find(entityName);
+      return (entity && fieldsOf(entity).find((f) => f.name === name)?.label) ?? name;
+    },
   };
 }
 
@@ -52,7 +56,7 @@ export const NameList = ({ items }: { items: { name: string; note?: string }[] }
       <li key={i}>
         {name}{" "}
         <Text span inherit c="dimmed">
-          {note}
+          {note && `(${note})`}
         </Text>
       </li>
     ))}
@@ -74,7 +78,7 @@ export function ShortTable({ label, headings, numberHeadings = [], children }: S
   const rows = Children.toArray(children);
   return (
     <>
-      <Table.ScrollContainer minWidth={560} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
+      <Table.ScrollContainer minWidth={300} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
         <Table aria-label={label} className={classes.table} tabularNums>
           <Table.Thead>
             <Table.Tr>
