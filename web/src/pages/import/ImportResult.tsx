@@ -92,7 +92,7 @@ export function ImportResult({ job, entity, setup }: Props) {
           {job.plan && <PlanWarnings plan={job.plan} />}
         </>
       )}
-      {job.plan && job.state !== "stopped" && <PlannedSettings plan={job.plan} />}
+      {job.plan && job.state === "done" && <PlannedSettings plan={job.plan} />}
     </Stack>
   );
 }

@@ -110,9 +110,11 @@ export function PlannedSettings({ plan }: { plan: ImportPlan }) {
   if (settings.length === 0) return null;
   return (
     <Panel title={i18n.t("New users and settings")}>
-      <Text size="sm">
-        {i18n.t("New users are not invited. Undoing the import does not remove users or settings.")}
-      </Text>
+      {!plan.archive_id && (
+        <Text size="sm">
+          {i18n.t("New users are not invited. Undoing the import does not remove users or settings.")}
+        </Text>
+      )}
       <SettingGroups settings={settings} />
     </Panel>
   );
