@@ -83,9 +83,11 @@ test("a dropped folder is planned, imported, reconciled and undone", async ({ br
   await panel(page, "Files not imported").getByText("LoginHistory.csv").waitFor();
   await page.getByText("Users (1)").click();
   await page.getByText("Tom Reed (tom@example.com)").waitFor();
+  await page.getByRole("combobox", { name: "Site visit" }).click();
+  await page.getByRole("option", { name: "Still open" }).click();
   const handshake = page.getByRole("combobox", { name: "Handshake" });
   await handshake.click();
-  await page.getByRole("option", { name: "Won" }).click();
+  await page.getByRole("listbox", { name: "Handshake" }).getByText("Won").click();
   await page.reload();
   expect(await handshake.inputValue()).toBe("Won");
   await checkPage(page, "plan");

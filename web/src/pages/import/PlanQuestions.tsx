@@ -30,6 +30,13 @@ function wordingOf(kind: string): { text: string; choices?: Record<string, strin
       return { text: i18n.t("What are the email addresses of these users?") };
     case "entity":
       return { text: i18n.t("What do these files contain?"), choices: { none: i18n.t("Do not import") } };
+    case "system":
+      return { text: i18n.t("System that exported the files") };
+    case "private":
+      return {
+        text: i18n.t("Private records"),
+        choices: { skip: i18n.t("Do not import"), import: i18n.t("Import, visible to other users") },
+      };
     case "settings":
       return {
         text: i18n.t("Settings that differ from the archive"),

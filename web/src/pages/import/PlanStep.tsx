@@ -3,6 +3,7 @@ import { Alert, Button, Group, Skeleton, Stack, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
+import { Problem } from "../../api/client";
 import { type ImportPlan, type Job, startJob, useImportPlan } from "../../api/imports";
 import { browserTimeZone } from "../../api/timeZone";
 import { useDraft } from "../../ui/draft";
@@ -31,6 +32,8 @@ export function PlanStep({ job }: { job: Job }) {
   const unanswered = plan?.questions?.filter((q) => !q.answer).length ?? 0;
   const canStart = !isUpdating && planning.isSuccess && unanswered === 0 && plan?.files.some((f) => f.entity);
   const error = planning.error ?? start.error;
+  // One answer can make another obsolete, whose question is then no longer on the page.
+  const refusedId = error instanceof Problem && error.item in answers && error.item;
   let status = i18n.t("The import sends no email and starts no workflows.");
   if (unanswered > 0) status = i18n.t("Questions without an answer: {n}", { n: unanswered });
   if (isUpdating) status = i18n.t("Analyzing the files…");
@@ -57,11 +60,21 @@ export function PlanStep({ job }: { job: Job }) {
         </>
       )}
       <Stack gap="xs" className={classes.startBar}>
-        {error && <Alert color="red">{importText(error.message)}</Alert>}
+        {error && (
+          <Alert color="red">
+            {refusedId && `${refusedId.replace(/^\w+:/, "")}: `}
+            {importText(error.message)}
+          </Alert>
+        )}
         <Group gap="xs">
           <Button disabled={!canStart} loading={start.isPending} onClick={() => start.mutate()}>
             {i18n.t("Start import")}
           </Button>
+          {refusedId && (
+            <Button variant="default" onClick={() => draft.drop(refusedId)}>
+              {i18n.t("Remove this answer")}
+            </Button>
+          )}
           {Object.keys(answers).length > 0 && (
             <Button variant="default" onClick={() => draft.drop()}>
               {i18n.t("Reset answers")}
