@@ -96,6 +96,9 @@ func (m *Manifest) Notes() (notes []string) {
 	add(values, "Encrypted values left out: %d; only an export with --reveal has them, and only if they can be decrypted.")
 	add(len(m.MissingFiles), "Files without content: %d. Head office did not have it; "+manifestFile+" lists them.")
 	add(m.OutsideLinks, "Links to records in other territories: %d; "+outsideLinksFile+" lists them.")
+	if m.Territory != "" {
+		notes = append(notes, sharedNote)
+	}
 	if m.FileBytes > 3<<30 || m.Files > 150_000 {
 		notes = append(notes, "An import accepts 4 GiB and about 200,000 files; if this archive has more, export each territory separately.")
 	}
@@ -110,6 +113,8 @@ func (m *Manifest) Notes() (notes []string) {
 	}
 	return notes
 }
+
+const sharedNote = "The archive also has what all territories share: users, products, price books, saved reports, templates and letterheads with bank details."
 
 // A part is the live or the deleted records of one entity.
 type part struct {

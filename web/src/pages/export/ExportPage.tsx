@@ -50,6 +50,13 @@ function ExportForm() {
           allowDeselect={false}
           onChange={(code) => setTerritory(code ?? "")}
         />
+        {territory && (
+          <Alert color="yellow">
+            {i18n.t(
+              "The archive also has what all territories share: users, products, price books, saved reports, templates and letterheads with bank details.",
+            )}
+          </Alert>
+        )}
         <Checkbox
           label={i18n.t("Include encrypted fields")}
           description={i18n.t("Anyone who has the file can read their values.")}
