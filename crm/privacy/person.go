@@ -184,7 +184,9 @@ func comparePeople(v Records, a, b Row) (same, similar bool, err error) {
 	sameName := name != "" && name == dedupe.NameOf(b.Entity, b.Record)
 	sameEmail := email != "" && email == dedupe.NormalizeEmail(b.text("email"))
 	if a.Entity != b.Entity {
-		return sameName && sameEmail && dedupe.EmailContainsName(email, name), sameName || sameEmail, nil
+		// A migrated lead can have a copy of the name of its contact.
+		isLinked := a.link(v, "primary_contact") == b.Record.Ref() || b.link(v, "primary_contact") == a.Record.Ref()
+		return sameName && (isLinked || sameEmail && dedupe.EmailContainsName(email, name)), sameName || sameEmail, nil
 	}
 	similarity := dedupe.Compare(a.Entity, a.Record, b.Record)
 	if e := v.Schema().Entity("dismissed_duplicate"); similarity.Certain && e != nil {
