@@ -9,13 +9,23 @@ const (
 	IntentImportUndo   = "import.undo"
 )
 
-const intentMigrationSuffix = ".migration" + IntentImportSuffix
+const (
+	intentMigrationSuffix = ".migration" + IntentImportSuffix
+	intentVersionedSuffix = ".versioned" + intentMigrationSuffix
+)
 
 // MigrationIntent returns the intent of a migration: an import that copies records of the entity from another system.
 // Its edits start no workflow and notify no one.
 func MigrationIntent(entity string) string { return entity + intentMigrationSuffix }
 
-// IsMigrationIntent reports whether the intent is a result of [MigrationIntent].
+// VersionedIntent returns the intent for a file that has modification times, but is not a known export. It is a
+// migration, except that it starts workflows and places records like any other import.
+func VersionedIntent(entity string) string { return entity + intentVersionedSuffix }
+
+// IsVersionedIntent reports whether the intent is a result of [VersionedIntent].
+func IsVersionedIntent(intent string) bool { return strings.HasSuffix(intent, intentVersionedSuffix) }
+
+// IsMigrationIntent reports whether the intent is a result of [MigrationIntent] or [VersionedIntent].
 func IsMigrationIntent(intent string) bool { return strings.HasSuffix(intent, intentMigrationSuffix) }
 
 // IsImportIntent reports whether the intent is reserved for imports and their undo.

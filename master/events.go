@@ -31,7 +31,7 @@ func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) 
 			ev.Fields = nil // only ciphertexts and the stamp change
 		}
 		ev.Rev, ev.Index, ev.At, ev.Actor = env.Rev, uint32(i), env.HLC, m.Actor
-		ev.Imported, ev.Depth = crm.IsImportIntent(m.Intent), depth
+		ev.Imported, ev.Versioned, ev.Depth = crm.IsImportIntent(m.Intent), crm.IsVersionedIntent(m.Intent), depth
 		if err := v.AppendEvent(&ev); err != nil {
 			return err
 		}

@@ -58,6 +58,8 @@ type Event struct {
 	Fields   []crm.FieldID // for EventUpdated: the fields whose value changed, ascending
 	Imported bool          // an import or its undo made the change
 	Depth    uint8         // the crm.JobDepth of the workflow run that made the change, at most 7; otherwise 0
+
+	Versioned bool // the import has a crm.VersionedIntent; Depth is then 0
 }
 
 // Ownership is the part of a record that determines who may read it.
@@ -148,6 +150,8 @@ const eventHeaderSize = 1 + 8 + recordKeySize + 1
 const (
 	eventImported     = 0x40
 	eventHasOwnership = 0x80 // From and To follow the actor
+
+	eventVersioned = eventImported | 7<<3 // an import has no depth, so these bits are free
 )
 
 func appendEvent(dst []byte, ev *Event) []byte {
@@ -156,6 +160,9 @@ func appendEvent(dst []byte, ev *Event) []byte {
 	dst = append(append(dst, byte(len(ev.Actor))), ev.Actor...)
 	if ev.Imported {
 		dst[start] |= eventImported
+	}
+	if ev.Versioned {
+		dst[start] |= eventVersioned
 	}
 	if ev.From != ev.To {
 		dst[start] |= eventHasOwnership
@@ -173,6 +180,9 @@ func decodeEvent(key, body []byte) (Event, error) {
 	}
 	ev := Event{EventPosition: eventPositionAt(key), Kind: EventKind(body[0] & 7), At: crm.HLC(binary.BigEndian.Uint64(body[1:])),
 		Record: crm.RecordRef(recordKeyAt(body[:eventHeaderSize-1])), Imported: body[0]&eventImported != 0, Depth: body[0] >> 3 & 7}
+	if body[0]&eventVersioned == eventVersioned {
+		ev.Versioned, ev.Depth = true, 0
+	}
 	if ev.Kind < EventCreated || ev.Kind > EventErased {
 		return Event{}, errors.New("unknown kind of event")
 	}

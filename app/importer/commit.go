@@ -228,8 +228,10 @@ func (r *runner) send(ctx context.Context, steps []*step) error {
 // request returns the request that creates the link targets and then applies the steps.
 func (r *runner) request(targets []*newTarget, steps []*step) crm.Request {
 	req := crm.Request{Actor: r.Actor, Intent: r.mapping.entity.Name + crm.IntentImportSuffix, Ops: make([]crm.Op, 0, len(targets)+len(steps))}
-	if r.migrates {
+	if r.mapping.preset != nil {
 		req.Intent = crm.MigrationIntent(r.mapping.entity.Name)
+	} else if r.migrates {
+		req.Intent = crm.VersionedIntent(r.mapping.entity.Name)
 	}
 	for _, nt := range targets {
 		req.Ops = append(req.Ops, nt.step.op())

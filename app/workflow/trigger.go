@@ -216,7 +216,7 @@ func (p *program) exempts(rd *store.Reader, actor string, now time.Time) bool {
 // r may be nil.
 func isMigration(r *crm.Record, ev store.Event) bool {
 	marks := func(f crm.FieldID) bool { return r.Cell(f) != nil && r.Cell(f).Stamp.Rev >= ev.Rev }
-	return ev.Imported && r != nil && (marks(crm.FieldSourceTime) || marks(crm.FieldArchive) || r.Stamp.Loaded())
+	return ev.Imported && !ev.Versioned && r != nil && (marks(crm.FieldSourceTime) || marks(crm.FieldArchive) || r.Stamp.Loaded())
 }
 
 func (t *trigger) startRun(ev store.Event) error {
