@@ -73,11 +73,13 @@ const (
 	FormActorPrefix  = "form:"
 )
 
-// defaultTerritory returns the home territory of the author's site. A master receives calls and form submissions on
-// behalf of all sites, so these go to the home territory of the site that handles them, if it has one.
+// defaultTerritory returns the home territory of the author's site. A master receives calls, form submissions and
+// migrations on behalf of all sites, so these go to the home territory of the site that handles them, if it has one.
 func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
-	// The actor identifies such an edit, because any caller can choose an intent.
-	if !d.env.AtMaster || !strings.HasPrefix(d.m.Actor, phoneActorPrefix) && !strings.HasPrefix(d.m.Actor, FormActorPrefix) {
+	// The actor identifies a call or submission, because any caller can choose their intents.
+	isInbound := strings.HasPrefix(d.m.Actor, phoneActorPrefix) || strings.HasPrefix(d.m.Actor, FormActorPrefix)
+	isMigration := crm.IsMigrationIntent(d.m.Intent) && !crm.IsVersionedIntent(d.m.Intent)
+	if !d.env.AtMaster || !isInbound && !isMigration {
 		return d.env.Home, nil
 	}
 	name, err := d.handlingSite(r)
