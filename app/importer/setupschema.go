@@ -36,6 +36,8 @@ type columnProfile struct {
 	maxBytes     int
 	scale        int
 	formats      formatEvidence
+	repeats      bool // one of the first values occurs twice
+	isCode       bool // the label names an identifier
 }
 
 // narrowKinds are the inferred kinds that do not hold every text. A whole number is a decimal, as the next export may show.
@@ -44,11 +46,14 @@ var narrowKinds = []crm.Kind{crm.Bool, crm.Decimal, crm.Date, crm.Instant, crm.E
 // textLabel matches the labels of columns that hold free text, even if their values are digits or repeat.
 var textLabel = regexp.MustCompile(`(?i)(name|suffix|street|\bcity|postal ?code|zip|phone( number| - \w+)?|fax)$`)
 
+// codeLabel matches the labels of identifiers, which are text even if they have only digits so far.
+var codeLabel = regexp.MustCompile(`(?i)(nr|number|nummer|[ck]ode|\b(no|num|id))\.?$`)
+
 func newColumnProfile(label string) *columnProfile {
 	if textLabel.MatchString(label) {
 		return &columnProfile{kinds: []crm.Kind{crm.Bool}}
 	}
-	return &columnProfile{formats: newFormatEvidence(),
+	return &columnProfile{formats: newFormatEvidence(), isCode: codeLabel.MatchString(label),
 		kinds: append(slices.Clone(narrowKinds), crm.Choice)}
 }
 
@@ -59,6 +64,7 @@ func (p *columnProfile) observe(s string, typed bool, now time.Time) {
 	p.filled, p.maxBytes = p.filled+1, max(p.maxBytes, len(s))
 	if len(p.values) <= maxChoiceValues {
 		if slices.Contains(p.values, s) {
+			p.repeats = true
 			return
 		}
 		p.values = append(p.values, retain(crm.Truncate(s, maxLabelBytes+utf8.UTFMax)))
@@ -100,6 +106,7 @@ func (p *columnProfile) field() *crm.Field {
 		switch {
 		case k == crm.Bool && 2*p.filled < p.rows && slices.ContainsFunc(p.values, isDigits): // a rarely used number
 		case k == crm.Choice && (len(p.values) > maxChoiceValues || p.filled < 3*len(p.values)):
+		case k == crm.Decimal && p.hasIdentifiers():
 		case k == crm.Decimal:
 			return &crm.Field{Kind: k, Scale: uint8(min(p.scale, crm.MaxScale))}
 		default:
@@ -110,6 +117,16 @@ func (p *columnProfile) field() *crm.Field {
 		return &crm.Field{Kind: crm.Text, Max: crm.MaxLongText}
 	}
 	return &crm.Field{Kind: crm.Text}
+}
+
+// hasIdentifiers reports whether a column of numbers is named like an identifier, or has distinct, long values of equal
+// length that are not all round.
+func (p *columnProfile) hasIdentifiers() bool {
+	const minValues, minDigits = 3, 5
+	differs := func(s string) bool { return len(s) != p.maxBytes || !isDigits(s) }
+	isUnrounded := func(s string) bool { return !strings.HasSuffix(s, "0") }
+	return p.isCode || !p.repeats && p.filled >= minValues && p.maxBytes >= minDigits &&
+		!slices.ContainsFunc(p.values, differs) && slices.ContainsFunc(p.values, isUnrounded)
 }
 
 func isCustom(e *crm.Entity, f *crm.Field) bool {
