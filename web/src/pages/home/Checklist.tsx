@@ -32,7 +32,7 @@ const steps = (): Step[] => [
     to: "/admin/users?invite=yes",
     icon: "people",
     title: i18n.t("Invite your colleagues"),
-    isDone: () => hasRecords("user", "", 2),
+    isDone: () => hasRecords("user", "roles != null", 2), // an imported user has no role
   },
   {
     to: "/admin/pipelines",
