@@ -1,11 +1,9 @@
 package server
 
 import (
-	"archive/zip"
 	"fmt"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -102,10 +100,11 @@ func TestImport_NeverReplacesANewerVersion(t *testing.T) {
 		id := before.ID.String()
 		master.mustPatch(t, "contact", id, api.Fields{"title": "Edited", "has_opted_out_of_email": true})
 		branch.wantImport(t, contacts, header+row("Dahl", "Newer", 1997), api.JobCounts{Skipped: 1}, edited)
-		branch.wantImport(t, contacts, header+row("Moe", "Newer", 1998), api.JobCounts{Updated: 1}, edited)
+		branch.wantImport(t, contacts, header+row("Moe", "Newer", time.Now().Year()+1), api.JobCounts{Updated: 1}, edited)
 		want("Moe", "Edited")
-		latest := header + row("Moe", "Latest", time.Now().Year()+1)
-		master.wantImport(t, contacts, latest, api.JobCounts{Updated: 1}, edited)
+		latest := header + row("Moe", "Latest", time.Now().Year()+2)
+		master.wantImport(t, contacts, latest, api.JobCounts{Updated: 1}, edited,
+			"1 an edit in Tradepost was replaced by a later one in the other system")
 		master.wantColumn(t, "contact", "has_opted_out_of_email", "title", "Latest")
 		master.mustPatch(t, "contact", id, api.Fields{"title": "Edited again"})
 		master.wantImport(t, contacts, latest, api.JobCounts{Skipped: 1}, edited)
@@ -216,7 +215,7 @@ func TestImport_Reconciliation(t *testing.T) {
 	})
 }
 
-// The same task is imported twice. Only the copy without a modification time may have effects.
+// A task from another system's export has no effects. A modification time alone does not stop workflows.
 func TestImport_MigrationStartsNothing(t *testing.T) {
 	w := newWebhookTest(t)
 	user, sales := w.userAtSite(t, "sales", "hq")
@@ -229,7 +228,9 @@ func TestImport_MigrationStartsNothing(t *testing.T) {
 	}
 	past := time.Now().AddDate(0, 0, -3).Format(time.DateOnly)
 	rows := fmt.Sprintf("external_id,subject,kind,owner,due_date,remind_at,at,Modified On\nKEY,KEY,task,%s,%s,%[2]s 09:00,%[2]s,%[2]s\n", user, past)
-	w.wantImport(t, api.ImportSpec{Entity: "activity"}, strings.ReplaceAll(rows, "KEY", "Migrated"), api.JobCounts{Created: 1})
+	w.wantImport(t, api.ImportSpec{Entity: "activity"}, strings.ReplaceAll(rows, "KEY", "Timed"), api.JobCounts{Created: 1})
+	export := fmt.Sprintf("Id,Subject,IsClosed,ActivityDate,SystemModstamp\nMigrated,Migrated,0,%s,%[1]s\n", past)
+	w.wantImport(t, api.ImportSpec{Entity: "activity", Set: []string{"owner=" + user}}, export, api.JobCounts{Created: 1})
 	notifications := func() int {
 		var out api.Items[api.Notification]
 		must(t, sales.Do(t.Context(), "GET", "/api/v1/notifications", nil, &out))
@@ -246,6 +247,7 @@ func TestImport_MigrationStartsNothing(t *testing.T) {
 	w.advance(25 * time.Hour)
 	awaitRuns(t, w.api, "activity", w.importedRecord(t, "activity", "Plain").ID.String(), "created waiting wait", "daily waiting wait", "due waiting wait")
 	awaitRuns(t, w.api, "activity", w.importedRecord(t, "activity", "Migrated").ID.String())
+	awaitRuns(t, w.api, "activity", w.importedRecord(t, "activity", "Timed").ID.String(), "created waiting wait", "due waiting wait")
 }
 
 func TestImport_MigrationNeedsApprovalWithoutFullAccess(t *testing.T) {
@@ -254,31 +256,22 @@ func TestImport_MigrationNeedsApprovalWithoutFullAccess(t *testing.T) {
 	w.applyWorkflow(t, `{name: ask, entity: lead, trigger: {type: created, imports: true},
 		steps: [{type: wait, duration: 1d}, {type: approval, to: ["role:manager"], subject: Accept}]}`)
 	for _, actor := range []string{"test", "max@example.com"} {
-		job := importAs(t, w.jobs, actor, api.ImportSpec{Entity: "lead"}, "external_id,last_name,updated_at\n"+actor+",Lund,1990-01-01\n")
+		job := importAs(t, w.jobs, actor, api.ImportSpec{Entity: "lead"}, "Id,LastName,SystemModstamp\n"+actor[:3]+",Lund,1990-01-01\n")
 		wantJob(t, w.jobs, job, api.JobDone, api.JobCounts{Created: 1})
 	}
-	awaitRuns(t, w.api, "lead", w.importedRecord(t, "lead", "max@example.com").ID.String(), "ask waiting wait")
-	awaitRuns(t, w.api, "lead", w.importedRecord(t, "lead", "test").ID.String())
+	awaitRuns(t, w.api, "lead", w.importedRecord(t, "lead", "max").ID.String(), "ask waiting wait")
+	awaitRuns(t, w.api, "lead", w.importedRecord(t, "lead", "tes").ID.String())
 }
 
 func TestImport_NewerArchiveReplacesLines(t *testing.T) {
 	w := newWebhookTest(t)
 	load := func(year, deals, lines string) api.Job {
 		t.Helper()
-		file := func(header, rows string) *fstest.MapFile {
-			return &fstest.MapFile{Data: []byte(header + ",SystemModstamp\n" + strings.ReplaceAll(rows, ";", ","+year+"-01-01 10:00:00\n"))}
+		file := func(header, rows string) string {
+			return header + ",SystemModstamp\n" + strings.ReplaceAll(rows, ";", ","+year+"-01-01 10:00:00\n")
 		}
-		var content strings.Builder
-		z := zip.NewWriter(&content)
-		must(t, z.AddFS(fstest.MapFS{"Opportunity.csv": file("Id,Name,Amount,StageName", deals),
-			"OpportunityLineItem.csv": file("Id,OpportunityId,Quantity,UnitPrice,Description", lines)}))
-		must(t, z.Close())
-		caller := app.Caller{Actor: "test"}
-		job, err := w.jobs.Upload(t.Context(), "export.zip", caller, strings.NewReader(content.String()))
-		must(t, err)
-		_, err = w.jobs.Start(t.Context(), job.ID, caller, api.ImportSpec{Currency: "EUR"}, false)
-		must(t, err)
-		return awaitJob(t, w.jobs, job.ID)
+		return w.importArchive(t, "Opportunity.csv", file("Id,Name,Amount,StageName", deals),
+			"OpportunityLineItem.csv", file("Id,OpportunityId,Quantity,UnitPrice,Description", lines))
 	}
 	older := func() api.Job {
 		return load("1990", "006A,A,300,Prospecting;006B,B,100,Prospecting;", "00k1,006A,1,100,a;00k2,006A,1,200,b;00k4,006B,1,100,d;")

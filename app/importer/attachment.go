@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -36,6 +37,7 @@ type attachment struct {
 	owner     crm.RecordID // zero for the importing user
 	createdAt time.Time    // zero if unknown
 	skip      string       // if not "", why the row is skipped
+	noteTitle string       // if not "", the content is the HTML of a note
 }
 
 // An attachmentParser returns the attachment in a row. cell returns "" for a column that the file lacks. Columns that it
@@ -140,6 +142,7 @@ type attachmentRow struct {
 	id      crm.RecordID
 	content member               // zero if the archive lacks it
 	values  map[string]crm.Value // of the record to create, by field name; nil if there is none
+	entity  *crm.Entity          // of that record: file, or activity for a note
 	created bool
 	err     error // why the row failed
 }
@@ -199,13 +202,9 @@ func (r *attachmentRow) fail(code crm.Code, format string, args ...any) {
 
 // flush imports a batch. logged has the records that an interrupted run logged but did not count.
 func (l *attachmentList) flush(ctx context.Context, run Run, batch []*attachmentRow, logged map[crm.RecordID]bool) error {
-	var e *crm.Entity
 	var missing []*attachmentRow
 	var edits []Edit
-	_, err := run.Node.Read(ctx, app.Local, func(rd *store.Reader) (err error) {
-		if e, err = app.EntityOf(rd.Schema(), fileEntity); err != nil {
-			return err
-		}
+	_, err := run.Node.Read(ctx, app.Local, func(rd *store.Reader) error {
 		for _, r := range batch {
 			if err := r.plan(rd); err != nil {
 				return err
@@ -214,7 +213,7 @@ func (l *attachmentList) flush(ctx context.Context, run Run, batch []*attachment
 				missing = append(missing, r)
 			}
 			if r.values != nil && !logged[r.id] {
-				edits = append(edits, Edit{Entity: catalog.File, Record: r.id})
+				edits = append(edits, Edit{Entity: r.entity.ID, Record: r.id})
 			}
 			delete(logged, r.id)
 		}
@@ -224,7 +223,7 @@ func (l *attachmentList) flush(ctx context.Context, run Run, batch []*attachment
 		err = run.Log(edits)
 	}
 	if err == nil {
-		err = l.create(ctx, run, e, missing)
+		err = l.create(ctx, run, missing)
 	}
 	if err != nil {
 		return err
@@ -242,12 +241,15 @@ func (r *attachmentRow) plan(rd *store.Reader) error {
 		return nil
 	}
 	existing, err := rd.Record(catalog.File, r.id)
+	if err == nil && r.noteTitle != "" && (existing == nil || existing.ImportUndone()) {
+		existing, err = rd.Record(catalog.Activity, r.id)
+	}
 	if err != nil {
 		return err
 	}
 	if existing != nil && !existing.ImportUndone() {
 		if existing.Deleted || existing.Erased() {
-			r.err = deletedError(rd.Schema().EntityByID(catalog.File), existing)
+			r.skip = deletedSkipReason
 		}
 		return nil
 	}
@@ -260,21 +262,53 @@ func (r *attachmentRow) plan(rd *store.Reader) error {
 		return nil
 	}
 	parent, e := parents[0], rd.Schema().EntityByID(parents[0].Entity)
+	if parent.Deleted || parent.Erased() {
+		r.skip = deletedSkipReason
+		return nil
+	}
 	mayEdit, err := rd.May(access.Edit, parent)
-	switch {
+	switch activities := rd.Schema().EntityByID(catalog.Activity); {
+	case err != nil:
 	case len(parents) > 1:
 		r.fail(crm.CodeInvalid, "records of several entities have the external_id %q; attach the file manually", r.parent)
-	case parent.Erased():
-		r.err = deletedError(e, parent)
 	case !mayEdit:
 		r.fail(crm.CodeForbidden, "you need permission to edit the record to attach a file; contact the record's owner")
+	case r.fitsNote(activities, e):
+		r.entity, r.values = activities, map[string]crm.Value{e.Name: crm.LinkValue(parent.ID),
+			"kind": crm.ChoiceValue("note"), "subject": crm.TextValue(r.noteTitle)}
 	default:
+		r.entity, err = app.EntityOf(rd.Schema(), fileEntity)
 		r.name = cmp.Or(r.name, path.Base(r.member))
 		r.values = map[string]crm.Value{"entity": crm.TextValue(e.Name), "record": crm.TextValue(parent.ID.String()), "name": crm.TextValue(r.name)}
 	}
 	return err
 }
 
+// fitsNote reports whether the row is a note that an activity can hold and link to its parent. Any other stays a file.
+func (r *attachmentRow) fitsNote(activities, parent *crm.Entity) bool {
+	if r.noteTitle == "" || activities == nil || r.content.UncompressedSize64 > crm.MaxLongText/2 {
+		return false
+	}
+	link := activities.Field(parent.Name)
+	return link != nil && link.Target == parent.Name && activities.Field("body") != nil
+}
+
+// readNote sets the text and time of a note.
+func (r *attachmentRow) readNote(now time.Time) error {
+	f, err := r.content.open()
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	html, err := io.ReadAll(io.LimitReader(f, crm.MaxLongText))
+	if text := strings.TrimSpace(mailhtml.ToText(string(html))); text != "" {
+		r.values["body"] = crm.TextValue(text)
+	}
+	r.values["at"] = crm.InstantMillis(cmp.Or(r.createdAt, now).UnixMilli())
+	return err
+}
+
+// findParents also returns deleted and erased records.
 func (r *attachmentRow) findParents(rd *store.Reader) (parents []*crm.Record, err error) {
 	for _, name := range r.entities {
 		e := rd.Schema().Entity(name)
@@ -282,6 +316,9 @@ func (r *attachmentRow) findParents(rd *store.Reader) (parents []*crm.Record, er
 			continue
 		}
 		rec, err := rd.RecordByKey(e, e.Field("external_id"), crm.TextValue(r.parent))
+		if rec == nil && err == nil {
+			rec, err = new(draft).recordByID(rd, e, crm.KeyedID(e, e.Field("external_id"), crm.TextValue(r.parent)))
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -293,13 +330,13 @@ func (r *attachmentRow) findParents(rd *store.Reader) (parents []*crm.Record, er
 }
 
 // create stores the content of the rows, and then creates their records.
-func (l *attachmentList) create(ctx context.Context, run Run, e *crm.Entity, rows []*attachmentRow) error {
+func (l *attachmentList) create(ctx context.Context, run Run, rows []*attachmentRow) error {
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(maxInFlight)
 	for _, r := range rows {
 		defer l.env.App.Env().Blobs.Hold(r.id)()
 		g.Go(func() error {
-			return concurrency.CatchPanic(run.Logger, func() error { return r.store(groupCtx, l.env) })
+			return concurrency.CatchPanic(run.Logger, func() error { return l.store(groupCtx, r) })
 		})
 	}
 	err := g.Wait()
@@ -309,7 +346,7 @@ func (l *attachmentList) create(ctx context.Context, run Run, e *crm.Entity, row
 	return Bisect(rows, func(rows []*attachmentRow) error {
 		req := crm.Request{Actor: run.Actor, Intent: app.IntentImportContent}
 		for _, r := range rows {
-			req.Ops = append(req.Ops, r.op(e))
+			req.Ops = append(req.Ops, r.op())
 		}
 		return commitAndAwait(ctx, run.Node, req)
 	}, func(r *attachmentRow, err error) error {
@@ -321,18 +358,28 @@ func (l *attachmentList) create(ctx context.Context, run Run, e *crm.Entity, row
 	})
 }
 
-func (r *attachmentRow) store(ctx context.Context, env Env) error {
-	id, head, err := env.storeContent(ctx, r.id, File{Open: r.content.open})
+func (l *attachmentList) store(ctx context.Context, r *attachmentRow) (err error) {
+	if r.entity.ID == catalog.Activity {
+		err = r.readNote(l.file.UploadedAt)
+	} else {
+		err = r.storeFile(ctx, l.env)
+	}
 	if crm.CodeOf(err) == crm.CodeInvalid { // a damaged member
 		r.err = err
 		return nil
 	}
+	return err
+}
+
+func (r *attachmentRow) storeFile(ctx context.Context, env Env) error {
+	id, head, err := env.storeContent(ctx, r.id, File{Open: r.content.open})
 	r.values["size"], r.values["sha256"] = crm.IntegerValue(id.Size), crm.TextValue(id.Hash())
 	r.values["type"] = crm.TextValue(env.MediaType(r.name, head))
 	return err
 }
 
-func (r *attachmentRow) op(e *crm.Entity) crm.Op {
+func (r *attachmentRow) op() crm.Op {
+	e := r.entity
 	op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: r.id}
 	if !r.owner.IsZero() {
 		r.values["owner"] = crm.LinkValue(r.owner)

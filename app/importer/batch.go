@@ -180,6 +180,9 @@ func (r *runner) addResult(it *item, recordsMayBeMissing bool) {
 	if it.keptReason != "" && it.viable() && r.Retry == nil {
 		r.results.Problems = append(r.results.Problems, Problem{Line: t.Line, Subject: it.keptReason})
 	}
+	if it.err == nil && r.Retry == nil {
+		r.results.Differences = append(r.results.Differences, it.differences...)
+	}
 	if r.DryRun {
 		r.summer.addPlanned(r.results.sums, it)
 	}

@@ -315,10 +315,11 @@ func rowID(fileHash string, line int) crm.RecordID {
 type existingRecord struct {
 	*crm.Record
 	version crm.Version
+	history []*crm.Record // see loadHistory
 }
 
 func newExistingRecord(rd *store.Reader, r *crm.Record) *existingRecord {
-	return &existingRecord{r, rd.Version(r)}
+	return &existingRecord{Record: r, version: rd.Version(r)}
 }
 
 // value returns the record's value of a field.

@@ -19,7 +19,9 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 		switch {
 		case rec == nil:
 		case r.migrates && (rec.Erased() || rec.Deleted && !rec.Merged()):
-			it.skipReason = deletedSkipReason
+			if it.skipReason = deletedSkipReason; !rec.Erased() {
+				r.addDifference(it, rec, "", deletedSkipReason)
+			}
 		case rec.Deleted, rec.Erased():
 			it.err = r.mapping.rowError(it.draft.row, -1, deletedError(r.mapping.entity, rec))
 		default:
@@ -27,6 +29,9 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 				continue
 			}
 			it.existing = newExistingRecord(rd, rec)
+			if err := r.loadHistory(rd, it); err != nil {
+				return err
+			}
 			if err := keepAutomaticValues(rd, r.mapping.entity, it.draft, rec); err != nil {
 				return err
 			}

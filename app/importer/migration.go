@@ -86,6 +86,7 @@ func planVendorExport(ctx context.Context, a *Archive, env Env) (*Import, *setup
 		m.stages.plan(rd, m.planDraft, m.preset)
 		if !env.Resumed {
 			m.checkAnswers()
+			m.fail(cmp.Or(m.warnOfTerritories(rd), m.warnOfRates(rd), m.warnOfAbsentRecords(rd)))
 		}
 		return cmp.Or(m.err, m.env.Spec.Validate())
 	})

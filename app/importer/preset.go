@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // A translator computes the values of a row of another system's export. It is not modified once the mapping is complete.
@@ -35,6 +36,8 @@ type ruleValue struct {
 const (
 	sameStageSkipReason  = "the stage did not change"
 	unbalancedSkipReason = "the lines do not add up to the amount of their opportunity"
+	baseRateSkipReason   = "the base currency needs no rate"
+	noBaseSkipReason     = "the archive does not name the base currency"
 )
 
 // detectPreset returns the translator for a single file, or nil. It leaves out the columns that the user has mapped.
@@ -258,6 +261,12 @@ func (m *mapping) translateRow(row *fileRow) {
 	case m.entity.Name == "stage_change":
 		if from := tr.value(row, "from_stage").text; from != "" && from == tr.value(row, "to_stage").text {
 			row.skipReason = sameStageSkipReason
+		}
+	case m.entity.Name == money.RateEntity && tr.planned:
+		if base := tr.value(row, "base").text; base == "" {
+			row.skipReason = noBaseSkipReason
+		} else if base == tr.value(row, "currency").text {
+			row.skipReason = baseRateSkipReason
 		}
 	case tr.unbalanced != nil && tr.unbalanced(tr.value(row, "opportunity").text):
 		row.skipReason = unbalancedSkipReason

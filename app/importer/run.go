@@ -87,6 +87,9 @@ type Results struct {
 	Problems  []Problem   // in the order of import
 	Tentative []Tentative // the results that the masters have yet to confirm
 
+	// Differences names what a migration left as it was, and with the code conflict, the edits that it replaced.
+	Differences []api.SkippedRecord
+
 	sums amountSums // only of a dry run, or from AddAmounts; see SumFunc
 }
 
@@ -198,6 +201,8 @@ type item struct {
 	superseded        bool            // see rowStats.repeats
 	level             int             // see batch.levels
 	possibleDuplicate bool            // the new record may duplicate one with another key
+
+	differences []api.SkippedRecord // see Results.Differences
 }
 
 // A chunk is a group of rows that were read, and the read error that followed them, if any.

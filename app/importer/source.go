@@ -48,10 +48,11 @@ type source struct {
 	order     int         // of the table in the preset
 	secondary bool        // the table is in the Also of another
 
-	rows   int
-	filled []int // by column, the rows with a value
-	uses   []*ruleUse
-	custom map[int]*columnProfile // by column
+	rows    int
+	idBytes int   // the length of one of its IDs
+	filled  []int // by column, the rows with a value
+	uses    []*ruleUse
+	custom  map[int]*columnProfile // by column
 }
 
 func (s *source) listsFiles() bool {

@@ -16,15 +16,17 @@ const (
 	maxLooseFiles   = 100     // that a plan lists
 
 	noRecordSkipReason = "the file does not belong to an imported record"
+	sharingSkipReason  = "the row only shares a file with a user or library"
 )
 
 // A sourceFile is an attachment as the other system lists it.
-type sourceFile struct{ key, name, owner, createdAt string }
+type sourceFile struct{ key, name, owner, createdAt, noteTitle string }
 
 func sourceFileOf(get func(string) string) sourceFile {
 	name := get("name")
 	name = name[strings.LastIndexAny(name, `/\`)+1:]
-	return sourceFile{retain(get("external_id")), retain(name), retain(get("owner")), retain(get("created_at"))}
+	return sourceFile{retain(get("external_id")), retain(name), retain(get("owner")), retain(get("created_at")),
+		retain(get("note_title"))}
 }
 
 // A fileIndex joins the rows that describe attachments with each other and with the members of the archive.
@@ -96,7 +98,7 @@ func (m *migration) fileStep(s *source) PlannedStep {
 			f = cmp.Or(m.files.versions[get("document")], sourceFile{key: get("document")})
 		}
 		a := attachment{key: f.key, member: cmp.Or(m.files.members[f.key], f.key), name: f.name, parent: get("record"),
-			entities: entities, owner: owners[f.owner], skip: s.SkipReason(row)}
+			entities: entities, owner: owners[f.owner], skip: s.SkipReason(row), noteTitle: f.noteTitle}
 		if record, hasLinks := m.files.records[get("document")]; hasLinks && s.Table.Entity == preset.FileVersion {
 			a.parent = record
 		}
@@ -106,7 +108,9 @@ func (m *migration) fileStep(s *source) PlannedStep {
 		if at, err := times.parseTime(&crm.Field{Kind: crm.Instant}, f.createdAt); err == nil {
 			a.createdAt = at.Time()
 		}
-		if a.parent == "" {
+		if a.parent == "" && s.Table.Entity == preset.FileLink {
+			a.skip = cmp.Or(a.skip, sharingSkipReason)
+		} else if a.parent == "" {
 			a.skip = cmp.Or(a.skip, noRecordSkipReason)
 		}
 		return a

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 // Limits on what a survey remembers.
@@ -30,19 +31,23 @@ type survey struct {
 	formats    formatEvidence
 	currencies map[string]int // rows by currency
 	lookups    map[string]string
-	ids        map[uint64]*source           // by the hash of an ID, if the system's IDs are unique
+	ids        map[uint64]*source           // by idKey
 	profiles   map[[2]string]*columnProfile // by entity and column name
 	users      *userPlan
 	stages     *stagePlan
 	balances   *balances
 	files      *fileIndex
 	hasPrivate bool
+
+	amountCurrencies map[string]bool // of the rows that have an amount
+	rateCurrencies   map[string]bool // those that the archive has an exchange rate for
 }
 
 func newSurvey() survey {
 	return survey{formats: newFormatEvidence(), currencies: map[string]int{}, lookups: map[string]string{},
 		ids: map[uint64]*source{}, profiles: map[[2]string]*columnProfile{}, users: newUserPlan(), stages: newStagePlan(),
-		balances: &balances{byDeal: map[uint64]balance{}}, files: newFileIndex()}
+		balances: &balances{byDeal: map[uint64]balance{}}, files: newFileIndex(),
+		amountCurrencies: map[string]bool{}, rateCurrencies: map[string]bool{}}
 }
 
 var idSeed = maphash.MakeSeed()
@@ -95,7 +100,7 @@ func (m *migration) prepare(s *source) {
 	for _, r := range s.Rules {
 		u := &ruleUse{Rule: r, field: s.entity.Field(firstField(r.Path))}
 		switch d, isDefined := preset.Definitions()[r.Field]; {
-		case s.listsFiles() && slices.Contains([]string{"external_id", "name", "record", "document", "owner"}, r.Field):
+		case s.listsFiles() && slices.Contains([]string{"external_id", "name", "record", "document", "owner", "note_title"}, r.Field):
 			u.field = &crm.Field{Name: r.Field, Kind: crm.Text}
 		case !s.hasRecords():
 			if u.field != nil && u.field.ID < crm.FirstField && !s.listsFiles() { // a setting does not keep its dates
@@ -174,7 +179,7 @@ func (m *migration) observe(s *source, row fileRow, cell preset.Row) error {
 	case "stage":
 		return m.stages.addListed(get)
 	case preset.Lookup:
-		if len(m.lookups) < maxLookupValues {
+		if get("external_id") != "" && len(m.lookups) < maxLookupValues {
 			m.lookups[retain(get("external_id"))] = retain(get("value"))
 		}
 		return nil
@@ -199,7 +204,9 @@ func (m *migration) observe(s *source, row fileRow, cell preset.Row) error {
 
 func (m *migration) observeValues(s *source, row fileRow, cell preset.Row) {
 	now, currency := m.archive.upload.UploadedAt, currencyCode(s.Get(cell, "currency"))
-	if isCurrencyCode(currency) && len(m.currencies) < maxCurrencies {
+	if s.entity.Name == money.RateEntity {
+		addCurrency(m.rateCurrencies, currency)
+	} else if isCurrencyCode(currency) && len(m.currencies) < maxCurrencies {
 		m.currencies[strings.Clone(currency)]++
 	}
 	for _, u := range s.uses {
@@ -220,6 +227,9 @@ func (m *migration) observeValues(s *source, row fileRow, cell preset.Row) {
 			m.formats.observeTime(text, u.field.Kind, now)
 		case crm.Integer, crm.Decimal:
 			m.formats.observeNumber(text, column >= 0 && row.isTyped(column))
+			if u.field.Money {
+				addCurrency(m.amountCurrencies, currency)
+			}
 			if u.field.Money && currency == "" && !m.formats.lacksCurrency {
 				n, ok := scanNumber(text)
 				m.formats.lacksCurrency = ok && !isCurrencyCode(currencyCode(cmp.Or(n.after, n.before)))
@@ -250,14 +260,24 @@ func mayBeOption(s string) bool {
 	return len(s) <= maxLabelBytes && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == ';' || r == '|' })
 }
 
+// idKey returns the hash of an ID, which includes the entity unless the system's IDs are unique.
+func (m *migration) idKey(e *crm.Entity, id string) uint64 {
+	if m.preset.IDs == "" {
+		return hashID(id) ^ hashID(e.Name)
+	}
+	return hashID(id)
+}
+
 // indexID notes which file has an ID. It refuses one that two kinds of file have for one entity, because the second row
 // would overwrite the record of the first.
 func (m *migration) indexID(s *source, id string) error {
-	if m.preset.IDs == "" || id == "" || len(m.ids) == maxIndexedIDs || !s.hasRecords() {
+	if id == "" || len(m.ids) == maxIndexedIDs || !s.hasRecords() {
 		return nil
 	}
-	other := m.ids[hashID(id)]
-	if m.ids[hashID(id)] = s; other != nil && m.preset.ByFileName && other.Table != s.Table && other.entity == s.entity {
+	key := m.idKey(s.entity, id)
+	other := m.ids[key]
+	s.idBytes = len(id)
+	if m.ids[key] = s; other != nil && m.preset.IDs != "" && m.preset.ByFileName && other.Table != s.Table && other.entity == s.entity {
 		const format = "%s and %s both have the ID %q; correct one of the rows"
 		return usageError(m.archive.Name(), format, other.file.Name, s.file.Name, crm.Clip(id))
 	}

@@ -14,7 +14,13 @@ const (
 	editedSkipReason     = "changed later in Tradepost"
 	deletedSkipReason    = "deleted in Tradepost"
 	supersededSkipReason = "a later row has the same key"
+
+	bothEditedSkipReason  = "changed in both systems, and later in Tradepost"
+	unknownBaseSkipReason = "changed in Tradepost, and perhaps also in the other system"
 )
+
+// replacedReason is reported for an edit that a migration replaces.
+const replacedReason = "an edit in Tradepost was replaced by a later one in the other system"
 
 // sourceTimeHeaders are the usual names of a column with the modification time, as normalizeName returns them.
 var sourceTimeHeaders = []string{"updatedat", "systemmodstamp", "lastmodifieddate", "lastmodified", "modifiedon",
@@ -70,7 +76,7 @@ func (d *draft) reasonToKeep(rec *existingRecord, f *crm.Field, c change) string
 		keep = !d.sourceTime.IsNull() && edit.HLC.Millis() > at
 	case rec.CleanedRev(f.ID) != 0: // the row would bring back an erased person
 		keep = true
-	case edit.Derived() || rec.IsMigrated(edit) && !d.merged || isDefault(rec, f, cell):
+	case edit.Derived() || rec.IsMigrated(edit) && !d.merged || isDefault(rec.Record, f, cell):
 	case f.Stricter(c.oldValue, c.newValue): // the source does not know of an opt-out that was made here
 		keep = true
 	case d.sourceTime.IsNull():
@@ -79,6 +85,13 @@ func (d *draft) reasonToKeep(rec *existingRecord, f *crm.Field, c change) string
 		// If the source's clock or time zone is ahead, an edit after the import is still newer than the same version.
 		isAhead := d.sourceTime.Equal(rec.SourceTime()) && at > source.Stamp.HLC.Millis()
 		keep = edit.HLC.Millis() > at || isAhead
+		if isEdited(rec.Record, f) && d.sourceTime.Int() != rec.SourceTime().Int() {
+			if reason := d.compareWithBase(rec, f); reason != "" || !keep {
+				return reason
+			}
+			return bothEditedSkipReason
+		}
+		keep = keep || isEdited(rec.Record, f) // the source has changed nothing
 	}
 	if keep {
 		return editedSkipReason
@@ -104,14 +117,14 @@ func causeOf(rec *crm.Record, cell *crm.Cell) crm.Stamp {
 }
 
 // isDefault reports whether the cell still has the default with which the record was created.
-func isDefault(rec *existingRecord, f *crm.Field, cell *crm.Cell) bool {
+func isDefault(rec *crm.Record, f *crm.Field, cell *crm.Cell) bool {
 	created := rec.Cell(crm.FieldCreatedAt)
 	v, err := f.ParseText(f.Default)
 	return f.Default != "" && err == nil && v.Equal(cell.Value) && created != nil && created.Stamp == cell.Stamp
 }
 
 // keepNewer returns the changes without those that would replace something newer. It removes those from the draft, and
-// sets it.keptReason.
+// sets it.keptReason and it.differences.
 func (r *runner) keepNewer(it *item, changes []change) []change {
 	d, rec := it.draft, it.existing
 	superseded := r.isSuperseded(it)
@@ -122,6 +135,15 @@ func (r *runner) keepNewer(it *item, changes []change) []change {
 		f, reason := r.mapping.entity.FieldByID(c.field), supersededSkipReason
 		if !superseded {
 			reason = d.reasonToKeep(rec, f, c)
+		}
+		switch {
+		case superseded:
+		case reason == olderSkipReason:
+			r.addDifference(it, rec.Record, "", reason)
+		case reason != "":
+			r.addDifference(it, rec.Record, f.Name, reason)
+		case !d.namesByID(rec) && isEdited(rec.Record, f):
+			r.addDifference(it, rec.Record, f.Name, replacedReason)
 		}
 		if reason != "" {
 			it.keptReason = reason

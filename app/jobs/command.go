@@ -132,7 +132,13 @@ func (cmd command) apply(entry *jobEntry) error {
 		if entry.State != api.JobStopped && entry.State != api.JobPending && entry.State != api.JobDone || entry.DryRun {
 			return stateError(entry, "only a finished or stopped import that was not a dry run can be undone; this job is %s", entry.State)
 		}
-		entry.Undo, entry.Counts.Pending = cmp.Or(entry.Undo, &api.ImportUndoResult{}), 0
+		if entry.Undo == nil {
+			if entry.Skipped != nil && entry.replicated() {
+				entry.startGeneration() // earlier segments have titles that a purge would no longer find
+			}
+			entry.Undo, entry.Skipped = &api.ImportUndoResult{}, nil
+		}
+		entry.Counts.Pending = 0
 		entry.enqueue(cmd.Actor)
 	case verbCancel:
 		switch {

@@ -18,9 +18,10 @@ func toJobError(err error) *api.JobError {
 
 // Limits on the failed rows, skipped records and reasons that a job reports.
 const (
-	maxFailures = 10
-	maxSkipped  = 100
-	maxReasons  = 50 // further reasons are counted as "other"
+	maxFailures    = 10
+	maxSkipped     = 100
+	maxDifferences = 1000
+	maxReasons     = 50 // further reasons are counted as "other"
 )
 
 // countRows adds the results of a batch of rows to the job's counts, reasons and failures.
@@ -37,7 +38,29 @@ func countRows(entry *jobEntry, results importer.Results) {
 			j.Failures = append(j.Failures, api.RowProblem{File: file, Line: p.Line, Code: p.Code, Error: p.Message})
 		}
 	}
+	addDifferences(j, results.Differences)
 	slices.SortStableFunc(j.Reasons, func(a, b api.JobReason) int { return b.Rows - a.Rows })
+}
+
+// addDifferences lists the differences of a batch. Kept values get maxSkipped entries for each entity and half of the list,
+// so that they leave room for replaced edits, which are also counted.
+func addDifferences(j *api.Job, list []api.SkippedRecord) {
+	kept := map[string]int{}
+	for _, s := range j.Skipped {
+		if s.Code == "" {
+			kept[s.Entity]++
+		}
+	}
+	for _, s := range list {
+		if s.Code != "" {
+			countReason(j, s.Code, s.Reason)
+		} else if kept[s.Entity]++; kept[s.Entity] > maxSkipped || len(j.Skipped) >= maxDifferences/2 {
+			continue
+		}
+		if len(j.Skipped) < maxDifferences && !slices.Contains(j.Skipped, s) { // a file can have several steps
+			j.Skipped = append(j.Skipped, s)
+		}
+	}
 }
 
 // addCounts adds to the counts of an import and of its current step.

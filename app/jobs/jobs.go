@@ -279,7 +279,7 @@ func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportS
 			return stateError(entry, "the import was already started; use `tradepost job resume` to continue a stopped job")
 		}
 		entry.checkpoint, entry.Counts, entry.Reasons, entry.Failures, entry.HasFailedRows, entry.Error = checkpoint{}, api.JobCounts{}, nil, nil, false, nil
-		entry.Actor, entry.Spec, entry.DryRun = c.Actor, spec, dryRun
+		entry.Actor, entry.Spec, entry.DryRun, entry.Skipped = c.Actor, spec, dryRun, nil
 		entry.setPlan(plan)
 		if slices.ContainsFunc(j.entries, func(other *jobEntry) bool { return other.State.Active() }) {
 			entry.plan = nil // a plan can be large, so a job in the queue analyzes its file again when it runs

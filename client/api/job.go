@@ -49,7 +49,7 @@ type Job struct {
 	Error          *JobError         `json:"error,omitempty"`    // why the job stopped, or is waiting for a retry
 	RetryAt        time.Time         `json:"retry_at,omitzero"`  // when the job runs again after a temporary error
 	Undo           *ImportUndoResult `json:"undo,omitempty"`
-	Skipped        []SkippedRecord   `json:"skipped,omitempty"` // the first 100 records or values that an undo or a mass update left unchanged
+	Skipped        []SkippedRecord   `json:"skipped,omitempty"` // the first records or values that the job left unchanged
 }
 
 // Duration returns how long the job has run.
@@ -93,7 +93,8 @@ func (e *JobError) Err() error {
 	return &crm.Error{Code: e.Code, Op: "job", Item: e.Item, Message: e.Message}
 }
 
-// A SkippedRecord is a record, or one of its fields, that a job left unchanged.
+// A SkippedRecord is a record, or one of its fields, that a job left unchanged. An import also lists the edits that it
+// replaced, with the code conflict.
 type SkippedRecord struct {
 	ID     string   `json:"id"`
 	Entity string   `json:"entity"`

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -107,4 +108,24 @@ func TestImportPreset_PrivateRecordsAndWiderFields(t *testing.T) {
 	mustRun(t, d, "import", export("7"), "--answer", "private=import")
 	wantExportedRows(t, d, "activity", "subject", `kind == "note"`, "X\nY\nZ")
 	wantExportedRows(t, d, "opportunity", "seats_decimal", `name != ""`, "7\n0")
+}
+
+func TestImportPreset_RatesAndAbsentRecords(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "schema", "field", "edit", "exchange_rate", "base", "--default", "NOK")
+	load := func(deals string) string {
+		out := tradepost(t, d, "", "import", tempFolder(t,
+			"CurrencyType.csv", "Id,IsoCode,ConversionRate,IsCorporate\n01LA,EUR,0.08,0\n01LB,NOK,1,1\n",
+			"DatedConversionRate.csv", "Id,IsoCode,ConversionRate,StartDate\n04wA,EUR,0.09,2024-01-01 00:00:00\n04wB,NOK,1,0001-01-01\n",
+			"Opportunity.csv", "Id,Name,Amount,CurrencyIsoCode,SystemModstamp\n006A,A,5,EUR,\n"+deals))
+		wantExportedRows(t, d, "exchange_rate", "currency,valid_from,rate", `base == "NOK"`, "EUR,1970-01-01,0.08\nEUR,2024-01-01,0.09")
+		if strings.Contains(out.stdout+out.stderr, "from EUR") || strings.Contains(out.stderr, "rows failed") {
+			t.Errorf("got %+v", out)
+		}
+		return out.stdout + out.stderr
+	}
+	first := load("006B,B,7,SEK,\n")
+	wantContains(t, first, "no exchange rate from SEK to NOK")
+	wantContains(t, first, "no amount is in the company's currency")
+	wantContains(t, load(""), "1 opportunity records of an earlier import are not in this export, and are not deleted (006B)")
 }

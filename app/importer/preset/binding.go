@@ -39,7 +39,7 @@ func (r *Rule) IsKey() bool { return strings.HasSuffix(r.Path, "external_id") }
 
 // LookupColumn returns the column whose IDs the rule first looks up, or -1.
 func (r *Rule) LookupColumn() int {
-	if len(r.sources) == 0 || r.sources[0].Convert != Lookup {
+	if len(r.sources) == 0 || r.sources[0].Convert != Lookup || r.sources[0].columns == nil {
 		return -1
 	}
 	return r.sources[0].columns[0]

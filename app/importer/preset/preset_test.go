@@ -36,7 +36,7 @@ func TestPresets_NameExistingFields(t *testing.T) {
 					continue
 				}
 				for _, s := range f.Sources {
-					if _, err := field.ParseText(s.Value); err != nil {
+					if _, err := field.ParseText(s.Value); err != nil && s.Convert != Lookup {
 						t.Errorf("%s: %s: %v", p.Name, table.Entity, err)
 					}
 				}

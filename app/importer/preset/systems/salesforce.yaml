@@ -50,6 +50,26 @@ tables:
     files: RecordType
     fields: {value: Name}
 
+  - entity: exchange_rate
+    files: CurrencyType
+    fields:
+      <<: &rate
+        currency: IsoCode
+        rate: ConversionRate
+        base: {value: corporate, convert: lookup, if: {IsoCode: "*"}}
+      valid_from: {value: "1970-01-01"} # it applies wherever no dated rate does
+    ignore: "*"
+    also:
+      - entity: lookup
+        fields: {external_id: {value: corporate, if: {IsCorporate: <yes>}}, value: IsoCode}
+
+  - entity: exchange_rate
+    files: DatedConversionRate
+    fields:
+      <<: *rate
+      valid_from: [{value: "1970-01-02", if: {StartDate: 0* | 17* | 18* | 190* | 1970-01-01*}}, StartDate]
+    ignore: "*"
+
   - entity: stage
     files: OpportunityStage
     skip: [{IsActive: <no>}]
@@ -349,6 +369,7 @@ tables:
     skip: [{IsLatest: <no>}]
     fields:
       name: [PathOnClient, Title]
+      note_title: [{from: Title, if: {FileType: SNOTE}}, {from: Title, if: {PathOnClient: "*.snote"}}]
       document.external_id: ContentDocumentId
       record.external_id: {from: FirstPublishLocationId, unless: {FirstPublishLocationId: &libraries 005* | 00D* | 058*}}
 

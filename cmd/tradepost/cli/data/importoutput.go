@@ -27,6 +27,7 @@ type ImportOutput struct {
 	Failures   []api.RowProblem `json:"failures"` // the first failed rows
 
 	Reconciliation []api.Reconciliation `json:"reconciliation"`
+	Differences    []api.SkippedRecord  `json:"differences,omitempty"` // see api.Job.Skipped
 
 	Preview []api.PreviewRow `json:"preview,omitempty"` // of a dry run: the first rows
 }
@@ -47,7 +48,7 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "import", Message: fmt.Sprintf(format, counts.Rows(), totalRows(job), job.ID)}
 	}
 	output := ImportOutput{SchemaVersion: cli.SchemaVersion, Job: job.ID, DryRun: job.DryRun, JobCounts: counts, Seconds: job.Duration().Seconds(), Reasons: append([]api.JobReason{}, job.Reasons...), Failures: append([]api.RowProblem{}, job.Failures...)}
-	output.Reconciliation = job.Reconciliation
+	output.Reconciliation, output.Differences = job.Reconciliation, job.Skipped
 	if job.HasFailedRows && !job.DryRun {
 		output.FailedFile = failedRowsPath(name, job)
 		if err := downloadFailedRows(ctx, c, cl, job.ID, output.FailedFile); err != nil {
@@ -115,6 +116,7 @@ func (output ImportOutput) write(w io.Writer) {
 	writePreview(w, output.Preview)
 	writeReasons(w, output.Reasons)
 	writeFailures(w, output.Failures)
+	writeDifferences(w, output.Differences)
 }
 
 // previewSpec returns the job's spec with the formats of the whole file, which the first rows may not show.

@@ -161,6 +161,7 @@ func (output jobOutput) write(w io.Writer) {
 	writeReasons(w, output.Reasons)
 	writeFailures(w, output.Failures)
 	if output.Undo == nil {
+		writeDifferences(w, output.Skipped)
 		return
 	}
 	fmt.Fprintf(w, "\nreverted: %d deleted, %d restored, %d skipped\n", output.Undo.Deleted, output.Undo.Restored, output.Undo.Skipped)

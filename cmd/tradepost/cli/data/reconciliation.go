@@ -59,6 +59,24 @@ func writeSums(w io.Writer, list []api.Reconciliation, dryRun bool) {
 	g.Render(w)
 }
 
+// writeDifferences names the values that a migration kept, and the edits that it replaced.
+func writeDifferences(w io.Writer, list []api.SkippedRecord) {
+	if len(list) == 0 {
+		return
+	}
+	g := cli.NewGrid("entity", "id", "title", "field", "result", "reason")
+	g.NoTruncate = true
+	for _, s := range list {
+		result := "kept"
+		if s.Code != "" {
+			result = "replaced"
+		}
+		g.Add(s.Entity, s.ID, s.Title, s.Field, result, s.Reason)
+	}
+	fmt.Fprintln(w)
+	g.Render(w)
+}
+
 // writeDroppedColumns writes a paragraph for each file, because an export can have hundreds of such columns.
 func writeDroppedColumns(w io.Writer, list []api.Reconciliation) {
 	for _, r := range list {
@@ -90,8 +108,11 @@ func writeWrappedList(w io.Writer, heading string, items []string) {
 }
 
 // linesChangedAmounts reports whether an archive with opportunity lines has other amounts than its opportunities, although
-// none of their rows was skipped.
+// none of their rows or amounts was skipped.
 func linesChangedAmounts(job api.Job) bool {
+	if slices.ContainsFunc(job.Skipped, func(s api.SkippedRecord) bool { return s.Field == "amount" && s.Code == "" }) {
+		return false
+	}
 	hasLines := func(r api.Reconciliation) bool { return r.Entity == "opportunity_line" }
 	differs := func(s api.AmountSum) bool { return s.Field == "amount" && s.Read != s.Stored }
 	return slices.ContainsFunc(job.Reconciliation, hasLines) && slices.ContainsFunc(job.Reconciliation, func(r api.Reconciliation) bool {

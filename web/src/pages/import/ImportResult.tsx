@@ -12,7 +12,7 @@ import { Panel } from "../../ui/Panel";
 import { JobStatus } from "./ImportHistory";
 import { OmittedFiles, PlannedSettings, PlanWarnings } from "./PlanDetails";
 import { ShortTable } from "./parts";
-import { AmountSums, DroppedColumns, FileCounts } from "./Reconciliation";
+import { AmountSums, Differences, DroppedColumns, FileCounts } from "./Reconciliation";
 import { RowCounts } from "./RowCounts";
 import { type ImportSettings, importText, saveDraft } from "./settings";
 
@@ -87,6 +87,7 @@ export function ImportResult({ job, entity, setup }: Props) {
           {job.failed_rows && <FailedRows job={job} setup={setup} />}
           {job.file?.archive && <FileCounts job={job} />}
           <AmountSums job={job} />
+          <Differences job={job} />
           <DroppedColumns job={job} />
           {job.plan && <OmittedFiles plan={job.plan} />}
           {job.plan && <PlanWarnings plan={job.plan} />}

@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Progress, Table } from "@mantine/core";
+import { Anchor, Progress, Table } from "@mantine/core";
+import { Link } from "@tanstack/react-router";
 import { isActive, type Job, totalRows } from "../../api/imports";
 import type { Api } from "../../api/types";
 import { Panel } from "../../ui/Panel";
@@ -7,6 +8,7 @@ import { Tag } from "../../ui/Tag";
 import { formatDecimal, formatMoney } from "../../ui/Value";
 import { rowsText } from "./labels";
 import { Disclosure, formatCount, NameList, ShortTable, useSchemaLabels } from "./parts";
+import { importText } from "./settings";
 
 // stepsOf numbers the steps of a job, because several can have the same file and entity.
 const stepsOf = (job: Job) => (job.reconciliation ?? []).map((step, index) => ({ ...step, index }));
@@ -105,6 +107,37 @@ export function DroppedColumns({ job }: { job: Job }) {
           <NameList items={columns.map(({ header, rows }) => ({ name: header, note: rowsText(rows) }))} />
         </Disclosure>
       ))}
+    </Panel>
+  );
+}
+
+// Differences names the edits that a migration replaced, and then the values that it kept.
+export function Differences({ job }: { job: Job }) {
+  const { fieldLabel } = useSchemaLabels();
+  if (!job.skipped || job.undo) return null;
+  const replaced = job.skipped.filter((s) => s.code);
+  const count = job.reasons?.find((r) => r.subject === replaced[0]?.reason && r.code === replaced[0]?.code)?.rows ?? 0;
+  const title = i18n.t("Kept and replaced values");
+  return (
+    <Panel
+      title={title}
+      note={replaced.length < count && i18n.t("Showing the first {n} of {count} rows.", { n: replaced.length, count })}
+    >
+      <ShortTable label={title} headings={[i18n.t("Record"), i18n.t("Field"), i18n.t("Result")]}>
+        {[...replaced, ...job.skipped.filter((s) => !s.code)].map(({ entity, id, title, field, code, reason }) => (
+          <Table.Tr key={`${id} ${field} ${reason}`}>
+            <Table.Td>
+              <Anchor inherit renderRoot={(props) => <Link to="/$entity/$id" params={{ entity, id }} {...props} />}>
+                {title || i18n.t("Untitled")}
+              </Anchor>
+            </Table.Td>
+            <Table.Td>{fieldLabel(entity, field)}</Table.Td>
+            <Table.Td>
+              {code ? importText(reason) : i18n.t("Left as it is: {reason}", { reason: importText(reason) })}
+            </Table.Td>
+          </Table.Tr>
+        ))}
+      </ShortTable>
     </Panel>
   );
 }
