@@ -47,10 +47,7 @@ func toAPICoverage(c access.Coverage, territories map[crm.TerritoryID]*crm.Recor
 	} else if c.Territories != nil {
 		out.LimitedBy = "branch"
 	}
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(c.Territories))) { // reserved territories have records too
-		if id == crm.Shared && len(c.Territories) > 1 {
-			continue
-		}
+	for _, id := range c.Territories {
 		t, reserved := reservedTerritories[id]
 		if !reserved {
 			t.Code = territories[id].Value(crm.TerritoryCode).Str()

@@ -119,7 +119,9 @@ func (r *Reader) Coverage(e *crm.Entity, branch string) (access.Coverage, map[cr
 		if err != nil {
 			return access.Coverage{}, nil, err
 		}
-		territories[crm.TerritoryID(t.Value(crm.TerritoryNumber).Int())] = t
+		if id := crm.TerritoryID(t.Value(crm.TerritoryNumber).Int()); id >= crm.FirstTerritory {
+			territories[id] = t
+		}
 	}
 	c, err := access.CoverageOf(r.unrestricted(), r.scope, e, branch, slices.Collect(maps.Keys(territories)))
 	return c, territories, err
