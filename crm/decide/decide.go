@@ -450,7 +450,7 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 		return reject(crm.CodeRetired, e.Name, "the entity is retired and accepts no new records")
 	}
 	r := d.edit(&crm.Record{Entity: e.ID, ID: op.Record, Entered: d.env.Rev})
-	r.Cells = make([]crm.Cell, 0, len(op.Cells)+3) // room for the creation fields and a default
+	r.Cells = make([]crm.Cell, 0, len(op.Cells)+5) // room for the creation fields, defaults and derived values
 	d.touched = slices.Grow(d.touched, len(e.Fields))
 	d.originals[len(d.originals)-1] = nil
 	d.created = append(d.created, r.Ref())

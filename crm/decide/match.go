@@ -50,9 +50,15 @@ func (d *decider) matchDuplicates() error {
 	if err := d.matchImportKeys(); err != nil {
 		return err
 	}
+	firstCreate := make(map[crm.RecordRef]int, len(d.created))
+	for i, op := range slices.Backward(d.m.Ops) {
+		if op.Kind == crm.OpCreate {
+			firstCreate[op.Ref()] = i
+		}
+	}
 	for _, ref := range slices.Clone(d.created) {
-		i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Ref() == ref })
-		if i < 0 {
+		i, ok := firstCreate[ref]
+		if !ok {
 			continue // created by a fill, whose author already reviewed the duplicate candidates
 		}
 		knownRev := d.env.Lineage.Clamp(d.m.Ops[i].BaseVersion, d.m.Timeline).Rev
