@@ -12,8 +12,8 @@ import (
 // ligatures, collapses white space and trims. Häusler folds to "hausler" and Łódź to "lodz". Scripts
 // without case or accents are unchanged.
 func FoldText(s string) string {
-	if isFolded(s) {
-		return s
+	if isPlainASCII(s) {
+		return strings.ToLower(s)
 	}
 	var b strings.Builder
 	b.Grow(len(s))
@@ -35,12 +35,11 @@ func FoldText(s string) string {
 	return b.String()
 }
 
-// isFolded reports whether s is ASCII text that FoldText would not change. It lets the common case avoid
-// an allocation.
-func isFolded(s string) bool {
+// isPlainASCII reports whether s is ASCII text in which FoldText would change only the case.
+func isPlainASCII(s string) bool {
 	for i := range len(s) {
 		c := s[i]
-		if c >= utf8.RuneSelf || c >= 'A' && c <= 'Z' || c < ' ' {
+		if c >= utf8.RuneSelf || c < ' ' {
 			return false
 		}
 		if c == ' ' && (i == 0 || i == len(s)-1 || s[i-1] == ' ') {

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 )
 
@@ -110,12 +111,12 @@ func KeyedID(e *Entity, f *Field, v Value) RecordID {
 
 // ImportedID hashes the values that identify an imported row into a record id.
 func ImportedID(parts ...string) RecordID {
-	h := sha256.New()
-	h.Write([]byte("tradepost import v1"))
+	b := append(make([]byte, 0, 128), "tradepost import v1"...)
 	for _, p := range parts {
-		fmt.Fprintf(h, "\x00%d\x00%s", len(p), p)
+		b = strconv.AppendInt(append(b, 0), int64(len(p)), 10)
+		b = append(append(b, 0), p...)
 	}
-	return HashID([sha256.Size]byte(h.Sum(nil)))
+	return HashID(sha256.Sum256(b))
 }
 
 // IsZero reports whether the id is absent.

@@ -361,8 +361,10 @@ func (f *Field) checkText(v Value) error {
 		if !utf8.ValidString(s) {
 			return f.invalid("the text is not UTF-8; save the file as UTF-8")
 		}
-		if i := strings.IndexFunc(s, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' && r != '\r' || r == 0x7f }); i >= 0 {
-			return f.invalid("control character %#x at byte %d", s[i], i)
+		for i := range len(s) {
+			if c := s[i]; c < ' ' && c != '\n' && c != '\t' && c != '\r' || c == 0x7f {
+				return f.invalid("control character %#x at byte %d", c, i)
+			}
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package crm
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -32,6 +31,14 @@ type Record struct {
 
 // Cell returns the field's cell, or nil if it was never set.
 func (r *Record) Cell(f FieldID) *Cell {
+	if i, ok := r.searchCell(f); ok {
+		return &r.Cells[i]
+	}
+	return nil
+}
+
+// searchCell returns the index at which the field's cell is or would be inserted, and whether it exists.
+func (r *Record) searchCell(f FieldID) (int, bool) {
 	low, high := 0, len(r.Cells) // slices.BinarySearchFunc would copy each cell that it compares
 	for low < high {
 		switch mid := (low + high) / 2; {
@@ -40,10 +47,10 @@ func (r *Record) Cell(f FieldID) *Cell {
 		case r.Cells[mid].Field > f:
 			high = mid
 		default:
-			return &r.Cells[mid]
+			return mid, true
 		}
 	}
-	return nil
+	return low, false
 }
 
 // Value returns the field's value, or Null if it was never set. System fields that have no cell are
@@ -75,7 +82,7 @@ func (r *Record) SetCell(c Cell) {
 	if len(c.Elems) == 0 { // a set cannot be encoded without a stamp for each element
 		c.Elems = ElemStamps(c.Value, c.Stamp)
 	}
-	i, ok := slices.BinarySearchFunc(r.Cells, c.Field, func(c Cell, f FieldID) int { return cmp.Compare(c.Field, f) })
+	i, ok := r.searchCell(c.Field)
 	if ok {
 		r.Cells[i] = c
 		return
