@@ -84,6 +84,7 @@ func (n PhoneNormalizer) country(e *crm.Entity, id crm.RecordID, cells []crm.Inp
 		rec.Cells = slices.Clone(stored.Cells)
 	}
 	set := func(cells []crm.Input) {
+		rec.Cells = slices.Grow(rec.Cells, len(cells))
 		for _, c := range cells {
 			rec.SetCell(crm.Cell{Field: c.Field, Value: c.Value})
 		}

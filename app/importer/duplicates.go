@@ -20,7 +20,7 @@ func (r *runner) flagDuplicates(rd *store.Reader, items []*item) error {
 		if it.existing != nil || !it.viable() {
 			continue
 		}
-		rec := &crm.Record{Entity: r.mapping.entity.ID, ID: it.draft.id}
+		rec := &crm.Record{Entity: r.mapping.entity.ID, ID: it.draft.id, Cells: make([]crm.Cell, 0, len(it.draft.values))}
 		for f, v := range it.draft.values {
 			if !v.IsNull() {
 				rec.Cells = append(rec.Cells, crm.Cell{Field: f.ID, Value: v})

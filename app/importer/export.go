@@ -206,7 +206,10 @@ func equalInFile(f *crm.Field, a, b crm.Value) bool {
 var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 func equalText(a, b string) bool {
-	return lineEndings.Replace(strings.TrimSpace(a)) == lineEndings.Replace(strings.TrimSpace(b))
+	if a, b = strings.TrimSpace(a), strings.TrimSpace(b); a == "" || b == "" { // as for every value of a new record
+		return a == b
+	}
+	return lineEndings.Replace(a) == lineEndings.Replace(b)
 }
 
 type csvWriter struct {

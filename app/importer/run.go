@@ -30,6 +30,8 @@ const (
 	batchBytes = 16 << 20 // total cell size; may be exceeded by one row
 	maxCached  = 100_000  // entries in each of the caches runner.linkTargets and runner.lastRows
 
+	batchChunks = 4 // the parts in which a batch is read
+
 	// maxPending is how many pending edits a connected node may have before the next batch is committed. It is
 	// limited because users' edits queue behind them.
 	maxPending = 200
@@ -214,7 +216,7 @@ type chunk struct {
 // read reads and parses rows in the background. The caller must receive from the channel until it is
 // closed.
 func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
-	out := make(chan chunk, 2)
+	out := make(chan chunk, batchChunks-1) // with the chunk being sent, a batch is ready when the last one is done
 	go func() {
 		defer close(out)
 		for last := false; !last; {
@@ -235,7 +237,7 @@ func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
 
 // readChunk adds rows to c until it is full. It returns io.EOF at the end of the file.
 func (r *runner) readChunk(t *fileTable, c *chunk) error {
-	for size := 0; len(c.items) < batchRows/4 && size < batchBytes/4; {
+	for size := 0; len(c.items) < batchRows/batchChunks && size < batchBytes/batchChunks; {
 		row, err := t.next()
 		if err != nil {
 			return err
