@@ -300,7 +300,7 @@ func (l *raftNode) startRaft() error {
 	l.transport.onResponse = l.cfg.Observe.AppendResponse
 	l.log = raftlog.NewVerified(l.log, l.isCheckpoint, l.cfg.Observe.verified, l.fatal)
 	log := &guardedLog{Store: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, isLeader: l.transport.isLeader, fatal: l.fatal}
-	cache, err := raft.NewLogCache(256, log)
+	cache, err := raft.NewLogCache(64, log) // few, because an entry of an import has hundreds of KiB
 	if err != nil {
 		return err
 	}
