@@ -26,9 +26,9 @@ type Node interface {
 
 // Limits on a run. Memory use depends on these, not on the file size.
 const (
-	batchRows  = 1700     // rows that are looked up and committed together; about two rounds of maxInFlight mutations
-	batchBytes = 16 << 20 // total cell size; may be exceeded by one row
-	maxCached  = 100_000  // entries in each of the caches runner.linkTargets and runner.lastRows
+	batchRows  = 1700    // rows that are looked up and committed together; about two rounds of maxInFlight mutations
+	batchBytes = 4 << 20 // total cell size, about a quarter of the memory of parsed rows; may be exceeded by one row
+	maxCached  = 100_000 // entries in each of the caches runner.linkTargets and runner.lastRows
 
 	batchChunks = 4 // the parts in which a batch is read
 
