@@ -19,7 +19,9 @@ func exportCommand(c *cli.Env) *cobra.Command {
 	var safe, all bool
 	var territory string
 	cmd := &cobra.Command{
-		Use: "export [ENTITY]", Short: "Export the records of an entity to a file, or all data to an archive", Args: cli.WantArgs("[ENTITY]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use: "export [ENTITY]", Short: "Export the records of an entity to a file, or all data to an archive",
+		Annotations: map[string]string{cli.RunnableGroupAnnotation: ""},
+		Args:        cli.WantArgs("[ENTITY]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Write records to standard output as CSV, or as JSON Lines with -o json. You can edit the
 file and import it again: its id column identifies each record. With --fields, include id
 for that purpose.
