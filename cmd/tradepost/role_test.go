@@ -56,7 +56,7 @@ func TestRoleLifecycle(t *testing.T) {
 	}
 	mustRun(t, d, "record", "customer", "token", person, "--revoke")
 
-	mustRun(t, d, "role", "set", "interns", "account", "--hide", "")
+	wantContains(t, tradepost(t, d, "", "role", "set", "interns", "account", "--hide", "").stderr, "no longer hidden: annual_revenue")
 	if r := runAsAna("record", "list", "account", "--filter", "annual_revenue > 1"); r.code != cli.ExitOK {
 		t.Errorf("filter by a field that is no longer hidden: exit %d\n%s", r.code, r.stderr)
 	}

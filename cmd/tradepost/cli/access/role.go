@@ -169,10 +169,19 @@ Omitted flags keep their current value. In a new permission they default to none
 				return client.EditResult{}, err
 			}
 			if permission.ID != "" {
-				return cl.Patch(ctx, "permission", permission.ID, permission.ETag, fields, w)
+				var old struct{ Hidden []string }
+				if err := permission.Decode(&old); err != nil {
+					return client.EditResult{}, err
+				}
+				result, err := cl.Patch(ctx, "permission", permission.ID, permission.ETag, fields, w)
+				shown := slices.DeleteFunc(old.Hidden, func(name string) bool { return slices.Contains(*hide, name) })
+				if err == nil && cmd.Flags().Changed("hide") && len(shown) > 0 {
+					c.Note("--hide replaces the list, so these fields are no longer hidden: %s", strings.Join(shown, ", "))
+				}
+				return result, err
 			}
 			if !slices.ContainsFunc(permissionActions, cmd.Flags().Changed) && args[1] != "*" {
-				return client.EditResult{}, cli.UsageError("role set", "the role has no permission of its own for this entity, "+
+				return client.EditResult{}, cli.UsageError(args[1], "the role has no permission of its own for this entity, "+
 					"and one without access levels would deny everything; pass them too, as in --read all --export all")
 			}
 			for _, action := range permissionActions {
