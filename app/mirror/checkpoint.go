@@ -57,7 +57,8 @@ func (cp *checkpoint) advance(p position, idle time.Duration) error {
 	case err != nil:
 		return err
 	case p.unconfirmed && (cp.Rev == 0 || !slices.Equal(cp.Timelines, p.timelines)):
-		return app.Invalid("schema", "the cluster was restored; resume the job queue or save the mirror again, unless this is a test copy")
+		return app.Invalid("schema", "the cluster was restored, and its roles too; check what the mirror may read, "+
+			"and then resume the job queue or save the mirror again, unless this is a test copy")
 	case cp.Rev == 0:
 		cp.Cursor = p.end
 	case slices.Equal(cp.Timelines, p.timelines):
