@@ -268,7 +268,7 @@ func TestMirror_RecoversFromLossAndRestores(t *testing.T) {
 	m.want(`SELECT count(*) FROM account`, "3001")
 }
 
-// Each connection breaks after 100 kB. The server is not told, so its transaction keeps the locks.
+// Each connection breaks after 100 kB. The server does not notice, so its transaction keeps the locks.
 func TestMirror_CopiesOverABrokenLink(t *testing.T) {
 	m := newMirrorTest(startPostgres(t), newCLINode(t))
 	m.importAccounts(2000)
