@@ -212,6 +212,25 @@ func (m *migration) askFormats() {
 		api.ImportQuestion{Kind: "decimals", Answer: m.preset.Decimals, Text: "What is the decimal separator?"})
 }
 
+// askCurrency returns the code for a row's currency. It asks about a name that is unknown, because a company can choose
+// the names of its currencies.
+func (m *migration) askCurrency(name string) string {
+	if code, asked := m.currencyNames[name]; asked {
+		return code
+	}
+	isKnown := name == "" || isCurrencyCode(strings.ToUpper(name)) || len(currenciesOf(name)) > 0
+	if isKnown || len(name) > maxSurveyText || len(m.currencyNames) == maxCurrencies {
+		return name
+	}
+	q := api.ImportQuestion{Kind: "currency_code", Subject: retain(name), Text: "What is the code of the currency " + name + "?"}
+	code := m.ask(q)
+	if code != "" && !isCurrencyCode(code) {
+		m.fail(usageError(questionID(q.Kind, name), "%q is not an ISO 4217 code such as EUR", crm.Clip(code)))
+	}
+	m.currencyNames[q.Subject] = code
+	return code
+}
+
 // mostCommon returns the first of the keys with the highest count, or "".
 func mostCommon(counts map[string]int) (best string) {
 	for _, k := range slices.Sorted(maps.Keys(counts)) {
@@ -292,12 +311,13 @@ func (m *migration) listSource(s *source) {
 
 // recordStep returns the step that applies the rules of b, which are some of those of s.
 func (m *migration) recordStep(s *source, b *preset.Binding, onlyLinks bool) PlannedStep {
-	env, users, stages, balances := m.env, m.users, m.stages, m.balances // the rest of the survey can be collected
+	// The step does not refer to m, so that the rest of the survey can be collected.
+	env, users, stages, balances, currencies := m.env, m.users, m.stages, m.balances, m.currencyNames
 	open := func(ctx context.Context, schema *crm.Schema) (_ Step, err error) {
 		spec := api.ImportSpec{Entity: s.entity.Name, Encoding: s.encoding, Delimiter: env.Spec.Delimiter, Currency: env.Spec.Currency,
 			Dates: env.Spec.Dates, Decimals: env.Spec.Decimals, Zone: env.Spec.Zone, DefaultZone: env.Spec.DefaultZone,
 			Percentages: env.Spec.Percentages}
-		tr := &translator{Binding: b, planned: true, stages: stages.choices(schema)}
+		tr := &translator{Binding: b, planned: true, stages: stages.choices(schema), currencies: currencies}
 		if onlyLinks {
 			spec.Mode = api.ImportUpdate
 		}

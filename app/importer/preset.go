@@ -20,6 +20,7 @@ type translator struct {
 	planned    bool
 	owners     map[string]crm.RecordID // by the text that names them
 	stages     map[stageKey]stageChoice
+	currencies map[string]string // codes by name
 	unbalanced func(opportunity string) bool
 	// importsLine, if not nil, reports whether the archive has the opportunity line with that key, and does not skip it.
 	importsLine func(key string) bool
@@ -247,7 +248,7 @@ func (m *mapping) translateRow(row *fileRow) {
 		case "owner":
 			v.record = tr.owners[v.text]
 		case "currency":
-			v.text = currencyCode(v.text)
+			v.text = cmp.Or(tr.currencies[v.text], currencyCode(v.text))
 		}
 	}
 	if i := tr.InvalidFlag(cell); i >= 0 {

@@ -11,6 +11,8 @@ type setup struct {
 	schema         schemadiff.Spec      // new entities, fields and options
 	schemaSettings []api.PlannedSetting // describes schema
 	records        []setupRecord        // a pipeline precedes its stages
+
+	userKeys []crm.Op // give existing users the other system's IDs, by which later files name them
 }
 
 // A setupRecord is a new user, pipeline or stage.

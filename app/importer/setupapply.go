@@ -32,6 +32,9 @@ func PlanArchive(ctx context.Context, a *Archive, env Env) (*Import, error) {
 		return nil, &crm.Error{Code: crm.CodeForbidden, Op: "import", Item: a.Name(),
 			Message: "the archive needs new users, stages or fields, which a branch cannot add; import it at head office"}
 	}
+	if !env.App.Env().Master {
+		s.userKeys = nil
+	}
 	if err := s.refuseInvalid(ctx, env.Node); err != nil {
 		return nil, err
 	}
@@ -171,6 +174,12 @@ func (s *setup) apply(ctx context.Context, run Run) error {
 	}
 	for _, req := range requests {
 		if err := commitAndAwait(ctx, run.Node, req); err != nil {
+			return err
+		}
+	}
+	for _, op := range s.userKeys { // this import does not need them, so a rule that refuses one does not stop it
+		err := commitAndAwait(ctx, run.Node, crm.Request{Actor: run.Actor, Intent: setupIntent, Ops: []crm.Op{op}})
+		if err != nil && !isRowError(crm.CodeOf(err)) {
 			return err
 		}
 	}

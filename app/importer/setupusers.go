@@ -145,7 +145,10 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset, e
 			u.email = u.askEmail(d, local, listed)
 		}
 		if same := local.byEmail(u.email); same != nil {
-			u.id = same.id
+			if u.id = same.id; same.key == "" && u.key != "" && !same.isNew {
+				same.key = u.key
+				d.fail(d.setup.addUserKey(rd, same))
+			}
 			continue
 		}
 		if slices.ContainsFunc(d.setup.records, func(r setupRecord) bool { return r.op.Record == id }) { // a repeated row
@@ -156,6 +159,17 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset, e
 		d.addRecord(api.PlannedSetting{Kind: "user", Name: u.name, Detail: u.email}, e, id, map[string]string{
 			"external_id": u.key, "name": u.name, "email": u.email, "active": u.active, "title": u.title, "department": u.department})
 	}
+}
+
+func (s *setup) addUserKey(rd *store.Reader, u *sourceUser) error {
+	rec, err := rd.Record(catalog.User, u.id)
+	if rec == nil || rd.Restricted() {
+		return err
+	}
+	key := crm.Input{Field: rd.Schema().EntityByID(catalog.User).Field("external_id").ID, Value: crm.TextValue(u.key)}
+	op := crm.Op{Kind: crm.OpPatch, Entity: catalog.User, Record: u.id, BaseVersion: rd.Version(rec), Cells: []crm.Input{key}}
+	s.userKeys = append(s.userKeys, op)
+	return nil
 }
 
 // claim ranks the users who share an email address. The highest keeps it.

@@ -39,15 +39,16 @@ type survey struct {
 	files      *fileIndex
 	hasPrivate bool
 
-	amountCurrencies map[string]bool // of the rows that have an amount
-	rateCurrencies   map[string]bool // those that the archive has an exchange rate for
+	amountCurrencies map[string]bool   // of the rows that have an amount
+	rateCurrencies   map[string]bool   // those that the archive has an exchange rate for
+	currencyNames    map[string]string // the answered codes, by a name that currencyCode does not know
 }
 
 func newSurvey() survey {
 	return survey{formats: newFormatEvidence(), currencies: map[string]int{}, lookups: map[string]string{},
 		ids: map[uint64]*source{}, profiles: map[[2]string]*columnProfile{}, users: newUserPlan(), stages: newStagePlan(),
 		balances: &balances{byDeal: map[uint64]balance{}}, files: newFileIndex(),
-		amountCurrencies: map[string]bool{}, rateCurrencies: map[string]bool{}}
+		amountCurrencies: map[string]bool{}, rateCurrencies: map[string]bool{}, currencyNames: map[string]string{}}
 }
 
 var idSeed = maphash.MakeSeed()
@@ -228,7 +229,7 @@ func (m *migration) observeValues(s *source, row fileRow, cell preset.Row) {
 		case crm.Integer, crm.Decimal:
 			m.formats.observeNumber(text, column >= 0 && row.isTyped(column))
 			if u.field.Money {
-				addCurrency(m.amountCurrencies, currency)
+				addCurrency(m.amountCurrencies, m.askCurrency(currency))
 			}
 			if u.field.Money && currency == "" && !m.formats.lacksCurrency {
 				n, ok := scanNumber(text)

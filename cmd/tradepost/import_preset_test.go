@@ -29,7 +29,8 @@ func TestImportPreset_CustomObjectsLinesAndUsers(t *testing.T) {
 			"00kA,006A,01uA,2,50,10,\n00kB,006B,01uA,1,50,,\n")
 	for range 2 {
 		mustRun(t, d, "import", dir, "--currency", "EUR", "--answer", "stage_result:Signed=won", "--answer", "stage_result:Survey=open")
-		wantExportedRows(t, d, "user", "name,email,roles", `external_id != null`, "Sync,sync@imported.invalid,")
+		wantExportedRows(t, d, "user", "name,email,roles", `external_id == "005B"`, "Sync,sync@imported.invalid,")
+		wantExportedRows(t, d, "user", "external_id", `name in ["Ann Oak", "Visitor"]`, "005A")
 		wantExportedRows(t, d, "account", "name,code,rating",
 			`owner.name == "Ann Oak" && buyer.last_name == "Bell" && parent.name == "Café" || name == "Gone"`, "Acme,007,Boiling")
 		wantExportedRows(t, d, "contact", "has_opted_out_of_fax", `account.name == "Acme"`, "true")
@@ -128,4 +129,15 @@ func TestImportPreset_RatesAndAbsentRecords(t *testing.T) {
 	wantContains(t, first, "no exchange rate from SEK to NOK")
 	wantContains(t, first, "no amount is in the company's currency")
 	wantContains(t, load(""), "1 opportunity records of an earlier import are not in this export, and are not deleted (006B)")
+}
+
+func TestImportPreset_AsksForTheCodeOfAnUnknownCurrency(t *testing.T) {
+	d := newTestNode(t)
+	dir := tempFolder(t, "Opportunities.csv", "(Do Not Modify) Opportunity,(Do Not Modify) Row Checksum,Topic,Status,Est. Revenue,Currency\n"+
+		"d1,x,Pump,Open,2200,Norsk krone\n")
+	if out := tradepost(t, d, "", "import", dir); out.code == cli.ExitOK || !strings.Contains(out.stderr, "currency_code:Norsk krone") {
+		t.Errorf("got %+v, want a question", out)
+	}
+	mustRun(t, d, "import", dir, "--answer", "currency_code:Norsk krone=NOK")
+	wantExportedRows(t, d, "opportunity", "amount", `name == "Pump"`, "2200 NOK")
 }

@@ -13,6 +13,8 @@ function wordingOf(kind: string): { text: string; choices?: Record<string, strin
   switch (kind) {
     case "currency":
       return { text: i18n.t("Currency of amounts that have none") };
+    case "currency_code":
+      return { text: i18n.t("Currency") };
     case "zone":
       return { text: i18n.t("Time zone of the export") };
     case "dates":
@@ -96,6 +98,8 @@ function AnswerInput({ question, answers, onAnswer }: Answers & { question: Impo
     return <Select {...select} data={data} comboboxProps={{ keepMounted: false }} />;
   }
   if (kind === "zone") return <TimeZoneSelect {...select} clearable={false} />;
-  if (kind === "currency") return <Select {...select} data={including(currencyOptions(), value)} searchable />;
+  if (kind === "currency" || kind === "currency_code") {
+    return <Select {...select} data={including(currencyOptions(), value)} searchable />;
+  }
   return <TextInput {...input} onChange={(e) => onAnswer(id, e.currentTarget.value)} />;
 }
