@@ -153,7 +153,7 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 		id := c.draft(api.Fields{"filter": `title != "Other"`, "exclude": `title == "Rival"`})
 		audience, err := c.hq.api.Campaign(id).Audience(c.Context())
 		must(c, err)
-		c.want(audience, "{12 5 map[duplicate:1 excluded:1 no_consent:1 no_email:1 opted_out:2 suppressed:1]}")
+		c.want(audience, "{{<nil>} 12 5 map[duplicate:1 excluded:1 no_consent:1 no_email:1 opted_out:2 suppressed:1]}")
 
 		_, err = c.hq.api.Campaign(id).Send(c.Context(), time.Now().Add(-time.Hour), 0)
 		wantCode(c.T, err, crm.CodeInvalid)

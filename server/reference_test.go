@@ -47,7 +47,7 @@ func TestReferenceTable_JoinsByValueAndIsReplaced(t *testing.T) {
 		}
 		r, err := c.importAreas(c.hq, "ZIP;Median income;Type;County\n01234;1000,5;city;007\nSW1A;N/A;city;008\n99999;5;rural;009\n99999;5;rural;009\n", api.ReferenceOptions{Join: areaJoin})
 		must(c, err)
-		c.want(r, "{{area zip [{median_income decimal} {type text} {county text}] 3 [{{account billing_address.postal_code area} 5 2 2 [1234]}]} 3 0 0 1 [99999] []}")
+		c.want(r, "{{area zip [{median_income decimal} {type text} {county text}] 3 [{{account billing_address.postal_code area} {<nil>} 5 2 2 [1234]}]} 3 0 0 1 [99999] []}")
 		c.wantReport(c.hq.api, api.ReportQuery{Entity: "contact", Group: "account.area.county"}, `[[null 2] ["007" 1] ["008" 1]]`)
 
 		book := excelize.NewFile()
