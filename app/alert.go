@@ -133,7 +133,11 @@ func (v *vipVisitTracker) markVisited(actor string, record crm.RecordID, hour in
 func (rd *Reader) NotifyOwnerIfVIP(e *crm.Entity, rec *crm.Record) error {
 	actor := rd.Actor
 	tags, owner := e.Field("tags"), e.Field("owner")
-	if tags == nil || owner == nil || !access.NeedsAuthorization(actor) || !slices.ContainsFunc(rec.Value(tags.ID).Set(), func(tag string) bool { return crm.FoldText(tag) == tagVIP }) {
+	if tags == nil || owner == nil || !access.NeedsAuthorization(actor) {
+		return nil
+	}
+	isVIP := func(tag string) bool { return crm.FoldText(tag) == tagVIP }
+	if !slices.ContainsFunc(rec.Value(tags.ID).Set(), isVIP) {
 		return nil
 	}
 	users := rd.Schema().Entity(owner.Target)
@@ -146,7 +150,8 @@ func (rd *Reader) NotifyOwnerIfVIP(e *crm.Entity, rec *crm.Record) error {
 	}
 	ownerEmail := user.Value(users.Field("email").ID).Str()
 	if crm.FoldCase(ownerEmail) != crm.FoldCase(actor) && rd.App.visits.markVisited(actor, rec.ID, rd.App.Now().Unix()/3600) {
-		rd.App.queueReviewItem(crm.KindNotice, ownerEmail, e.Name, rec.ID, codeVIPOpened, actor+" opened "+e.TitleOf(rec)+", a record that you own and that is tagged "+tagVIP)
+		message := actor + " opened " + e.TitleOf(rec) + ", a record that you own and that is tagged " + tagVIP
+		rd.App.queueReviewItem(crm.KindNotice, ownerEmail, e.Name, rec.ID, codeVIPOpened, message)
 	}
 	return nil
 }
@@ -184,8 +189,10 @@ func FindSecrets(schema *crm.Schema, ops []crm.Op) (out []Secret) {
 				continue
 			}
 			for _, kind := range anomaly.FindSecretKinds(c.Value.Str()) {
-				out = append(out, Secret{Subject{e, op.Record}, api.Warning{Field: f.Name,
-					Message: f.Label + " of this " + e.Label + " appears to contain " + kind + ". Anyone who can view the record can read it, and it stays in the record's history. Remove it, then revoke or replace it"}})
+				message := f.Label + " of this " + e.Label + " appears to contain " + kind +
+					". Anyone who can view the record can read it, and it stays in the record's history. " +
+					"Remove it, then revoke or replace it"
+				out = append(out, Secret{Subject{e, op.Record}, api.Warning{Field: f.Name, Message: message}})
 			}
 		}
 	}

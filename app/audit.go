@@ -47,7 +47,15 @@ const (
 	AuditExport
 )
 
-var auditKinds = [...]string{AuditDenials: KindRead, AuditRead: KindRead, AuditEdit: KindEdit, AuditSignIn: KindSession, AuditAction: KindAction, AuditSession: KindSession, AuditExport: KindExport}
+var auditKinds = [...]string{
+	AuditDenials: KindRead,
+	AuditRead:    KindRead,
+	AuditEdit:    KindEdit,
+	AuditSignIn:  KindSession,
+	AuditAction:  KindAction,
+	AuditSession: KindSession,
+	AuditExport:  KindExport,
+}
 
 // An Operation describes a call for the audit log.
 type Operation struct {
@@ -81,8 +89,15 @@ func (c *Call) BeginAudit(op Operation, at time.Time) {
 	if c.App.cfg.Audit == nil {
 		return
 	}
-	c.auditState = auditState{policy: op.Policy, namedEntity: op.Entity,
-		entry: audit.Entry{Time: at, Kind: auditKinds[op.Policy], Action: op.Action, Route: op.Route, Request: op.Request, Reason: Truncate(RedactReason(c.Reason))}}
+	entry := audit.Entry{
+		Time:    at,
+		Kind:    auditKinds[op.Policy],
+		Action:  op.Action,
+		Route:   op.Route,
+		Request: op.Request,
+		Reason:  Truncate(RedactReason(c.Reason)),
+	}
+	c.auditState = auditState{policy: op.Policy, namedEntity: op.Entity, entry: entry}
 	if !op.Record.ID.IsZero() {
 		c.disclose(op.Record.Entity, op.Record.ID)
 		if op.Record.Entity == op.Entity && op.Policy != 0 {
@@ -349,9 +364,12 @@ func (a *App) checkQuota(read anomaly.Access) error {
 	}
 	switch end := finding.Until.Format("15:04 UTC"); finding.Action {
 	case anomaly.StepUp:
-		return &crm.Error{Code: CodeStepUp, Item: read.Actor, Message: "you have viewed an unusually large number of records this hour: sign in again to continue, wait until " + end + ", or contact an administrator"}
+		message := "you have viewed an unusually large number of records this hour: " +
+			"sign in again to continue, wait until " + end + ", or contact an administrator"
+		return &crm.Error{Code: CodeStepUp, Item: read.Actor, Message: message}
 	case anomaly.Block:
-		return &crm.Error{Code: CodeReadQuotaExceeded, Item: read.Actor, Message: "you have exceeded the hourly read quota: try again at " + end + ", or contact an administrator"}
+		message := "you have exceeded the hourly read quota: try again at " + end + ", or contact an administrator"
+		return &crm.Error{Code: CodeReadQuotaExceeded, Item: read.Actor, Message: message}
 	}
 	return nil
 }

@@ -71,7 +71,11 @@ func (c Caller) RequireRecentSession(now time.Time) error {
 	if c.Session == "" || now.Sub(c.AuthenticatedAt) < RecentLoginWindow {
 		return nil
 	}
-	return &crm.Error{Code: CodeStepUp, Item: "session", Message: "this operation requires a recent sign-in: confirm with your password or passkey, and try again"}
+	return &crm.Error{
+		Code:    CodeStepUp,
+		Item:    "session",
+		Message: "this operation requires a recent sign-in: confirm with your password or passkey, and try again",
+	}
 }
 
 // RequireRecentLogin protects operations that disclose or erase personal data. The user must have signed
@@ -81,5 +85,10 @@ func (c Caller) RequireRecentLogin(now time.Time) error {
 	if c.Session != "" || !access.NeedsAuthorization(c.Actor) || access.IsServiceAccount(c.Actor) || now.Sub(c.AuthenticatedAt) < RecentLoginWindow {
 		return c.RequireRecentSession(now)
 	}
-	return &crm.Error{Code: CodeStepUp, Item: c.Actor, Message: "this operation requires a recent sign-in, and a token is not enough: sign in at this node in a browser, and try again within 15 minutes"}
+	return &crm.Error{
+		Code: CodeStepUp,
+		Item: c.Actor,
+		Message: "this operation requires a recent sign-in, and a token is not enough: " +
+			"sign in at this node in a browser, and try again within 15 minutes",
+	}
 }

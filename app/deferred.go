@@ -39,7 +39,12 @@ func (a *App) checkTerritoryLimit(ctx context.Context, limit access.TerritoryLim
 	for _, r := range decision.Writes {
 		isTarget := func(op crm.Op) bool { return op.Entity == r.Entity && op.Record == r.ID }
 		if (r.Territory == crm.Shared || !limit.Allows(r.Territory)) && slices.ContainsFunc(req.Ops, isTarget) {
-			return &crm.Error{Code: crm.CodeTerritory, Item: r.ID.String(), Message: "work that was set up at a branch can change only that branch's own territories; set it up at a master instead"}
+			return &crm.Error{
+				Code: crm.CodeTerritory,
+				Item: r.ID.String(),
+				Message: "work that was set up at a branch can change only that branch's own territories; " +
+					"set it up at a master instead",
+			}
 		}
 	}
 	return nil

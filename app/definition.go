@@ -17,7 +17,11 @@ func SetDefinitionVersions(rd *store.Reader, steps [][]crm.Op) error {
 				return err
 			}
 			if rec == nil {
-				return &crm.Error{Code: crm.CodeNotFound, Item: ops[i].Record.String(), Message: "the definition cannot be changed because it is not stored as a record"}
+				return &crm.Error{
+					Code:    crm.CodeNotFound,
+					Item:    ops[i].Record.String(),
+					Message: "the definition cannot be changed because it is not stored as a record",
+				}
 			}
 			ops[i].BaseVersion = rd.Version(rec)
 		}

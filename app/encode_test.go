@@ -28,9 +28,16 @@ func FuzzAppendString(f *testing.F) {
 
 // The hand-written encoder must produce the same JSON as package crm.
 func TestAppendValue(t *testing.T) {
-	for _, v := range []crm.Value{{}, crm.TextValue("a<b"), crm.IntegerValue(-7), crm.DecimalValue(-5, 2, ""), crm.DecimalValue(1250, 2, "EUR"), crm.BoolValue(true), crm.DateDays(20000),
-		crm.InstantMillis(1_700_000_000_123), crm.ChoiceValue("x"), crm.ChoicesValue("b", "a"), crm.LinkValue(crm.RecordID{1, 2, 255}), crm.EmailValue("a@b.c"), crm.PhoneValue("+1 2"), crm.URLValue("https://x.y/?a=1&b=2"),
-		crm.AddressValue(crm.PostalAddress{Street: "1 \"A\"", Country: "PT"}), crm.AddressValue(crm.PostalAddress{City: "x"})} {
+	values := []crm.Value{
+		{}, crm.TextValue("a<b"),
+		crm.IntegerValue(-7), crm.DecimalValue(-5, 2, ""), crm.DecimalValue(1250, 2, "EUR"), crm.BoolValue(true),
+		crm.DateDays(20000), crm.InstantMillis(1_700_000_000_123),
+		crm.ChoiceValue("x"), crm.ChoicesValue("b", "a"), crm.LinkValue(crm.RecordID{1, 2, 255}),
+		crm.EmailValue("a@b.c"), crm.PhoneValue("+1 2"), crm.URLValue("https://x.y/?a=1&b=2"),
+		crm.AddressValue(crm.PostalAddress{Street: "1 \"A\"", Country: "PT"}),
+		crm.AddressValue(crm.PostalAddress{City: "x"}),
+	}
+	for _, v := range values {
 		want, err := v.MarshalJSON()
 		if err != nil {
 			t.Fatal(err)

@@ -101,7 +101,14 @@ func ParseID(item, text string) (crm.RecordID, error) {
 func Problem(err error) api.Problem {
 	e := ErrorOf(err)
 	title := strings.ReplaceAll(string(e.Code), "_", " ")
-	p := api.Problem{Type: "/docs/errors#" + string(e.Code), Title: strings.ToUpper(title[:1]) + title[1:], Detail: e.Message, Code: e.Code, Op: e.Op, Item: e.Item}
+	p := api.Problem{
+		Type:   "/docs/errors#" + string(e.Code),
+		Title:  strings.ToUpper(title[:1]) + title[1:],
+		Detail: e.Message,
+		Code:   e.Code,
+		Op:     e.Op,
+		Item:   e.Item,
+	}
 	if e.Code == crm.CodeInternal {
 		p.Detail, p.Op, p.Item = "internal error; search the node's log for the request ID for details", "", ""
 	}

@@ -52,8 +52,9 @@ func (p *ExportPlan) Admit() error {
 		c.App.metrics.countDisclosed(c.Actor, len(read.Records), true, true)
 	}
 	if p.Full() { // waiting would not help
-		return &crm.Error{Code: CodeReadQuotaExceeded, Item: c.Actor, Message: fmt.Sprintf(
-			"the export has more than the %d records that your quota allows in an hour; export fewer, or ask the operator to run it or to raise read_quota", p.limit)}
+		message := fmt.Sprintf("the export has more than the %d records that your quota allows in an hour; "+
+			"export fewer, or ask the operator to run it or to raise read_quota", p.limit)
+		return &crm.Error{Code: CodeReadQuotaExceeded, Item: c.Actor, Message: message}
 	}
 	return err
 }

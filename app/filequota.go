@@ -43,7 +43,11 @@ func checkFileLimits(rd *store.Reader, c Caller, req crm.Request, maxSize int64)
 		}
 		for _, cell := range op.Cells {
 			if cell.Field == e.Blob.Hash && !slices.Contains(contentIntents, req.Intent) {
-				return &crm.Error{Code: crm.CodeReadOnly, Item: e.FieldByID(cell.Field).Name, Message: "only an upload sets this field; attach the file instead"}
+				return &crm.Error{
+					Code:    crm.CodeReadOnly,
+					Item:    e.FieldByID(cell.Field).Name,
+					Message: "only an upload sets this field; attach the file instead",
+				}
 			}
 		}
 		rec, creator, err := addedRecord(rd, op, req.Actor)
@@ -55,8 +59,10 @@ func checkFileLimits(rd *store.Reader, c Caller, req crm.Request, maxSize int64)
 		case fileSize(e, rec) < 1:
 			return Invalid("size", "the file must not be empty")
 		case fileSize(e, rec) > maxSize && op.Kind != crm.OpRestore:
-			return &crm.Error{Code: crm.CodeTooLarge, Item: rec.Value(e.Field("name").ID).Str(),
-				Message: fmt.Sprintf("the maximum file size is %d bytes, but this file has %d: reduce its size, or store it elsewhere and add a note with a link", maxSize, fileSize(e, rec))}
+			message := fmt.Sprintf("the maximum file size is %d bytes, but this file has %d: "+
+				"reduce its size, or store it elsewhere and add a note with a link",
+				maxSize, fileSize(e, rec))
+			return &crm.Error{Code: crm.CodeTooLarge, Item: rec.Value(e.Field("name").ID).Str(), Message: message}
 		default:
 			added[creator] += max(fileSize(e, rec), minFileCost)
 		}
@@ -102,5 +108,7 @@ func checkStoredFiles(rd *store.Reader, e *crm.Entity, actor string, size int64)
 	if size <= fileQuota {
 		return nil
 	}
-	return &crm.Error{Code: CodeFileQuota, Item: actor, Message: fmt.Sprintf("this file would take the user's attachments over the limit of %d GiB; delete attachments and unfinished uploads that are no longer needed", fileQuota>>30)}
+	message := fmt.Sprintf("this file would take the user's attachments over the limit of %d GiB; "+
+		"delete attachments and unfinished uploads that are no longer needed", fileQuota>>30)
+	return &crm.Error{Code: CodeFileQuota, Item: actor, Message: message}
 }

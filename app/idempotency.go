@@ -57,7 +57,11 @@ func (c Caller) RequestKey() *crm.RequestKey {
 
 // KeyReusedError returns the error for an idempotency key that was first used for a different request.
 func KeyReusedError() error {
-	return &crm.Error{Code: crm.CodeKeyReused, Item: "Idempotency-Key", Message: "this key was used for a different request in the last 24 hours; use a new key for each request"}
+	return &crm.Error{
+		Code:    crm.CodeKeyReused,
+		Item:    "Idempotency-Key",
+		Message: "this key was used for a different request in the last 24 hours; use a new key for each request",
+	}
 }
 
 // Replay returns the receipts of the edits that earlier attempts of the caller's request have committed,
@@ -168,7 +172,9 @@ func writesCiphertext(op crm.Op) bool {
 func (a *App) bindToRootKey(key *crm.RequestKey, root uint32) error {
 	root, secret, err := a.cfg.Keys.FileKey(root)
 	if err != nil {
-		return &crm.Error{Code: crm.CodeOf(err), Op: "replay edit", Message: "the first attempt wrote an encrypted field, and this node has no encryption keys now; retry when it is online"}
+		const message = "the first attempt wrote an encrypted field, and this node has no encryption keys now; " +
+			"retry when it is online"
+		return &crm.Error{Code: crm.CodeOf(err), Op: "replay edit", Message: message}
 	}
 	key.RootKeyNumber, key.Fingerprint = root, [16]byte(mac(secret[:], "idempotency fingerprint", key.Fingerprint[:]))
 	return nil

@@ -39,7 +39,9 @@ func checkSendsEmail(c Caller, ops []crm.Op) error {
 		}
 		for _, in := range op.Cells {
 			if in.Field == catalog.ActivityDelivery && in.Value.Str() == catalog.DeliveryQueued {
-				return &crm.Error{Code: crm.CodeForbidden, Item: "delivery", Message: "an import, a mass update, an undo or an MCP tool cannot send email; leave out the field, or send the email from its timeline"}
+				const message = "an import, a mass update, an undo or an MCP tool cannot send email; " +
+					"leave out the field, or send the email from its timeline"
+				return &crm.Error{Code: crm.CodeForbidden, Item: "delivery", Message: message}
 			}
 		}
 	}

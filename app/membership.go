@@ -20,7 +20,8 @@ func requireMembershipOperation(c Caller, ops []crm.Op) error {
 	}
 	for i := range ops {
 		if commands, ok := membershipCommands[ops[i].Entity]; ok {
-			return &crm.Error{Code: crm.CodeForbidden, Item: "membership", Message: "cluster membership cannot be changed by editing records; against a master, run " + commands}
+			message := "cluster membership cannot be changed by editing records; against a master, run " + commands
+			return &crm.Error{Code: crm.CodeForbidden, Item: "membership", Message: message}
 		}
 	}
 	return nil

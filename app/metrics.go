@@ -18,13 +18,17 @@ func newMetrics() metrics {
 	byActor := func(name, help string) *prometheus.CounterVec {
 		return meter.InitSeries(meter.Counters(name, help, "actor_kind"), "user", "customer", "service_account", "token")
 	}
+	anomalies := meter.Counters("access_anomalies_total",
+		"Users and service accounts with unusual read volume, by action taken. "+
+			"Each is counted at most once per hour and action.", "verdict")
+	refusals := meter.Counters("channel_refusals_total",
+		"Emails, call events and form submissions that were refused.", "channel")
 	return metrics{
-		anomalies: meter.InitSeries(meter.Counters("access_anomalies_total", "Users and service accounts with unusual read volume, by action taken. Each is counted at most once per hour and action.", "verdict"),
-			anomaly.Alert.String(), anomaly.StepUp.String(), anomaly.Block.String()),
-		refusals: meter.InitSeries(meter.Counters("channel_refusals_total", "Emails, call events and form submissions that were refused.", "channel"), "email", "phone", "form"),
-		read:     byActor("records_read_total", "Records returned in responses, as recorded in the audit log."),
-		exported: byActor("export_rows_total", "Records exported."),
-		blocked:  byActor("bulk_read_blocked_total", "Responses blocked because the caller exceeded the read quota."),
+		anomalies: meter.InitSeries(anomalies, anomaly.Alert.String(), anomaly.StepUp.String(), anomaly.Block.String()),
+		refusals:  meter.InitSeries(refusals, "email", "phone", "form"),
+		read:      byActor("records_read_total", "Records returned in responses, as recorded in the audit log."),
+		exported:  byActor("export_rows_total", "Records exported."),
+		blocked:   byActor("bulk_read_blocked_total", "Responses blocked because the caller exceeded the read quota."),
 	}
 }
 

@@ -87,8 +87,10 @@ func (a *App) checkDocumentNumber(unscoped *store.Reader, e *crm.Entity, f *crm.
 		}
 		name := node.Value(crm.NodeSite).Str()
 		if strings.EqualFold(name, site) && node.Value(crm.NodeRole).Str() == "replica" && node.Value(crm.NodeStatus).Str() != "removed" {
-			return &crm.Error{Code: crm.CodeInvalid, Item: f.Name, Message: fmt.Sprintf(
-				"%s belongs to the number series of branch %s, which may issue it too; leave the number empty, or create the record at that branch", number.Str(), name)}
+			message := fmt.Sprintf("%s belongs to the number series of branch %s, which may issue it too; "+
+				"leave the number empty, or create the record at that branch",
+				number.Str(), name)
+			return &crm.Error{Code: crm.CodeInvalid, Item: f.Name, Message: message}
 		}
 	}
 	return nil

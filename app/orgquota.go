@@ -61,13 +61,16 @@ func (m *limitedNode) checkStorage(ctx context.Context, req crm.Request) error {
 	if err != nil || needed < m.quota.StorageBytes() {
 		return err
 	}
-	return &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: fmt.Sprintf("this would exceed your organization's %d MiB of storage, so it was not saved; ask your provider to raise the quota", m.quota.StorageMB)}
+	message := fmt.Sprintf("this would exceed your organization's %d MiB of storage, so it was not saved; "+
+		"ask your provider to raise the quota", m.quota.StorageMB)
+	return &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: message}
 }
 
 // needsStorage reports whether a full organization must refuse an edit. It can still delete, erase, control access and
 // finish uploads. Incoming messages and opt-outs are also saved, because their senders would not repeat them.
 func needsStorage(req crm.Request) bool {
-	if req.Actor != "admin" && !access.NeedsAuthorization(req.Actor) || slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == crm.EntityErasure }) {
+	isErasure := func(op crm.Op) bool { return op.Entity == crm.EntityErasure }
+	if req.Actor != "admin" && !access.NeedsAuthorization(req.Actor) || slices.ContainsFunc(req.Ops, isErasure) {
 		return false
 	}
 	exempt := []crm.EntityID{catalog.User, crm.EntityCredential, crm.EntityPermission, crm.EntityServiceAccount, crm.EntityNode, crm.EntitySite}
@@ -100,7 +103,9 @@ func (m *limitedNode) checkUsers(ctx context.Context, req crm.Request) error {
 		if n, err := CountUsers(rd); err != nil || n+added <= m.quota.Users {
 			return err
 		}
-		return &crm.Error{Code: api.CodeOrgQuota, Item: "users", Message: fmt.Sprintf("your organization has reached its quota of active users (%d); deactivate a user, or ask your provider to raise the quota", m.quota.Users)}
+		message := fmt.Sprintf("your organization has reached its quota of active users (%d); "+
+			"deactivate a user, or ask your provider to raise the quota", m.quota.Users)
+		return &crm.Error{Code: api.CodeOrgQuota, Item: "users", Message: message}
 	})
 	return err
 }

@@ -15,7 +15,9 @@ import (
 func LiveRecord(rd *store.Reader, entity string, id crm.RecordID) (*crm.Entity, *crm.Record, error) {
 	e, rec, err := AnyRecord(rd, entity, id)
 	if err == nil && rec.Deleted && rec.Erased() {
-		return e, rec, &crm.Error{Code: crm.CodeErased, Item: id.String(), Message: "the " + strings.ToLower(e.Label) + " was permanently erased at the person's request and cannot be restored"}
+		message := "the " + strings.ToLower(e.Label) +
+			" was permanently erased at the person's request and cannot be restored"
+		return e, rec, &crm.Error{Code: crm.CodeErased, Item: id.String(), Message: message}
 	}
 	if err == nil && rec.Deleted {
 		err = &crm.Error{Code: crm.CodeDeleted, Item: id.String(), Message: "the " + strings.ToLower(e.Label) + " was deleted; restore it with POST …/restore"}
@@ -91,7 +93,9 @@ func EditedRecords(rd *store.Reader, e *crm.Entity, ops []crm.Op, fields ...stri
 				r = old.WithMutation(&crm.Mutation{Ops: []crm.Op{op}})
 			}
 			for _, f := range e.Fields {
-				written := op.Kind == crm.OpCreate && f.Default == "" || op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
+				setsField := func(c crm.Input) bool { return c.Field == f.ID }
+				written := op.Kind == crm.OpCreate && f.Default == "" ||
+					op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, setsField)
 				if err == nil && f.Required && !f.Retired && written && isRelevantField(crm.Input{Field: f.ID}) && r.Value(f.ID).IsNull() {
 					err = &crm.Error{Code: crm.CodeRequired, Item: f.Name, Message: "the field must not be empty"}
 				}

@@ -63,13 +63,23 @@ func (a *App) RecordRefusal(channel, source string, code crm.Code, message strin
 	a.metrics.refusals.WithLabelValues(channel).Inc()
 	g := a.refusals.add(refusalKey{channel, source, code}, message, now)
 	if alert && g.alerts.AllowN(now, 1) {
-		a.RaiseAlert(code,
-			fmt.Sprintf("node %d refused input for %s %s: %s. Run `tradepost channel refusals` at that node for the counts", a.cfg.Self, channel, source, message))
+		text := fmt.Sprintf("node %d refused input for %s %s: %s. "+
+			"Run `tradepost channel refusals` at that node for the counts",
+			a.cfg.Self, channel, source, message)
+		a.RaiseAlert(code, text)
 	}
 	if a.cfg.Audit == nil || !g.audits.AllowN(now, 1) {
 		return
 	}
-	if err := a.cfg.Audit.Add(audit.Entry{Time: now, Actor: ClusterActor, Kind: KindAction, Action: channel + ".refuse", Outcome: string(code), Reason: source}); err != nil {
+	entry := audit.Entry{
+		Time:    now,
+		Actor:   ClusterActor,
+		Kind:    KindAction,
+		Action:  channel + ".refuse",
+		Outcome: string(code),
+		Reason:  source,
+	}
+	if err := a.cfg.Audit.Add(entry); err != nil {
 		a.cfg.Logger.Warn("failed to log a refusal", "channel", channel, "error", err)
 	}
 }

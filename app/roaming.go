@@ -119,7 +119,9 @@ func (rc roamingClient) assignTerritory(schema *crm.Schema, ops []crm.Op) error 
 			ops[i].Cells = append(cells, crm.Input{Field: f.ID, Value: crm.TextValue(rc.homeTerritory)})
 			SortInputs(ops[i].Cells)
 		case rc.hasNode && (f == nil || !f.Required):
-			return &crm.Error{Code: api.CodeNotServing, Item: e.Name, Message: "the record is not linked to a customer, so it would not sync to " + rc.site + ": select a customer, or create it on the node at " + rc.site}
+			message := "the record is not linked to a customer, so it would not sync to " + rc.site +
+				": select a customer, or create it on the node at " + rc.site
+			return &crm.Error{Code: api.CodeNotServing, Item: e.Name, Message: message}
 		}
 	}
 	return nil

@@ -21,7 +21,9 @@ func (a *App) RequireRole(ctx context.Context, actor string) error {
 		if !rd.LacksRole() {
 			return nil
 		}
-		return &crm.Error{Code: CodeNoRole, Item: actor, Message: "you have no role, and so no access; ask an administrator to assign one under Settings > Users, or with `tradepost user edit " + actor + " --role ROLE`"}
+		message := "you have no role, and so no access; ask an administrator to assign one under Settings > Users, " +
+			"or with `tradepost user edit " + actor + " --role ROLE`"
+		return &crm.Error{Code: CodeNoRole, Item: actor, Message: message}
 	})
 	return err
 }

@@ -250,7 +250,8 @@ func checkBookmarks(rd *store.Reader, actor string, ops []crm.Op) error {
 			continue
 		}
 		if access.NeedsAuthorization(actor) && crm.FoldCase(text("user")) != crm.FoldCase(actor) {
-			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: "you can add " + strings.ToLower(bookmark.Plural) + " only for yourself; set user to " + actor}
+			message := "you can add " + strings.ToLower(bookmark.Plural) + " only for yourself; set user to " + actor
+			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: message}
 		}
 		id, err := ParseID("record", text("record"))
 		if err != nil {
@@ -286,7 +287,9 @@ func requireErasurePlan(c Caller, ops []crm.Op) error {
 	if c.ErasurePlanned || c.Actor == ClusterActor || !slices.ContainsFunc(ops, createsErasure) {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeForbidden, Item: "erasure", Message: "an erasure cannot be created as a record, because that would bypass the retention periods; erase the person with tradepost privacy erase or on the privacy page, or use a retention rule"}
+	const message = "an erasure cannot be created as a record, because that would bypass the retention periods; " +
+		"erase the person with tradepost privacy erase or on the privacy page, or use a retention rule"
+	return &crm.Error{Code: crm.CodeForbidden, Item: "erasure", Message: message}
 }
 
 // requireApprover refuses self-approved break-glass access, which only an offline branch may grant.

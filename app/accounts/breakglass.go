@@ -33,12 +33,14 @@ func RequestBreakGlass(ctx context.Context, c *app.Call, in api.BreakGlassReques
 
 // ApproveBreakGlass approves another user's request for break-glass access.
 func ApproveBreakGlass(ctx context.Context, c *app.Call, in app.ByID) (app.Written, error) {
-	return editBreakGlass(ctx, c, "approve", crm.Op{Kind: crm.OpPatch, Record: in.ID, Cells: []crm.Input{{Field: crm.BreakGlassApprovedBy, Value: crm.TextValue(c.Actor)}}})
+	cells := []crm.Input{{Field: crm.BreakGlassApprovedBy, Value: crm.TextValue(c.Actor)}}
+	return editBreakGlass(ctx, c, "approve", crm.Op{Kind: crm.OpPatch, Record: in.ID, Cells: cells})
 }
 
 // EndBreakGlass ends break-glass access early.
 func EndBreakGlass(ctx context.Context, c *app.Call, in app.ByID) (app.Written, error) {
-	return editBreakGlass(ctx, c, "end", crm.Op{Kind: crm.OpPatch, Record: in.ID, Cells: []crm.Input{{Field: crm.BreakGlassUntil, Value: crm.InstantMillis(c.App.Now().UnixMilli())}}})
+	cells := []crm.Input{{Field: crm.BreakGlassUntil, Value: crm.InstantMillis(c.App.Now().UnixMilli())}}
+	return editBreakGlass(ctx, c, "end", crm.Op{Kind: crm.OpPatch, Record: in.ID, Cells: cells})
 }
 
 func editBreakGlass(ctx context.Context, c *app.Call, verb string, op crm.Op) (app.Written, error) {

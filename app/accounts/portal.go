@@ -126,8 +126,11 @@ func (s *Service) enablePortal(ctx context.Context, c *app.Call, id crm.RecordID
 			return &crm.Error{Code: crm.CodeRequired, Item: "email", Message: "the contact needs an email address to sign in: add one first"}
 		}
 		id, alreadyEnabled = contact.ID, contact.Value(f.ID).Bool()
-		req.Ops = []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: id, BaseVersion: rd.Version(contact), Cells: []crm.Input{{Field: f.ID, Value: crm.BoolValue(true)}}}}
-		return rd.PrecheckOps(req.Ops) // check permission even if access is already enabled, because a sign-in link exposes the customer's data to whoever has it
+		cells := []crm.Input{{Field: f.ID, Value: crm.BoolValue(true)}}
+		req.Ops = []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: id, BaseVersion: rd.Version(contact), Cells: cells}}
+		// Check permission even if access is already enabled, because a sign-in link exposes the customer's data to
+		// whoever has it.
+		return rd.PrecheckOps(req.Ops)
 	})
 	if err != nil || alreadyEnabled {
 		return id, err

@@ -17,7 +17,16 @@ import (
 
 // ToAPISession converts a session to its API form. currentID is the ID of the caller's session.
 func ToAPISession(x auth.Session, currentID string) api.Session {
-	out := api.Session{ID: x.ID, Actor: x.Actor, Method: x.Method, Address: x.Address, UserAgent: x.UserAgent, CreatedAt: x.CreatedAt, LastSeenAt: x.LastSeenAt, Current: x.ID == currentID}
+	out := api.Session{
+		ID:         x.ID,
+		Actor:      x.Actor,
+		Method:     x.Method,
+		Address:    x.Address,
+		UserAgent:  x.UserAgent,
+		CreatedAt:  x.CreatedAt,
+		LastSeenAt: x.LastSeenAt,
+		Current:    x.ID == currentID,
+	}
 	if !x.AuthenticatedAt.IsZero() {
 		out.AuthenticatedAt = &x.AuthenticatedAt
 	}
@@ -35,7 +44,11 @@ func (s *Service) CallerSession(c *app.Call) (auth.Session, crm.RecordID, error)
 			}
 		}
 	}
-	return auth.Session{}, crm.RecordID{}, &crm.Error{Code: crm.CodeForbidden, Item: "session", Message: "this operation requires a browser session and cannot be used with an API token: sign in first"}
+	return auth.Session{}, crm.RecordID{}, &crm.Error{
+		Code:    crm.CodeForbidden,
+		Item:    "session",
+		Message: "this operation requires a browser session and cannot be used with an API token: sign in first",
+	}
 }
 
 // Session returns the caller's session, with the user's administrative privileges.
@@ -146,7 +159,11 @@ func (s *Service) EndSession(ctx context.Context, c *app.Call, in SessionID) (ap
 		return app.None{}, err
 	}
 	if !slices.ContainsFunc(visible.Items, func(x api.Session) bool { return x.ID == in.ID }) {
-		return app.None{}, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.ID), Message: "the session does not exist on this node or has already ended"}
+		return app.None{}, &crm.Error{
+			Code:    crm.CodeNotFound,
+			Item:    app.Truncate(in.ID),
+			Message: "the session does not exist on this node or has already ended",
+		}
 	}
 	_, err = s.Authenticator.EndSession(in.ID)
 	return app.None{}, err

@@ -139,13 +139,25 @@ func (s *Service) Rules(ctx context.Context, c *app.Call, in api.AssociationQuer
 	if measure := map[string]func(basket.Rule) float64{"support": basket.Rule.Support, "confidence": basket.Rule.Confidence}[in.Sort]; measure != nil {
 		slices.SortStableFunc(rules, func(a, b basket.Rule) int { return cmp.Compare(measure(b), measure(a)) })
 	}
-	out = api.AssociationRules{AsOf: lines.asOf.Format(time.DateOnly), Orders: len(orders), Products: len(products), Total: len(rules), Items: []api.AssociationRule{}}
+	out = api.AssociationRules{
+		AsOf:     lines.asOf.Format(time.DateOnly),
+		Orders:   len(orders),
+		Products: len(products),
+		Total:    len(rules),
+		Items:    []api.AssociationRule{},
+	}
 	out.SalesBasis = lines.basis
 	freshness := *c.Freshness
 	defer func() { c.Freshness = &freshness }() // the second read adds only names
 	return app.Query(ctx, c, func(rd *app.Reader) (api.AssociationRules, error) {
 		for _, r := range rules[:min(len(rules), cmp.Or(in.Limit, 50))] {
-			item := api.AssociationRule{Orders: r.Count, Support: r.Support(), Confidence: r.Confidence(), Lift: r.Lift(), Filter: lines.source.upTo(lines.asOf)}
+			item := api.AssociationRule{
+				Orders:     r.Count,
+				Support:    r.Support(),
+				Confidence: r.Confidence(),
+				Lift:       r.Lift(),
+				Filter:     lines.source.upTo(lines.asOf),
+			}
 			var refs []api.RecordRef
 			for _, p := range append(r.If, r.Then) {
 				ref, err := productRef(rd, products[p])

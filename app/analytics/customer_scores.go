@@ -98,7 +98,8 @@ func (p *customerParams) segments(model, asOf string) (out []api.Segment) {
 		groups = p.segmentModel().Groups()
 	}
 	for _, g := range groups {
-		s := api.Segment{Model: model, Name: g.Name, Description: g.Description, Filter: fmt.Sprintf("segment(%q)", strings.Trim(model+"/"+g.Name+"@"+asOf, "/@"))}
+		filter := fmt.Sprintf("segment(%q)", strings.Trim(model+"/"+g.Name+"@"+asOf, "/@"))
+		s := api.Segment{Model: model, Name: g.Name, Description: g.Description, Filter: filter}
 		s.Traits = apiTraits(g)
 		out = append(out, s)
 	}
@@ -178,7 +179,13 @@ func (cs *customerScores) disclose(rd *app.Reader, indexes []int) ([]api.Custome
 		} else if rec == nil || rec.Deleted {
 			continue
 		}
-		item := api.Customer{ID: rd.Disclose(e.Name, rec.ID), Name: e.TitleOf(rec), Recency: int(cs.data.asOf - c.Last), Orders: int(c.Orders), Revenue: c.Revenue}
+		item := api.Customer{
+			ID:      rd.Disclose(e.Name, rec.ID),
+			Name:    e.TitleOf(rec),
+			Recency: int(cs.data.asOf - c.Last),
+			Orders:  int(c.Orders),
+			Revenue: c.Revenue,
+		}
 		if g := cs.groups[i]; g >= 0 {
 			item.Segment = cs.segments[g].Name
 		}

@@ -90,7 +90,12 @@ func (r *customerResult) compute(ctx context.Context, d customerData) (err error
 	if r.customerScores, err = r.spec.score(ctx, d); err != nil {
 		return err
 	}
-	r.CustomerAnalysis = api.CustomerAnalysis{AsOf: crm.DateDays(int64(d.asOf)).String(), Currency: d.Currency, Customers: len(r.customers), Items: []api.Customer{}}
+	r.CustomerAnalysis = api.CustomerAnalysis{
+		AsOf:      crm.DateDays(int64(d.asOf)).String(),
+		Currency:  d.Currency,
+		Customers: len(r.customers),
+		Items:     []api.Customer{},
+	}
 	r.SalesBasis, r.MissingRates = d.basis, d.missingRates
 	if fit := r.spec.savedFit; fit != nil {
 		r.Backtest, r.Note = fit.Backtest, fit.Note

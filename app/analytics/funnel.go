@@ -48,10 +48,21 @@ func (s *Service) readFunnel(ctx context.Context, rd *app.Reader, q api.FunnelQu
 		return in, err
 	}
 	in.filter = report.AndFilters(q.Filter, where)
-	if in.opportunities, err = s.Select(ctx, rd, Selection{Entity: "opportunity", Paths: []string{"stage", "created_at"}, Filter: q.Filter, Where: where, IDs: true}); err != nil {
+	in.opportunities, err = s.Select(ctx, rd, Selection{
+		Entity: "opportunity",
+		Paths:  []string{"stage", "created_at"},
+		Filter: q.Filter,
+		Where:  where,
+		IDs:    true,
+	})
+	if err != nil {
 		return in, err
 	}
-	if in.changes, err = s.Select(ctx, rd, Selection{Entity: "stage_change", Paths: []string{"opportunity", "from_stage", "created_at", "stayed_seconds"}}); err != nil {
+	in.changes, err = s.Select(ctx, rd, Selection{
+		Entity: "stage_change",
+		Paths:  []string{"opportunity", "from_stage", "created_at", "stayed_seconds"},
+	})
+	if err != nil {
 		return in, err
 	}
 	return in, nil
@@ -120,7 +131,12 @@ func (in *funnelInput) deals() []funnel.Deal {
 	stays, positions := make(map[crm.RecordID][]funnel.Stay, len(c[0].Links)), in.positions(c[1])
 	for row, code := range c[0].Codes {
 		id := c[0].Links[code]
-		stays[id] = append(stays[id], funnel.Stay{Stage: positions[c[1].Codes[row]], End: c[2].Numbers[row] / 1000, Duration: c[3].Numbers[row], Untimed: c[3].IsNull(row)})
+		stays[id] = append(stays[id], funnel.Stay{
+			Stage:    positions[c[1].Codes[row]],
+			End:      c[2].Numbers[row] / 1000,
+			Duration: c[3].Numbers[row],
+			Untimed:  c[3].IsNull(row),
+		})
 	}
 	deals, positions := make([]funnel.Deal, in.opportunities.Len), in.positions(o[0])
 	for row, id := range in.opportunities.IDs {

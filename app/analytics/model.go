@@ -109,7 +109,11 @@ func (c *modelCache) named(rd *store.Reader, name string) (*Model, error) {
 }
 
 func modelNotFound(name string) error {
-	return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: "no model has this name, or you may not read its inputs; run `tradepost analyze model list`"}
+	return &crm.Error{
+		Code:    crm.CodeNotFound,
+		Item:    app.Truncate(name),
+		Message: "no model has this name, or you may not read its inputs; run `tradepost analyze model list`",
+	}
 }
 
 // checkModel returns an error unless the caller can see every input of m. Only an administrator learns the reason.
@@ -142,7 +146,8 @@ func (s *Service) FittedByName(rd *app.Reader, kind, name string) (*Model, error
 	case m.Kind != kind:
 		return nil, app.Invalid("model", "%s is a %s model; this analysis needs a %s model", name, m.Kind, kind)
 	case m.Fit == nil:
-		return nil, &crm.Error{Code: CodeModelNotFitted, Item: name, Message: "the model has no parameters yet: " + cmp.Or(m.Error, "wait until head office has fitted it")}
+		message := "the model has no parameters yet: " + cmp.Or(m.Error, "wait until head office has fitted it")
+		return nil, &crm.Error{Code: CodeModelNotFitted, Item: name, Message: message}
 	}
 	return m, nil
 }

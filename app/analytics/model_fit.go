@@ -125,7 +125,9 @@ func (f Fit) encodeParameters() (crm.Value, error) {
 	w, _ := flate.NewWriter(&b, flate.BestCompression) // the level is valid
 	_, err := json.Marshal(f.Backtest)
 	if err = cmp.Or(err, json.NewEncoder(w).Encode(f.Parameters), w.Close()); err == nil && b.Len() > crm.MaxModelParameters {
-		err = &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("the parameters take %d bytes, and the limit is %d; use fewer inputs or stricter thresholds", b.Len(), crm.MaxModelParameters)}
+		message := fmt.Sprintf("the parameters take %d bytes, and the limit is %d; use fewer inputs or stricter thresholds",
+			b.Len(), crm.MaxModelParameters)
+		err = &crm.Error{Code: crm.CodeTooLarge, Message: message}
 	}
 	return crm.FileValue(b.Bytes()), err
 }

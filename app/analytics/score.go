@@ -54,7 +54,12 @@ func (s *Service) Scores(ctx context.Context, c *app.Call, in api.ScoreQuery) (o
 			if rec, err := rd.Record(e.ID, frame.IDs[row]); err != nil {
 				return err
 			} else if rec != nil && !rec.Deleted {
-				out.Items = append(out.Items, api.ScoredRecord{ID: rd.Disclose(e.Name, rec.ID), Title: e.TitleOf(rec), Score: scores[row], Reasons: table.reasons(&enc, row)})
+				out.Items = append(out.Items, api.ScoredRecord{
+					ID:      rd.Disclose(e.Name, rec.ID),
+					Title:   e.TitleOf(rec),
+					Score:   scores[row],
+					Reasons: table.reasons(&enc, row),
+				})
 			}
 		}
 		return enc.Err

@@ -156,9 +156,19 @@ func toScoreEvaluation(d scoring.Data, r scoring.Result, leaks []string, datePat
 	var notes []string
 	if b := r.Backtest; b != nil {
 		format := func(day int32) string { return crm.DateDays(int64(day)).String() }
-		out.Backtest = &api.Backtest{Metric: "brier_score", Model: b.Brier, Baseline: b.Baseline, BaselineName: "average_rate", From: format(b.From), To: format(b.To), Cases: b.Records}
+		out.Backtest = &api.Backtest{
+			Metric:       "brier_score",
+			Model:        b.Brier,
+			Baseline:     b.Baseline,
+			BaselineName: "average_rate",
+			From:         format(b.From),
+			To:           format(b.To),
+			Cases:        b.Records,
+		}
 	} else {
-		notes = append(notes, fmt.Sprintf("No back-test: it needs %[1]d records with the outcome and %[1]d without, and then %[1]d more whose %s is on a later day.", scoring.MinPerOutcome, datePath))
+		notes = append(notes, fmt.Sprintf("No back-test: it needs %[1]d records with the outcome and %[1]d without, "+
+			"and then %[1]d more whose %s is on a later day.",
+			scoring.MinPerOutcome, datePath))
 	}
 	importance := map[string]float64{}
 	for _, in := range r.Model.Inputs {

@@ -79,7 +79,8 @@ func defaultScoreFields(schema *crm.Schema, e *crm.Entity) (fields []string) {
 		})
 	}
 	for _, f := range e.ActiveFields() {
-		if slices.Contains([]crm.Kind{crm.Choice, crm.Bool, crm.Integer, crm.Decimal}, f.Kind) && checkScoreField(schema, &query.Path{Entity: e, Field: f}) == nil {
+		isCandidate := slices.Contains([]crm.Kind{crm.Choice, crm.Bool, crm.Integer, crm.Decimal}, f.Kind)
+		if isCandidate && checkScoreField(schema, &query.Path{Entity: e, Field: f}) == nil {
 			fields = append(fields, f.Name)
 		}
 	}
@@ -134,7 +135,8 @@ func planScore(rd *app.Reader, set Settings) (plan scorePlan, err error) {
 
 // checkScoreField refuses a path that cannot be encoded, or whose values would name customers in the parameters.
 func checkScoreField(schema *crm.Schema, p *query.Path) error {
-	identifies := p.Entity.Home != crm.HomeShared && (p.Field.Unique || p.Part == "street" || p.Kind() == crm.Text && slices.Contains(p.Entity.Title, p.Field.Name))
+	identifies := p.Entity.Home != crm.HomeShared &&
+		(p.Field.Unique || p.Part == "street" || p.Kind() == crm.Text && slices.Contains(p.Entity.Title, p.Field.Name))
 	switch p.Kind() {
 	case crm.Choice, crm.Text, crm.Bool, crm.Integer, crm.Decimal:
 	case crm.Link:

@@ -62,7 +62,9 @@ func (s *Service) Select(ctx context.Context, rd *app.Reader, sel Selection) (Fr
 	}
 	if sel.Currency = money.CompanyCurrency(rd.Schema()); sel.Currency == "" {
 		currencies[0] = cmp.Or(currencies[0], "none")
-		return Frame{}, app.Invalid("currency", "the amounts are in several currencies (%s); specify a currency to convert them to, or select one with a filter", strings.Join(currencies, ", "))
+		return Frame{}, app.Invalid("currency", "the amounts are in several currencies (%s); "+
+			"specify a currency to convert them to, or select one with a filter",
+			strings.Join(currencies, ", "))
 	}
 	return s.Select(ctx, rd, sel)
 }
@@ -79,7 +81,9 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, sel Selection) (_ *re
 	}
 	rd.RecordsScanned += result.Scanned
 	if result.MixedCurrencies > 0 {
-		return nil, basis, app.Invalid("currency", "the amounts have more than one currency in %d of the records; correct them, or exclude them with a filter", result.MixedCurrencies)
+		return nil, basis, app.Invalid("currency",
+			"the amounts have more than one currency in %d of the records; correct them, or exclude them with a filter",
+			result.MixedCurrencies)
 	}
 	if sel.Revenue {
 		subtractTax(result.Frame)
@@ -110,9 +114,12 @@ func subtractTax(f *report.Frame) {
 
 func missingRate(u report.Unrated, target string) error {
 	if u.Currency == "" {
-		return app.Invalid("currency", "cannot convert %d of the records to %s, because their amounts have no currency; set it, or exclude them with a filter", u.Records, target)
+		return app.Invalid("currency", "cannot convert %d of the records to %s, "+
+			"because their amounts have no currency; set it, or exclude them with a filter",
+			u.Records, target)
 	}
-	return app.Invalid("currency", "cannot convert %d of the records from %s to %s, because there is no exchange rate for %s; add the rate, or exclude them with a filter",
+	return app.Invalid("currency", "cannot convert %d of the records from %s to %s, "+
+		"because there is no exchange rate for %s; add the rate, or exclude them with a filter",
 		u.Records, u.Currency, target, cmp.Or(u.First.String(), "a record without a date"))
 }
 

@@ -106,6 +106,8 @@ func (t timeline) series(days []int32, amounts []float64) (complete []float64, p
 
 // ended returns the error for sales that end long before the as-of date.
 func (src source) ended(lastDay int64) error {
-	return &crm.Error{Code: analytics.CodeInsufficientData,
-		Message: fmt.Sprintf("not enough data: there are no %s after %s; to analyze the earlier ones, use that as the as-of date", src.name, crm.DateDays(lastDay))}
+	message := fmt.Sprintf(
+		"not enough data: there are no %s after %s; to analyze the earlier ones, use that as the as-of date",
+		src.name, crm.DateDays(lastDay))
+	return &crm.Error{Code: analytics.CodeInsufficientData, Message: message}
 }

@@ -84,8 +84,16 @@ func (s *Service) fitSuggestions(ctx context.Context, c *app.Call, in api.OnDema
 		if h.Trials < minSuggestionTrials || split < minBaskets {
 			return nil
 		}
-		return &api.Backtest{Metric: "hit_rate", HigherIsBetter: true, Model: float64(h.Model) / float64(h.Trials), Baseline: float64(h.Popular) / float64(h.Trials),
-			BaselineName: "most_popular", From: crm.DateDays(int64(from)).String(), To: crm.DateDays(int64(to)).String(), Cases: h.Trials}
+		return &api.Backtest{
+			Metric:         "hit_rate",
+			HigherIsBetter: true,
+			Model:          float64(h.Model) / float64(h.Trials),
+			Baseline:       float64(h.Popular) / float64(h.Trials),
+			BaselineName:   "most_popular",
+			From:           crm.DateDays(int64(from)).String(),
+			To:             crm.DateDays(int64(to)).String(),
+			Cases:          h.Trials,
+		}
 	}
 	model, limit, err := largestSuggester(ctx, orders, products, ids)
 	if err != nil {

@@ -197,6 +197,11 @@ func (in trendsInput) bySegment(accounts []trendGroup) (groups []trendGroup) {
 
 func (in trendsInput) trend(g trendGroup) api.Trend {
 	filter := report.AndFilters(in.Filter, g.condition)
-	return api.Trend{Name: g.key.String(), Previous: in.source.period(in.previous, g.previous, filter), Current: in.source.period(in.current, g.current, filter),
-		Change: g.change(), Growth: optionalRatio(g.change(), round3(g.previous))}
+	return api.Trend{
+		Name:     g.key.String(),
+		Previous: in.source.period(in.previous, g.previous, filter),
+		Current:  in.source.period(in.current, g.current, filter),
+		Change:   g.change(),
+		Growth:   optionalRatio(g.change(), round3(g.previous)),
+	}
 }

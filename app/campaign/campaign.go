@@ -63,7 +63,8 @@ func Schedule(ctx context.Context, c *app.Call, in ScheduleInput) (app.Written, 
 		if at := in.Body.At; !at.IsZero() && c.App.Now().Sub(at) > maxStartAge {
 			return nil, app.Invalid("at", "this time is in the past; enter a later one, or leave it out to send now")
 		}
-		v := channel.Values{"status": crm.ChoiceValue(scheduled), "send_at": crm.InstantValue(cmp.Or(in.Body.At, c.App.Now())), "finished_at": {}, "last_error": {}}
+		sendAt := crm.InstantValue(cmp.Or(in.Body.At, c.App.Now()))
+		v := channel.Values{"status": crm.ChoiceValue(scheduled), "send_at": sendAt, "finished_at": {}, "last_error": {}}
 		if campaign.has("started_at") {
 			if err := checkResume(rd, campaign, in.Body); err != nil {
 				return nil, err
@@ -130,7 +131,10 @@ func SendTest(ctx context.Context, c *app.Call, in TestInput) (app.Written, erro
 }
 
 // change edits a campaign that has one of the given statuses.
-func change(ctx context.Context, c *app.Call, id crm.RecordID, intent string, statuses []string, build func(*app.Reader, record) (channel.Values, error)) (app.Written, error) {
+func change(
+	ctx context.Context, c *app.Call, id crm.RecordID, intent string, statuses []string,
+	build func(*app.Reader, record) (channel.Values, error),
+) (app.Written, error) {
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		campaign, err := visibleCampaign(rd, id)
 		if err != nil {
@@ -189,7 +193,12 @@ func checkSendsNothing(before, edit record) error {
 	for _, name := range []string{"status", "checksum", "test_to"} {
 		sends := edit.has(name) && (name != "status" || slices.Contains([]string{scheduled, sending, pending}, edit.text(name)))
 		if sends && !edit.get(name).Equal(before.get(name)) {
-			return &crm.Error{Code: crm.CodeReadOnly, Item: name, Message: "an edit, import or undo cannot send a campaign; leave out this value, and send it from its page or with `tradepost channel campaign send`"}
+			return &crm.Error{
+				Code: crm.CodeReadOnly,
+				Item: name,
+				Message: "an edit, import or undo cannot send a campaign; " +
+					"leave out this value, and send it from its page or with `tradepost channel campaign send`",
+			}
 		}
 	}
 	return nil

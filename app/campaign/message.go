@@ -95,8 +95,17 @@ func (c composer) compose(a audience, person record, language, link string) (msg
 	if err != nil {
 		return msg, err
 	}
-	body := mailhtml.Sanitize(r.HTML) + fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(web.SignInTexts(r.Locale.Language()).Say("Unsubscribe")))
-	return mail.Message{To: []string{person.text("email")}, ReplyTo: a.campaign.text("reply_to"), Unsubscribe: link, Subject: r.Subject, HTML: body, Text: mailhtml.ToText(body)}, nil
+	label := web.SignInTexts(r.Locale.Language()).Say("Unsubscribe")
+	footer := fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(label))
+	body := mailhtml.Sanitize(r.HTML) + footer
+	return mail.Message{
+		To:          []string{person.text("email")},
+		ReplyTo:     a.campaign.text("reply_to"),
+		Unsubscribe: link,
+		Subject:     r.Subject,
+		HTML:        body,
+		Text:        mailhtml.ToText(body),
+	}, nil
 }
 
 // testMessages returns one email for each translation. Their unsubscribe links have no effect.

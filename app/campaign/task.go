@@ -26,7 +26,7 @@ const testKeyPrefix = "test "
 // Task returns the queue's task that sends campaigns and their tests.
 func Task() queue.Task {
 	var running sync.Map // IDs of campaigns
-	return queue.Task{Kind: "campaign", Outbound: true, NewScanner: func() queue.Scanner { return scan }, Run: func(ctx context.Context, a *queue.Attempt) error {
+	run := func(ctx context.Context, a *queue.Attempt) error {
 		w := queue.WorkOf(a.Job)
 		if a.Intent = sendIntent; strings.HasPrefix(w.Key, testKeyPrefix) {
 			return runTest(ctx, a, w.Source)
@@ -37,7 +37,8 @@ func Task() queue.Task {
 		}
 		defer running.Delete(w.Source)
 		return (&sender{job: a, work: w, composer: composer{}}).run(ctx)
-	}}
+	}
+	return queue.Task{Kind: "campaign", Outbound: true, NewScanner: func() queue.Scanner { return scan }, Run: run}
 }
 
 const mayHaveWork = `status == "scheduled" || status == "sending" || status == "cancelled" && finished_at == null || test_to != null`

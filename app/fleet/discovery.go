@@ -72,7 +72,11 @@ func awaitCommit(ctx context.Context, a *app.App, seq crm.Seq) error {
 	defer cancel()
 	_, err := a.Await(ctx, seq)
 	if err != nil && ctx.Err() != nil {
-		return &crm.Error{Code: crm.CodeStale, Item: fmt.Sprint("edit ", seq), Message: "the edit is saved only on this node and is not yet visible on other nodes"}
+		return &crm.Error{
+			Code:    crm.CodeStale,
+			Item:    fmt.Sprint("edit ", seq),
+			Message: "the edit is saved only on this node and is not yet visible on other nodes",
+		}
 	}
 	return err
 }

@@ -97,14 +97,20 @@ func applyNodeChange(ctx context.Context, c *app.Call, node Node, verb string, u
 }
 
 // readNode returns the fleet, one of its nodes, and the version of that node's record.
-func readNode(ctx context.Context, c *app.Call, node Node, consistency crm.Consistency) (fleet discovery.Fleet, n discovery.Node, version crm.Version, err error) {
+func readNode(
+	ctx context.Context, c *app.Call, node Node, consistency crm.Consistency,
+) (fleet discovery.Fleet, n discovery.Node, version crm.Version, err error) {
 	err = c.ReadAt(ctx, consistency, func(rd *app.Reader) (err error) {
 		if fleet, err = discovery.Read(rd.Reader); err != nil {
 			return err
 		}
 		var known bool
 		if n, known = fleet.Node(node.Node); !known {
-			return &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprint(node.Node), Message: "no such node, or it was removed; run `tradepost node list` to see all nodes"}
+			return &crm.Error{
+				Code:    crm.CodeNotFound,
+				Item:    fmt.Sprint(node.Node),
+				Message: "no such node, or it was removed; run `tradepost node list` to see all nodes",
+			}
 		}
 		version, err = app.CurrentVersion(rd, rd.Schema().EntityByID(crm.EntityNode), n.Record)
 		return err

@@ -21,7 +21,11 @@ func territoriesOf(rd *app.Reader, n crm.NodeID) (name string, held []crm.Territ
 		}
 	}
 	if name == "" {
-		return "", nil, nil, &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(int(n)), Message: "no such replica (masters store all records); run `tradepost node list` to see all nodes"}
+		return "", nil, nil, &crm.Error{
+			Code:    crm.CodeNotFound,
+			Item:    strconv.Itoa(int(n)),
+			Message: "no such replica (masters store all records); run `tradepost node list` to see all nodes",
+		}
 	}
 	held, codes = []crm.TerritoryID{crm.Shared}, []string{}
 	sites := rd.Schema().EntityByID(crm.EntitySite)

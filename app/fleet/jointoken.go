@@ -81,7 +81,9 @@ func RevokeJoinToken(ctx context.Context, c *app.Call, in JoinTokenRef) (none ap
 		}
 		switch status := rec.Value(crm.JoinTokenStatus); status.Str() {
 		case "used":
-			return &crm.Error{Code: crm.CodeGuard, Op: op, Item: in.ID, Message: "the token was already used and cannot be used again; find the node that joined with `tradepost node list`, and remove it if necessary"}
+			const message = "the token was already used and cannot be used again; " +
+				"find the node that joined with `tradepost node list`, and remove it if necessary"
+			return &crm.Error{Code: crm.CodeGuard, Op: op, Item: in.ID, Message: message}
 		case "open":
 			// The guard prevents a race with a concurrent join.
 			req = crm.Request{Intent: "token.revoke",

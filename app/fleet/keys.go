@@ -16,11 +16,20 @@ import (
 // KeyringStatusOf returns the status of a keyring and its root keys, without any key material.
 func KeyringStatusOf(r *fieldcrypt.Ring, now time.Time) api.KeyringStatus {
 	out := api.KeyringStatus{Ready: r.ActiveRoot(now) != nil, Destroyed: r.DestroyedCount()}
+	supersedes := func(newer *fieldcrypt.Root) bool {
+		return newer.OnlyTerritories == nil && !newer.Orphaned && newer.ActiveFrom <= now.UnixMilli()
+	}
 	for i, root := range r.Roots() {
-		current := !root.Dropped() && !root.Orphaned && root.ActiveFrom <= now.UnixMilli() && !slices.ContainsFunc(r.Roots()[i+1:], func(newer *fieldcrypt.Root) bool {
-			return newer.OnlyTerritories == nil && !newer.Orphaned && newer.ActiveFrom <= now.UnixMilli()
+		active := !root.Dropped() && !root.Orphaned && root.ActiveFrom <= now.UnixMilli()
+		out.Roots = append(out.Roots, api.RootKey{
+			ID:          uint32(root.ID),
+			From:        time.UnixMilli(root.ActiveFrom).UTC(),
+			Current:     active && !slices.ContainsFunc(r.Roots()[i+1:], supersedes),
+			Territories: len(root.OnlyTerritories),
+			Dropped:     root.Dropped(),
+			Exported:    root.Exported,
+			Orphaned:    root.Orphaned,
 		})
-		out.Roots = append(out.Roots, api.RootKey{ID: uint32(root.ID), From: time.UnixMilli(root.ActiveFrom).UTC(), Current: current, Territories: len(root.OnlyTerritories), Dropped: root.Dropped(), Exported: root.Exported, Orphaned: root.Orphaned})
 	}
 	return out
 }
@@ -46,8 +55,9 @@ func RotateKeys(ctx context.Context, c *app.Call, in RotateInput) (out api.Keyri
 	case in.KeysLost && in.Node != 0:
 		return out, app.Invalid("keys_lost", "cannot be combined with node")
 	case keys.Ring().Empty() && !in.KeysLost:
-		return out, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "rotate keys",
-			Message: "this master has no keys to rotate; import them with `tradepost operator key import` or, if they are permanently lost, run `tradepost operator key rotate --keys-lost`"}
+		const message = "this master has no keys to rotate; import them with `tradepost operator key import` or, " +
+			"if they are permanently lost, run `tradepost operator key rotate --keys-lost`"
+		return out, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "rotate keys", Message: message}
 	}
 	var territories []crm.TerritoryID
 	if in.Node != 0 {
@@ -95,7 +105,12 @@ func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.Re
 	}
 	out = api.RecoveryKey{Node: crm.NodeID(node.Value(crm.NodeNumber).Int()), Lock: lock.String()}
 	if node.Value(crm.NodeStatus).Str() == "removed" {
-		return out, &crm.Error{Code: crm.CodeRemoved, Op: op, Item: node.Value(crm.NodeSite).Str(), Message: "the node was removed, so its disk cannot be unlocked"}
+		return out, &crm.Error{
+			Code:    crm.CodeRemoved,
+			Op:      op,
+			Item:    node.Value(crm.NodeSite).Str(),
+			Message: "the node was removed, so its disk cannot be unlocked",
+		}
 	}
 	key, ok := ring.DiskKey(out.Node, fieldcrypt.RootID(lock.Root), lock.Generation)
 	if !ok {

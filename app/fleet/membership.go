@@ -31,7 +31,9 @@ type RenameTerritoryInput struct {
 func AddSite(ctx context.Context, c *app.Call, in api.NewSite) (app.Written, error) {
 	return changeMembership(ctx, c, "site.add", func(rd *app.Reader) ([]crm.Op, error) {
 		cells, err := siteCells(rd, in.SiteSettings, in.Territories)
-		cells = append(cells, crm.Input{Field: crm.SiteName, Value: crm.TextValue(in.Name)}, crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue(in.Territories...)})
+		name := crm.Input{Field: crm.SiteName, Value: crm.TextValue(in.Name)}
+		territories := crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue(in.Territories...)}
+		cells = append(cells, name, territories)
 		return createOps(rd, crm.EntitySite, cells...), err
 	})
 }
@@ -56,7 +58,11 @@ func ChangeSite(ctx context.Context, c *app.Call, in ChangeSiteInput) (app.Writt
 		}
 		for _, code := range in.Body.Revoke {
 			if !slices.Contains(site.Value(crm.SiteTerritories).Set(), code) {
-				return nil, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(code), Message: "the site does not hold this territory; run `tradepost site list` to see its territories"}
+				return nil, &crm.Error{
+					Code:    crm.CodeNotFound,
+					Item:    app.Truncate(code),
+					Message: "the site does not hold this territory; run `tradepost site list` to see its territories",
+				}
 			}
 		}
 		if len(in.Body.Revoke) > 0 {
@@ -86,7 +92,9 @@ func AddTerritory(ctx context.Context, c *app.Call, in api.NewTerritory) (app.Wr
 		if code := crm.FoldCase(in.Code); code == crm.FoldCase(string(crm.HomeShared)) || code == crm.FoldCase(string(crm.HomeHeadOffice)) {
 			return nil, app.Invalid("code", "%q is reserved; choose another code", in.Code)
 		}
-		return createOps(rd, crm.EntityTerritory, crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue(in.Code)}, crm.Input{Field: crm.TerritoryName, Value: crm.TextValue(in.Name)}), nil
+		code := crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue(in.Code)}
+		name := crm.Input{Field: crm.TerritoryName, Value: crm.TextValue(in.Name)}
+		return createOps(rd, crm.EntityTerritory, code, name), nil
 	})
 }
 
@@ -114,7 +122,8 @@ func RemoveReplica(ctx context.Context, c *app.Call, in Node) (app.Written, erro
 		case node.Value(crm.NodeRole).Str() == "master" && c.Tenant:
 			return nil, c.RequireProvider()
 		case node.Value(crm.NodeRole).Str() == "master":
-			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: fmt.Sprintf("the node is a master; remove it with `tradepost operator raft remove-peer node-%d`", in.Node)}
+			message := fmt.Sprintf("the node is a master; remove it with `tradepost operator raft remove-peer node-%d`", in.Node)
+			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: message}
 		}
 		return []crm.Op{opOn(node, crm.OpPatch, crm.Input{Field: crm.NodeStatus, Value: crm.ChoiceValue("removed")})}, nil
 	})
@@ -159,7 +168,14 @@ func siteCells(rd *app.Reader, s api.SiteSettings, granted []string) (cells []cr
 			return nil, err
 		}
 	}
-	for f, text := range map[crm.FieldID]*string{crm.SiteCity: s.City, crm.SiteCountry: s.Country, crm.SiteLanguage: s.Language, crm.SiteTimeZone: s.TimeZone, crm.SiteHome: s.HomeTerritory} {
+	texts := map[crm.FieldID]*string{
+		crm.SiteCity:     s.City,
+		crm.SiteCountry:  s.Country,
+		crm.SiteLanguage: s.Language,
+		crm.SiteTimeZone: s.TimeZone,
+		crm.SiteHome:     s.HomeTerritory,
+	}
+	for f, text := range texts {
 		if text != nil {
 			cells = append(cells, crm.Input{Field: f, Value: crm.TextValue(*text)})
 		}

@@ -79,8 +79,18 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 
 func toAPINode(rec *crm.Record, members []Member, now time.Time) api.Node {
 	text := func(f crm.FieldID) string { return rec.Value(f).String() }
-	n := api.Node{ID: rec.ID.String(), Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), Role: text(crm.NodeRole),
-		Status: text(crm.NodeStatus), City: text(crm.NodeCity), Sync: text(crm.NodeSyncAddr), HTTP: text(crm.NodeHTTPAddr), Raft: text(crm.NodeRaftAddr), Protocol: uint16(rec.Value(crm.NodeProtocol).Int())}
+	n := api.Node{
+		ID:       rec.ID.String(),
+		Node:     crm.NodeID(rec.Value(crm.NodeNumber).Int()),
+		Site:     text(crm.NodeSite),
+		Role:     text(crm.NodeRole),
+		Status:   text(crm.NodeStatus),
+		City:     text(crm.NodeCity),
+		Sync:     text(crm.NodeSyncAddr),
+		HTTP:     text(crm.NodeHTTPAddr),
+		Raft:     text(crm.NodeRaftAddr),
+		Protocol: uint16(rec.Value(crm.NodeProtocol).Int()),
+	}
 	n.NodeServices = toAPINodeServices(discovery.NodeOf(rec))
 	for _, m := range members {
 		if m.Node == n.Node {
@@ -140,5 +150,11 @@ func Placement(rd *app.Reader, _ app.None) (api.Placement, error) {
 	if err != nil {
 		return api.Placement{}, err
 	}
-	return api.Placement{Plan: state.Plan, RolloutProgress: state.RolloutProgress, PendingNodes: state.PendingNodes(), RemovesSelf: state.Removes(rd.App.Env().Self), History: state.History}, nil
+	return api.Placement{
+		Plan:            state.Plan,
+		RolloutProgress: state.RolloutProgress,
+		PendingNodes:    state.PendingNodes(),
+		RemovesSelf:     state.Removes(rd.App.Env().Self),
+		History:         state.History,
+	}, nil
 }

@@ -23,5 +23,9 @@ func validateSiteRemoval(rd *store.Reader, req *crm.Request, _ time.Time) error 
 	if err != nil || !state.State.Active() {
 		return err
 	}
-	return &crm.Error{Code: crm.CodeGuard, Item: "site", Message: "a site cannot be removed during a rollout; wait for it to finish, or run `tradepost plan abort`"}
+	return &crm.Error{
+		Code:    crm.CodeGuard,
+		Item:    "site",
+		Message: "a site cannot be removed during a rollout; wait for it to finish, or run `tradepost plan abort`",
+	}
 }

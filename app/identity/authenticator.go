@@ -52,8 +52,10 @@ type Authenticator struct {
 
 	addressThrottle, accountThrottle, flowStartThrottle, resetThrottle auth.Throttle
 
-	mu           sync.Mutex
-	lastCounters map[crm.RecordID]int64 // last accepted TOTP time step or passkey signature count per credential (1 for a used recovery code), to prevent replay
+	mu sync.Mutex
+	// lastCounters prevents replay. It holds the last accepted TOTP time step or passkey signature count per
+	// credential (1 for a used recovery code).
+	lastCounters map[crm.RecordID]int64
 }
 
 // New returns an Authenticator.
@@ -124,7 +126,11 @@ type SignInResult struct {
 	Session auth.Session
 }
 
-var errBadCredentials = &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "incorrect email address, password or code; if you work at another site, sign in there or at head office"}
+var errBadCredentials = &crm.Error{
+	Code:    crm.CodeUnauthorized,
+	Item:    "sign in",
+	Message: "incorrect email address, password or code; if you work at another site, sign in there or at head office",
+}
 
 // SignIn verifies the credentials and creates a session. Even on failure, the result identifies the user
 // if they are known.
@@ -142,8 +148,16 @@ func (a *Authenticator) startSession(ctx context.Context, client Client, usr Use
 	if err := a.checkSite(ctx, usr.ID); err != nil {
 		return result, err
 	}
-	result.Secret, result.Session, err = a.cfg.Sessions.Begin(auth.Session{User: usr.ID.String(), Actor: usr.Email, Method: method, Address: client.Address, UserAgent: strings.ToValidUTF8(client.UserAgent, ""),
-		AuthenticatedAt: authenticatedAt.UTC(), Generation: usr.generation.Sessions()}, a.cfg.Now())
+	session := auth.Session{
+		User:            usr.ID.String(),
+		Actor:           usr.Email,
+		Method:          method,
+		Address:         client.Address,
+		UserAgent:       strings.ToValidUTF8(client.UserAgent, ""),
+		AuthenticatedAt: authenticatedAt.UTC(),
+		Generation:      usr.generation.Sessions(),
+	}
+	result.Secret, result.Session, err = a.cfg.Sessions.Begin(session, a.cfg.Now())
 	return result, err
 }
 
@@ -246,7 +260,9 @@ func (a *Authenticator) hasSessionFrom(usr User, client Client) bool {
 
 func checkThrottle(t *auth.Throttle, key string, now time.Time) error {
 	if wait := t.Take(key, now); wait > 0 {
-		return &crm.Error{Code: CodeTooManyAttempts, Item: "sign in", Message: fmt.Sprintf("too many failed attempts: wait %d seconds and try again, or use a passkey", int(wait.Seconds())+1)}
+		seconds := int(wait.Seconds()) + 1
+		message := fmt.Sprintf("too many failed attempts: wait %d seconds and try again, or use a passkey", seconds)
+		return &crm.Error{Code: CodeTooManyAttempts, Item: "sign in", Message: message}
 	}
 	return nil
 }
@@ -289,7 +305,9 @@ func (a *Authenticator) LookupSession(ctx context.Context, secret string, active
 	usr, err := a.sessionUser(ctx, s)
 	if err == nil && usr.ID.IsZero() {
 		_, err = a.cfg.Sessions.End(func(x auth.Session) bool { return x.ID == s.ID }, a.cfg.Now())
-		err = cmp.Or(err, error(&auth.Error{Code: auth.CodeSessionUnknown, Msg: "you were signed out on all devices, or your account was deactivated or moved to another site: sign in again"}))
+		const message = "you were signed out on all devices, " +
+			"or your account was deactivated or moved to another site: sign in again"
+		err = cmp.Or(err, error(&auth.Error{Code: auth.CodeSessionUnknown, Msg: message}))
 	}
 	if err != nil {
 		return usr, s, "", err

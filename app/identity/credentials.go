@@ -154,7 +154,9 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 		return result, err
 	}
 	if usr.ID.IsZero() {
-		return result, &crm.Error{Code: crm.CodeUnauthorized, Item: "invitation", Message: "this invitation has expired or was already used, or it is for another site: open the link at your own site, or ask an administrator for a new one"}
+		const message = "this invitation has expired or was already used, or it is for another site: " +
+			"open the link at your own site, or ask an administrator for a new one"
+		return result, &crm.Error{Code: crm.CodeUnauthorized, Item: "invitation", Message: message}
 	}
 	result.User = usr
 	if err := auth.ValidateNewPassword(password, usr.Name, usr.Email); err != nil {
@@ -255,7 +257,9 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 	}
 	step := totp.Check(code, a.cfg.Now())
 	if step == 0 {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "code", Message: "incorrect code: enter the current code from your authenticator app, and check that the device's clock is correct"}
+		const message = "incorrect code: enter the current code from your authenticator app, " +
+			"and check that the device's clock is correct"
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "code", Message: message}
 	}
 	usr, err := a.requireUser(ctx, user)
 	if err != nil {

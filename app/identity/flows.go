@@ -44,7 +44,8 @@ func (f *pendingFlows) begin(state any, now time.Time) (secret string, err error
 			}
 		}
 		if len(f.bySecret) >= maxFlows {
-			return "", &crm.Error{Code: crm.CodeUnavailable, Item: "sign in", Message: "too many sign-ins are in progress: try again in a few minutes, or use your password"}
+			const message = "too many sign-ins are in progress: try again in a few minutes, or use your password"
+			return "", &crm.Error{Code: crm.CodeUnavailable, Item: "sign in", Message: message}
 		}
 	}
 	secret = rand.Text()

@@ -42,8 +42,10 @@ func (a *Authenticator) pendingMFA(ctx context.Context, usr User, s auth.Session
 // Err returns the error for a session with pending MFA, or nil if nothing is pending.
 func (p PendingMFA) Err() error {
 	message := map[PendingMFA]string{
-		MFANeedsSetup:        "your role requires two-factor authentication: add a passkey or an authenticator app at /signin/account to continue",
-		MFANeedsConfirmation: "your role requires two-factor authentication: confirm with your passkey at /signin/account, or sign in again with a code from your authenticator app",
+		MFANeedsSetup: "your role requires two-factor authentication: " +
+			"add a passkey or an authenticator app at /signin/account to continue",
+		MFANeedsConfirmation: "your role requires two-factor authentication: " +
+			"confirm with your passkey at /signin/account, or sign in again with a code from your authenticator app",
 	}[p]
 	if message == "" {
 		return nil

@@ -43,18 +43,26 @@ func (p *Provider) discover(ctx context.Context) (*oidc.Provider, error) {
 	// The provider keeps this context to fetch signing keys after the request has ended.
 	discovery, err := oidc.NewProvider(oidc.ClientContext(context.WithoutCancel(ctx), p.HTTP), p.Issuer)
 	if crm.CodeOf(err) == egress.CodeRefused {
-		return nil, &crm.Error{Code: egress.CodeRefused, Item: p.Name, Message: "this node is not allowed to connect to " + p.Label + " because it is on a private network: sign in with your password or passkey, or ask an administrator to add the network to egress_allow", Err: err}
+		message := "this node is not allowed to connect to " + p.Label + " because it is on a private network: " +
+			"sign in with your password or passkey, or ask an administrator to add the network to egress_allow"
+		return nil, &crm.Error{Code: egress.CodeRefused, Item: p.Name, Message: message, Err: err}
 	}
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: "this node cannot reach " + p.Label + ": sign in with your password or passkey, or try again later", Err: err}
+		message := "this node cannot reach " + p.Label + ": sign in with your password or passkey, or try again later"
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: message, Err: err}
 	}
 	p.oidc = discovery
 	return discovery, nil
 }
 
 func (p *Provider) config(discovery *oidc.Provider, origin string) oauth2.Config {
-	return oauth2.Config{ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: discovery.Endpoint(), RedirectURL: origin + "/signin/openid/" + p.Name + "/callback",
-		Scopes: []string{oidc.ScopeOpenID, "email", "profile"}}
+	return oauth2.Config{
+		ClientID:     p.ClientID,
+		ClientSecret: p.ClientSecret,
+		Endpoint:     discovery.Endpoint(),
+		RedirectURL:  origin + "/signin/openid/" + p.Name + "/callback",
+		Scopes:       []string{oidc.ScopeOpenID, "email", "profile"},
+	}
 }
 
 // Providers returns the configured OpenID providers.
@@ -185,9 +193,12 @@ func (a *Authenticator) linkIdentity(ctx context.Context, p *Provider, c claims,
 	}
 	switch {
 	case !c.EmailVerified || usr.ID.IsZero():
-		return User{}, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: p.Label + " did not return the verified email address of an active user: contact an administrator"}
+		message := p.Label + " did not return the verified email address of an active user: contact an administrator"
+		return User{}, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: message}
 	case alreadyLinked: // the user is linked to a different subject, so the provider has reassigned the email address to someone else
-		return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: "your account is linked to a different identity at " + p.Label + ": sign in with another method and unlink it first"}
+		message := "your account is linked to a different identity at " + p.Label +
+			": sign in with another method and unlink it first"
+		return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: message}
 	}
 	if err := a.checkSite(ctx, usr.ID); err != nil {
 		return usr, err
@@ -198,5 +209,6 @@ func (a *Authenticator) linkIdentity(ctx context.Context, p *Provider, c claims,
 }
 
 func openIDError(err error) error {
-	return &crm.Error{Code: crm.CodeUnauthorized, Item: "openid", Message: "the provider's response could not be verified for this sign-in request: start again", Err: err}
+	const message = "the provider's response could not be verified for this sign-in request: start again"
+	return &crm.Error{Code: crm.CodeUnauthorized, Item: "openid", Message: message, Err: err}
 }

@@ -20,15 +20,26 @@ import (
 func (a *Authenticator) relyingParty(client Client) (*webauthn.WebAuthn, error) {
 	domain := cmp.Or(a.cfg.Domain, client.host())
 	if host := client.host(); host != domain && !strings.HasSuffix(host, "."+domain) {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "sign_in.domain", Message: "host " + host + " is not under the passkey domain " + domain + ": use the node's correct host name, or ask an administrator to check the sign_in.domain setting"}
+		message := "host " + host + " is not under the passkey domain " + domain +
+			": use the node's correct host name, or ask an administrator to check the sign_in.domain setting"
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "sign_in.domain", Message: message}
 	}
 	if _, err := netip.ParseAddr(strings.Trim(domain, "[]")); err == nil {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "passkey", Message: "browsers do not support passkeys for the IP address " + domain + ": open the node by its host name, or as localhost on the same machine"}
+		message := "browsers do not support passkeys for the IP address " + domain +
+			": open the node by its host name, or as localhost on the same machine"
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "passkey", Message: message}
 	}
-	return webauthn.New(&webauthn.Config{RPID: domain, RPDisplayName: "Tradepost", RPOrigins: []string{client.Origin},
+	return webauthn.New(&webauthn.Config{
+		RPID:                  domain,
+		RPDisplayName:         "Tradepost",
+		RPOrigins:             []string{client.Origin},
 		AttestationPreference: protocol.PreferNoAttestation,
-		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementRequired, RequireResidentKey: protocol.ResidentKeyRequired(),
-			UserVerification: protocol.VerificationRequired}})
+		AuthenticatorSelection: protocol.AuthenticatorSelection{
+			ResidentKey:        protocol.ResidentKeyRequirementRequired,
+			RequireResidentKey: protocol.ResidentKeyRequired(),
+			UserVerification:   protocol.VerificationRequired,
+		},
+	})
 }
 
 // webauthnUser adapts a User to the webauthn.User interface.
@@ -103,21 +114,26 @@ func (a *Authenticator) verifyPasskey(ctx context.Context, client Client, login 
 		}
 		count := int64(key.Authenticator.SignCount)
 		if key.Authenticator.CloneWarning || count > 0 && !a.advanceCounter(c.ID, count) {
-			return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: "this passkey may have been cloned because its signature counter did not increase: sign in with another method and create a new passkey"}
+			const message = "this passkey may have been cloned because its signature counter did not increase: " +
+				"sign in with another method and create a new passkey"
+			return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: message}
 		}
 	}
 	return usr, nil
 }
 
 func passkeyError(err error) error {
-	return &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: "the passkey is not registered or could not be verified: try again, or sign in with your password", Err: err}
+	const message = "the passkey is not registered or could not be verified: try again, or sign in with your password"
+	return &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: message, Err: err}
 }
 
 func passkeyID(id []byte) string { return base64.RawURLEncoding.EncodeToString(id) }
 
 // BeginPasskeyRegistration starts a passkey registration. It returns the WebAuthn options for the browser
 // and the secret to pass to AddPasskey.
-func (a *Authenticator) BeginPasskeyRegistration(ctx context.Context, client Client, user crm.RecordID) (options *protocol.CredentialCreation, secret string, err error) {
+func (a *Authenticator) BeginPasskeyRegistration(
+	ctx context.Context, client Client, user crm.RecordID,
+) (options *protocol.CredentialCreation, secret string, err error) {
 	usr, err := a.requireUser(ctx, user)
 	if err != nil {
 		return nil, "", err
@@ -128,7 +144,8 @@ func (a *Authenticator) BeginPasskeyRegistration(ctx context.Context, client Cli
 	}
 	existing := webauthn.Credentials(webauthnUser{usr}.WebAuthnCredentials())
 	if len(existing) >= maxPasskeys {
-		return nil, "", &crm.Error{Code: crm.CodeTooLarge, Item: "passkey", Message: "you have reached the maximum number of passkeys: remove one that you no longer use"}
+		const message = "you have reached the maximum number of passkeys: remove one that you no longer use"
+		return nil, "", &crm.Error{Code: crm.CodeTooLarge, Item: "passkey", Message: message}
 	}
 	ceremony, data, err := rp.BeginRegistration(webauthnUser{usr}, webauthn.WithExclusions(existing.CredentialDescriptors()))
 	if err != nil {

@@ -155,7 +155,8 @@ func (p *Portal) Invite(ctx context.Context, contact crm.RecordID) (Link, error)
 		return Link{}, err
 	}
 	if c.ID.IsZero() {
-		return Link{}, &crm.Error{Code: crm.CodeInvalid, Item: contact.String(), Message: "only a contact with an email address and portal access can be invited"}
+		const message = "only a contact with an email address and portal access can be invited"
+		return Link{}, &crm.Error{Code: crm.CodeInvalid, Item: contact.String(), Message: message}
 	}
 	return p.newLink(c, PortalInvitationTTL)
 }
@@ -168,7 +169,8 @@ func (p *Portal) newLink(c Customer, ttl time.Duration) (Link, error) {
 		stored.BindEmail(c.Email)
 		maps.DeleteFunc(stored.SignInLinks, func(_ string, expiresAt time.Time) bool { return !now.Before(expiresAt) })
 		for len(stored.SignInLinks) >= maxUnusedLinks { // evict the link that expires first
-			delete(stored.SignInLinks, slices.MinFunc(slices.Collect(maps.Keys(stored.SignInLinks)), func(x, y string) int { return stored.SignInLinks[x].Compare(stored.SignInLinks[y]) }))
+			byExpiry := func(x, y string) int { return stored.SignInLinks[x].Compare(stored.SignInLinks[y]) }
+			delete(stored.SignInLinks, slices.MinFunc(slices.Collect(maps.Keys(stored.SignInLinks)), byExpiry))
 		}
 		stored.SignInLinks[hashSecret(secret)] = k.ExpiresAt
 		return nil
@@ -223,7 +225,8 @@ func (p *Portal) SignInWithLink(ctx context.Context, client Client, secret strin
 	if result.Customer, err = p.customerByID(ctx, id); err != nil || result.ID.IsZero() {
 		return PortalSignInResult{}, errOr(err, errInvalidLink)
 	}
-	if k, err := p.cfg.Keys.Get(id.String()); err != nil || len(k.SignInLinks) == 0 { // check first, so that Keys.Update does not create a file for an invalid link
+	// Check first, so that Keys.Update does not create a file for an invalid link.
+	if k, err := p.cfg.Keys.Get(id.String()); err != nil || len(k.SignInLinks) == 0 {
 		return PortalSignInResult{}, errOr(err, errInvalidLink)
 	}
 	err = p.cfg.Keys.Update(id.String(), func(stored *auth.CustomerKey) error {

@@ -85,8 +85,14 @@ func activeUser(rd *store.Reader, id crm.RecordID) (User, error) {
 	if active := value("active"); !active.IsNull() && !active.Bool() {
 		return User{}, nil
 	}
-	usr := User{ID: id, Email: value("email").Str(), Name: value("name").Str(), site: value("site").Str(), generation: crm.GenerationOf(r), mfaRequiredSince: access.MFARequiredSince(rd.Schema(), value("roles").Set())}
-	return usr, nil
+	return User{
+		ID:               id,
+		Email:            value("email").Str(),
+		Name:             value("name").Str(),
+		site:             value("site").Str(),
+		generation:       crm.GenerationOf(r),
+		mfaRequiredSince: access.MFARequiredSince(rd.Schema(), value("roles").Set()),
+	}, nil
 }
 
 // credentialsOf returns the user's valid credentials, oldest first.
@@ -97,7 +103,9 @@ func credentialsOf(rd *store.Reader, usr User, now time.Time) (out []Credential,
 			return nil, err
 		}
 		c := credentialOf(rd, r)
-		if r.Value(crm.CredentialUser).Str() == usr.ID.String() && c.generation == usr.generation.Credentials && (c.ExpiresAt.IsZero() || now.Before(c.ExpiresAt)) {
+		belongsToUser := r.Value(crm.CredentialUser).Str() == usr.ID.String()
+		unexpired := c.ExpiresAt.IsZero() || now.Before(c.ExpiresAt)
+		if belongsToUser && c.generation == usr.generation.Credentials && unexpired {
 			out = append(out, c)
 		}
 	}
@@ -105,8 +113,16 @@ func credentialsOf(rd *store.Reader, usr User, now time.Time) (out []Credential,
 }
 
 func credentialOf(rd *store.Reader, r *crm.Record) Credential {
-	c := Credential{ID: r.ID, Kind: r.Value(crm.CredentialKind).Str(), Name: r.Value(crm.CredentialName).Str(), CreatedAt: r.Value(crm.FieldCreatedAt).Time().UTC(),
-		key: r.Value(crm.CredentialKey).Str(), secret: r.Value(crm.CredentialSecret).Str(), generation: r.Value(crm.CredentialGeneration).Str(), version: rd.Version(r)}
+	c := Credential{
+		ID:         r.ID,
+		Kind:       r.Value(crm.CredentialKind).Str(),
+		Name:       r.Value(crm.CredentialName).Str(),
+		CreatedAt:  r.Value(crm.FieldCreatedAt).Time().UTC(),
+		key:        r.Value(crm.CredentialKey).Str(),
+		secret:     r.Value(crm.CredentialSecret).Str(),
+		generation: r.Value(crm.CredentialGeneration).Str(),
+		version:    rd.Version(r),
+	}
 	c.encryptedSecret, c.original = r.Value(crm.CredentialEncryptedSecret), r.ID
 	if id, err := crm.ParseRecordID(r.Value(crm.CredentialOriginal).Str()); err == nil {
 		c.original = id
@@ -126,7 +142,8 @@ type credentialChange struct {
 }
 
 func (a *Authenticator) newCredentialChange(actor, intent string, usr User) *credentialChange {
-	return &credentialChange{Request: crm.Request{Actor: actor, Intent: crm.IntentCredentialPrefix + intent}, user: usr.ID, seen: usr.generation.Sessions(), now: a.cfg.Now()}
+	req := crm.Request{Actor: actor, Intent: crm.IntentCredentialPrefix + intent}
+	return &credentialChange{Request: req, user: usr.ID, seen: usr.generation.Sessions(), now: a.cfg.Now()}
 }
 
 // add appends an op that creates the credential, and returns the credential's ID.
@@ -134,7 +151,11 @@ func (c *credentialChange) add(cred Credential) crm.RecordID {
 	id := crm.NewRecordID(c.now, randomSource)
 	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: id, Cells: []crm.Input{
 		{Field: crm.CredentialUser, Value: crm.TextValue(c.user.String())}, {Field: crm.CredentialKind, Value: crm.ChoiceValue(cred.Kind)}}}
-	for _, text := range []crm.Input{{Field: crm.CredentialName, Value: crm.TextValue(cred.Name)}, {Field: crm.CredentialKey, Value: crm.TextValue(cred.key)}, {Field: crm.CredentialSecret, Value: crm.TextValue(cred.secret)}} {
+	for _, text := range []crm.Input{
+		{Field: crm.CredentialName, Value: crm.TextValue(cred.Name)},
+		{Field: crm.CredentialKey, Value: crm.TextValue(cred.key)},
+		{Field: crm.CredentialSecret, Value: crm.TextValue(cred.secret)},
+	} {
 		if text.Value.Str() != "" {
 			op.Cells = append(op.Cells, text)
 		}
@@ -171,7 +192,8 @@ func (a *Authenticator) addSignOutOp(ctx context.Context, c *credentialChange) e
 		e := rd.Schema().Entity("user")
 		f := e.Field("signed_out")
 		if f == nil {
-			return &crm.Error{Code: crm.CodeUnavailable, Item: "signed_out", Message: "signing out on all nodes is not supported by every master yet: upgrade all masters"}
+			const message = "signing out on all nodes is not supported by every master yet: upgrade all masters"
+			return &crm.Error{Code: crm.CodeUnavailable, Item: "signed_out", Message: message}
 		}
 		r, err := rd.Record(e.ID, c.user)
 		if r == nil || err != nil {
@@ -181,7 +203,9 @@ func (a *Authenticator) addSignOutOp(ctx context.Context, c *credentialChange) e
 		if last := r.Value(f.ID); crm.Compare(last, at) > 0 {
 			at = last // this node's clock is behind, and the value must not move backwards
 		}
-		c.Ops = slices.Insert(c.Ops, 0, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: c.user, BaseVersion: rd.Version(r), Cells: []crm.Input{{Field: f.ID, Value: at}}})
+		cells := []crm.Input{{Field: f.ID, Value: at}}
+		patch := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: c.user, BaseVersion: rd.Version(r), Cells: cells}
+		c.Ops = slices.Insert(c.Ops, 0, patch)
 		return nil
 	})
 }

@@ -148,8 +148,9 @@ func (r *runner) needsMissingRecord(it *item) bool {
 	if it.err == nil {
 		return false
 	}
+	mayCreateTarget := func(lm *linkMapping) bool { return lm.createsTargets() || lm.mapping.entity == r.mapping.entity }
 	return it.err.code == crm.CodeDependsOn ||
-		it.err.code == crm.CodeNotFound && slices.ContainsFunc(r.mapping.links, func(lm *linkMapping) bool { return lm.createsTargets() || lm.mapping.entity == r.mapping.entity })
+		it.err.code == crm.CodeNotFound && slices.ContainsFunc(r.mapping.links, mayCreateTarget)
 }
 
 // addResult adds a row's result to the batch's results. If recordsMayBeMissing is true, a row that failed
@@ -264,7 +265,9 @@ func (r *runner) planStep(it *item) *step {
 	case modeErr != nil:
 		it.err = modeErr
 	case conflictAuthor != "":
-		it.err = &rowError{line: d.row.line, code: crm.CodeConflict, text: conflictAuthor + " changed the record before this row was confirmed; import the row again to overwrite that change"}
+		text := conflictAuthor + " changed the record before this row was confirmed; " +
+			"import the row again to overwrite that change"
+		it.err = &rowError{line: d.row.line, code: crm.CodeConflict, text: text}
 	case existing != nil:
 		return r.updateStep(it, changes)
 	default:

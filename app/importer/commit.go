@@ -273,7 +273,9 @@ func (r *runner) handleRefusal(ctx context.Context, s *step, refusalErr error) e
 		} else if rec != nil && !rec.ImportUndone() {
 			rowErr = r.mapping.rowError(s.item.draft.row, -1, deletedError(r.mapping.entity, rec))
 		} else {
-			rowErr = &rowError{line: rowErr.line, code: crm.CodeExists, subject: r.keyName(), text: "a record with this key exists where you cannot see it, such as in another territory; use another key, or ask an administrator"}
+			const text = "a record with this key exists where you cannot see it, such as in another territory; " +
+				"use another key, or ask an administrator"
+			rowErr = &rowError{line: rowErr.line, code: crm.CodeExists, subject: r.keyName(), text: text}
 		}
 		return err
 	})
@@ -293,9 +295,10 @@ func (r *runner) handleRefusal(ctx context.Context, s *step, refusalErr error) e
 // isRowError reports whether an error is about a row, rather than about the node, the connection or a plug-in.
 func isRowError(code crm.Code) bool {
 	switch code {
-	case "", crm.CodeUnavailable, crm.CodeTimeout, crm.CodeUnauthorized, crm.CodeNoLeader, crm.CodeStale, crm.CodeDiskFull, crm.CodeUnsynced,
-		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseExpired, crm.CodeLeaseLocked, audit.CodeUnavailable,
-		api.CodePluginFailed:
+	case "", crm.CodeUnavailable, crm.CodeTimeout, crm.CodeUnauthorized, crm.CodeNoLeader, crm.CodeStale,
+		crm.CodeDiskFull, crm.CodeUnsynced, crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved,
+		crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseExpired, crm.CodeLeaseLocked,
+		audit.CodeUnavailable, api.CodePluginFailed:
 		return false
 	}
 	return true

@@ -72,7 +72,8 @@ func firstLine(text []byte) []byte {
 }
 
 func csvError(name string, line, column int, format string, args ...any) error {
-	return &crm.Error{Code: crm.CodeInvalid, Op: "read CSV", Item: fmt.Sprintf("%s, line %d, column %d", name, line, column), Message: fmt.Sprintf(format, args...)}
+	position := fmt.Sprintf("%s, line %d, column %d", name, line, column)
+	return &crm.Error{Code: crm.CodeInvalid, Op: "read CSV", Item: position, Message: fmt.Sprintf(format, args...)}
 }
 
 // decode converts r to UTF-8. A byte order mark overrides the named encoding.

@@ -151,7 +151,10 @@ func TestBadRowsAreFlagged(t *testing.T) {
 	dir := csvCorpusDir(t, "csv-test-data")
 	for _, name := range []string{"bad-missing-quote.csv", "bad-quotes-with-unescaped-quote.csv", "bad-header-less-fields.csv", "bad-header-more-fields.csv"} {
 		malformed := ""
-		_, err := analyzeFile(t.Context(), name, "", bytes.NewReader(mustRead(t, filepath.Join(dir, "csv", name))), fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) { malformed = row.malformed })
+		content := bytes.NewReader(mustRead(t, filepath.Join(dir, "csv", name)))
+		onTable := func(*fileTable) error { return nil }
+		onRow := func(row fileRow) { malformed = row.malformed }
+		_, err := analyzeFile(t.Context(), name, "", content, fileOptions{}, onTable, onRow)
 		if err != nil || malformed == "" {
 			t.Errorf("%s: got error %v and no malformed row", name, err)
 		}
@@ -165,7 +168,8 @@ func TestBadRowsAreFlagged(t *testing.T) {
 		if strings.HasPrefix(base, "bad-") {
 			continue
 		}
-		if _, err := analyzeTable(base, "", bytes.NewReader(mustRead(t, name)), fileOptions{}); err != nil && !strings.Contains(err.Error(), "both named") && base != "all-empty.csv" {
+		_, err := analyzeTable(base, "", bytes.NewReader(mustRead(t, name)), fileOptions{})
+		if err != nil && !strings.Contains(err.Error(), "both named") && base != "all-empty.csv" {
 			t.Errorf("%s: %v", base, err)
 		}
 	}
@@ -179,7 +183,8 @@ func TestPollock(t *testing.T) {
 	must(t, err)
 	supported := map[string]csvOptions{
 		"file_field_delimiter_0x20.csv": {delimiter: " "}, "file_field_delimiter_0x3B.csv": {}, "file_field_delimiter_0x9.csv": {},
-		"file_record_delimiter_0xA.csv": {}, "file_record_delimiter_0xD.csv": {}, "file_no_trailing_newline.csv": {}, "file_header_only.csv": {}, "file_one_data_row.csv": {}, "source.csv": {},
+		"file_record_delimiter_0xA.csv": {}, "file_record_delimiter_0xD.csv": {}, "file_no_trailing_newline.csv": {},
+		"file_header_only.csv": {}, "file_one_data_row.csv": {}, "source.csv": {},
 	}
 	for _, name := range files {
 		base := filepath.Base(name)
@@ -253,7 +258,10 @@ func TestSheet_SkipsEmptyRows(t *testing.T) {
 }
 
 func FuzzSheet(f *testing.F) {
-	for _, s := range []string{"a,b\n1,2\n", "sep=;\na;b\n", "\xef\xbb\xbfa\tb\r\n\"1\n\"\t2", "\xff\xfea\x00,\x00", "a\rb\r\"c\"", "\"", "a,\"b\"\"c\"\n", "a,b\n1,2\n,\n"} {
+	for _, s := range []string{
+		"a,b\n1,2\n", "sep=;\na;b\n", "\xef\xbb\xbfa\tb\r\n\"1\n\"\t2", "\xff\xfea\x00,\x00",
+		"a\rb\r\"c\"", "\"", "a,\"b\"\"c\"\n", "a,b\n1,2\n,\n",
+	} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

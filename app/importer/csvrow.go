@@ -137,7 +137,9 @@ func (s *csvReader) scanRow() (row fileRow, lines int, err error) {
 	case rowLike > 1:
 		return firstLineOnly(unclosedQuote)
 	case s.warning == "":
-		s.warning = fmt.Sprintf("lines %d and %d are read as one row, because a quoted cell spans them; if they are two rows, close the quote in line %[1]d", first.number, first.number+lines-1)
+		s.warning = fmt.Sprintf("lines %d and %d are read as one row, because a quoted cell spans them; "+
+			"if they are two rows, close the quote in line %[1]d",
+			first.number, first.number+lines-1)
 	}
 	return fileRow{cells: p.cells}, lines, nil
 }

@@ -114,7 +114,9 @@ func (t *fileTable) restoreFormats() {
 			}
 		}
 		if sum := v.Get(malformedKey); sum != "" && sum == checksum(t.header, row) {
-			row.malformed = fmt.Sprintf("the row was malformed in the original file and has not changed; correct it, or remove %s=%s from %s if it is right", malformedKey, sum, formatsColumn)
+			row.malformed = fmt.Sprintf("the row was malformed in the original file and has not changed; "+
+				"correct it, or remove %s=%s from %s if it is right",
+				malformedKey, sum, formatsColumn)
 		}
 		return row, nil
 	}

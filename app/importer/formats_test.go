@@ -22,7 +22,8 @@ func builtinSchema(t *testing.T) *crm.Schema {
 
 func planOf(t *testing.T, content string, spec api.ImportSpec) *Plan {
 	t.Helper()
-	file := File{Name: "file", UploadedAt: time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC), Open: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }}
+	open := func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }
+	file := File{Name: "file", UploadedAt: time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC), Open: open}
 	p, err := Analyze(t.Context(), file, spec, builtinSchema(t), "")
 	must(t, err)
 	return p
@@ -75,11 +76,16 @@ func TestColumnValues(t *testing.T) {
 		{"opportunity.amount", spec{}, "1.200 | 1.234.567", "1200 | 1234567"},
 		{"opportunity.amount", spec{}, "1.200 | 0.125 | 1,200 | 12,34,567 | 1'234.5 | .5", "1.200 | 0.125 | 1200 | 1234567 | 1234.5 | 0.5"},
 		{"opportunity.amount", spec{}, "1.200 | 12,50 | 12.50 | 12.50", "!--decimals | 12.50 | 12.50 | 12.50"},
-		{"opportunity.amount", spec{Decimals: "point"}, "1,270 | 1,27 | 1.2.3 | 1,2,3 | 1 2", "1270 | !decimal point | !not a number | !not a number | !not a number"},
-		{"opportunity.amount", spec{}, "(12.5) | 12.5- | −12.5 | (-1) | 50+ | 1-2 | 5% | 5K", "-12.5 | -12.5 | -12.5 | !not a number | !not a number | !not a number | !not a number | !unknown currency"},
-		{"opportunity.amount", spec{}, "1.5E+3 | 1e-05 | 61.879999999999995 | 0.1234567891 | 1e99", "1500 | 0.00001 | 61.88 | !at most 9 decimals | !not a number"},
-		{"opportunity.amount", spec{}, "$20 | ¥20 | 20 kr | €20 | £20 | US$20 | $20 CAD | NOK 20 | €20 USD", "!--currency USD | !--currency JPY | !--currency | 20 EUR | 20 GBP | 20 USD | 20 CAD | 20 NOK | !one currency"},
-		{"opportunity.amount", spec{Currency: "CAD"}, "$20.00 | ($20) | -$20 | 20 | 20 € | 20 kr", "20.00 CAD | -20 CAD | -20 CAD | 20 CAD | 20 EUR | !not in CAD"},
+		{"opportunity.amount", spec{Decimals: "point"}, "1,270 | 1,27 | 1.2.3 | 1,2,3 | 1 2",
+			"1270 | !decimal point | !not a number | !not a number | !not a number"},
+		{"opportunity.amount", spec{}, "(12.5) | 12.5- | −12.5 | (-1) | 50+ | 1-2 | 5% | 5K",
+			"-12.5 | -12.5 | -12.5 | !not a number | !not a number | !not a number | !not a number | !unknown currency"},
+		{"opportunity.amount", spec{}, "1.5E+3 | 1e-05 | 61.879999999999995 | 0.1234567891 | 1e99",
+			"1500 | 0.00001 | 61.88 | !at most 9 decimals | !not a number"},
+		{"opportunity.amount", spec{}, "$20 | ¥20 | 20 kr | €20 | £20 | US$20 | $20 CAD | NOK 20 | €20 USD",
+			"!--currency USD | !--currency JPY | !--currency | 20 EUR | 20 GBP | 20 USD | 20 CAD | 20 NOK | !one currency"},
+		{"opportunity.amount", spec{Currency: "CAD"}, "$20.00 | ($20) | -$20 | 20 | 20 € | 20 kr",
+			"20.00 CAD | -20 CAD | -20 CAD | 20 CAD | 20 EUR | !not in CAD"},
 		{"opportunity.amount", spec{Currency: "DKK"}, "kr. 1.200,50 | 20 dkk", "1200.50 DKK | 20 DKK"},
 		{"opportunity.amount", spec{Currency: "EGP"}, "£20", "20 EGP"},
 		{"account.number_of_employees", spec{}, "1,200 | 12.0 | 1.5 | 5%", "1200 | 12 | !whole number | !whole number"},
@@ -100,13 +106,18 @@ func TestColumnValues(t *testing.T) {
 		{"opportunity.close_date", spec{}, "3/4/2026 | 5/5/2026 | 3.4.2026", "!--dates | 2026-05-05 | 2026-04-03"},
 		{"opportunity.close_date", spec{}, "24-12-25", "!--dates dmy or --dates ymd"},
 		{"opportunity.close_date", spec{}, "3/4/2026 | 3/14/26 | 2/30/2026 | 22-Apr-15", "2026-03-04 | 2026-03-14 | !not a date | 2015-04-22"},
-		{"opportunity.close_date", spec{}, "3/4/2026 | 3/14/2026 | 14/3/2026 | 15/3/2026", "!--dates dmy or --dates mdy | 2026-03-14 | 2026-03-14 | 2026-03-15"},
+		{"opportunity.close_date", spec{}, "3/4/2026 | 3/14/2026 | 14/3/2026 | 15/3/2026",
+			"!--dates dmy or --dates mdy | 2026-03-14 | 2026-03-14 | 2026-03-15"},
 		{"opportunity.close_date", spec{}, "15-03-14 | 99-03-14", "2015-03-14 | 1999-03-14"},
-		{"opportunity.close_date", spec{Dates: "mdy"}, "3.4.2026 | 14/3/2026 | 2026-03-14 | 1/1/46 | 1/1/47", "2026-03-04 | !order mdy | 2026-03-14 | 2046-01-01 | 1947-01-01"},
+		{"opportunity.close_date", spec{Dates: "mdy"}, "3.4.2026 | 14/3/2026 | 2026-03-14 | 1/1/46 | 1/1/47",
+			"2026-03-04 | !order mdy | 2026-03-14 | 2046-01-01 | 1947-01-01"},
 		{"opportunity.close_date", spec{Dates: "ymd"}, "15/03/14", "2015-03-14"},
-		{"opportunity.close_date", oslo, "April 22nd, 2015 | 22APR2015 | 22. 4. 2015 | 20150422 | 2015/4/22 23:30Z | 2015年4月22日", strings.Repeat("2015-04-22 | ", 5) + "2015-04-22"},
+		{"opportunity.close_date", oslo,
+			"April 22nd, 2015 | 22APR2015 | 22. 4. 2015 | 20150422 | 2015/4/22 23:30Z | 2015年4月22日",
+			strings.Repeat("2015-04-22 | ", 5) + "2015-04-22"},
 		{"opportunity.close_date", spec{}, "Apr-15 | 2015 | 0000-00-00 | 2015-04-22 soon | 1/2/3", strings.Repeat("!not a date | ", 4) + "!not a date"},
-		{"contact.birthdate", spec{}, "17/5/45 | 21/11/26 | 22/11/26 | 22-Apr-68 | 2026-11-22", "1945-05-17 | 2026-11-21 | 1926-11-22 | 1968-04-22 | !in the future"},
+		{"contact.birthdate", spec{}, "17/5/45 | 21/11/26 | 22/11/26 | 22-Apr-68 | 2026-11-22",
+			"1945-05-17 | 2026-11-21 | 1926-11-22 | 1968-04-22 | !in the future"},
 		{"activity.at", oslo, "2015-03-14 22:30 | 2015-03-14 21:30:00+0000 | 2015-03-14T23:30+02 | 3/14/2015 10:30 PM | Sat, 14 Mar 2015 21:30:00 GMT | 20150314T213000Z | 2015-03-14 22:30 CET",
 			strings.Repeat("2015-03-14T21:30:00.000Z | ", 6) + "2015-03-14T21:30:00.000Z"},
 		{"activity.at", spec{}, "2015-03-14 12:05 a.m. | 2015-03-14 12 PM | 2015-03-14T01:02:03.45-05:30 | 2015-03-14 25:00 | 2015-03-14 09:00 EST",
@@ -131,7 +142,8 @@ func TestOtherColumnsSettleAValue(t *testing.T) {
 		{"amount;probability\n1.200;12,5\n12.50;1\n", "amount", "1.200 | 12.50"},
 		{"amount;probability\n1.200;1\nx;12,5;y\n", "amount", "!--decimals | !3 cells"},
 		{"close_date,engage_date\n3/4/2026,2/20/2026\n", "close_date", "2026-03-04"},
-		{"amount,Currency\n$20,CAD\n20,nok\n20,US Dollar\n€20,USD\n$20,\n20,Doubloon\n", "amount", "20 CAD | 20 NOK | 20 USD | 20 EUR | !--currency | !unknown currency"},
+		{"amount,Currency\n$20,CAD\n20,nok\n20,US Dollar\n€20,USD\n$20,\n20,Doubloon\n", "amount",
+			"20 CAD | 20 NOK | 20 USD | 20 EUR | !--currency | !unknown currency"},
 		{"Probability (%)\n0.15\n", "probability", "0.15"},
 	} {
 		wantValues(t, planOf(t, c.file, api.ImportSpec{Entity: "opportunity"}), c.field, c.want)
@@ -161,14 +173,19 @@ func TestRecordedFormats(t *testing.T) {
 			p := planOf(t, c.file, spec)
 			row := itemsOf(t, p)[0].row
 			var failed strings.Builder
-			must(t, csv.NewWriter(&failed).WriteAll([][]string{slices.Concat(p.mapping.header, ErrorColumns), append(row.cells, "", "", "", "", p.recordFormats(row))}))
+			header := slices.Concat(p.mapping.header, ErrorColumns)
+			cells := slices.Concat(row.cells, []string{"", "", "", "", p.recordFormats(row)})
+			must(t, csv.NewWriter(&failed).WriteAll([][]string{header, cells}))
 			wantValues(t, planOf(t, strings.Replace(failed.String(), c.old, c.new, 1), spec), c.field, c.want)
 		})
 	}
 }
 
 func TestExportedNumbersAreUnambiguous(t *testing.T) {
-	for _, c := range []struct{ field, value string }{{"amount", "2.125 KWD"}, {"amount", "-1.200"}, {"amount", "1200.125"}, {"probability", "0.5"}, {"probability", "1"}, {"probability", "1.00"}} {
+	for _, c := range []struct{ field, value string }{
+		{"amount", "2.125 KWD"}, {"amount", "-1.200"}, {"amount", "1200.125"},
+		{"probability", "0.5"}, {"probability", "1"}, {"probability", "1.00"},
+	} {
 		f := builtinSchema(t).Entity("opportunity").Field(c.field)
 		v, err := f.ParseText(c.value)
 		must(t, err)

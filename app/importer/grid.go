@@ -47,7 +47,9 @@ func ReadGrid(ctx context.Context, file []byte, encoding, decimals string, maxRo
 		case row.malformed != "":
 			return nil, &crm.Error{Code: crm.CodeInvalid, Item: fmt.Sprint("line ", row.line), Message: row.malformed}
 		case len(g.rows) == maxRows || size > maxGridBytes:
-			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "file", Message: fmt.Sprintf("the file has more than %d rows or too many cells; remove the rows and columns that you do not need", maxRows)}
+			message := fmt.Sprintf("the file has more than %d rows or too many cells; "+
+				"remove the rows and columns that you do not need", maxRows)
+			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "file", Message: message}
 		}
 		row.cells, row.typed = slices.Clone(row.cells), slices.Clone(row.typed)
 		g.rows = append(g.rows, row)

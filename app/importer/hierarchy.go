@@ -152,7 +152,10 @@ func (h *hierarchy) explain(l linkRef, line int) error {
 		return &crm.Error{Code: crm.CodeInvalid, Message: "the rows form a cycle: " + v.String() + " → " + strings.Join(path, " → ") + "; " + advice}
 	}
 	if other := h.rowFor(l.linkMapping, l.value).line; other != 0 {
-		return &crm.Error{Code: crm.CodeNotFound, Message: fmt.Sprintf("%q is the row at line %d, which has not been imported; import that row, and then this one again", l.value, other)}
+		message := fmt.Sprintf(
+			"%q is the row at line %d, which has not been imported; import that row, and then this one again",
+			l.value, other)
+		return &crm.Error{Code: crm.CodeNotFound, Message: message}
 	}
 	return nil
 }

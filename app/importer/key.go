@@ -76,7 +76,9 @@ func (m *mapping) checkDistinctTargets() error {
 	for i, t := range m.targets {
 		for _, o := range m.targets[:i] {
 			if t.conflictsWith(o) {
-				return usageError("--map", `the columns %q and %q both map to %s; ignore one with --map "%[2]s=", or join them with --map "%[1]s+%[2]s=%[3]s"`, m.header[o.column], m.header[t.column], m.pathPrefix+t.field.Name)
+				return usageError("--map", `the columns %q and %q both map to %s; `+
+					`ignore one with --map "%[2]s=", or join them with --map "%[1]s+%[2]s=%[3]s"`,
+					m.header[o.column], m.header[t.column], m.pathPrefix+t.field.Name)
 			}
 		}
 	}
@@ -85,7 +87,10 @@ func (m *mapping) checkDistinctTargets() error {
 
 // conflictsWith reports whether two columns map to the same field or address part and cannot be joined.
 func (t target) conflictsWith(o target) bool {
-	return t.field == o.field && !(t.optional && o.optional && t.field.Kind == crm.Text) && (t.field.Kind != crm.Address || t.part == o.part && t.part != catalog.Street)
+	if t.field != o.field || t.optional && o.optional && t.field.Kind == crm.Text {
+		return false
+	}
+	return t.field.Kind != crm.Address || t.part == o.part && t.part != catalog.Street
 }
 
 // isTargetMapped reports whether another column already maps to t's field or address part.
@@ -109,8 +114,10 @@ func (r *runner) checkJoinedKey(d *draft) *rowError {
 	}
 	parts := strings.Join(cells, "\x00")
 	if earlier, ok := r.joinedKeys[d.id]; ok && earlier != parts {
-		return &rowError{line: d.row.line, code: crm.CodeDuplicateKey, subject: r.keyName(),
-			text: fmt.Sprintf("%s: an earlier row has other values in the --key-from columns, but they also join to %q; add a key column to the file", r.keyName(), d.key)}
+		text := fmt.Sprintf("%s: an earlier row has other values in the --key-from columns, "+
+			"but they also join to %q; add a key column to the file",
+			r.keyName(), d.key)
+		return &rowError{line: d.row.line, code: crm.CodeDuplicateKey, subject: r.keyName(), text: text}
 	}
 	if len(r.joinedKeys) > maxCached {
 		clear(r.joinedKeys)

@@ -91,10 +91,12 @@ func kindOf(name string, head []byte) (kind, error) {
 	prefix = bytes.ToLower(bytes.TrimSpace(bytes.TrimLeft(prefix, "\xef\xbb\xbf\xfe\xff")))
 	description := cmp.Or(matchSignature(binarySignatures, head), matchSignature(textSignatures, prefix))
 	isControl := func(r rune) bool { return r < ' ' && r != '\t' }
-	if description == "" && bytes.Contains(head, []byte{0, 0, 0}) && bytes.ContainsFunc(firstLine(head), isControl) { // below a header, such bytes fail only their row
+	// Below a header, such bytes fail only their row.
+	if description == "" && bytes.Contains(head, []byte{0, 0, 0}) && bytes.ContainsFunc(firstLine(head), isControl) {
 		description = "a binary file"
 	}
-	if bytes.HasPrefix(prefix, []byte("begin:v")) || slices.Contains([]string{".vcf", ".vcard", ".ics", ".ical", ".ifb", ".vcs"}, strings.ToLower(filepath.Ext(name))) {
+	vobjectExts := []string{".vcf", ".vcard", ".ics", ".ical", ".ifb", ".vcs"}
+	if bytes.HasPrefix(prefix, []byte("begin:v")) || slices.Contains(vobjectExts, strings.ToLower(filepath.Ext(name))) {
 		return kindVObject, fileTypeError(name, description)
 	}
 	return kindCSV, fileTypeError(name, description)
@@ -113,5 +115,6 @@ func fileTypeError(name, description string) error {
 	if description == "" {
 		return nil
 	}
-	return &crm.Error{Code: CodeFileType, Op: "read", Item: name, Message: "this is " + description + ". Supported formats are CSV files, workbooks (.xlsx), vCards and calendars"}
+	message := "this is " + description + ". Supported formats are CSV files, workbooks (.xlsx), vCards and calendars"
+	return &crm.Error{Code: CodeFileType, Op: "read", Item: name, Message: message}
 }

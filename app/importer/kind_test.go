@@ -43,7 +43,8 @@ func TestKindOf(t *testing.T) {
 		}
 	}
 	for head, want := range map[string]string{
-		"%PDF-1.7\n": "a PDF", "\x89PNG\r\n": "an image", "\xd0\xcf\x11\xe0\xa1\xb1": "an old Excel workbook", "MZ\x90\x00\x03": "an executable", "\x1f\x8b\x08": "a compressed file",
+		"%PDF-1.7\n": "a PDF", "\x89PNG\r\n": "an image", "\xd0\xcf\x11\xe0\xa1\xb1": "an old Excel workbook",
+		"MZ\x90\x00\x03": "an executable", "\x1f\x8b\x08": "a compressed file",
 		"\n<!DOCTYPE html><table>": "a web page", utf16("<html>"): "a web page", `{"name": "Acme"}`: "JSON", "\x01\x00\x00\x00\x02": "a binary file",
 		archive(t, "word/document.xml"): "a Word document", archive(t, "customers.csv"): "a ZIP archive",
 	} {

@@ -65,15 +65,18 @@ func TestWorkbook_DecompressionBombs(t *testing.T) {
 		parts map[string]string
 		want  string
 	}{
-		"shared strings":  {map[string]string{"xl/strings.xml": "<sst>" + rep(sharedString(30_000), 700) + "</sst>"}, "unpacks to more than 16 MiB"},
-		"long cell":       {map[string]string{"xl/strings.xml": "<sst>" + sharedString(300_000) + "</sst>"}, "a cell is larger than 256 KiB"},
-		"repeated string": {map[string]string{"xl/strings.xml": "<sst>" + sharedString(100_000) + "</sst>", "xl/sheet.xml": sheet(rep(`<row><c t="s"><v>0</v></c></row>`, 2000))}, "of text"},
-		"styles":          {map[string]string{"xl/styles.xml": "<styleSheet><cellXfs>" + rep("<xf/>", 1_000_000) + "</cellXfs></styleSheet>"}, "elements"},
-		"number formats":  {map[string]string{"xl/styles.xml": "<styleSheet><numFmts>" + rep("<numFmt/>", 20_000) + "</numFmts></styleSheet>"}, "elements"},
-		"sheets":          {map[string]string{"xl/workbook.xml": "<workbook><sheets>" + rep("<sheet/>", 1_000_000) + "</sheets></workbook>"}, "elements"},
-		"relationships":   {map[string]string{"_rels/.rels": "<Relationships>" + rep("<Relationship/>", 500_000) + "</Relationships>"}, "elements"},
-		"namespaces":      {map[string]string{"xl/strings.xml": rep(`<a xmlns:b="`+rep("x", 100_000)+`">`, 90)}, "too long"},
-		"parts":           {manyParts, "parts"},
+		"shared strings": {map[string]string{"xl/strings.xml": "<sst>" + rep(sharedString(30_000), 700) + "</sst>"}, "unpacks to more than 16 MiB"},
+		"long cell":      {map[string]string{"xl/strings.xml": "<sst>" + sharedString(300_000) + "</sst>"}, "a cell is larger than 256 KiB"},
+		"repeated string": {map[string]string{
+			"xl/strings.xml": "<sst>" + sharedString(100_000) + "</sst>",
+			"xl/sheet.xml":   sheet(rep(`<row><c t="s"><v>0</v></c></row>`, 2000)),
+		}, "of text"},
+		"styles":         {map[string]string{"xl/styles.xml": "<styleSheet><cellXfs>" + rep("<xf/>", 1_000_000) + "</cellXfs></styleSheet>"}, "elements"},
+		"number formats": {map[string]string{"xl/styles.xml": "<styleSheet><numFmts>" + rep("<numFmt/>", 20_000) + "</numFmts></styleSheet>"}, "elements"},
+		"sheets":         {map[string]string{"xl/workbook.xml": "<workbook><sheets>" + rep("<sheet/>", 1_000_000) + "</sheets></workbook>"}, "elements"},
+		"relationships":  {map[string]string{"_rels/.rels": "<Relationships>" + rep("<Relationship/>", 500_000) + "</Relationships>"}, "elements"},
+		"namespaces":     {map[string]string{"xl/strings.xml": rep(`<a xmlns:b="`+rep("x", 100_000)+`">`, 90)}, "too long"},
+		"parts":          {manyParts, "parts"},
 	} {
 		file := withParts(t, c.parts)
 		var err error
@@ -91,8 +94,10 @@ func TestWorkbook_PaddedBomb(t *testing.T) {
 	}
 	padding := make([]byte, 1<<20)
 	rand.Read(padding)
-	file := withParts(t, map[string]string{"padding": string(padding), "xl/strings.xml": "<sst>" + strings.Repeat("<si><t>"+strings.Repeat("x", 100_000)+"</t></si>", 700) + "</sst>"})
-	if _, err := analyzeTable("a.xlsx", "", strings.NewReader(file), fileOptions{}); crm.CodeOf(err) != crm.CodeTooLarge || !strings.Contains(err.Error(), "distinct text") {
+	stringTable := "<sst>" + strings.Repeat("<si><t>"+strings.Repeat("x", 100_000)+"</t></si>", 700) + "</sst>"
+	file := withParts(t, map[string]string{"padding": string(padding), "xl/strings.xml": stringTable})
+	_, err := analyzeTable("a.xlsx", "", strings.NewReader(file), fileOptions{})
+	if crm.CodeOf(err) != crm.CodeTooLarge || !strings.Contains(err.Error(), "distinct text") {
 		t.Errorf("got %v, want too_large for the distinct text", err)
 	}
 }
@@ -133,7 +138,8 @@ func TestVObject_EntrySize(t *testing.T) {
 func TestWorkbook_RejectsEntities(t *testing.T) {
 	for _, definition := range []string{`"text"`, `SYSTEM "file:///etc/passwd"`} {
 		file := withParts(t, map[string]string{"xl/strings.xml": `<!DOCTYPE sst [<!ENTITY e ` + definition + `>]><sst><si><t>&e;</t></si></sst>`})
-		if _, err := analyzeTable("a.xlsx", "", strings.NewReader(file), fileOptions{}); crm.CodeOf(err) != crm.CodeInvalid || !strings.Contains(err.Error(), "&e;") {
+		_, err := analyzeTable("a.xlsx", "", strings.NewReader(file), fileOptions{})
+		if crm.CodeOf(err) != crm.CodeInvalid || !strings.Contains(err.Error(), "&e;") {
 			t.Errorf("%s: got %v, want an error about the entity", definition, err)
 		}
 	}

@@ -43,7 +43,8 @@ func (m *mapping) parseLinkMapping(f *crm.Field, rest string) (*linkMapping, err
 	lookupField := targetEntity.Field(name)
 	switch {
 	case lookupField == nil && !strings.Contains(rest, "+"):
-		return nil, &crm.Error{Code: crm.CodeUnknownField, Item: f.Name + "." + rest, Message: targetEntity.Name + " has no such field" + query.Suggest(name, fieldNames(targetEntity))}
+		message := targetEntity.Name + " has no such field" + query.Suggest(name, fieldNames(targetEntity))
+		return nil, &crm.Error{Code: crm.CodeUnknownField, Item: f.Name + "." + rest, Message: message}
 	case nested && lookupField != nil && lookupField.Kind != crm.Link && lookupField.Kind != crm.Address:
 		return nil, usageError("--map", "%s.%s has no parts", f.Name, name)
 	}
@@ -104,8 +105,16 @@ func (m *mapping) addLinkConstant(t target, value string) error {
 
 func (m *mapping) addLinkMapping(t target) *linkMapping {
 	lm := t.link
-	lm.mapping = &mapping{schema: m.schema, entity: m.schema.Entity(t.field.Target), header: m.header, isVObject: m.isVObject, cellReplacements: m.cellReplacements, identifiers: m.identifiers,
-		createLinks: m.nestedCreatePaths(t.field.Name), pathPrefix: m.pathPrefix + t.field.Name + "."}
+	lm.mapping = &mapping{
+		schema:           m.schema,
+		entity:           m.schema.Entity(t.field.Target),
+		header:           m.header,
+		isVObject:        m.isVObject,
+		cellReplacements: m.cellReplacements,
+		identifiers:      m.identifiers,
+		createLinks:      m.nestedCreatePaths(t.field.Name),
+		pathPrefix:       m.pathPrefix + t.field.Name + ".",
+	}
 	m.links = append(m.links, lm)
 	return lm
 }
@@ -140,7 +149,9 @@ func (m *mapping) chooseLinkKeys() error {
 			return usageError("--map", "%s%s.%s: a record cannot be looked up by a field of kind %s", m.pathPrefix, lm.field.Name, key.field.Name, k)
 		}
 		if otherField != nil && !lm.create {
-			return usageError("--map", "%s%s.%s: fields other than the lookup field can be set only on newly created linked records; pass --create-links %s%s", m.pathPrefix, lm.field.Name, otherField.Name, m.pathPrefix, lm.field.Name)
+			return usageError("--map", "%s%s.%s: fields other than the lookup field can be set "+
+				"only on newly created linked records; pass --create-links %s%s",
+				m.pathPrefix, lm.field.Name, otherField.Name, m.pathPrefix, lm.field.Name)
 		}
 		lm.lookupField, lm.mapping.key = key.field, key.field
 		if i := slices.IndexFunc(m.targets, func(t target) bool { return t.link == lm }); i >= 0 {

@@ -141,7 +141,10 @@ func bestCandidates(f *crm.Field, v crm.Value, candidates []candidate) (ids []cr
 }
 
 func ambiguousLinkError(e *crm.Entity, f *crm.Field, v crm.Value) error {
-	return &crm.Error{Code: crm.CodeInvalid, Message: fmt.Sprintf("more than one %s has the %s %q; use the external ID or the ID of the right one, or merge or rename them", e.Name, f.Name, v)}
+	message := fmt.Sprintf(
+		"more than one %s has the %s %q; use the external ID or the ID of the right one, or merge or rename them",
+		e.Name, f.Name, v)
+	return &crm.Error{Code: crm.CodeInvalid, Message: message}
 }
 
 // FindLinkTarget returns the live record of e that an import links to for the value v of the field f.

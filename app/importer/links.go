@@ -65,7 +65,8 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 		}
 		k := linkKeyOf(lookupField, v)
 		r.linkTargets[k] = addCandidate(r.linkTargets[k], candidate{rec.ID, v})
-		if r.priorEdits[rec.ID] && rec.ID == r.targetID(linkRef{linkMapping: list[0].linkMapping, value: v}) { // created for a link before the import was interrupted
+		if r.priorEdits[rec.ID] && rec.ID == r.targetID(linkRef{linkMapping: list[0].linkMapping, value: v}) {
+			// The record was created for a link before the import was interrupted.
 			delete(r.priorEdits, rec.ID)
 			r.countLinkTarget(Edit{Entity: rec.Entity, Record: rec.ID}, newExistingRecord(rd, rec).pendingSeqs())
 		}

@@ -48,10 +48,12 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 func deletedError(e *crm.Entity, rec *crm.Record) error {
 	name := strings.ToLower(e.Label)
 	if rec.Erased() {
-		return &crm.Error{Code: crm.CodeErased, Item: rec.ID.String(), Message: "the " + name + " was erased at the person's request; remove the row, or give it another key if it is new"}
+		message := "the " + name + " was erased at the person's request; remove the row, or give it another key if it is new"
+		return &crm.Error{Code: crm.CodeErased, Item: rec.ID.String(), Message: message}
 	}
 	if rec.Merged() {
-		return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was merged into another that you cannot see; ask an administrator"}
+		message := "the " + name + " was merged into another that you cannot see; ask an administrator"
+		return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: message}
 	}
 	return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was deleted; restore it first"}
 }
@@ -63,7 +65,8 @@ func (r *runner) findRecord(rd *store.Reader, d *draft) (*crm.Record, error) {
 	e, key := r.mapping.entity, r.mapping.key
 	if key == nil || key.ID == crm.FieldIDField {
 		rec, err := d.recordByID(rd, e, d.id)
-		if f, v := r.mapping.externalID(d); rec == nil && err == nil && r.mapping.keyIsOptional { // a row that was added to an export, or that another cluster exported
+		if f, v := r.mapping.externalID(d); rec == nil && err == nil && r.mapping.keyIsOptional {
+			// The row was added to an export, or another cluster exported it.
 			return d.recordByKey(rd, e, f, v)
 		}
 		return rec, err
@@ -71,7 +74,8 @@ func (r *runner) findRecord(rd *store.Reader, d *draft) (*crm.Record, error) {
 	if rec, err := d.recordByKey(rd, e, key, d.key); rec != nil || err != nil {
 		return rec, err
 	}
-	if id, err := crm.ParseRecordID(d.key.Str()); key.Name == "external_id" && err == nil { // the UID of an exported vCard, or the id column of a partial export
+	if id, err := crm.ParseRecordID(d.key.Str()); key.Name == "external_id" && err == nil {
+		// The key is the UID of an exported vCard, or the id column of a partial export.
 		if rec, err := d.recordByID(rd, e, id); rec != nil || err != nil {
 			delete(d.values, key)
 			return rec, err

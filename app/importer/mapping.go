@@ -82,7 +82,17 @@ func isGenerated(header []string, h string) bool {
 // newMapping maps the header to the entity's fields. The spec takes precedence over the names, labels and
 // aliases in the schema. planned is nil unless the file is part of an archive.
 func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.ImportSpec, planned *translator) (*mapping, error) {
-	m := &mapping{schema: schema, entity: e, header: t.header, isVObject: t.vobjectStats != nil, ignored: map[int]bool{}, cellReplacements: map[int]map[string]string{}, identifiers: map[int]*crm.Field{}, matchedBy: map[int]string{}, createLinks: spec.CreateLinks}
+	m := &mapping{
+		schema:           schema,
+		entity:           e,
+		header:           t.header,
+		isVObject:        t.vobjectStats != nil,
+		ignored:          map[int]bool{},
+		cellReplacements: map[int]map[string]string{},
+		identifiers:      map[int]*crm.Field{},
+		matchedBy:        map[int]string{},
+		createLinks:      spec.CreateLinks,
+	}
 	for _, step := range []func(api.ImportSpec) error{m.checkCreateLinks, m.addExplicitMappings, m.addConstants, m.addKeyColumns, m.addSkips} {
 		if err := step(spec); err != nil {
 			return nil, err
@@ -134,10 +144,14 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 func (m *mapping) unmappedError() error {
 	first := m.unmapped[0]
 	if _, err := m.writableField(first); crm.CodeOf(err) == crm.CodeReadOnly {
-		return &crm.Error{Code: crm.CodeReadOnly, Item: first, Message: fmt.Sprintf(`the field is set by the system; pass --map "%s=" to ignore the column, or --ignore-unmapped`, first)}
+		message := fmt.Sprintf(
+			`the field is set by the system; pass --map "%s=" to ignore the column, or --ignore-unmapped`, first)
+		return &crm.Error{Code: crm.CodeReadOnly, Item: first, Message: message}
 	}
-	return &crm.Error{Code: crm.CodeUnknownField, Item: strings.Join(m.unmapped, ", "),
-		Message: fmt.Sprintf(`no field of %s matches this header; pass --map "%s=field", --map "%[2]s=" to ignore the column, or --ignore-unmapped`, m.entity.Name, first)}
+	message := fmt.Sprintf(`no field of %s matches this header; `+
+		`pass --map "%s=field", --map "%[2]s=" to ignore the column, or --ignore-unmapped`,
+		m.entity.Name, first)
+	return &crm.Error{Code: crm.CodeUnknownField, Item: strings.Join(m.unmapped, ", "), Message: message}
 }
 
 // findColumn returns the index of the column with that header, ignoring case. flag is named in the error
@@ -253,7 +267,8 @@ func (m *mapping) writableField(name string) (*crm.Field, error) {
 	case f == nil && m.acceptsAmountCurrency(name):
 		return amountCurrency, nil
 	case f == nil:
-		return nil, &crm.Error{Code: crm.CodeUnknownField, Item: name, Message: m.entity.Name + " has no such field" + query.Suggest(name, fieldNames(m.entity))}
+		message := m.entity.Name + " has no such field" + query.Suggest(name, fieldNames(m.entity))
+		return nil, &crm.Error{Code: crm.CodeUnknownField, Item: name, Message: message}
 	case m.acceptsSourceTime(f):
 	case f.ID != crm.FieldIDField && !f.Historical && (f.ReadOnly || f.ID < crm.FirstField):
 		return nil, &crm.Error{Code: crm.CodeReadOnly, Item: name, Message: "the field is set by the system"}

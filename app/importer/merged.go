@@ -49,5 +49,8 @@ func (r *runner) importedEarlier(rec *crm.Record) bool {
 // linksWithinMerge reports whether a link leads from a record to itself only because two records were
 // merged, as when a company was merged into its parent. The merge removed that link.
 func linksWithinMerge(d *draft, l linkRef, existing *existingRecord, target crm.RecordID) bool {
-	return existing != nil && existing.ID == target && (d.merged || linkKeyOf(l.lookupField, lookupValue(l.mapping.entity, l.lookupField, existing.value)) != l.key())
+	if existing == nil || existing.ID != target {
+		return false
+	}
+	return d.merged || linkKeyOf(l.lookupField, lookupValue(l.mapping.entity, l.lookupField, existing.value)) != l.key()
 }

@@ -262,7 +262,8 @@ func (o cellOptions) percentShift(f *crm.Field, n writtenNumber, separator readi
 	case o.readings&units != asFraction && n.magnitude(separator) > 1: // it cannot be a fraction
 		return 0, nil
 	case o.readings&units != asFraction:
-		return 0, cellError(s, "can be %s%% or %s%%, and the file does not show which; set the format of percentages with --percentages fraction or --percentages percent",
+		return 0, cellError(s, "can be %s%% or %s%%, and the file does not show which; "+
+			"set the format of percentages with --percentages fraction or --percentages percent",
 			n.plain(separator, 2), n.plain(separator, 0))
 	case n.magnitude(separator) > 1:
 		return 0, cellError(s, "is not a fraction from 0 to 1; write a percentage as 15%%")

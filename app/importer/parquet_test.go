@@ -42,7 +42,8 @@ func TestParquet_ColumnsAreTyped(t *testing.T) {
 		{Name: "name", Kind: crm.Text}, {Name: "total", Kind: crm.Decimal, Money: true, ReadOnly: true}, {Name: "total_currency", Kind: crm.Bool},
 		{Name: "due", Kind: crm.Date}, {Name: "seen", Kind: crm.Instant}, {Name: "tags", Kind: crm.Choices},
 		{Name: "other", Kind: crm.Link, Target: "thing"}, {Name: "at", Kind: crm.Address}, {Name: "iban", Kind: crm.Encrypted},
-	}, crm.TextValue("=1"), crm.DecimalValue(65, 9, "EUR"), crm.BoolValue(true), crm.DateDays(-3), crm.InstantValue(time.UnixMilli(1234)), crm.ChoicesValue("a", "b"),
+	}, crm.TextValue("=1"), crm.DecimalValue(65, 9, "EUR"), crm.BoolValue(true),
+		crm.DateDays(-3), crm.InstantValue(time.UnixMilli(1234)), crm.ChoicesValue("a", "b"),
 		crm.LinkValue(crm.RecordID{1}), crm.AddressValue(crm.PostalAddress{City: "Porto"}), crm.EncryptedValue([]byte("x")))
 	if err := w.Close(nil); err != nil {
 		t.Fatal(err)

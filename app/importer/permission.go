@@ -16,7 +16,8 @@ func CheckPermission(rd *store.Reader, entity string) error {
 	case len(importable.Schema().Entities) == 0:
 		return &crm.Error{Code: crm.CodeForbidden, Op: "import", Message: "you do not have permission to import files; contact an administrator"}
 	case rd.Schema().Entity(entity) != nil && importable.Schema().Entity(entity) == nil:
-		return &crm.Error{Code: crm.CodeForbidden, Op: "import", Item: entity, Message: "you do not have permission to import " + entity + " records; contact an administrator"}
+		message := "you do not have permission to import " + entity + " records; contact an administrator"
+		return &crm.Error{Code: crm.CodeForbidden, Op: "import", Item: entity, Message: message}
 	}
 	return nil
 }

@@ -67,7 +67,8 @@ func (r *runner) checkModeAndRequired(it *item) *rowError {
 	d := it.draft
 	switch {
 	case it.existing != nil && r.spec.Mode == api.ImportCreate && !r.priorEdits[d.id]:
-		return &rowError{line: d.row.line, code: crm.CodeExists, subject: r.keyName(), text: "a record with this key exists and differs; --mode upsert would update it"}
+		const text = "a record with this key exists and differs; --mode upsert would update it"
+		return &rowError{line: d.row.line, code: crm.CodeExists, subject: r.keyName(), text: text}
 	case it.existing != nil:
 		return nil
 	case r.spec.Mode == api.ImportUpdate:
@@ -78,7 +79,8 @@ func (r *runner) checkModeAndRequired(it *item) *rowError {
 	}
 	for _, t := range r.mapping.targets {
 		if v := d.values[t.field]; t.field.Historical && v.Kind() == crm.Instant && !r.file.UploadedAt.IsZero() && v.Time().After(r.file.UploadedAt) {
-			return r.mapping.targetError(d.row, t, &crm.Error{Code: crm.CodeInvalid, Message: v.String() + " is in the future; check the date and its time zone"})
+			message := v.String() + " is in the future; check the date and its time zone"
+			return r.mapping.targetError(d.row, t, &crm.Error{Code: crm.CodeInvalid, Message: message})
 		}
 	}
 	return nil

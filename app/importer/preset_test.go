@@ -41,7 +41,8 @@ func TestPresets(t *testing.T) {
 	} {
 		name := filepath.Join(t.TempDir(), "export.csv")
 		must(t, os.WriteFile(name, []byte(c.header+"\n"), 0o600))
-		p, err := Analyze(t.Context(), File{Name: name, Open: func() (io.ReadCloser, error) { return os.Open(name) }}, api.ImportSpec{Entity: c.entity}, schema, "lisbon")
+		file := File{Name: name, Open: func() (io.ReadCloser, error) { return os.Open(name) }}
+		p, err := Analyze(t.Context(), file, api.ImportSpec{Entity: c.entity}, schema, "lisbon")
 		if err != nil {
 			t.Errorf("%s, %s: %v", c.system, c.entity, err)
 			continue

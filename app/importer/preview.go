@@ -100,7 +100,12 @@ func (r *runner) preview(it *item, p *Problem) api.PreviewRow {
 		row.Owner = expectedOwner(r.mapping.entity, it.draft, it.existing)
 		for _, nt := range r.neededTargets(it.draft, it.existing) {
 			e := nt.mapping.entity
-			row.Creates = append(row.Creates, api.PreviewLink{Entity: e.Name, Title: nt.text, Details: nt.detailTexts(), Owner: expectedOwner(e, nt.draft, nil)})
+			row.Creates = append(row.Creates, api.PreviewLink{
+				Entity:  e.Name,
+				Title:   nt.text,
+				Details: nt.detailTexts(),
+				Owner:   expectedOwner(e, nt.draft, nil),
+			})
 		}
 	}
 	if row.Outcome == Updated {

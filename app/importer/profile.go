@@ -51,7 +51,8 @@ const sampleBytes = 60
 func (p *profiler) observeRow(row fileRow) {
 	for i, s := range p.samples {
 		if s == "" && i < len(row.cells) {
-			p.samples[i] = strings.Clone(strings.ToValidUTF8(row.cells[i][:min(len(row.cells[i]), sampleBytes)], "")) // a substring would keep its row in memory
+			sample := row.cells[i][:min(len(row.cells[i]), sampleBytes)]
+			p.samples[i] = strings.Clone(strings.ToValidUTF8(sample, "")) // a substring would keep its row in memory
 		}
 	}
 	if p.recorded == nil {
@@ -132,7 +133,8 @@ func (p *profiler) settle(spec api.ImportSpec, profile *api.FileProfile) (cellOp
 	m := p.mapping
 	original := api.ImportSpec{Zone: p.recorded.get(zoneKey), Currency: p.recorded.get(currencyKey)}
 	if original.Validate() != nil {
-		return cellOptions{}, usageError(formatsColumn, "the column names an unknown time zone or currency; restore it from the file of failed rows, or delete it")
+		return cellOptions{}, usageError(formatsColumn,
+			"the column names an unknown time zone or currency; restore it from the file of failed rows, or delete it")
 	}
 	formats := &fileFormats{
 		columns: slices.Repeat([]readings{allReadings}, len(m.header)), currencyTarget: m.currencyTarget(),

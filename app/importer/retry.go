@@ -135,9 +135,11 @@ func (r *runner) reportDuplicates(ctx context.Context, items []*item) error {
 			switch {
 			case r.mapping.key == nil:
 			case keyWasDropped(rec, r.mapping.key.ID):
-				r.reportDroppedKey(it, "a record in another territory has this key; the row was stored without it, and head office reviews the two as duplicates")
+				r.reportDroppedKey(it, "a record in another territory has this key; "+
+					"the row was stored without it, and head office reviews the two as duplicates")
 			case merged && survivor != nil && r.mapping.key.EqualityKey(survivor.Value(r.mapping.key.ID)) != r.mapping.key.EqualityKey(it.draft.key):
-				r.reportDroppedKey(it, "the row was merged into the duplicate record "+survivor.ID.String()+", which keeps its own key; undo the merge if they are different")
+				r.reportDroppedKey(it, "the row was merged into the duplicate record "+survivor.ID.String()+
+					", which keeps its own key; undo the merge if they are different")
 			}
 		}
 		return nil
@@ -146,7 +148,9 @@ func (r *runner) reportDuplicates(ctx context.Context, items []*item) error {
 }
 
 func (r *runner) reportDroppedKey(it *item, reason string) {
-	it.draft.row.dropped = it.draft.row.dropped.join(&rowError{line: it.row.line, code: crm.CodeDuplicateKey, subject: r.keyName(), text: r.keyName() + ": " + reason})
+	key := r.keyName()
+	rowErr := &rowError{line: it.row.line, code: crm.CodeDuplicateKey, subject: key, text: key + ": " + reason}
+	it.draft.row.dropped = it.draft.row.dropped.join(rowErr)
 }
 
 // CountMissingLinkTargets returns how many of the records that the first pass counted in Counts.Linked do

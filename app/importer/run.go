@@ -174,7 +174,16 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 }
 
 func (p *Plan) newRunner(run Run) *runner {
-	r := &runner{Run: run, Plan: p, linkTargets: map[linkKey][]candidate{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, joinedKeys: map[crm.RecordID]string{}, seed: maphash.MakeSeed(), dryRunTargets: map[linkKey][]candidate{}}
+	r := &runner{
+		Run:           run,
+		Plan:          p,
+		linkTargets:   map[linkKey][]candidate{},
+		lastRows:      map[crm.RecordID]lastRow{},
+		priorEdits:    map[crm.RecordID]bool{},
+		joinedKeys:    map[crm.RecordID]string{},
+		seed:          maphash.MakeSeed(),
+		dryRunTargets: map[linkKey][]candidate{},
+	}
 	r.migrates, r.summer = p.isMigration(), p.newSummer()
 	r.lastLogged = map[crm.RecordID]Edit{}
 	for _, e := range run.PriorEdits {

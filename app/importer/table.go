@@ -184,7 +184,8 @@ func openTable(ctx context.Context, name, entity string, r io.Reader, opts fileO
 		return nil, usageError(name, "a vCard file holds contacts and accounts, a calendar holds activities; neither holds records of %s", entity)
 	}
 	decoded, err := decode(name, r, opts.encoding)
-	if err == nil && !strings.HasPrefix(strings.ToLower(opts.encoding), "utf-16") { // only UTF-16 applies to the whole file; any other encoding is the default for values without a CHARSET
+	// Only UTF-16 applies to the whole file. Any other encoding is the default for values without a CHARSET.
+	if err == nil && !strings.HasPrefix(strings.ToLower(opts.encoding), "utf-16") {
 		decoded, err = decode(name, r, "")
 	}
 	if err != nil {
@@ -195,7 +196,8 @@ func openTable(ctx context.Context, name, entity string, r io.Reader, opts fileO
 		opt.Zones = prior.zones
 	}
 	cards := vobject.NewReader(decoded, vobject.Table(entity), opt)
-	t := &fileTable{header: columns, comma: ',', vobjectStats: &vobjectStats{skippedByType: map[string]int{}, nonEmptyCounts: make([]int, len(columns)), zones: cards.Zones()}}
+	stats := &vobjectStats{skippedByType: map[string]int{}, nonEmptyCounts: make([]int, len(columns)), zones: cards.Zones()}
+	t := &fileTable{header: columns, comma: ',', vobjectStats: stats}
 	t.next = func() (fileRow, error) { return t.vobjectStats.next(name, cards) }
 	return t, nil
 }
@@ -234,7 +236,8 @@ func (s *vobjectStats) next(name string, cards *vobject.Reader) (fileRow, error)
 // skippedItems counts the skipped items by type, and names the entity that each type can be imported into.
 func (s *vobjectStats) skippedItems() []api.SkippedContent {
 	var out []api.SkippedContent
-	for _, itemType := range slices.SortedFunc(maps.Keys(s.skippedByType), func(a, b string) int { return cmp.Or(s.skippedByType[b]-s.skippedByType[a], strings.Compare(a, b)) }) {
+	mostFirst := func(a, b string) int { return cmp.Or(s.skippedByType[b]-s.skippedByType[a], strings.Compare(a, b)) }
+	for _, itemType := range slices.SortedFunc(maps.Keys(s.skippedByType), mostFirst) {
 		out = append(out, api.SkippedContent{Name: itemType, Count: s.skippedByType[itemType], Entity: entityForItem[itemType]})
 	}
 	return out

@@ -126,9 +126,11 @@ func (w *workbook) unreadable(err error) error {
 		return err
 	}
 	if limit, ok := errors.AsType[limitError](err); ok {
-		return &crm.Error{Code: crm.CodeTooLarge, Op: "read workbook", Item: w.name, Message: "the workbook is too large: " + string(limit) + "; save its first sheet as CSV and import that"}
+		message := "the workbook is too large: " + string(limit) + "; save its first sheet as CSV and import that"
+		return &crm.Error{Code: crm.CodeTooLarge, Op: "read workbook", Item: w.name, Message: message}
 	}
-	return &crm.Error{Code: crm.CodeInvalid, Op: "read workbook", Item: w.name, Message: "the workbook cannot be read; save it as .xlsx again, or as CSV: " + err.Error()}
+	message := "the workbook cannot be read; save it as .xlsx again, or as CSV: " + err.Error()
+	return &crm.Error{Code: crm.CodeInvalid, Op: "read workbook", Item: w.name, Message: message}
 }
 
 // open reads the parts that the sheet depends on, and opens the sheet.

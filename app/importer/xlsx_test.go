@@ -32,8 +32,8 @@ func TestWorkbook(t *testing.T) {
 		format string
 	}{
 		"A3": {"Date", ""}, "B3": {"At", ""}, "C3": {"Rounded", ""}, "D3": {"Money", ""}, "E3": {"Share", ""}, "F3": {"Number", ""}, "G3": {"Notes", ""},
-		"A4": {day, "dd/mm/yyyy"}, "B4": {day.Add(15*time.Hour + 4*time.Minute), "m/d/yy h:mm"}, "C4": {1234.56, "#,##0"}, "D4": {12.5, `#,##0.00" EUR"`}, "E4": {0.125, "0%"},
-		"F4": {123456789, "000-00-0000"},
+		"A4": {day, "dd/mm/yyyy"}, "B4": {day.Add(15*time.Hour + 4*time.Minute), "m/d/yy h:mm"},
+		"C4": {1234.56, "#,##0"}, "D4": {12.5, `#,##0.00" EUR"`}, "E4": {0.125, "0%"}, "F4": {123456789, "000-00-0000"},
 		"A6": {day, "d. mmmm yyyy"}, "F6": {"0042", ""},
 	} {
 		must(t, f.SetCellValue("Sheet1", cell, c.value))
@@ -77,10 +77,11 @@ func workbookOf(t *testing.T, settings, format, shared, rows string) string {
 		"xl/_rels/workbook.xml.rels": `<Relationships><Relationship Id="1" Type="x/worksheet" Target="hidden.xml"/><Relationship Id="2" Type="x/worksheet" Target="/xl/sheet.xml"/>` +
 			`<Relationship Type="x/styles" Target="styles.xml"/><Relationship Type="x/sharedStrings" Target="strings.xml"/></Relationships>`,
 		"xl/workbook.xml": `<workbook xmlns:r="r">` + settings + `<sheets><sheet state="hidden" r:id="1"/><sheet r:id="2"/></sheets></workbook>`,
-		"xl/styles.xml":   `<styleSheet><numFmts><numFmt numFmtId="164" formatCode="` + html.EscapeString(format) + `"/></numFmts><cellXfs><xf/><xf numFmtId="164"/><xf numFmtId="14"/></cellXfs></styleSheet>`,
-		"xl/strings.xml":  `<sst>` + shared + `</sst>`,
-		"xl/hidden.xml":   `<worksheet/>`,
-		"xl/sheet.xml":    `<worksheet><sheetData>` + rows + `</sheetData></worksheet>`,
+		"xl/styles.xml": `<styleSheet><numFmts><numFmt numFmtId="164" formatCode="` + html.EscapeString(format) +
+			`"/></numFmts><cellXfs><xf/><xf numFmtId="164"/><xf numFmtId="14"/></cellXfs></styleSheet>`,
+		"xl/strings.xml": `<sst>` + shared + `</sst>`,
+		"xl/hidden.xml":  `<worksheet/>`,
+		"xl/sheet.xml":   `<worksheet><sheetData>` + rows + `</sheetData></worksheet>`,
 	} {
 		w, err := z.Create(name)
 		must(t, err)
@@ -140,10 +141,16 @@ func TestWorkbook_CellTypes(t *testing.T) {
 		want           string
 	}{
 		{"opportunity.amount", "", []string{`<c><v>2.125</v></c>`, `<c t="s"><v>0</v></c>`, `<c t="str"><v>1.200</v></c>`}, "2.125 | 12.50 | 1200"},
-		{"contact.birthdate", `<workbookPr date1904="true"/>`, []string{`<c s="2"><v>27896</v></c>`, `<c s="2"><v>0</v></c>`, `<c t="d"><v>1980-05-17T00:00:00</v></c>`}, "1980-05-17 | 1904-01-01 | 1980-05-17"},
+		{"contact.birthdate", `<workbookPr date1904="true"/>`,
+			[]string{`<c s="2"><v>27896</v></c>`, `<c s="2"><v>0</v></c>`, `<c t="d"><v>1980-05-17T00:00:00</v></c>`},
+			"1980-05-17 | 1904-01-01 | 1980-05-17"},
 		{"activity.done", "", []string{`<c t="b"><v>1</v></c>`, `<c t="b"><v>0</v></c>`}, "true | false"},
-		{"account.description", "", []string{`<c t="s"><v>1</v></c>`, `<c t="e"><f>1/0</f><v>#DIV/0!</v></c>`, `<c t="str"><f>A1</f><v>#1</v></c>`}, "東京\n都 | !error #DIV/0! | #1"},
-		{"account.description", "", []string{`<c><f>A1</f></c>`, `<c><f>A1</f><v/></c>`, `<c t="str"><f t="shared"/></c>`, `<c><f>A1</f><v>0</v></c>`}, "!no cached value | !no cached value | !no cached value | 0"},
+		{"account.description", "",
+			[]string{`<c t="s"><v>1</v></c>`, `<c t="e"><f>1/0</f><v>#DIV/0!</v></c>`, `<c t="str"><f>A1</f><v>#1</v></c>`},
+			"東京\n都 | !error #DIV/0! | #1"},
+		{"account.description", "",
+			[]string{`<c><f>A1</f></c>`, `<c><f>A1</f><v/></c>`, `<c t="str"><f t="shared"/></c>`, `<c><f>A1</f><v>0</v></c>`},
+			"!no cached value | !no cached value | !no cached value | 0"},
 		{"account.description", `<calcPr fullCalcOnLoad="1"/>`, []string{`<c><f>A1</f><v>0</v></c>`}, "!no cached value"},
 	} {
 		entity, field, _ := strings.Cut(c.path, ".")

@@ -43,7 +43,9 @@ func (n actorNode) caller() app.Caller {
 func (n actorNode) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
 	return n.app.Read(ctx, n.caller(), consistency, func(rd *store.Reader) error {
 		if len(rd.Schema().Entities) == 0 {
-			return &crm.Error{Code: crm.CodeForbidden, Item: n.actor, Message: "this user no longer has access to any records; have another user resume the job, or ask an administrator"}
+			const message = "this user no longer has access to any records; " +
+				"have another user resume the job, or ask an administrator"
+			return &crm.Error{Code: crm.CodeForbidden, Item: n.actor, Message: message}
 		}
 		return fn(rd)
 	})

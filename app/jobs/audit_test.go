@@ -58,7 +58,8 @@ func TestJobs_AreAudited(t *testing.T) {
 	if len(actions) != 2 || actions[0] != "ana account.import" || actions[1] != "ana import.undo" {
 		t.Errorf("audit log = %q", actions)
 	}
-	if got := waitForAttempts(t, j, startImport(t, j, "external_id,name\nC,Cog\n", accountSpec), 1); got.State != api.JobWaiting || got.Error.Code != audit.CodeUnavailable {
+	unaudited := startImport(t, j, "external_id,name\nC,Cog\n", accountSpec)
+	if got := waitForAttempts(t, j, unaudited, 1); got.State != api.JobWaiting || got.Error.Code != audit.CodeUnavailable {
 		t.Errorf("with the audit log closed: got state %s and error %+v, want waiting with audit_unavailable", got.State, got.Error)
 	}
 	if node.accounts()["Cog"] != nil {

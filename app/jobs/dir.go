@@ -230,7 +230,9 @@ func (j *Jobs) makeDir(path string) error {
 // checkFreeSpace returns a crm.CodeDiskFull error unless n more bytes leave Config.MinFreeBytes free.
 func (j *Jobs) checkFreeSpace(n int64) error {
 	if free, err := platform.FreeBytes(j.cfg.Dir); err != nil || free < j.cfg.MinFreeBytes+n {
-		return errors.Join(err, &crm.Error{Code: crm.CodeDiskFull, Message: fmt.Sprintf("the node's disk has %d MiB free, and an upload must leave %d MiB free", free>>20, j.cfg.MinFreeBytes>>20)})
+		message := fmt.Sprintf("the node's disk has %d MiB free, and an upload must leave %d MiB free",
+			free>>20, j.cfg.MinFreeBytes>>20)
+		return errors.Join(err, &crm.Error{Code: crm.CodeDiskFull, Message: message})
 	}
 	return nil
 }

@@ -117,7 +117,8 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 		return api.Job{}, errArchive
 	}
 	if entry.State != api.JobUploaded && !entry.DryRun || entry.State.Active() {
-		return api.Job{}, stateError(entry, "cells can be corrected only before the import, and this job is %s; correct and import its file of failed rows instead", entry.State)
+		return api.Job{}, stateError(entry, "cells can be corrected only before the import, and this job is %s; "+
+			"correct and import its file of failed rows instead", entry.State)
 	}
 	fixes, err := j.loadFixes(id)
 	if err != nil {
@@ -143,7 +144,8 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 		}
 	}
 	if size > maxFixBytes {
-		return api.Job{}, &crm.Error{Code: crm.CodeTooLarge, Item: "cells", Message: fmt.Sprintf("the corrections exceed %d MiB; correct the file, and upload it again", maxFixBytes>>20)}
+		message := fmt.Sprintf("the corrections exceed %d MiB; correct the file, and upload it again", maxFixBytes>>20)
+		return api.Job{}, &crm.Error{Code: crm.CodeTooLarge, Item: "cells", Message: message}
 	}
 	entry.plan = nil
 	return cloneJob(&entry.Job), diskError("correct cells", j.saveFixes(id, fixes))

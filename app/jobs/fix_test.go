@@ -27,8 +27,9 @@ func TestJobs_FixCells(t *testing.T) {
 	must(t, err)
 	profile, rows, err := j.Preview(t.Context(), job.ID, lenientSpec, 2)
 	must(t, err)
-	if got := []string{profile.Columns[0].MatchedBy, profile.Columns[4].MatchedBy, rows[0].Outcome, rows[1].Outcome}; !cmp.Equal(got, []string{"name", "alias", "created", "failed"}) {
-		t.Errorf("preview: got %q for columns %+v", got, profile.Columns)
+	preview := []string{profile.Columns[0].MatchedBy, profile.Columns[4].MatchedBy, rows[0].Outcome, rows[1].Outcome}
+	if !cmp.Equal(preview, []string{"name", "alias", "created", "failed"}) {
+		t.Errorf("preview: got %q for columns %+v", preview, profile.Columns)
 	}
 	if len(rows) != 2 || rows[0].Fields["name"].(crm.Value).Str() != "Acme" || !cmp.Equal(rows[1].Columns, []string{"employees", "email"}) {
 		t.Errorf("the preview shows %+v", rows)

@@ -122,7 +122,8 @@ type seqWindow struct {
 func (win seqWindow) isOpen() bool { return win.Last == 0 && win.LastRev == 0 }
 
 func (win seqWindow) contains(s crm.Stamp) bool {
-	return s.Node == win.Node && s.Actor == win.Actor && s.Seq >= win.First && (win.Last == 0 || s.Seq <= win.Last) && (win.LastRev == 0 || s.Rev <= win.LastRev)
+	beforeEnd := (win.Last == 0 || s.Seq <= win.Last) && (win.LastRev == 0 || s.Rev <= win.LastRev)
+	return s.Node == win.Node && s.Actor == win.Actor && s.Seq >= win.First && beforeEnd
 }
 
 type seqWindows []seqWindow
@@ -304,7 +305,9 @@ func (j *Jobs) checkEncryptionKeys(plan *importer.Plan) error {
 	if err == nil {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeOf(err), Op: "import", Item: field, Message: "the field is encrypted, and this node has no keys until it is online; import the file then, or ignore the column", Err: err}
+	const message = "the field is encrypted, and this node has no keys until it is online; " +
+		"import the file then, or ignore the column"
+	return &crm.Error{Code: crm.CodeOf(err), Op: "import", Item: field, Message: message, Err: err}
 }
 
 // update applies edit to a job, saves it, and wakes the scheduler.

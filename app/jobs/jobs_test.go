@@ -124,9 +124,11 @@ func TestJobs_Undo(t *testing.T) {
 	}
 	after := node.accounts()
 	phone, email := accountFieldID(node, "phone"), accountFieldID(node, "email")
+	newEmail := []crm.Input{{Field: email, Value: crm.EmailValue("dock@example.com")}}
+	newPhone := []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}
 	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{
-		{Kind: crm.OpPatch, Entity: after["Dock"].Entity, Record: after["Dock"].ID, Cells: []crm.Input{{Field: email, Value: crm.EmailValue("dock@example.com")}}},
-		{Kind: crm.OpPatch, Entity: after["Bolt"].Entity, Record: after["Bolt"].ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}},
+		{Kind: crm.OpPatch, Entity: after["Dock"].Entity, Record: after["Dock"].ID, Cells: newEmail},
+		{Kind: crm.OpPatch, Entity: after["Bolt"].Entity, Record: after["Bolt"].ID, Cells: newPhone},
 	}})
 	contactJob := startImport(t, j, "external_id,last_name,account\n1,Berg,E\n", api.ImportSpec{Entity: "contact"})
 	waitForJob(t, j, contactJob)
@@ -140,11 +142,17 @@ func TestJobs_Undo(t *testing.T) {
 	for _, l := range got.Skipped {
 		reasons[l.Title] = l.Reason
 	}
-	if diff := cmp.Diff(map[string]string{"Dock": "changed since by bo", "Bolt": "changed since by bo", "Ember": "a newer contact links to it"}, reasons); diff != "" {
+	wantReasons := map[string]string{
+		"Dock":  "changed since by bo",
+		"Bolt":  "changed since by bo",
+		"Ember": "a newer contact links to it",
+	}
+	if diff := cmp.Diff(wantReasons, reasons); diff != "" {
 		t.Error(diff)
 	}
 	after = node.accounts()
-	if after["Cog"] != nil || after["Dock"] == nil || after["Ember"] == nil || !after["Acme"].Value(phone).Equal(before["Acme"].Value(phone)) || after["Bolt"].Value(phone).Str() != "+47 99 99 99 99" {
+	undone := after["Cog"] == nil && after["Acme"].Value(phone).Equal(before["Acme"].Value(phone))
+	if !undone || after["Dock"] == nil || after["Ember"] == nil || after["Bolt"].Value(phone).Str() != "+47 99 99 99 99" {
 		t.Errorf("unexpected accounts after the undo: %v", after)
 	}
 	if _, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"}); crm.CodeOf(err) != crm.CodeInvalid {
@@ -210,7 +218,9 @@ func TestJobs_UndoKeepsActorsManualEdits(t *testing.T) {
 	j.setNode(&hookNode{testNode: node, afterFirstCommit: func() {
 		for _, name := range []string{"Acme", "Bolt"} {
 			rec := node.accounts()[name]
-			node.edit(crm.Request{Actor: "ana", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}}}})
+			cells := []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}
+			patch := crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, Cells: cells}
+			node.edit(crm.Request{Actor: "ana", Ops: []crm.Op{patch}})
 		}
 	}})
 	id := startImport(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,\nC,Cog,\n", accountSpec)
@@ -285,7 +295,9 @@ func TestJobs_UndoResumes(t *testing.T) {
 		id := startImport(t, j, b.String(), accountSpec)
 		waitForJob(t, j, id)
 		k2 := node.accounts()["Account 2"]
-		node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: k2.Entity, Record: k2.ID, Cells: []crm.Input{{Field: accountFieldID(node, "phone"), Value: crm.Value{}}}}}})
+		noPhone := []crm.Input{{Field: accountFieldID(node, "phone"), Value: crm.Value{}}}
+		patch := crm.Op{Kind: crm.OpPatch, Entity: k2.Entity, Record: k2.ID, Cells: noPhone}
+		node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{patch}})
 		edits := 0
 		node.beforeCommit = func() error {
 			if edits++; edits < 3 {
@@ -309,8 +321,10 @@ func TestJobs_UndoResumes(t *testing.T) {
 			_, err = j.Resume(t.Context(), id, app.Caller{Actor: "ana"})
 			must(t, err)
 		}
-		if got := waitForJob(t, j, id); got.State != api.JobUndone || *got.Undo != (api.ImportUndoResult{Deleted: 498, Restored: 1, Skipped: 1}) || len(got.Skipped) != 1 {
-			t.Errorf("killed=%v: got state %s, result %+v, skipped %v; want undone with 498 deleted, 1 restored, 1 skipped", killed, got.State, *got.Undo, got.Skipped)
+		want := api.ImportUndoResult{Deleted: 498, Restored: 1, Skipped: 1}
+		if got := waitForJob(t, j, id); got.State != api.JobUndone || *got.Undo != want || len(got.Skipped) != 1 {
+			t.Errorf("killed=%v: got state %s, result %+v, skipped %v; want undone with 498 deleted, 1 restored, 1 skipped",
+				killed, got.State, *got.Undo, got.Skipped)
 		}
 		if n := len(node.accounts()); n != 2 {
 			t.Errorf("killed %v: %d accounts remain, want 2", killed, n)
@@ -328,8 +342,11 @@ func TestJobs_Purge(t *testing.T) {
 		}))
 	}
 	eraseRecord := func(node *testNode, acme *crm.Record) {
-		node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: crm.RecordID{9},
-			Cells: []crm.Input{{Field: crm.ErasureRecords, Value: crm.ChoicesValue("account:" + acme.ID.String())}, {Field: crm.ErasureRequestedAt, Value: crm.InstantMillis(1)}}}}})
+		erase := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: crm.RecordID{9}, Cells: []crm.Input{
+			{Field: crm.ErasureRecords, Value: crm.ChoicesValue("account:" + acme.ID.String())},
+			{Field: crm.ErasureRequestedAt, Value: crm.InstantMillis(1)},
+		}}
+		node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{erase}})
 	}
 	for i, remove := range []func(*testNode, *crm.Record){dropRecord, eraseRecord} {
 		erased := i == 1
@@ -499,7 +516,8 @@ func TestEdits_TornBlock(t *testing.T) {
 	j := &Jobs{cfg: Config{Keys: &keys}}
 	l, _, err := j.openEditLog(path, 0)
 	must(t, err)
-	first := []importer.Edit{{Entity: 16, Record: crm.RecordID{1}}, {Entity: 17, Record: crm.RecordID{2}, Changes: []importer.Change{{Field: 20, Old: crm.Value{}, New: crm.TextValue("x")}}}}
+	changes := []importer.Change{{Field: 20, Old: crm.Value{}, New: crm.TextValue("x")}}
+	first := []importer.Edit{{Entity: 16, Record: crm.RecordID{1}}, {Entity: 17, Record: crm.RecordID{2}, Changes: changes}}
 	second := []importer.Edit{{Entity: 16, Record: crm.RecordID{3}}}
 	must(t, l.add(first))
 	firstBlockSize := l.size
@@ -553,7 +571,8 @@ func TestJobs_WithoutKeys(t *testing.T) {
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader("name,vat\nAcme,PT500000000\n"))
 	must(t, err)
 	spec := api.ImportSpec{Entity: "account", Map: []string{"vat=tax_id"}}
-	if _, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false); crm.CodeOf(err) != "keys_missing" || !strings.Contains(err.Error(), "tax_id") {
+	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false)
+	if crm.CodeOf(err) != "keys_missing" || !strings.Contains(err.Error(), "tax_id") {
 		t.Errorf("import without keys: got %v, want keys_missing for tax_id", err)
 	}
 	keysErr = nil

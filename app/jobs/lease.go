@@ -277,7 +277,9 @@ func lostValues(job queue.Job, self crm.NodeID, now time.Time) queue.Values {
 	v := leaseOf(job.Record).passTo(0)
 	if job.State() == api.QueuedWaiting {
 		maps.Copy(v, queue.InState(api.QueuedFailed, now))
-		attempt := api.JobAttempt{At: now, Node: self, Error: "no reachable master has the job's files; start the master that received it, or, if that master is lost or the cluster was restored, cancel the job and start a new one"}
+		const message = "no reachable master has the job's files; start the master that received it, or, " +
+			"if that master is lost or the cluster was restored, cancel the job and start a new one"
+		attempt := api.JobAttempt{At: now, Node: self, Error: message}
 		v[crm.JobAttempts] = crm.TextValue(string(queue.JSON(appendAttempt(job.ToAPI().Attempts, attempt))))
 	}
 	return v

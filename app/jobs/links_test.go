@@ -155,7 +155,9 @@ func TestImport_RefusedRowCreatesNoLink(t *testing.T) {
 	}
 
 	shared, name := node.accounts()["Shared"], accountFieldID(node, "name")
-	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: shared.Entity, Record: shared.ID, Cells: []crm.Input{{Field: name, Value: crm.TextValue("Renamed")}}}}})
+	newName := []crm.Input{{Field: name, Value: crm.TextValue("Renamed")}}
+	rename := crm.Op{Kind: crm.OpPatch, Entity: shared.Entity, Record: shared.ID, Cells: newName}
+	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{rename}})
 	id = startImport(t, j, header+"Berg,Alone,Lone group,\nDahl,Shared,Group,\n", spec)
 	if got := waitForJob(t, j, id).Counts; got != (api.JobCounts{Created: 2, Linked: 2}) {
 		t.Errorf("corrected rows: got %+v, want 2 rows and 2 linked records", got)

@@ -33,7 +33,8 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 	for _, job := range j.List() {
 		// Refuse to undo a running mass update, because the undo would miss the records that it changes later.
 		if req.Verb == api.MassUndo && job.Mass != nil && job.State.Active() && strings.EqualFold(job.Mass.MassUpdate, req.ID) {
-			return api.Job{}, &crm.Error{Code: crm.CodeConflict, Item: req.ID, Message: fmt.Sprintf("job %d is still working on this mass update; wait for it, or cancel it first", job.ID)}
+			message := fmt.Sprintf("job %d is still working on this mass update; wait for it, or cancel it first", job.ID)
+			return api.Job{}, &crm.Error{Code: crm.CodeConflict, Item: req.ID, Message: message}
 		}
 	}
 	var plan *mass.Plan
@@ -98,15 +99,23 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 		return err
 	}
 	var progress api.JobCounts
-	err = plan.Run(ctx, mass.Run{Node: j.nodeOf(entry).inZone(plan.Zone), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Logger: j.cfg.Logger, Progress: func(n api.JobCounts) {
+	addProgress := func(n api.JobCounts) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		crashloop.Progress(ctx)
 		progress.Add(n)
 		entry.Counts = progress
-	}})
+	}
+	err = plan.Run(ctx, mass.Run{
+		Node:     j.nodeOf(entry).inZone(plan.Zone),
+		Unscoped: j.trustedNode,
+		NewID:    j.cfg.App.NewID,
+		Logger:   j.cfg.Logger,
+		Progress: addProgress,
+	})
 	var skipped []api.SkippedRecord
-	_, readErr := j.cfg.App.Read(context.WithoutCancel(ctx), j.nodeFor(entry.Actor).caller(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) (err error) {
+	caller, local := j.nodeFor(entry.Actor).caller(), crm.Consistency{Level: crm.Local}
+	_, readErr := j.cfg.App.Read(context.WithoutCancel(ctx), caller, local, func(rd *store.Reader) (err error) {
 		skipped, err = plan.Problems(rd)
 		return err
 	})

@@ -22,7 +22,10 @@ func (j *Jobs) Metrics() prometheus.Collector {
 		for _, job := range j.List() {
 			n[job.State]++
 		}
-		for _, s := range []api.JobState{api.JobUploaded, api.JobWaiting, api.JobRunning, api.JobPending, api.JobStopped, api.JobDone, api.JobUndoing, api.JobUndone} {
+		for _, s := range []api.JobState{
+			api.JobUploaded, api.JobWaiting, api.JobRunning, api.JobPending,
+			api.JobStopped, api.JobDone, api.JobUndoing, api.JobUndone,
+		} {
 			report(float64(n[s]), string(s))
 		}
 	}, "state"))

@@ -146,7 +146,8 @@ func (q Queue) number(ctx context.Context, c *app.Call, id crm.RecordID) (int, e
 		if i := slices.IndexFunc(list, func(job api.QueuedJob) bool { return job.ID == id.String() }); i >= 0 {
 			return numbers[i], nil
 		}
-		return 0, &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "this branch has no such job; run `tradepost job queue list`, or send the request to a master"}
+		const message = "this branch has no such job; run `tradepost job queue list`, or send the request to a master"
+		return 0, &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: message}
 	}
 	if q.Jobs == nil || q.Jobs.cluster == nil {
 		return 0, nil

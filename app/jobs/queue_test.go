@@ -88,10 +88,17 @@ func TestJobs_ResumeKeepsLaterEdits(t *testing.T) {
 	stop()
 	node.beforeCommit = nil
 	acme := node.accounts()["Acme"]
-	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: acme.Entity, Record: acme.ID, BaseVersion: crm.Version{Rev: acme.Cell(crm.FieldCreatedAt).Stamp.Rev},
-		Cells: []crm.Input{{Field: accountFieldID(node, "name"), Value: crm.TextValue("Apex")}}}}})
+	rename := crm.Op{
+		Kind:        crm.OpPatch,
+		Entity:      acme.Entity,
+		Record:      acme.ID,
+		BaseVersion: crm.Version{Rev: acme.Cell(crm.FieldCreatedAt).Stamp.Rev},
+		Cells:       []crm.Input{{Field: accountFieldID(node, "name"), Value: crm.TextValue("Apex")}},
+	}
+	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{rename}})
 	j, _ = node.startJobs(crashDir)
-	if job := waitForJob(t, j, id); node.accounts()["Apex"] == nil || job.Counts != (api.JobCounts{Created: 1, Failed: 1}) || job.Failures[0].Code != crm.CodeConflict {
+	job, want := waitForJob(t, j, id), api.JobCounts{Created: 1, Failed: 1}
+	if node.accounts()["Apex"] == nil || job.Counts != want || job.Failures[0].Code != crm.CodeConflict {
 		t.Errorf("got %+v, want the edit kept and its row reported as a conflict", job)
 	}
 }

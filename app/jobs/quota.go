@@ -50,23 +50,31 @@ const quotaAdvice = "remove jobs that you no longer need, in the import history 
 // checkOpenJobs returns a CodeQuota error if the actor may not create another job. The caller must hold mu.
 func (j *Jobs) checkOpenJobs(actor string) error {
 	if open, _ := j.usage(""); j.cfg.MaxTotalJobs > 0 && open >= j.cfg.MaxTotalJobs {
-		return &crm.Error{Code: api.CodeOrgQuota, Item: "jobs", Message: fmt.Sprintf("your organization has reached its quota of uploads, dry runs and unfinished jobs (%d); %s", j.cfg.MaxTotalJobs, quotaAdvice)}
+		message := fmt.Sprintf("your organization has reached its quota of uploads, dry runs and unfinished jobs (%d); %s",
+			j.cfg.MaxTotalJobs, quotaAdvice)
+		return &crm.Error{Code: api.CodeOrgQuota, Item: "jobs", Message: message}
 	}
 	if open, _ := j.usage(actor); open < maxOpenJobs {
 		return nil
 	}
-	return &crm.Error{Code: CodeQuota, Item: actor, Message: fmt.Sprintf("you have %d uploads, dry runs and unfinished jobs, which is the limit; %s", maxOpenJobs, quotaAdvice)}
+	message := fmt.Sprintf("you have %d uploads, dry runs and unfinished jobs, which is the limit; %s",
+		maxOpenJobs, quotaAdvice)
+	return &crm.Error{Code: CodeQuota, Item: actor, Message: message}
 }
 
 // checkStoredBytes returns a CodeQuota error if the actor's files exceed the quota. The caller must hold mu.
 func (j *Jobs) checkStoredBytes(actor string) error {
 	if _, bytes := j.usage(""); j.cfg.MaxTotalBytes > 0 && bytes > j.cfg.MaxTotalBytes {
-		return &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: fmt.Sprintf("your organization's uploads and failed rows exceed its quota of %d MiB; %s", j.cfg.MaxTotalBytes>>20, quotaAdvice)}
+		message := fmt.Sprintf("your organization's uploads and failed rows exceed its quota of %d MiB; %s",
+			j.cfg.MaxTotalBytes>>20, quotaAdvice)
+		return &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: message}
 	}
 	if _, bytes := j.usage(actor); bytes <= j.cfg.MaxActorBytes {
 		return nil
 	}
-	return &crm.Error{Code: CodeQuota, Item: actor, Message: fmt.Sprintf("your uploads and failed rows exceed the limit of %d MiB; %s", j.cfg.MaxActorBytes>>20, quotaAdvice)}
+	message := fmt.Sprintf("your uploads and failed rows exceed the limit of %d MiB; %s",
+		j.cfg.MaxActorBytes>>20, quotaAdvice)
+	return &crm.Error{Code: CodeQuota, Item: actor, Message: message}
 }
 
 // A quotaReader charges the bytes of an upload to a reservation, and fails when they exceed the quota.

@@ -53,7 +53,10 @@ func hostileStrings(t *testing.T) (out []string) {
 	raw, err := os.ReadFile("../../../shared/data/abuse/blns/blns.base64.json")
 	if errors.Is(err, fs.ErrNotExist) {
 		t.Log("the hostile input corpus is not available; using a small built-in set")
-		return []string{"=1+1", "'=1+1", "''", "\"quoted\", and; more", "two\nlines", "Ω≈ç√∫", "-1", "+47", "@SUM(A1)", "\t tab", "NULL", "0042", "1e5", "{{7*7}}", "<b>", "田中さん", "\u202eright to left"}
+		return []string{
+			"=1+1", "'=1+1", "''", "\"quoted\", and; more", "two\nlines", "Ω≈ç√∫", "-1", "+47", "@SUM(A1)",
+			"\t tab", "NULL", "0042", "1e5", "{{7*7}}", "<b>", "田中さん", "\u202eright to left",
+		}
 	}
 	must(t, err)
 	var list []string
@@ -98,7 +101,8 @@ func TestExport_RoundTrip(t *testing.T) {
 			must(t, err)
 			job = waitForJob(t, j, job.ID)
 			if job.State != api.JobDone || job.Counts.Failed > 0 || job.Counts.Created < len(texts)*9/10 {
-				t.Errorf("import: got state %s, counts %+v, error %+v, failures %+v; want done without failures", job.State, job.Counts, job.Error, job.Failures)
+				t.Errorf("import: got state %s, counts %+v, error %+v, failures %+v; want done without failures",
+					job.State, job.Counts, job.Error, job.Failures)
 			}
 			before, after := string(file), string(dst.export(c.entity, c.opts))
 			if c.opts.Format == importer.XLSX { // XLSX is compressed, so compare CSV exports
@@ -123,8 +127,23 @@ func (n *testNode) createRecords(entity string, texts []string) {
 	var ops []crm.Op
 	for i, text := range texts {
 		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.RecordID{15: byte(i), 14: byte(i >> 8), 0: 1}}
-		for name, s := range map[string]string{"external_id": fmt.Sprint("K", i), "name": text, "last_name": text, "subject": text, "description": text, "body": text, "employees": fmt.Sprint(i), "annual_revenue": "1250.50 EUR",
-			"phone": "+47 22 12 34 56", "website": "https://example.com/?a=1&b=2", "email": fmt.Sprintf("k%d@example.com", i), "kind": "meeting", "at": "2026-04-03T10:00:00Z", "birthday": "1980-02-29", "created_at": "2015-03-02T08:00:00Z"} {
+		for name, s := range map[string]string{
+			"external_id":    fmt.Sprint("K", i),
+			"name":           text,
+			"last_name":      text,
+			"subject":        text,
+			"description":    text,
+			"body":           text,
+			"employees":      fmt.Sprint(i),
+			"annual_revenue": "1250.50 EUR",
+			"phone":          "+47 22 12 34 56",
+			"website":        "https://example.com/?a=1&b=2",
+			"email":          fmt.Sprintf("k%d@example.com", i),
+			"kind":           "meeting",
+			"at":             "2026-04-03T10:00:00Z",
+			"birthday":       "1980-02-29",
+			"created_at":     "2015-03-02T08:00:00Z",
+		} {
 			f := e.Field(name)
 			if f == nil {
 				continue

@@ -181,7 +181,9 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	entry.Attempts = appendAttempt(entry.Attempts, attempt)
 	j.durations.WithLabelValues(string(entry.State)).Observe(entry.Duration().Seconds())
 	entry.UpdatedAt = j.cfg.Now().UTC()
-	j.cfg.Logger.Info("job ended", "job", entry.ID, "state", entry.State, "file", entry.File.Name, "rows", entry.Counts.Rows(), "failed", entry.Counts.Failed, "pending", entry.Counts.Pending, "took", entry.Duration(), "error", err)
+	j.cfg.Logger.Info("job ended", "job", entry.ID, "state", entry.State, "file", entry.File.Name,
+		"rows", entry.Counts.Rows(), "failed", entry.Counts.Failed, "pending", entry.Counts.Pending,
+		"took", entry.Duration(), "error", err)
 	if err = j.save(entry); err == nil {
 		err = j.removeUnusedFiles(entry)
 	}

@@ -149,7 +149,8 @@ func (u reverter) partOps(_ []*Target, last bool, _ func() crm.RecordID) []crm.O
 	if !last || u.part == nil || u.undone() {
 		return nil
 	}
-	return []crm.Op{{Kind: crm.OpPatch, Entity: u.partDef.ID, Record: u.part.ID, BaseVersion: u.partVersion, Cells: toInputs(u.partDef, map[string]crm.Value{"undone": crm.BoolValue(true)})}}
+	cells := toInputs(u.partDef, map[string]crm.Value{"undone": crm.BoolValue(true)})
+	return []crm.Op{{Kind: crm.OpPatch, Entity: u.partDef.ID, Record: u.part.ID, BaseVersion: u.partVersion, Cells: cells}}
 }
 
 // selectUndo returns the plan that undoes a mass update. Its targets are the records of the parts that are

@@ -79,7 +79,11 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	counts, _ = Count(p.Targets)
 	finalValues := map[string]crm.Value{"status": crm.ChoiceValue("undone")}
 	if !undo {
-		finalValues = map[string]crm.Value{"status": crm.ChoiceValue("done"), "changed": crm.IntegerValue(int64(counts.Updated)), "refused": crm.IntegerValue(int64(counts.Failed))}
+		finalValues = map[string]crm.Value{
+			"status":  crm.ChoiceValue("done"),
+			"changed": crm.IntegerValue(int64(counts.Updated)),
+			"refused": crm.IntegerValue(int64(counts.Failed)),
+		}
 	}
 	if err := r.writeMassUpdateRecord(ctx, finalValues); err != nil || counts.Pending == 0 {
 		return err

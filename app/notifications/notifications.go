@@ -137,7 +137,8 @@ func (f *finder) reminders() (out []event, err error) {
 // dueTasks reports an open task from the start of its due date in the caller's time zone.
 func (f *finder) dueTasks() (out []event, err error) {
 	today := crm.DateValue(f.now)
-	found, err := f.list("activity", "-due_date", f.mine(), `kind == "task" && done != true`, fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today))
+	dueFilter := fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today)
+	found, err := f.list("activity", "-due_date", f.mine(), `kind == "task" && done != true`, dueFilter)
 	for _, rec := range found {
 		due := f.cell(rec, "due_date").Value
 		if at := crm.StartOfDay(due, f.now.Location()); !f.migratedAfter(rec, "due_date", at.AddDate(0, 0, 1)) {

@@ -59,7 +59,13 @@ func MarkRead(ctx context.Context, c *app.Call, in api.MarkReadRequest) (app.Wri
 			return &crm.Error{Code: crm.CodeForbidden, Item: stateEntity, Message: "your role hides the read marks; contact an administrator"}
 		}
 		edit := func(kind crm.OpKind, keys []string) {
-			ed.Ops = append(ed.Ops, crm.Op{Kind: kind, Entity: e.ID, Record: stateID(c.Actor), BaseVersion: baseVersion(rd, e), Cells: []crm.Input{{Field: field.ID, Value: crm.ChoicesValue(keys...)}}})
+			ed.Ops = append(ed.Ops, crm.Op{
+				Kind:        kind,
+				Entity:      e.ID,
+				Record:      stateID(c.Actor),
+				BaseVersion: baseVersion(rd, e),
+				Cells:       []crm.Input{{Field: field.ID, Value: crm.ChoicesValue(keys...)}},
+			})
 		}
 		expired, _ := slices.BinarySearch(read, c.App.Now().Add(-window).AddDate(0, 0, -2).UTC().Format(keyDateLayout))
 		if n := max(expired, len(read)-maxReadMarks); n > 0 {

@@ -219,7 +219,13 @@ func (h *Host) Remove(ctx context.Context, c *app.Call, in ByName) (app.None, er
 			return err
 		}
 		req.Ops = []crm.Op{{Kind: crm.OpDelete, Entity: crm.EntityPlugin, Record: p.record.ID, BaseVersion: rd.Version(p.record)}}
-		req.Guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityPlugin, Record: p.record.ID, Field: crm.PluginHash, Value: p.record.Value(crm.PluginHash)}}
+		req.Guards = []crm.Guard{{
+			Kind:   crm.GuardEquals,
+			Entity: crm.EntityPlugin,
+			Record: p.record.ID,
+			Field:  crm.PluginHash,
+			Value:  p.record.Value(crm.PluginHash),
+		}}
 		return nil
 	})
 }

@@ -86,7 +86,10 @@ func (c call) run(ctx context.Context, handler, event string, r, old *crm.Record
 		}
 	}
 	if len(c.ops) > crm.MaxOps {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("with the changes of the plug-in %s, the edit has more than %d operations; change fewer records at once", c.plugin.Name, crm.MaxOps)}
+		message := fmt.Sprintf(
+			"with the changes of the plug-in %s, the edit has more than %d operations; change fewer records at once",
+			c.plugin.Name, crm.MaxOps)
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Message: message}
 	}
 	err = app.Authorize(c.rd, crm.Request{Actor: c.rd.ActorName(), Ops: c.ops})
 	if code := crm.CodeOf(err); code == crm.CodeForbidden || code == crm.CodeNotFound {
@@ -234,7 +237,9 @@ func (c call) write(w write) error {
 		return err
 	}
 	if r == nil {
-		return &crm.Error{Code: crm.CodeNotFound, Item: w.ID, Message: "the plug-in " + c.plugin.Name + " changes a record of " + e.Name + " that is deleted or not available to you at this node"}
+		message := "the plug-in " + c.plugin.Name + " changes a record of " + e.Name +
+			" that is deleted or not available to you at this node"
+		return &crm.Error{Code: crm.CodeNotFound, Item: w.ID, Message: message}
 	}
 	// An unchanged value would need a permission and could cause a conflict.
 	if cells = slices.DeleteFunc(cells, func(in crm.Input) bool { return in.Value.Equal(r.Value(in.Field)) }); len(cells) == 0 {

@@ -64,9 +64,13 @@ func NewHost(cfg Config) *Host {
 	if cfg.Hosted {
 		group.MaxMemory = maxHostedMemory
 	}
-	return &Host{cfg: cfg, modules: moduleCache{engine: engine, group: group, byHash: map[string]*cachedModule{}},
+	calls := meter.Counters("plugin_calls_total", "Calls of plug-in hooks, actions and panels, by result.", "result")
+	return &Host{
+		cfg:        cfg,
+		modules:    moduleCache{engine: engine, group: group, byHash: map[string]*cachedModule{}},
 		installing: make(chan struct{}, 1),
-		calls:      meter.InitSeries(meter.Counters("plugin_calls_total", "Calls of plug-in hooks, actions and panels, by result.", "result"), "ok", "rejected", "failed")}
+		calls:      meter.InitSeries(calls, "ok", "rejected", "failed"),
+	}
 }
 
 // Metrics returns the counter of calls.
@@ -130,7 +134,10 @@ func (h *Host) report(p *installed, err error) error {
 	}
 	h.lastErrors.Store(p.hash, h.cfg.Now().UTC().Format(time.RFC3339)+": "+failure.Cause)
 	h.cfg.Logger.Warn("plug-in failed", "plugin", p.Name, "version", p.Version, "error", failure.Cause)
-	return &crm.Error{Code: api.CodePluginFailed, Message: fmt.Sprintf("the plug-in %s was stopped because %v; nothing was changed. Ask an administrator to upgrade or disable it", p.Name, failure)}
+	message := fmt.Sprintf(
+		"the plug-in %s was stopped because %v; nothing was changed. Ask an administrator to upgrade or disable it",
+		p.Name, failure)
+	return &crm.Error{Code: api.CodePluginFailed, Message: message}
 }
 
 // installed is the parsed record of a plug-in. It is immutable.

@@ -42,7 +42,8 @@ func authorizedAuditLog(rd *app.Reader) (*audit.Log, error) {
 		return nil, app.NotSupported("audit", "a node that serves users")
 	}
 	if ok, err := MayAudit(rd); !ok {
-		return nil, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: "audit", Message: "you do not have permission to read the audit log; contact an auditor or an administrator"}))
+		const message = "you do not have permission to read the audit log; contact an auditor or an administrator"
+		return nil, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: "audit", Message: message}))
 	}
 	return log, nil
 }
@@ -100,7 +101,17 @@ func ListAudit(rd *app.Reader, in AuditInput) (api.AuditEventList, error) {
 }
 
 func auditEventOf(rd *app.Reader, f *audit.NumberedEntry) (api.AuditEvent, error) {
-	event := api.AuditEvent{Number: f.Number, Time: f.Time, Kind: f.Kind, Actor: f.Actor, Action: f.Action, Entity: f.Entity, Count: max(len(f.Records), f.Rows), Outcome: f.Outcome, Reason: f.Reason}
+	event := api.AuditEvent{
+		Number:  f.Number,
+		Time:    f.Time,
+		Kind:    f.Kind,
+		Actor:   f.Actor,
+		Action:  f.Action,
+		Entity:  f.Entity,
+		Count:   max(len(f.Records), f.Rows),
+		Outcome: f.Outcome,
+		Reason:  f.Reason,
+	}
 	if name, _, _ := strings.Cut(f.Action, "."); event.Entity == "" && rd.Schema().Entity(name) != nil {
 		event.Entity = name
 	}
@@ -208,7 +219,13 @@ func VerifyAudit(verify func() (audit.VerifyResult, string, error)) func(context
 func ReadVolumes(_ context.Context, c *app.Call, _ app.None) (out api.Items[api.ReadVolume], err error) {
 	if detector := c.App.Env().Anomalies; detector != nil {
 		for _, usage := range detector.Usages(c.App.Now()) {
-			out.Items = append(out.Items, api.ReadVolume{Actor: usage.Actor, Viewed: usage.Viewed, Exported: usage.Exported, Baseline: usage.AnomalyThreshold, State: usage.Action.String()})
+			out.Items = append(out.Items, api.ReadVolume{
+				Actor:    usage.Actor,
+				Viewed:   usage.Viewed,
+				Exported: usage.Exported,
+				Baseline: usage.AnomalyThreshold,
+				State:    usage.Action.String(),
+			})
 		}
 	}
 	return out, nil
@@ -222,7 +239,8 @@ type UnblockInput struct {
 // Unblock gives a user who has exceeded the hourly read quota another full quota.
 func Unblock(_ context.Context, c *app.Call, in UnblockInput) (app.None, error) {
 	if detector := c.App.Env().Anomalies; detector == nil || !detector.Unblock(in.Actor, c.App.Now()) {
-		return app.None{}, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Actor), Message: "this user is not blocked on this node; run `tradepost audit anomaly list` to see blocked users"}
+		const message = "this user is not blocked on this node; run `tradepost audit anomaly list` to see blocked users"
+		return app.None{}, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Actor), Message: message}
 	}
 	return app.None{}, nil
 }

@@ -20,7 +20,8 @@ import (
 func requireErasePermission(rd *app.Reader) error {
 	ok, err := MayErase(rd)
 	if !ok && err == nil {
-		err = &crm.Error{Code: crm.CodeForbidden, Item: "person", Message: "this operation requires permission to erase personal data; contact your data protection officer"}
+		const message = "this operation requires permission to erase personal data; contact your data protection officer"
+		err = &crm.Error{Code: crm.CodeForbidden, Item: "person", Message: message}
 	}
 	return err
 }
@@ -49,7 +50,14 @@ func requireOfficer(rd *app.Reader) error {
 }
 
 func personSummary(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Person {
-	s := api.Person{ID: rd.Disclose(e.Name, r.ID), Entity: e.Name, Title: e.TitleOf(r), CreatedAt: r.Value(crm.FieldCreatedAt).Time(), Deleted: r.Deleted, Erased: r.Erased()}
+	s := api.Person{
+		ID:        rd.Disclose(e.Name, r.ID),
+		Entity:    e.Name,
+		Title:     e.TitleOf(r),
+		CreatedAt: r.Value(crm.FieldCreatedAt).Time(),
+		Deleted:   r.Deleted,
+		Erased:    r.Erased(),
+	}
 	if f := e.Field("email"); f != nil {
 		s.Email = r.Value(f.ID).Str()
 	}
@@ -187,7 +195,9 @@ func Receipt(sign func(text string) ([]byte, error)) func(*app.Reader, ReceiptIn
 		}
 		_, erasure, err := app.LiveRecord(rd.Reader, "erasure", in.ID)
 		if crm.CodeOf(err) == crm.CodeNotFound {
-			err = &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "no such erasure: pass the erasure ID printed by `tradepost privacy erase`, not the person's ID; `tradepost record list erasure` lists all erasures"}
+			const message = "no such erasure: pass the erasure ID printed by `tradepost privacy erase`, " +
+				"not the person's ID; `tradepost record list erasure` lists all erasures"
+			err = &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: message}
 		}
 		if err != nil {
 			return out, err
@@ -227,7 +237,15 @@ func PreviewRetention(rd *app.Reader, _ app.None) (out api.RetentionPreview, err
 		if err != nil {
 			return out, err
 		}
-		item := api.RetentionRulePreview{Rule: rule.Name, Entity: rule.Entity.Name, Action: string(rule.Action), Active: rule.Active, Count: expired.Count, Retained: expired.Retained, Examples: []api.Person{}}
+		item := api.RetentionRulePreview{
+			Rule:     rule.Name,
+			Entity:   rule.Entity.Name,
+			Action:   string(rule.Action),
+			Active:   rule.Active,
+			Count:    expired.Count,
+			Retained: expired.Retained,
+			Examples: []api.Person{},
+		}
 		if item.Stopped, err = whyStopped(rd, rule); err != nil {
 			return out, err
 		}

@@ -170,7 +170,9 @@ func (re reencryptor) commitBisect(ctx context.Context, ops []crm.Op) error {
 		return err
 	case len(ops) == 1:
 		re.Logger.Warn("re-encryption of a record was rejected; keeping its old keys", "record", ops[0].Record, "error", err)
-		return &crm.Error{Code: code, Op: "re-encrypt", Item: ops[0].Record.String(), Message: "the edit was rejected, so the old keys are kept; see the node's log, correct the record and retry the job"}
+		const message = "the edit was rejected, so the old keys are kept; " +
+			"see the node's log, correct the record and retry the job"
+		return &crm.Error{Code: code, Op: "re-encrypt", Item: ops[0].Record.String(), Message: message}
 	}
 	return cmp.Or(re.commitBisect(ctx, ops[:len(ops)/2]), re.commitBisect(ctx, ops[len(ops)/2:]))
 }

@@ -22,7 +22,13 @@ const (
 
 // RetentionTask applies the retention rules.
 func RetentionTask() queue.Task {
-	return queue.Task{Kind: "retention", Interval: retentionInterval, Serial: true, NewScanner: func() queue.Scanner { return scanRetention }, Run: applyRetention}
+	return queue.Task{
+		Kind:       "retention",
+		Interval:   retentionInterval,
+		Serial:     true,
+		NewScanner: func() queue.Scanner { return scanRetention },
+		Run:        applyRetention,
+	}
 }
 
 func scanRetention(ctx context.Context, c *app.Call) ([]queue.Work, error) {

@@ -21,15 +21,17 @@ func erasableBy(rd *store.Reader, rule privacy.Rule) (privacy.Records, error) {
 	records, e := recordsOf(rd), rd.Schema().EntityByID(rule.Record.Entity)
 	author, edits := authorOfRule(e, rule.Record)
 	if changed, err := author.ChangedAtOtherBranch(rd, rule.Record, edits); changed || err != nil {
-		return records, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rule.Name, Message: "a branch wrote part of this rule; review it and create it again"}))
+		const message = "a branch wrote part of this rule; review it and create it again"
+		return records, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rule.Name, Message: message}))
 	}
 	scoped, err := rd.AsAuthor(author)
 	if err != nil {
 		return records, err
 	}
 	if ok, err := scoped.May(access.Create, &crm.Record{Entity: crm.EntityErasure, Territory: crm.Shared}); !ok || err != nil {
-		return records, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rule.Name,
-			Message: "its last editor, " + author.Actor + ", has no permission to erase personal data; have a user with that permission deactivate the rule and activate it again"}))
+		message := "its last editor, " + author.Actor + ", has no permission to erase personal data; " +
+			"have a user with that permission deactivate the rule and activate it again"
+		return records, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rule.Name, Message: message}))
 	}
 	// Yield the records with all their fields, because the rules that retain them may depend on fields that are
 	// hidden from the author.

@@ -79,16 +79,25 @@ type Runner struct {
 
 // NewRunner returns a Runner for a master.
 func NewRunner(a *app.App, masters Masters, handlers ...Handler) *Runner {
-	return &Runner{app: a, masters: masters, handlers: handlers, running: map[crm.RecordID]map[crm.RecordID]context.CancelFunc{}, ended: make(chan Job, batchSize),
+	return &Runner{
+		app:      a,
+		masters:  masters,
+		handlers: handlers,
+		running:  map[crm.RecordID]map[crm.RecordID]context.CancelFunc{},
+		ended:    make(chan Job, batchSize),
 		upcoming: map[crm.RecordID][]*crm.Record{},
-		attempts: meter.Counters("job_queue_attempts_total", "Attempts of queued jobs that this node has recorded, by the job's kind and resulting state.", "kind", "result")}
+		attempts: meter.Counters("job_queue_attempts_total",
+			"Attempts of queued jobs that this node has recorded, by the job's kind and resulting state.",
+			"kind", "result"),
+	}
 }
 
 // AddTasks adds periodic tasks. Call it before Run.
 func (r *Runner) AddTasks(tasks ...Task) {
 	r.tasks = append(r.tasks, tasks...)
 	for _, t := range tasks {
-		meter.InitSeries(r.attempts.MustCurryWith(prometheus.Labels{"kind": t.Kind}), string(api.QueuedDone), string(api.QueuedWaiting), string(api.QueuedFailed))
+		attempts := r.attempts.MustCurryWith(prometheus.Labels{"kind": t.Kind})
+		meter.InitSeries(attempts, string(api.QueuedDone), string(api.QueuedWaiting), string(api.QueuedFailed))
 	}
 }
 
@@ -334,7 +343,13 @@ func (r *Runner) prune(ctx context.Context) error {
 			}
 			for _, rec := range page.Records {
 				Delete(rd, req, rec)
-				req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: rec.Entity, Record: rec.ID, Field: crm.JobTime, Value: rec.Value(crm.JobTime)})
+				req.Guards = append(req.Guards, crm.Guard{
+					Kind:   crm.GuardEquals,
+					Entity: rec.Entity,
+					Record: rec.ID,
+					Field:  crm.JobTime,
+					Value:  rec.Value(crm.JobTime),
+				})
 			}
 		}
 		if len(req.Ops) == 0 {
@@ -420,7 +435,8 @@ func (r *Runner) Metrics() prometheus.Collector {
 			report(float64(s.Failed), string(api.QueuedFailed))
 		}
 	}, "state")
-	paused := meter.NewFuncCollector("job_queue_paused", "1 if an administrator or a restore has paused the masters' job queue.", func(report meter.ReportFunc) {
+	const pausedHelp = "1 if an administrator or a restore has paused the masters' job queue."
+	paused := meter.NewFuncCollector("job_queue_paused", pausedHelp, func(report meter.ReportFunc) {
 		_ = Read(context.Background(), r.call(), func(rd *store.Reader) error { // the series is absent after an error
 			s, err := readState(rd)
 			if err == nil {

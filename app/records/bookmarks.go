@@ -64,7 +64,8 @@ func (l Bookmarks) List(rd *app.Reader, _ app.None) (out api.Items[api.SearchHit
 	bookmarks, err := l.Of(rd)
 	for _, b := range bookmarks {
 		id := b.Record.ID.String()
-		duplicate := slices.ContainsFunc(out.Items, func(h api.SearchHit) bool { return h.Entity == b.Entity.Name && h.ID == id }) // happens if two bookmarked records were merged into one
+		isSame := func(h api.SearchHit) bool { return h.Entity == b.Entity.Name && h.ID == id }
+		duplicate := slices.ContainsFunc(out.Items, isSame) // happens if two bookmarked records were merged into one
 		if !b.Record.Deleted && !duplicate {
 			out.Items = append(out.Items, rd.SearchHit(b.Entity, b.Record))
 		}
@@ -88,7 +89,8 @@ func (l Bookmarks) Add(ctx context.Context, c *app.Call, in api.BookmarkRequest)
 		if err != nil {
 			return err
 		}
-		if err := EnsureRecord(rd, ed, l.entity, l.entryID(entity, rec.ID, c.Actor), api.Fields{"entity": entity.Name, "record": rec.ID.String(), "user": c.Actor}); err != nil {
+		fields := api.Fields{"entity": entity.Name, "record": rec.ID.String(), "user": c.Actor}
+		if err := EnsureRecord(rd, ed, l.entity, l.entryID(entity, rec.ID, c.Actor), fields); err != nil {
 			return err
 		}
 		ed.Intent = l.entity + "." + ed.Ops[0].Kind.String()

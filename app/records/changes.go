@@ -78,7 +78,8 @@ func changeEvent(rd *app.Reader, c crm.Change) (ev *api.ChangeEvent, err error) 
 	case visibility == store.ScopeChanged || visibility == store.VisibilityUnknown:
 		return nil, ErrPermissionsChanged
 	}
-	ev = &api.ChangeEvent{ID: c.Record.String(), Deleted: c.Deleted && visibility != store.NoLongerVisible, MovedOut: c.MovedOut || visibility == store.NoLongerVisible}
+	hidden := visibility == store.NoLongerVisible
+	ev = &api.ChangeEvent{ID: c.Record.String(), Deleted: c.Deleted && !hidden, MovedOut: c.MovedOut || hidden}
 	if e := rd.Schema().EntityByID(c.Entity); e != nil {
 		ev.Entity = e.Name
 	}

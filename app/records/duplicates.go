@@ -32,7 +32,13 @@ func ListDuplicates(ctx context.Context, c *app.Call, in DuplicatesInput) (api.D
 			return out, err
 		}
 		rd.RecordsScanned += n
-		pairs := dedupe.Scan(dedupe.Source{Entity: e, Count: n, Scan: untilCanceled(ctx, rd.Scan(e)), Record: rd.Record, DismissalEntity: rd.Schema().Entity("dismissed_duplicate")})
+		pairs := dedupe.Scan(dedupe.Source{
+			Entity:          e,
+			Count:           n,
+			Scan:            untilCanceled(ctx, rd.Scan(e)),
+			Record:          rd.Record,
+			DismissalEntity: rd.Schema().Entity("dismissed_duplicate"),
+		})
 		best, count, err := topPairs(pairs, cmp.Or(in.Limit, query.DefaultLimit))
 		out = api.DuplicateList{Items: []api.Duplicate{}, Count: count}
 		for _, d := range best {
@@ -184,7 +190,8 @@ func DismissDuplicate(ctx context.Context, c *app.Call, in Input[api.DismissDupl
 			return err
 		}
 		ed.Intent = e.Name + ".dismiss_duplicate"
-		return EnsureRecord(rd, ed, "dismissed_duplicate", dedupe.DismissalID(a.ID, b.ID), api.Fields{"entity": e.Name, "record": a.ID.String(), "other": b.ID.String()})
+		fields := api.Fields{"entity": e.Name, "record": a.ID.String(), "other": b.ID.String()}
+		return EnsureRecord(rd, ed, "dismissed_duplicate", dedupe.DismissalID(a.ID, b.ID), fields)
 	})
 }
 

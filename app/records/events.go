@@ -91,7 +91,14 @@ func readEvents(rd *app.Reader, in EventsInput) (out api.EventPage, err error) {
 // ToAPIEvent converts an event to its API form. schema must be that of the Reader that returned the event.
 func ToAPIEvent(schema *crm.Schema, timeline uint64, ev store.Event) api.Event {
 	e := schema.EntityByID(ev.Record.Entity)
-	out := api.Event{ID: eventCursor(timeline, ev.EventPosition), Type: ev.Kind.String(), Entity: e.Name, Record: ev.Record.ID.String(), Rev: ev.Rev, At: ev.At.Time()}
+	out := api.Event{
+		ID:     eventCursor(timeline, ev.EventPosition),
+		Type:   ev.Kind.String(),
+		Entity: e.Name,
+		Record: ev.Record.ID.String(),
+		Rev:    ev.Rev,
+		At:     ev.At.Time(),
+	}
 	if e.FieldByID(crm.FieldUpdatedBy) != nil {
 		out.Actor = ev.Actor
 	}

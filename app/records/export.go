@@ -18,9 +18,13 @@ import (
 
 // MediaTypes maps the formats of an export to their media types.
 var MediaTypes = map[string]string{
-	formatJSONL: "application/jsonl", importer.CSV: "text/csv; charset=utf-8", importer.VCard4: "text/vcard; charset=utf-8", importer.VCard3: "text/vcard; charset=utf-8",
-	importer.Calendar: "text/calendar; charset=utf-8", importer.XLSX: "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-	importer.Parquet: "application/vnd.apache.parquet",
+	formatJSONL:       "application/jsonl",
+	importer.CSV:      "text/csv; charset=utf-8",
+	importer.VCard4:   "text/vcard; charset=utf-8",
+	importer.VCard3:   "text/vcard; charset=utf-8",
+	importer.Calendar: "text/calendar; charset=utf-8",
+	importer.XLSX:     "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+	importer.Parquet:  "application/vnd.apache.parquet",
 }
 
 // formatJSONL is the JSON Lines format, which this package writes itself: one record per line, in the
@@ -236,7 +240,8 @@ func (x *Export) decrypted(rd *store.Reader, rec *crm.Record) (*crm.Record, erro
 		text, err := keys.Encryptor(rd, "").Decrypt(rec, c.Field, c.Value)
 		switch code := crm.CodeOf(err); {
 		case err == nil || code == fieldcrypt.CodeKeyDestroyed:
-		case code == fieldcrypt.CodeDecryptionFailed || code == fieldcrypt.CodeNoKeys && keys.CheckCanEncrypt() == nil: // only this value is unreadable, so continue
+		case code == fieldcrypt.CodeDecryptionFailed || code == fieldcrypt.CodeNoKeys && keys.CheckCanEncrypt() == nil:
+			// Only this value is unreadable, so continue.
 			text = api.UnreadableCell
 			x.UnreadableValues++
 		default:

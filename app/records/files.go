@@ -50,7 +50,11 @@ func (f file) input(name string, v crm.Value) crm.Input {
 // createOp returns the op that starts an upload.
 func (f file) createOp(id crm.RecordID, to app.Ref, name string, size int64) crm.Op {
 	return crm.Op{Kind: crm.OpCreate, Entity: f.e.ID, Record: id, Cells: []crm.Input{
-		f.input("entity", crm.TextValue(to.Entity)), f.input("record", crm.TextValue(to.ID.String())), f.input("name", crm.TextValue(name)), f.input("size", crm.IntegerValue(size))}}
+		f.input("entity", crm.TextValue(to.Entity)),
+		f.input("record", crm.TextValue(to.ID.String())),
+		f.input("name", crm.TextValue(name)),
+		f.input("size", crm.IntegerValue(size)),
+	}}
 }
 
 // filesOf returns the files of a record and of the records merged into it, including partial uploads.
@@ -107,9 +111,18 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 			if f.isMissing() && !local {
 				state = stateMissing
 			}
-			out = append(out, api.Attachment{ID: rd.Disclose("file", f.ID), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
-				State: state, Local: local,
-				AttachedAt: f.Value(crm.FieldCreatedAt).Time(), AttachedBy: f.Value(crm.FieldCreatedBy).Str(), ETag: rd.Version(f.Record).String()})
+			out = append(out, api.Attachment{
+				ID:         rd.Disclose("file", f.ID),
+				Name:       f.value("name").Str(),
+				Type:       f.value("type").Str(),
+				Size:       f.size(),
+				SHA256:     f.value("sha256").Str(),
+				State:      state,
+				Local:      local,
+				AttachedAt: f.Value(crm.FieldCreatedAt).Time(),
+				AttachedBy: f.Value(crm.FieldCreatedBy).Str(),
+				ETag:       rd.Version(f.Record).String(),
+			})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b api.Attachment) int { return b.AttachedAt.Compare(a.AttachedAt) })
@@ -167,7 +180,8 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 		return partialID, err
 	}
 	if ok, err := app.May(rd.Reader, access.Edit, entity, rec.ID); !ok {
-		return partialID, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: entity.Name, Message: "you need permission to edit the record to attach a file; contact the record's owner"}))
+		const message = "you need permission to edit the record to attach a file; contact the record's owner"
+		return partialID, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: entity.Name, Message: message}))
 	}
 	files, err := filesOf(rd, rec.Ref())
 	if err != nil {
@@ -187,7 +201,8 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 		case old.isComplete():
 		case rd.App.Now().Sub(old.Value(crm.FieldCreatedAt).Time()) > blobsync.UploadLifetime:
 			ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: f.e.ID, Record: old.ID, BaseVersion: rd.Version(old.Record)})
-		case !modified.IsNull() && old.Value(crm.FieldCreatedBy).Str() == rd.Actor && old.value("name").Str() == name && old.size() == size && old.value("modified_at").Equal(modified):
+		case modified.IsNull() || old.Value(crm.FieldCreatedBy).Str() != rd.Actor: // cannot be resumed
+		case old.value("name").Str() == name && old.size() == size && old.value("modified_at").Equal(modified):
 			partialID = old.ID
 		}
 	}

@@ -121,7 +121,17 @@ func addReviews(h *api.RecordHistory, rd *app.Reader, rec *crm.Record) error {
 		if review.Kind == "duplicate" {
 			continue
 		}
-		item := api.HistoryEntry{Kind: review.Kind, At: review.CreatedAt, By: review.Actor, Node: review.Node, Seq: review.Seq, Field: review.Field, Label: review.Label, Status: review.Status, Review: review.ID}
+		item := api.HistoryEntry{
+			Kind:   review.Kind,
+			At:     review.CreatedAt,
+			By:     review.Actor,
+			Node:   review.Node,
+			Seq:    review.Seq,
+			Field:  review.Field,
+			Label:  review.Label,
+			Status: review.Status,
+			Review: review.ID,
+		}
 		if review.Lost != nil {
 			item.To, item.By = review.Lost.Value, cmp.Or(review.Lost.Actor, review.Actor)
 			if review.Lost.At != nil {

@@ -124,7 +124,8 @@ func recordsChangedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
 		if edit.Rev > 0 {
 			msg = "this edit changed rules, review items or other system records, which must be reverted manually"
 		}
-		return nil, &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprintf("%d/%d", edit.Node, edit.Seq), Message: msg + "; a record's history shows the node and seq of each edit"}
+		msg += "; a record's history shows the node and seq of each edit"
+		return nil, &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprintf("%d/%d", edit.Node, edit.Seq), Message: msg}
 	}
 	for _, k := range rd.ChangedAt(edit.Rev) { // records in which later edits have overwritten all of this edit's values
 		rec, err := rd.Record(k.Entity, k.ID)

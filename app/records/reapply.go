@@ -156,7 +156,8 @@ func (r *reapplication) explain(err error) error {
 	if err == nil || r.current == nil || r.current.ID == r.id || e.Code == crm.CodeInternal {
 		return err
 	}
-	e.Message = "the review item was applied, but its dependent item " + r.current.ID.String() + " failed: " + e.Message + ". Resolve that item; applying it also applies the remaining ones"
+	e.Message = "the review item was applied, but its dependent item " + r.current.ID.String() + " failed: " +
+		e.Message + ". Resolve that item; applying it also applies the remaining ones"
 	return &e
 }
 
@@ -164,7 +165,8 @@ func (r *reapplication) explain(err error) error {
 // would accept a new record without seeing the account, and the masters would reject it again.
 func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 	root := item.Value(crm.ReviewAccount).Link()
-	if rd.App.Env().Master || root.IsZero() || root.String() == item.Value(crm.ReviewRecord).Str() || item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) {
+	wrongTerritory := item.Value(crm.ReviewCode).Str() == string(crm.CodeTerritory)
+	if rd.App.Env().Master || root.IsZero() || root.String() == item.Value(crm.ReviewRecord).Str() || !wrongTerritory {
 		return nil
 	}
 	for _, e := range rd.Schema().Entities {
@@ -172,7 +174,8 @@ func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 			return err
 		}
 	}
-	return &crm.Error{Code: crm.CodeTerritory, Item: item.ID.String(), Message: "the account of this edit is not in this site's territories; apply the review item at head office"}
+	const message = "the account of this edit is not in this site's territories; apply the review item at head office"
+	return &crm.Error{Code: crm.CodeTerritory, Item: item.ID.String(), Message: message}
 }
 
 // dependentsOf returns the open review items that are applied together with item, oldest first. These are the

@@ -57,7 +57,14 @@ func (r *Recovery) List(rd *app.Reader, _ app.None) (api.RecoveryList, error) {
 }
 
 func describeChange(rd *app.Reader, c *lostdata.Change) (api.RecoveryChange, error) {
-	out := api.RecoveryChange{Action: string(c.Action), Entity: c.Entity, Record: c.Record.String(), Title: c.Title, Actor: crm.Clip(c.Stamp.Actor), Skipped: c.Skipped}
+	out := api.RecoveryChange{
+		Action:  string(c.Action),
+		Entity:  c.Entity,
+		Record:  c.Record.String(),
+		Title:   c.Title,
+		Actor:   crm.Clip(c.Stamp.Actor),
+		Skipped: c.Skipped,
+	}
 	if c.Action == "" {
 		return out, nil
 	}
@@ -97,7 +104,9 @@ func (r *Recovery) Confirm(ctx context.Context, c *app.Call, in api.RecoveryRequ
 		return api.RecoveryResult{}, err
 	}
 	if id := lostdata.ListID(items); in.List != "" && id != "" && id != in.List {
-		return api.RecoveryResult{}, &crm.Error{Code: crm.CodeGuard, Item: "list", Message: "the list was already confirmed, or has changed since it was shown, so this request changed nothing; review the current list"}
+		const message = "the list was already confirmed, or has changed since it was shown, " +
+			"so this request changed nothing; review the current list"
+		return api.RecoveryResult{}, &crm.Error{Code: crm.CodeGuard, Item: "list", Message: message}
 	}
 	x := &confirmation{call: c, overwrite: in.Overwrite, recovered: map[crm.RecordRef]bool{}}
 	requested := map[string]bool{}
@@ -201,7 +210,13 @@ func buildRecoveryEdit(rd *app.Reader, item *lostdata.Item, ops []crm.Op, ed *ap
 		ed.Guards = []crm.Guard{{Kind: crm.GuardAbsent, Entity: ops[0].Entity, Record: ops[0].Record}}
 	}
 	for _, id := range item.Rejections() { // these guards let a document keep the number that its branch issued
-		ed.Guards = append(ed.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: crm.EntityReview, Record: id, Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")})
+		ed.Guards = append(ed.Guards, crm.Guard{
+			Kind:   crm.GuardEquals,
+			Entity: crm.EntityReview,
+			Record: id,
+			Field:  crm.ReviewStatus,
+			Value:  crm.ChoiceValue("open"),
+		})
 	}
 	return nil
 }
@@ -243,7 +258,9 @@ func (x *confirmation) write(ctx context.Context, branch lostdata.Branch, newFil
 		return &crm.Error{Code: o.Code, Message: o.Message}
 	}
 	if slices.ContainsFunc(decision.Writes, func(r *crm.Record) bool { return r.Entity != crm.EntityReview && !branch.Holds(r.Territory) }) {
-		return &crm.Error{Code: crm.CodeTerritory, Message: "the edit would write a record outside the territories of " + branch.Site + "; enter it again, or apply its review item at that branch"}
+		message := "the edit would write a record outside the territories of " + branch.Site +
+			"; enter it again, or apply its review item at that branch"
+		return &crm.Error{Code: crm.CodeTerritory, Message: message}
 	}
 	_, err = x.call.WriteMany(ctx, newFiller())
 	return err

@@ -99,8 +99,16 @@ func (b recycleBinFilter) matches(rec *crm.Record) (ok bool, err error) {
 func toDeletedRecord(rd *app.Reader, rec *crm.Record) (api.DeletedRecord, error) {
 	e := rd.Schema().EntityByID(rec.Entity)
 	deletedAt := rec.Stamp.HLC.Time()
-	d := api.DeletedRecord{Entity: e.Name, ID: rd.Disclose(e.Name, rec.ID), DeletedAt: deletedAt, DeletedBy: rec.Stamp.Actor, RestorableUntil: deletedAt.Add(crm.DeletedRetention),
-		Pending: rec.Stamp.Rev == crm.Pending, Node: rec.Stamp.Node, Seq: rec.Stamp.Seq}
+	d := api.DeletedRecord{
+		Entity:          e.Name,
+		ID:              rd.Disclose(e.Name, rec.ID),
+		DeletedAt:       deletedAt,
+		DeletedBy:       rec.Stamp.Actor,
+		RestorableUntil: deletedAt.Add(crm.DeletedRetention),
+		Pending:         rec.Stamp.Rev == crm.Pending,
+		Node:            rec.Stamp.Node,
+		Seq:             rec.Stamp.Seq,
+	}
 	merge, err := rd.Record(crm.EntityMerge, crm.MergeID(e.ID, rec.ID))
 	if err != nil {
 		return d, err

@@ -19,7 +19,9 @@ const maxReasonBytes = 500
 func Reveal(ctx context.Context, c *app.Call, in Input[api.RevealRequest]) (out api.RevealResponse, err error) {
 	name, reason, keys := in.Body.Field, strings.TrimSpace(in.Body.Reason), c.App.Env().Keys
 	if reason == "" || len(reason) > maxReasonBytes {
-		return out, app.Invalid("reason", "give a reason of 1 to %d bytes for viewing this value; it is recorded in the audit log with your name", maxReasonBytes)
+		return out, app.Invalid("reason",
+			"give a reason of 1 to %d bytes for viewing this value; it is recorded in the audit log with your name",
+			maxReasonBytes)
 	}
 	var e *crm.Entity
 	var f *crm.Field
@@ -35,7 +37,8 @@ func Reveal(ctx context.Context, c *app.Call, in Input[api.RevealRequest]) (out 
 			return app.Invalid("field", "%s is not encrypted; its value is returned with the record", app.Truncate(name))
 		}
 		if ok, err := app.May(rd.Reader, access.Reveal, e, rec.ID); !ok {
-			return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "you do not have permission to reveal encrypted fields of this record; contact an administrator"}))
+			const message = "you do not have permission to reveal encrypted fields of this record; contact an administrator"
+			return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: message}))
 		}
 		if err := c.RequireRecentLogin(c.App.Now()); err != nil || rec.Value(f.ID).IsNull() {
 			return err

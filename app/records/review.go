@@ -151,7 +151,11 @@ func reviewOf(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 		DependsOn: text(crm.ReviewDependsOn), Resolution: text(crm.ReviewResolution)}
 	item.Ops = parseReviewOps(text(crm.ReviewOps))
 	if name := text(crm.ReviewRule); name != "" {
-		item.Rule = &api.RuleViolation{Name: name, Version: crm.Rev(rec.Value(crm.ReviewRuleVersion).Int()), KnownVersion: crm.Rev(rec.Value(crm.ReviewAuthorSchema).Int())}
+		item.Rule = &api.RuleViolation{
+			Name:         name,
+			Version:      crm.Rev(rec.Value(crm.ReviewRuleVersion).Int()),
+			KnownVersion: crm.Rev(rec.Value(crm.ReviewAuthorSchema).Int()),
+		}
 	}
 	if err := addCollision(&item, rd, rec); err != nil {
 		return item, err
@@ -200,7 +204,8 @@ func actionsFor(rd *app.Reader, rec *crm.Record, item api.ReviewItem) []string {
 	var out []string
 	mayClose := rd.PrecheckOps([]crm.Op{closingOp(rd, rec, "dismiss")}) == nil
 	if mayClose && item.Lost != nil && item.Field != "" {
-		if !isForbidden(rd, crm.OpJSON{Op: "patch", Entity: item.Entity, Record: item.Record, Fields: map[string]json.RawMessage{item.Field: item.Lost.Value}}) {
+		lostFields := map[string]json.RawMessage{item.Field: item.Lost.Value}
+		if !isForbidden(rd, crm.OpJSON{Op: "patch", Entity: item.Entity, Record: item.Record, Fields: lostFields}) {
 			out = append(out, "use_other")
 		}
 		out = append(out, "keep_current")

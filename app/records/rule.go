@@ -33,7 +33,15 @@ func countViolations(ctx context.Context, in api.TestRuleRequest, rd *app.Reader
 	if err := kinds.Check(crm.ChoiceValue(in.Kind)); err != nil {
 		return out, err
 	}
-	preview, err := newPreview(rd, &crm.Rule{Name: in.Name, Entity: in.Entity, Kind: crm.RuleKind(in.Kind), Field: in.Field, Expression: in.Expression, Message: in.Message, Active: true})
+	preview, err := newPreview(rd, &crm.Rule{
+		Name:       in.Name,
+		Entity:     in.Entity,
+		Kind:       crm.RuleKind(in.Kind),
+		Field:      in.Field,
+		Expression: in.Expression,
+		Message:    in.Message,
+		Active:     true,
+	})
 	if err == nil && in.Record == "" {
 		out.Basis, err = rd.Basis(preview.Entity().ID)
 	}
@@ -56,7 +64,11 @@ func countViolations(ctx context.Context, in api.TestRuleRequest, rd *app.Reader
 			continue
 		}
 		if out.Violations++; out.Violations <= maxExamples {
-			out.Examples = append(out.Examples, api.RuleExample{ID: rd.Disclose(preview.Entity().Name, rec.ID), Title: preview.Entity().TitleOf(rec), Message: message})
+			out.Examples = append(out.Examples, api.RuleExample{
+				ID:      rd.Disclose(preview.Entity().Name, rec.ID),
+				Title:   preview.Entity().TitleOf(rec),
+				Message: message,
+			})
 		}
 	}
 	return out, nil

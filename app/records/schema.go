@@ -16,7 +16,8 @@ import (
 func ToAPISchema(schema *crm.Schema) api.Schema {
 	out := api.Schema{Version: schema.Version, Entities: []api.EntitySchema{}}
 	for _, e := range schema.Entities {
-		entity := api.EntitySchema{ID: e.ID, Name: e.Name, Entity: *e, EffectiveLayout: crm.LayoutOf(e, catalog.DefaultLayout(e.ID)), Fields: []api.FieldSchema{}}
+		layout := crm.LayoutOf(e, catalog.DefaultLayout(e.ID))
+		entity := api.EntitySchema{ID: e.ID, Name: e.Name, Entity: *e, EffectiveLayout: layout, Fields: []api.FieldSchema{}}
 		for _, f := range e.Fields {
 			field := api.FieldSchema{ID: f.ID, Name: f.Name, Field: *f}
 			field.KindName = f.Kind.String()
@@ -131,7 +132,12 @@ func checkPrecondition(rd *app.Reader, precondition schemadiff.Precondition) err
 		}
 		key := precondition.Field.EqualityKey(v)
 		if seen[key] {
-			return &crm.Error{Code: crm.CodeDuplicateKey, Item: precondition.Entity.Name + "." + precondition.Field.Name, Message: precondition.Reason + ": more than one record has " + strconv.Quote(app.Truncate(v.String())) + "; fix the duplicates first"}
+			quoted := strconv.Quote(app.Truncate(v.String()))
+			return &crm.Error{
+				Code:    crm.CodeDuplicateKey,
+				Item:    precondition.Entity.Name + "." + precondition.Field.Name,
+				Message: precondition.Reason + ": more than one record has " + quoted + "; fix the duplicates first",
+			}
 		}
 		seen[key] = true
 	}

@@ -23,7 +23,9 @@ func Undo(ctx context.Context, c *app.Call, in api.UndoRequest) (api.UndoResult,
 	case c.Replayed:
 		return app.Query(ctx, c, func(rd *app.Reader) (api.UndoResult, error) { return replayedUndoResult(rd, in, previous) })
 	case len(previous) > 0 && in.Seq == 0: // an earlier attempt committed part of this undo, and that part is now the caller's last edit
-		return api.UndoResult{}, &crm.Error{Code: crm.CodeConflict, Op: "undo", Message: "an earlier attempt undid only part of the edit; to finish, specify the edit's node and seq in a new request"}
+		const message = "an earlier attempt undid only part of the edit; " +
+			"to finish, specify the edit's node and seq in a new request"
+		return api.UndoResult{}, &crm.Error{Code: crm.CodeConflict, Op: "undo", Message: message}
 	}
 	var u *undoPlan
 	err = c.Read(ctx, func(rd *app.Reader) (err error) {
@@ -54,7 +56,12 @@ func replayedUndoResult(rd *app.Reader, in api.UndoRequest, receipts []crm.Recei
 				return result, err
 			}
 			if e := rd.Schema().EntityByID(ref.Entity); e != nil && rec != nil {
-				result.Reverted = append(result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(e.Name, ref.ID), Title: e.TitleOf(rec), Ops: []crm.OpJSON{}})
+				result.Reverted = append(result.Reverted, api.RevertedRecord{
+					Entity: e.Name,
+					Record: rd.Disclose(e.Name, ref.ID),
+					Title:  e.TitleOf(rec),
+					Ops:    []crm.OpJSON{},
+				})
 			}
 		}
 	}
@@ -72,7 +79,11 @@ func commitUndo(ctx context.Context, c *app.Call, u *undoPlan) error {
 			size += encodedSize(u.opsByRecord[n])
 			n++
 		}
-		receipt, err := c.Commit(ctx, crm.Request{Intent: "undo", Ops: slices.Concat(u.opsByRecord[:n]...), Result: crm.Result{HasMoreEdits: n < len(u.opsByRecord)}})
+		receipt, err := c.Commit(ctx, crm.Request{
+			Intent: "undo",
+			Ops:    slices.Concat(u.opsByRecord[:n]...),
+			Result: crm.Result{HasMoreEdits: n < len(u.opsByRecord)},
+		})
 		if err != nil {
 			return err
 		}

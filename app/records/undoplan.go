@@ -41,7 +41,9 @@ func planUndo(in api.UndoRequest, rd *app.Reader, actor string) (*undoPlan, erro
 		return nil, err
 	}
 	u.result.Node, u.result.Seq, u.result.By, u.result.At = u.edit.Node, u.edit.Seq, u.edit.Actor, u.edit.HLC.Time()
-	u.result.Reverted, u.result.Skipped, u.result.Edits = append([]api.RevertedRecord{}, u.result.Reverted...), append([]api.SkippedChange{}, u.result.Skipped...), []api.WriteResult{}
+	u.result.Reverted = append([]api.RevertedRecord{}, u.result.Reverted...)
+	u.result.Skipped = append([]api.SkippedChange{}, u.result.Skipped...)
+	u.result.Edits = []api.WriteResult{}
 	return u, nil
 }
 
@@ -100,7 +102,9 @@ func (u *undoPlan) checkConsistent() error {
 		return nil
 	}
 	change := u.result.Skipped[i]
-	return &crm.Error{Code: crm.CodeConflict, Item: change.Title, Message: "nothing was undone because " + change.Field + " cannot be reverted: " + change.Message + ". If needed, manually delete the records that the edit created"}
+	message := "nothing was undone because " + change.Field + " cannot be reverted: " + change.Message +
+		". If needed, manually delete the records that the edit created"
+	return &crm.Error{Code: crm.CodeConflict, Item: change.Title, Message: message}
 }
 
 // addRecord adds the ops that revert the edit in one record. merge is the record's merge record, or nil if
@@ -110,7 +114,9 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	if e == nil || e.System {
 		return nil
 	}
-	if createdAt := rec.Cell(crm.FieldCreatedAt); e.Name == "mass_update_part" && createdAt != nil && createdAt.Stamp.Node == u.edit.Node && createdAt.Stamp.Seq == u.edit.Seq {
+	createdAt := rec.Cell(crm.FieldCreatedAt)
+	createdByEdit := createdAt != nil && createdAt.Stamp.Node == u.edit.Node && createdAt.Stamp.Seq == u.edit.Seq
+	if e.Name == "mass_update_part" && createdByEdit {
 		return nil // keep the mass_update_part record that the edit created, as a log of the mass update
 	}
 	versions, err := rd.History(rec)
@@ -122,7 +128,9 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	for _, change := range unreverted {
 		if step, ok := u.reversibleCancellation(e, rec, versions, change.Field); ok {
 			if from := step.From.Str(); from == "confirmed" || from == "shipped" { // "shipped" is derived again from the shipments
-				ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, Undoes: u.edit.Edit(), Cells: []crm.Input{{Field: step.Field, Value: crm.ChoiceValue("confirmed")}}})
+				cells := []crm.Input{{Field: step.Field, Value: crm.ChoiceValue("confirmed")}}
+				reopen := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, Undoes: u.edit.Edit(), Cells: cells}
+				ops = append(ops, reopen)
 				continue
 			}
 			change.Reason += `; to reopen the order, set its status to "confirmed"`
@@ -144,7 +152,12 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 		ops[i].BaseVersion = rd.Version(rec)
 	}
 	u.opsByRecord = append(u.opsByRecord, ops)
-	u.result.Reverted = append(u.result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(e.Name, rec.ID), Title: title, Ops: crm.FormatOps(rd.Schema(), ops)})
+	u.result.Reverted = append(u.result.Reverted, api.RevertedRecord{
+		Entity: e.Name,
+		Record: rd.Disclose(e.Name, rec.ID),
+		Title:  title,
+		Ops:    crm.FormatOps(rd.Schema(), ops),
+	})
 	return nil
 }
 
@@ -153,7 +166,8 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 // but invariant.AllowsTransition lets such an order be confirmed again.
 func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, field crm.FieldID) (crm.Step, bool) {
 	isSet := func(name string) bool { return e.Field(name) != nil && !rec.Value(e.Field(name).ID).IsNull() }
-	if e.Name != "order" || rec.Deleted || !isSet("status") || e.Field("status").ID != field || rec.Value(field).Str() != "cancelled" || !isSet("shipment_status") && !isSet("invoice_status") {
+	isOrderStatus := e.Name == "order" && !rec.Deleted && isSet("status") && e.Field("status").ID == field
+	if !isOrderStatus || rec.Value(field).Str() != "cancelled" || !isSet("shipment_status") && !isSet("invoice_status") {
 		return crm.Step{}, false
 	}
 	for _, s := range crm.History(rec, past) {

@@ -17,8 +17,17 @@ import (
 // viewOf converts a saved_view record to its API form.
 func viewOf(e *crm.Entity, r *crm.Record) api.View {
 	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
-	return api.View{ID: r.ID.String(), Name: text("name"), Entity: text("entity"), Filter: text("filter"), Fields: text("fields"), Sort: text("sort"), Group: text("group"),
-		Shared: r.Value(e.Field("shared").ID).Bool(), Owner: r.Value(crm.FieldCreatedBy).Str()}
+	return api.View{
+		ID:     r.ID.String(),
+		Name:   text("name"),
+		Entity: text("entity"),
+		Filter: text("filter"),
+		Fields: text("fields"),
+		Sort:   text("sort"),
+		Group:  text("group"),
+		Shared: r.Value(e.Field("shared").ID).Bool(),
+		Owner:  r.Value(crm.FieldCreatedBy).Str(),
+	}
 }
 
 // validateView checks that the filter, fields, sort and group of a view parse.
@@ -83,7 +92,8 @@ func viewsOf(rd *store.Reader, actor, entity string) ([]api.View, error) {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b api.View) int {
-		return cmp.Or(cmp.Compare(a.Entity, b.Entity), rd.CompareNames(a.Name, b.Name), CompareBool(b.Owner == actor, a.Owner == actor), cmp.Compare(a.ID, b.ID))
+		ownFirst := CompareBool(b.Owner == actor, a.Owner == actor)
+		return cmp.Or(cmp.Compare(a.Entity, b.Entity), rd.CompareNames(a.Name, b.Name), ownFirst, cmp.Compare(a.ID, b.ID))
 	})
 	return out, nil
 }
@@ -115,7 +125,8 @@ func withView(rd *app.Reader, e *crm.Entity, in ListInput) (ListInput, error) {
 		for _, v := range views {
 			known = append(known, v.Name)
 		}
-		return in, &crm.Error{Code: crm.CodeNotFound, Item: "view " + app.Truncate(in.View), Message: "you have no such view of " + e.Name + query.Suggest(in.View, known)}
+		message := "you have no such view of " + e.Name + query.Suggest(in.View, known)
+		return in, &crm.Error{Code: crm.CodeNotFound, Item: "view " + app.Truncate(in.View), Message: message}
 	}
 	v := views[i]
 	if in.Filter != "" && v.Filter != "" {

@@ -199,7 +199,8 @@ func deltaOps(f *crm.Field, op crm.Op, delta map[string]json.RawMessage) (out []
 	for _, name := range slices.Sorted(maps.Keys(delta)) {
 		kind, ok := kinds[name]
 		if !ok {
-			return nil, &crm.Error{Code: crm.CodeUnknownField, Item: f.Name + " " + app.Truncate(name), Message: "no such member" + query.Suggest(name, slices.Sorted(maps.Keys(kinds)))}
+			message := "no such member" + query.Suggest(name, slices.Sorted(maps.Keys(kinds)))
+			return nil, &crm.Error{Code: crm.CodeUnknownField, Item: f.Name + " " + app.Truncate(name), Message: message}
 		}
 		v, err := f.ParseJSON(delta[name])
 		if err != nil {

@@ -15,7 +15,12 @@ import (
 )
 
 func toDashboardSummary(e *crm.Entity, r *crm.Record) api.DashboardSummary {
-	return api.DashboardSummary{ID: r.ID.String(), Name: r.Value(e.Field("name").ID).Str(), Shared: r.Value(e.Field("shared").ID).Bool(), Owner: r.Value(crm.FieldCreatedBy).Str()}
+	return api.DashboardSummary{
+		ID:     r.ID.String(),
+		Name:   r.Value(e.Field("name").ID).Str(),
+		Shared: r.Value(e.Field("shared").ID).Bool(),
+		Owner:  r.Value(crm.FieldCreatedBy).Str(),
+	}
 }
 
 // Dashboards returns the caller's own dashboards, and then the shared ones.
@@ -94,7 +99,11 @@ func (s *Service) Dashboard(ctx context.Context, c *app.Call, in DashboardInput)
 // maxCards limits the reports that one request for a dashboard runs.
 const maxCards = 50
 
-var errTooManyCards = &crm.Error{Code: crm.CodeTooLarge, Item: "dashboard", Message: fmt.Sprintf("a dashboard can show at most %d cards; remove some, or move them to another dashboard", maxCards)}
+var errTooManyCards = &crm.Error{
+	Code:    crm.CodeTooLarge,
+	Item:    "dashboard",
+	Message: fmt.Sprintf("a dashboard can show at most %d cards; remove some, or move them to another dashboard", maxCards),
+}
 
 // cardsOf returns a dashboard's cards in order of position. It omits cards whose report is deleted or not
 // visible to the user. See withCurrency for currency.
@@ -116,7 +125,13 @@ func cardsOf(rd *app.Reader, dashboard crm.RecordID, currency string) ([]card, e
 			continue
 		}
 		position := rec.Value(e.Field("position").ID)
-		out = append(out, card{position: position, DashboardCard: api.DashboardCard{ID: rec.ID.String(), Position: position.Number(), Width: min(max(rec.Value(e.Field("width").ID).Int(), 1), 4), Report: withCurrency(rd, toSavedReport(reportEntity, report), currency)}, sources: []*crm.Record{rec, report}})
+		shown := api.DashboardCard{
+			ID:       rec.ID.String(),
+			Position: position.Number(),
+			Width:    min(max(rec.Value(e.Field("width").ID).Int(), 1), 4),
+			Report:   withCurrency(rd, toSavedReport(reportEntity, report), currency),
+		}
+		out = append(out, card{position: position, DashboardCard: shown, sources: []*crm.Record{rec, report}})
 	}
 	slices.SortFunc(out, func(a, b card) int { return cmp.Or(crm.Compare(a.position, b.position), cmp.Compare(a.ID, b.ID)) })
 	return out, nil

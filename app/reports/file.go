@@ -91,7 +91,12 @@ func reportDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (document
 		return document{}, err
 	}
 	v := toSavedReport(e, rec)
-	return document{title: displayName(v.Name, v.Owner, texts), pagePath: "/app/reports/" + v.ID, parts: []documentPart{{query: v.Query()}}, sources: []*crm.Record{rec}}, nil
+	return document{
+		title:    displayName(v.Name, v.Owner, texts),
+		pagePath: "/app/reports/" + v.ID,
+		parts:    []documentPart{{query: v.Query()}},
+		sources:  []*crm.Record{rec},
+	}, nil
 }
 
 func dashboardDocument(rd *app.Reader, id crm.RecordID, currency string, texts *web.Texts) (document, error) {
@@ -199,7 +204,11 @@ func (s *Service) sheet(ctx context.Context, rd *app.Reader, part documentPart, 
 func checkLinkedExportable(exportable *store.Reader, def *report.Report, identified []crm.RecordRef) error {
 	shown := map[crm.EntityID]*query.Path{}
 	for _, p := range def.ValuePaths() {
-		if p.Link != nil && p.Predicate == nil && p.Entity.Home != crm.HomeShared && p.Field.Name != "territory" && !slices.Contains(p.Entity.Title, p.Field.Name) {
+		if p.Link == nil || p.Predicate != nil {
+			continue
+		}
+		isCategory := p.Entity.Home == crm.HomeShared || p.Field.Name == "territory"
+		if !isCategory && !slices.Contains(p.Entity.Title, p.Field.Name) {
 			shown[p.Entity.ID] = p
 		}
 	}
@@ -226,8 +235,9 @@ func checkExportable(ctx context.Context, rd *app.Reader, exportable *store.Read
 	for ctx.Err() == nil {
 		page, err := rd.ListFunc(l, func(rec *crm.Record) error {
 			if allowed, err := exportable.Record(rec.Entity, rec.ID); allowed == nil {
-				return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: def.Entity.Name,
-					Message: "the report includes records that you do not have permission to export; filter it to your own records, or contact an administrator"}))
+				const message = "the report includes records that you do not have permission to export; " +
+					"filter it to your own records, or contact an administrator"
+				return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: def.Entity.Name, Message: message}))
 			}
 			return nil
 		})

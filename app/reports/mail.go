@@ -54,9 +54,22 @@ type schedule struct {
 // scheduleOf reads a schedule. If the schedule has no time zone, the author's time zone is used.
 func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, branchesSend bool) (schedule, error) {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
-	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), record: r, author: access.AuthorOf(creationStamp(r)), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
-		recipients: splitRecipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), lastRun: value("last_run"),
-		lastError: value("last_error").Str(), createdAt: r.Value(crm.FieldCreatedAt).Time()}
+	out := schedule{
+		id:         r.ID,
+		report:     value("report").Link(),
+		dashboard:  value("dashboard").Link(),
+		record:     r,
+		author:     access.AuthorOf(creationStamp(r)),
+		frequency:  value("every").Str(),
+		hour:       int(min(max(value("hour").Int(), 0), 23)),
+		recipients: splitRecipients(value("to").Str()),
+		format:     value("format").Str(),
+		language:   value("language").Str(),
+		node:       crm.NodeID(value("node").Int()),
+		lastRun:    value("last_run"),
+		lastError:  value("last_error").Str(),
+		createdAt:  r.Value(crm.FieldCreatedAt).Time(),
+	}
 	var err error
 	if out.author.Actor, err = app.CurrentEmail(rd.Reader, out.author.Actor); err != nil {
 		return out, err
@@ -329,7 +342,11 @@ func (s *Service) recordRun(ctx context.Context, sched schedule, previous, date 
 		if lastError != "" {
 			errorValue = crm.TextValue(lastError)
 		}
-		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: []crm.Input{{Field: e.Field("last_run").ID, Value: date}, {Field: e.Field("last_error").ID, Value: errorValue}}}
+		cells := []crm.Input{
+			{Field: e.Field("last_run").ID, Value: date},
+			{Field: e.Field("last_error").ID, Value: errorValue},
+		}
+		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: cells}
 		return nil
 	})
 	if err != nil {

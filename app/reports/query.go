@@ -29,8 +29,20 @@ type Input struct {
 }
 
 func (in Input) reportQuery() api.ReportQuery {
-	return api.ReportQuery{Entity: in.Entity, Group: in.Group, Measure: in.Measure, Filter: in.Filter, Period: in.Period, Having: in.Having, Top: in.Top, Sort: in.Sort, Limit: in.Limit,
-		Titles: in.Expand == "*", Currency: in.Currency, RateDate: in.RateDate}
+	return api.ReportQuery{
+		Entity:   in.Entity,
+		Group:    in.Group,
+		Measure:  in.Measure,
+		Filter:   in.Filter,
+		Period:   in.Period,
+		Having:   in.Having,
+		Top:      in.Top,
+		Sort:     in.Sort,
+		Limit:    in.Limit,
+		Titles:   in.Expand == "*",
+		Currency: in.Currency,
+		RateDate: in.RateDate,
+	}
 }
 
 // Report groups, counts and sums the records that the caller may see.

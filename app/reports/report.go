@@ -28,7 +28,15 @@ type computedReport struct {
 }
 
 // paramByOp maps the Op of a parse error from package report to the query parameter that caused it.
-var paramByOp = map[string]string{"parse groups": "group", "parse measures": "measure", "parse filter": "filter", "parse having": "having", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
+var paramByOp = map[string]string{
+	"parse groups":   "group",
+	"parse measures": "measure",
+	"parse filter":   "filter",
+	"parse having":   "having",
+	"parse sort":     "sort",
+	"parse period":   "period",
+	"parse path":     "rate_date",
+}
 
 // parse compiles a report query against the schema that the actor can see.
 func parse(schema *crm.Schema, q api.ReportQuery, opts report.Options) (*report.Report, error) {
@@ -76,7 +84,8 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 		return computedReport{}, err
 	}
 	var out computedReport
-	if out.Def, err = parse(rd.Schema(), q, report.Options{Calendar: calendar, Now: s.app.Now(), Filter: app.FilterOptions(rd.Reader, calendar.Zone)}); err != nil {
+	opts := report.Options{Calendar: calendar, Now: s.app.Now(), Filter: app.FilterOptions(rd.Reader, calendar.Zone)}
+	if out.Def, err = parse(rd.Schema(), q, opts); err != nil {
 		return out, err
 	}
 	currencies, err := s.compute(ctx, rd, &out)

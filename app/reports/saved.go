@@ -14,9 +14,25 @@ import (
 // toSavedReport converts a saved_report record to its API form.
 func toSavedReport(e *crm.Entity, r *crm.Record) api.SavedReport {
 	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
-	return api.SavedReport{ID: r.ID.String(), Name: text("name"), Entity: text("entity"), Group: text("group"), Measure: text("measure"), Filter: text("filter"), Period: text("period"),
-		Having: text("having"), Top: int(r.Value(e.Field("top").ID).Int()), Sort: text("sort"), Limit: int(r.Value(e.Field("limit").ID).Int()), Currency: text("currency"), RateDate: text("rate_date"), Chart: text("chart"),
-		Shared: r.Value(e.Field("shared").ID).Bool(), Description: text("description"), Owner: r.Value(crm.FieldCreatedBy).Str()}
+	return api.SavedReport{
+		ID:          r.ID.String(),
+		Name:        text("name"),
+		Entity:      text("entity"),
+		Group:       text("group"),
+		Measure:     text("measure"),
+		Filter:      text("filter"),
+		Period:      text("period"),
+		Having:      text("having"),
+		Top:         int(r.Value(e.Field("top").ID).Int()),
+		Sort:        text("sort"),
+		Limit:       int(r.Value(e.Field("limit").ID).Int()),
+		Currency:    text("currency"),
+		RateDate:    text("rate_date"),
+		Chart:       text("chart"),
+		Shared:      r.Value(e.Field("shared").ID).Bool(),
+		Description: text("description"),
+		Owner:       r.Value(crm.FieldCreatedBy).Str(),
+	}
 }
 
 // shareableEntity returns the named entity (saved_report or dashboard). It returns nil if the caller's

@@ -14,8 +14,9 @@ import (
 )
 
 // KeepWarm loads the report columns that the file at path lists, and then rewrites the list whenever a report
-// adds a column, so that reports are fast after a restart. It also loads the columns that reports have deferred. The list has entity and field IDs, and no record
-// values. A failure only delays the first report, so it is logged. KeepWarm returns nil when ctx ends.
+// adds a column, so that reports are fast after a restart. It also loads the columns that reports have deferred.
+// The list has entity and field IDs, and no record values. A failure only delays the first report, so it is
+// logged. KeepWarm returns nil when ctx ends.
 func (s *Service) KeepWarm(ctx context.Context, path string) error {
 	log := s.app.Env().Logger
 	saved, err := s.preload(ctx, path)

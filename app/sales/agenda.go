@@ -76,7 +76,11 @@ type agenda struct {
 // restrictTo limits the agenda to a user (by email address or ID), to a queue (by name or ID), or to the
 // user's items in that queue.
 func (a *agenda) restrictTo(user, queue string) error {
-	for _, filter := range []struct{ param, entity, key, link, text string }{{"user", "user", "email", "owner", user}, {"queue", "queue", "name", "queue", queue}} {
+	filters := []struct{ param, entity, key, link, text string }{
+		{"user", "user", "email", "owner", user},
+		{"queue", "queue", "name", "queue", queue},
+	}
+	for _, filter := range filters {
 		if filter.text == "" {
 			continue
 		}
@@ -165,7 +169,15 @@ func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort s
 			return err
 		}
 		v := rec.Value(e.Field(dueField).ID)
-		d := agendaItem{api.AgendaItem{Kind: kind, Due: v.Time().In(a.zone).Format(time.RFC3339), Entity: e.Name, ID: a.rd.Disclose(e.Name, rec.ID), Title: e.TitleOf(rec), Account: account}, v.Time()}
+		item := api.AgendaItem{
+			Kind:    kind,
+			Due:     v.Time().In(a.zone).Format(time.RFC3339),
+			Entity:  e.Name,
+			ID:      a.rd.Disclose(e.Name, rec.ID),
+			Title:   e.TitleOf(rec),
+			Account: account,
+		}
+		d := agendaItem{item, v.Time()}
 		if v.Kind() == crm.Date { // due at the end of that day in the user's time zone
 			d.Due, d.dueAt = v.String(), crm.StartOfDay(crm.DateDays(v.Int()+1), a.zone)
 		}

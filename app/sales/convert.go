@@ -55,7 +55,8 @@ func findMatches(rd *app.Reader, lead *crm.Record) (api.LeadMatches, error) {
 			if err != nil {
 				return out, err
 			}
-			op.Cells = append(slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field == accountField.ID }), crm.Input{Field: accountField.ID, Value: crm.LinkValue(accountID)})
+			otherCells := slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field == accountField.ID })
+			op.Cells = append(otherCells, crm.Input{Field: accountField.ID, Value: crm.LinkValue(accountID)})
 		}
 		matches, err := records.FindMatches(rd, e, op.Draft())
 		if err != nil {
@@ -189,8 +190,10 @@ func conversionOf(rd *app.Reader, id crm.RecordID, req api.ConvertLeadRequest) (
 
 func duplicateError(rd *app.Reader, entity string, match api.LeadMatch) error {
 	rd.DiscloseIDString(entity, match.ID)
-	return &crm.Error{Code: crm.CodePossibleDuplicate, Op: "lead.convert", Item: entity, Message: fmt.Sprintf(
-		`the lead may be a duplicate of %s (%s). Pass its ID, %s, the ID of another match, or "new" to create a new %s`, match.Title, strings.Join(match.Reasons, ", "), match.ID, entity)}
+	message := fmt.Sprintf(`the lead may be a duplicate of %s (%s). `+
+		`Pass its ID, %s, the ID of another match, or "new" to create a new %s`,
+		match.Title, strings.Join(match.Reasons, ", "), match.ID, entity)
+	return &crm.Error{Code: crm.CodePossibleDuplicate, Op: "lead.convert", Item: entity, Message: message}
 }
 
 // checkConvertible rejects a lead that is already converted. The error names its account.
@@ -205,7 +208,9 @@ func checkConvertible(rd *app.Reader, e *crm.Entity, lead *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	return &crm.Error{Code: crm.CodeExists, Op: "lead.convert", Item: e.TitleOf(lead), Message: "the lead was already converted to " + cmp.Or(title, "a customer that is not on this node") + " (account " + id.String() + "); use that account instead"}
+	customer := cmp.Or(title, "a customer that is not on this node")
+	message := "the lead was already converted to " + customer + " (account " + id.String() + "); use that account instead"
+	return &crm.Error{Code: crm.CodeExists, Op: "lead.convert", Item: e.TitleOf(lead), Message: message}
 }
 
 // selectedRecord returns the record with the ID in text, or nil if text asks for a new record or is empty.

@@ -34,13 +34,17 @@ var customerSections = []section{
 	{name: "contacts", entity: "contact", sort: "last_name,first_name", fields: "first_name last_name title email phone mobile_phone"},
 	{name: "opportunities", entity: "opportunity", where: `result == "open"`, sort: "close_date",
 		fields: "name stage result forecast_category probability amount close_date next_step owner contact", expand: "owner contact"},
-	{name: "orders", entity: "order", sort: "-order_date", fields: "number status order_date required_date shipped_date shipment_status invoice_status total purchase_order created_at"},
+	{name: "orders", entity: "order", sort: "-order_date",
+		fields: "number status order_date required_date shipped_date shipment_status invoice_status " +
+			"total purchase_order created_at"},
 	{name: "invoices", entity: "invoice", sort: "-invoice_date", fields: "number status invoice_date due_date total balance payment_status"},
 	{name: "unallocated_payments", entity: "payment", where: unallocatedPayments, sort: "-payment_date", fields: "number payment_date amount method reference"},
 	{name: "cases", entity: "case", sort: "-created_at", fields: "number subject status priority created_at resolve_by closed_at owner", expand: "owner"},
 	{name: "feedback", entity: "feedback", sort: "-given_at", fields: "kind score sentiment comment given_at contact case order", expand: "contact case order"},
-	{name: "activities", entity: "activity", sort: "-at", fields: "kind subject body at direction duration_minutes done due_date contact owner lead opportunity case order number result location form channel created_by " +
-		"sender recipients copies blind_copies mailbox thread automatic delivery delivery_note", expand: "contact owner"},
+	{name: "activities", entity: "activity", sort: "-at",
+		fields: "kind subject body at direction duration_minutes done due_date contact owner " +
+			"lead opportunity case order number result location form channel created_by " +
+			"sender recipients copies blind_copies mailbox thread automatic delivery delivery_note", expand: "contact owner"},
 }
 
 // An overviewWriter writes the JSON overview of one customer. It keeps the first error in err.
@@ -75,7 +79,15 @@ func Overview(entity string) func(*app.Reader, OverviewInput) (app.JSON[api.Over
 			return nil, err
 		}
 		today := crm.DateValue(now).Int()
-		o := overviewWriter{rd: rd, out: rd.Buffer, enc: app.Encoder{Reader: rd}, linkField: entity, id: in.ID, limit: cmp.Or(in.Limit, defaultSectionSize), today: today}
+		o := overviewWriter{
+			rd:        rd,
+			out:       rd.Buffer,
+			enc:       app.Encoder{Reader: rd},
+			linkField: entity,
+			id:        in.ID,
+			limit:     cmp.Or(in.Limit, defaultSectionSize),
+			today:     today,
+		}
 		o.write(e, rec)
 		return o.out, cmp.Or(o.err, o.enc.Err, rd.NotifyOwnerIfVIP(e, rec))
 	}

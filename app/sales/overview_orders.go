@@ -196,7 +196,8 @@ func (o *overviewWriter) add(sums map[string]receivable, r receivable) {
 		}
 		var fits bool
 		if *total, fits = crm.Add(*total, v); !fits {
-			o.err = cmp.Or(o.err, error(&crm.Error{Code: crm.CodeInvalid, Item: "balance", Message: "the total of the invoices and payments is too large; check their amounts"}))
+			const message = "the total of the invoices and payments is too large; check their amounts"
+			o.err = cmp.Or(o.err, error(&crm.Error{Code: crm.CodeInvalid, Item: "balance", Message: message}))
 			return
 		}
 	}

@@ -35,7 +35,10 @@ const (
 )
 
 // retryDelays is the schedule that the specification recommends: 10 attempts in about three days.
-var retryDelays = []time.Duration{5 * time.Second, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 14 * time.Hour, 20 * time.Hour, 24 * time.Hour}
+var retryDelays = []time.Duration{
+	5 * time.Second, 5 * time.Minute, 30 * time.Minute,
+	2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 14 * time.Hour, 20 * time.Hour, 24 * time.Hour,
+}
 
 // A Sender is the [queue.Handler] for deliveries. Each webhook is a group.
 type Sender struct {
@@ -140,7 +143,14 @@ func Call(rd *store.Reader, req *crm.Request, name string, id crm.RecordID, work
 	if err != nil {
 		return err
 	}
-	data := api.Event{ID: id.String(), Type: "workflow", Entity: rd.Schema().EntityByID(r.Entity).Name, Record: r.ID.String(), Rev: r.Stamp.Rev, At: now.UTC().Truncate(time.Millisecond)}
+	data := api.Event{
+		ID:     id.String(),
+		Type:   "workflow",
+		Entity: rd.Schema().EntityByID(r.Entity).Name,
+		Record: r.ID.String(),
+		Rev:    r.Stamp.Rev,
+		At:     now.UTC().Truncate(time.Millisecond),
+	}
 	payload := api.WebhookPayload{Type: "workflow." + workflow, Timestamp: data.At, Data: data}
 	req.Ops = append(req.Ops, queue.Spec{ID: id, Kind: jobKind, Group: hook.ID, Payload: queue.JSON(payload), Due: now}.Op())
 	return nil

@@ -50,7 +50,8 @@ func (in ByName) find(rd *store.Reader) (*crm.Record, error) {
 	e := rd.Schema().EntityByID(crm.EntityWebhook)
 	id, ok, err := rd.Lookup(e, e.FieldByID(crm.WebhookName), crm.TextValue(in.Name))
 	if !ok {
-		return nil, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Name), Message: "no such webhook; run `tradepost webhook list`"}))
+		const message = "no such webhook; run `tradepost webhook list`"
+		return nil, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Name), Message: message}))
 	}
 	return rd.Record(e.ID, id)
 }
@@ -64,7 +65,9 @@ func (in ByName) read(ctx context.Context, c *app.Call) (hook *crm.Record, err e
 }
 
 // update sets the values that change returns, and returns the webhook.
-func (in ByName) update(ctx context.Context, c *app.Call, intent string, change func(*store.Reader, *crm.Record) (queue.Values, error)) (out api.Webhook, err error) {
+func (in ByName) update(
+	ctx context.Context, c *app.Call, intent string, change func(*store.Reader, *crm.Record) (queue.Values, error),
+) (out api.Webhook, err error) {
 	err = queue.Edit(ctx, c, intent, func(rd *store.Reader, req *crm.Request) error {
 		hook, err := in.find(rd)
 		if err != nil {
@@ -102,8 +105,12 @@ func auditLabel(hook api.Webhook) string {
 }
 
 func toAPI(r *crm.Record) api.Webhook {
-	return api.Webhook{ID: r.ID.String(), Disabled: r.Value(crm.WebhookDisabled).Str(),
-		NewWebhook: api.NewWebhook{Name: r.Value(crm.WebhookName).Str(), URL: r.Value(crm.WebhookURL).Str(), Events: append([]string{}, r.Value(crm.WebhookEvents).Set()...)}}
+	settings := api.NewWebhook{
+		Name:   r.Value(crm.WebhookName).Str(),
+		URL:    r.Value(crm.WebhookURL).Str(),
+		Events: append([]string{}, r.Value(crm.WebhookEvents).Set()...),
+	}
+	return api.Webhook{ID: r.ID.String(), Disabled: r.Value(crm.WebhookDisabled).Str(), NewWebhook: settings}
 }
 
 // List returns the webhooks, sorted by name.

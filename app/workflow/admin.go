@@ -121,7 +121,9 @@ func (e *Engine) Save(ctx context.Context, c *app.Call, in api.WorkflowSave) (ap
 		}
 		changed := string(queue.JSON(p.WorkflowDefinition)) != w.Value(crm.WorkflowDefinition).Str()
 		if changed && in.BaseVersion != nil && *in.BaseVersion != w.version() {
-			return &crm.Error{Code: crm.CodeConflict, Item: "name", Message: fmt.Sprintf("%s has saved version %d of a workflow with this name; load it, or use another name", w.toAPI().SavedBy, w.version())}
+			message := fmt.Sprintf("%s has saved version %d of a workflow with this name; load it, or use another name",
+				w.toAPI().SavedBy, w.version())
+			return &crm.Error{Code: crm.CodeConflict, Item: "name", Message: message}
 		}
 		return change(rd, req, w, p, *cmp.Or(in.Enabled, new(w.enabled())), c.App.Now())
 	})

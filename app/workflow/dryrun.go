@@ -67,7 +67,15 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 	a, s := sim.call.App, sim.steps[sim.state.Step]
 	var req crm.Request
 	err = queue.Read(ctx, sim.call, func(rd *store.Reader) error {
-		x := execution{scope: sim.scope(rd, sim.record, a.Now()), req: &req, program: sim.program, workflow: sim.workflow, run: sim.run, state: &sim.state, step: s}
+		x := execution{
+			scope:    sim.scope(rd, sim.record, a.Now()),
+			req:      &req,
+			program:  sim.program,
+			workflow: sim.workflow,
+			run:      sim.run,
+			state:    &sim.state,
+			step:     s,
+		}
 		x.audit = sim.call
 		_, stepErr := x.execute(ctx, sim.plugins)
 		for i := 0; s.Type == "email" && i < len(x.to) && stepErr == nil; i++ {

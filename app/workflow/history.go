@@ -39,7 +39,13 @@ func isFailure(err error) bool {
 }
 
 // jobStates maps the states by which runs can be listed to those of their jobs.
-var jobStates = map[string]api.QueuedJobState{"": "", "active": api.QueuedWaiting, "done": api.QueuedDone, "failed": api.QueuedFailed, "stopped": api.QueuedCanceled}
+var jobStates = map[string]api.QueuedJobState{
+	"":        "",
+	"active":  api.QueuedWaiting,
+	"done":    api.QueuedDone,
+	"failed":  api.QueuedFailed,
+	"stopped": api.QueuedCanceled,
+}
 
 // RunsInput is the input of Runs.
 type RunsInput struct {
@@ -157,7 +163,14 @@ func describeRuns(c *app.Call, v viewer, jobs []*crm.Record) ([]api.WorkflowRun,
 
 func describeRun(v viewer, j queue.Job) (api.WorkflowRun, error) {
 	state, job := payloadOf[runState](j), j.ToAPI()
-	out := api.WorkflowRun{ID: job.ID, Version: state.Version, State: string(job.State), StartedAt: j.Value(crm.FieldCreatedAt).Time(), Time: job.Time, Steps: state.Log}
+	out := api.WorkflowRun{
+		ID:        job.ID,
+		Version:   state.Version,
+		State:     string(job.State),
+		StartedAt: j.Value(crm.FieldCreatedAt).Time(),
+		Time:      job.Time,
+		Steps:     state.Log,
+	}
 	w, err := readWorkflow(v.rd, j.Group())
 	if err != nil {
 		return out, ignoreNotFound(err)

@@ -69,7 +69,8 @@ func (v viewer) checkButton(w workflow, id crm.RecordID) error {
 		return err
 	}
 	if ok, err := app.May(v.scoped, access.Edit, p.entity, r.ID); !ok {
-		return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: w.name(), Message: "starting a workflow requires permission to edit the record; ask an administrator"}))
+		const message = "starting a workflow requires permission to edit the record; ask an administrator"
+		return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: w.name(), Message: message}))
 	}
 	if r, err = v.rd.Record(r.Entity, r.ID); err != nil {
 		return err
@@ -80,7 +81,8 @@ func (v viewer) checkButton(w workflow, id crm.RecordID) error {
 	e := v.rd.Schema().EntityByID(crm.EntityQueuedJob)
 	for rec, err := range v.rd.Having(e, e.FieldByID(crm.JobRecord), crm.TextValue(r.ID.String())) {
 		if j := (queue.Job{Record: rec}); err != nil || j.Group() == w.ID && j.State() == api.QueuedWaiting {
-			return cmp.Or(err, error(&crm.Error{Code: crm.CodeConflict, Item: w.name(), Message: "the workflow is already running on this record; wait until that run ends"}))
+			const message = "the workflow is already running on this record; wait until that run ends"
+			return cmp.Or(err, error(&crm.Error{Code: crm.CodeConflict, Item: w.name(), Message: message}))
 		}
 	}
 	return nil
@@ -116,7 +118,8 @@ func (v viewer) is(r recipient) bool { return strings.EqualFold(r.address, v.act
 func (v viewer) checkDecision(j queue.Job, path string) (*execution, error) {
 	state := payloadOf[runState](j)
 	if j.State() != api.QueuedWaiting || state.Step != path || state.Approval == nil || state.Approval.Decision != "" {
-		return nil, &crm.Error{Code: crm.CodeConflict, Item: j.ID.String(), Message: "the run is not waiting for this approval; it was decided, expired or stopped"}
+		const message = "the run is not waiting for this approval; it was decided, expired or stopped"
+		return nil, &crm.Error{Code: crm.CodeConflict, Item: j.ID.String(), Message: message}
 	}
 	x, err := v.approvalOf(j)
 	if err == nil && !slices.ContainsFunc(x.to, v.is) {
@@ -191,7 +194,9 @@ func addRequest(ctx context.Context, c *app.Call, intent string, build func(view
 			return r.Value(crm.RequestWorkflow).Equal(values[crm.RequestWorkflow]) && r.Value(crm.RequestRun).Equal(values[crm.RequestRun])
 		}
 		if len(pending) == maxPendingRequests || slices.ContainsFunc(pending, isSame) {
-			return &crm.Error{Code: crm.CodeConflict, Message: "an earlier request for this record is saved and waiting for head office; wait until it has been processed"}
+			const message = "an earlier request for this record is saved and waiting for head office; " +
+				"wait until it has been processed"
+			return &crm.Error{Code: crm.CodeConflict, Message: message}
 		}
 		req.Ops = append(req.Ops, values.Op(crm.OpCreate, crm.EntityWorkflowRequest, c.App.NewID()))
 		return err
@@ -239,7 +244,8 @@ func (r request) process(rd *store.Reader, req *crm.Request, now time.Time) erro
 	}
 	if err != nil {
 		run.Payload = queue.JSON(runState{Version: w.version()})
-		req.Ops = append(req.Ops, refusedRun(run, api.QueuedCanceled, "the request of "+v.actor+" had no effect: "+cmp.Or(app.ErrorOf(err).Message, "internal error")))
+		reason := "the request of " + v.actor + " had no effect: " + cmp.Or(app.ErrorOf(err).Message, "internal error")
+		req.Ops = append(req.Ops, refusedRun(run, api.QueuedCanceled, reason))
 	}
 	return nil
 }

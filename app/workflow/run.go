@@ -73,7 +73,8 @@ func (r *runState) logOutdated(path, by string, now time.Time) {
 
 // newRun describes a run that no other run has caused.
 func newRun(workflow crm.RecordID, version int, id crm.RecordID, subject crm.RecordRef, now time.Time) queue.Spec {
-	return queue.Spec{ID: id, Group: workflow, Kind: kindRun, Payload: queue.JSON(runState{Version: version, Step: firstStep}), Due: now, Subject: subject, Depth: 1}
+	payload := queue.JSON(runState{Version: version, Step: firstStep})
+	return queue.Spec{ID: id, Group: workflow, Kind: kindRun, Payload: payload, Due: now, Subject: subject, Depth: 1}
 }
 
 // refusedRun returns the op that records why a run did not start. An administrator can start it with a retry.
@@ -101,7 +102,9 @@ func (c cause) start(run queue.Spec, conditionErr error) crm.Op {
 	case c.Self:
 		return refusedRun(run, api.QueuedCanceled, "the workflow triggered itself; limit its trigger to other fields, or add a condition")
 	case c.Depth >= crm.MaxWorkflowDepth:
-		return refusedRun(run, api.QueuedFailed, fmt.Sprintf("more than %d workflow runs triggered each other; change a trigger to end the loop", crm.MaxWorkflowDepth))
+		reason := fmt.Sprintf("more than %d workflow runs triggered each other; change a trigger to end the loop",
+			crm.MaxWorkflowDepth)
+		return refusedRun(run, api.QueuedFailed, reason)
 	}
 	return run.Op()
 }

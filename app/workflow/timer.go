@@ -46,7 +46,9 @@ func (t *trigger) setTimer(p *program, r *crm.Record, c cause, evenIfPast bool) 
 		c = cause{}
 	}
 	t.changed[r.ID] = true
-	return queue.Spec{ID: t.ID.Derive("timer " + r.ID.String()), Group: t.ID, Kind: kindTimer, Payload: queue.JSON(timer{r.ID.String(), c}), Due: due}.Put(t.rd, t.req)
+	id := t.ID.Derive("timer " + r.ID.String())
+	payload := queue.JSON(timer{r.ID.String(), c})
+	return queue.Spec{ID: id, Group: t.ID, Kind: kindTimer, Payload: payload, Due: due}.Put(t.rd, t.req)
 }
 
 // saveTrigger commits what a timer or a scan does under the workflow's current version. It ends the job if the workflow
@@ -116,7 +118,9 @@ func queueScan(rd *store.Reader, req *crm.Request, workflow crm.RecordID, p *pro
 	if p.Trigger.Type != "date" && p.schedule == nil {
 		return nil
 	}
-	return queue.Spec{ID: scanID(workflow), Group: workflow, Kind: kindScan, Payload: queue.JSON(scanState{}), Due: cmp.Or(p.nextScheduled(now), now)}.Put(rd, req)
+	due := cmp.Or(p.nextScheduled(now), now)
+	job := queue.Spec{ID: scanID(workflow), Group: workflow, Kind: kindScan, Payload: queue.JSON(scanState{}), Due: due}
+	return job.Put(rd, req)
 }
 
 // scan visits the next records. After the last one, a schedule's job waits for its next time, so missed times run once.

@@ -139,7 +139,9 @@ func (t *trigger) handleEvents(p *program, page *store.EventPage) (err error) {
 // disable disables the workflow, alerts the admins, and adds a failed job so that monitoring notices.
 func (e *Engine) disable(t *trigger, reason string) error {
 	queue.Update(t.rd, t.req, t.Record, queue.Values{crm.WorkflowDisabled: crm.TextValue(reason)})
-	report := queue.Spec{ID: t.ID.Derive(fmt.Sprint("disabled ", uint64(t.Stamp.Rev))), Group: t.ID, Kind: kindRun, Payload: queue.JSON(runState{Version: t.version()}), Due: t.now}
+	id := t.ID.Derive(fmt.Sprint("disabled ", uint64(t.Stamp.Rev)))
+	payload := queue.JSON(runState{Version: t.version()})
+	report := queue.Spec{ID: id, Group: t.ID, Kind: kindRun, Payload: payload, Due: t.now}
 	t.req.Ops = append(t.req.Ops, refusedRun(report, api.QueuedFailed, "the workflow was disabled because "+reason))
 	e.App.AlertDisabled(t.req, fmt.Sprintf("the workflow %s was disabled because %s. Check it, then enable it again", t.name(), reason))
 	return nil

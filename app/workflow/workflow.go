@@ -72,7 +72,8 @@ func findWorkflow(rd *store.Reader, name string) (workflow, error) {
 	e := rd.Schema().EntityByID(crm.EntityWorkflow)
 	id, ok, err := rd.Lookup(e, e.FieldByID(crm.WorkflowName), crm.TextValue(name))
 	if !ok {
-		return workflow{}, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: "no such workflow; run `tradepost workflow list`"}))
+		const message = "no such workflow; run `tradepost workflow list`"
+		return workflow{}, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: message}))
 	}
 	return readWorkflow(rd, id)
 }

@@ -54,7 +54,9 @@ func (s *Service) Import(ctx context.Context, c *app.Call, in ImportInput) (none
 		return none, app.Invalid("file", "cannot read the file: %v", err)
 	}
 	if len(content) > api.MaxReferenceBytes {
-		return none, &crm.Error{Code: crm.CodeTooLarge, Item: "file", Message: fmt.Sprintf("the file is larger than %d MiB; remove the rows and columns that you do not need", api.MaxReferenceBytes>>20)}
+		message := fmt.Sprintf("the file is larger than %d MiB; remove the rows and columns that you do not need",
+			api.MaxReferenceBytes>>20)
+		return none, &crm.Error{Code: crm.CodeTooLarge, Item: "file", Message: message}
 	}
 	select {
 	case s.importing <- struct{}{}:

@@ -61,7 +61,8 @@ func (c *composer) compose(r merge.Record) (out merge.Result, err error) {
 		}
 	}
 	if out, err = c.translations[language].Render(c.rd, r.Entity, r.Data, c.now); len(out.Subject)+len(out.HTML) > maxLetter {
-		return out, app.Invalid("html", "the text for %q is longer than %d KiB with its merge fields filled in; shorten it", app.Truncate(r.Title()), maxLetter>>10)
+		return out, app.Invalid("html", "the text for %q is longer than %d KiB with its merge fields filled in; shorten it",
+			app.Truncate(r.Title()), maxLetter>>10)
 	}
 	out.HTML = mailhtml.Sanitize(out.HTML)
 	return out, err
@@ -112,8 +113,16 @@ func (to recipient) block(from string) (lines []string, deliverable bool) {
 	if postal.IsEastAsian(text("last_name")) {
 		name = join(" ", text("last_name"), text("first_name"), text("salutation"))
 	}
-	for _, v := range []crm.Value{to.about.Value("billing_address"), to.addressee.Value("mailing_address"), to.addressee.Value("address"),
-		to.addressee.Value("billing_address"), to.addressee.Value("shipping_address"), to.account.Value("billing_address"), to.account.Value("shipping_address")} {
+	addresses := []crm.Value{
+		to.about.Value("billing_address"),
+		to.addressee.Value("mailing_address"),
+		to.addressee.Value("address"),
+		to.addressee.Value("billing_address"),
+		to.addressee.Value("shipping_address"),
+		to.account.Value("billing_address"),
+		to.account.Value("shipping_address"),
+	}
+	for _, v := range addresses {
 		if name != "" && postal.Deliverable(v.Address()) {
 			return postal.Block(v.Address(), from, company, name), true
 		}
@@ -146,5 +155,6 @@ func (l letter) layOut(t typesetter, s stationery, address []string) (*flow, err
 }
 
 func (l letter) entry(kind string, pages []*page) entry {
-	return entry{kind: kind, to: l.to, subject: cmp.Or(l.Subject, web.AppTexts(l.Locale.Language()).Choice("Letter")), body: mailhtml.ToText(l.HTML), pages: pages}
+	subject := cmp.Or(l.Subject, web.AppTexts(l.Locale.Language()).Choice("Letter"))
+	return entry{kind: kind, to: l.to, subject: subject, body: mailhtml.ToText(l.HTML), pages: pages}
 }

@@ -160,7 +160,8 @@ func (m *mailMerge) selectRecords(rd *app.Reader) (selected []merge.Record, err 
 		r, err := readRecord(rd, m.in.Entity, m.in.Records[0])
 		return []merge.Record{r}, err
 	}
-	list, err := records.ParseList(rd, records.ListInput{Entity: m.in.Entity, View: m.in.View, Selection: records.Selection{Filter: m.in.Filter, Sort: m.in.Sort}})
+	selection := records.Selection{Filter: m.in.Filter, Sort: m.in.Sort}
+	list, err := records.ParseList(rd, records.ListInput{Entity: m.in.Entity, View: m.in.View, Selection: selection})
 	if err == nil {
 		_, err = app.ExportReader(rd.Reader, list.Entity)
 	}
@@ -176,7 +177,8 @@ func (m *mailMerge) selectRecords(rd *app.Reader) (selected []merge.Record, err 
 		rd.RecordsScanned += page.Scanned
 	}
 	if len(ids) > api.MaxLetters {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: fmt.Sprintf("a mail merge takes at most %d records; select fewer, or add a filter", api.MaxLetters)}
+		message := fmt.Sprintf("a mail merge takes at most %d records; select fewer, or add a filter", api.MaxLetters)
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: message}
 	}
 	seen := map[crm.RecordID]bool{}
 	for _, id := range ids {
@@ -215,9 +217,16 @@ func (m *mailMerge) layOut(ctx context.Context, t typesetter) (all []*page, err 
 		case !f.addressFits:
 			m.skip(about, "unprintable", "the address does not fit in the envelope's window; shorten it")
 		case len(all)+len(pages) > maxPages:
-			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: fmt.Sprintf("the letters have more than %d pages; select fewer records", maxPages)}
+			message := fmt.Sprintf("the letters have more than %d pages; select fewer records", maxPages)
+			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: message}
 		default:
-			m.Letters = append(m.Letters, api.Letter{Record: about.Data.ID.String(), Title: about.Title(), Address: address, Pages: len(pages), Missing: l.Missing})
+			m.Letters = append(m.Letters, api.Letter{
+				Record:  about.Data.ID.String(),
+				Title:   about.Title(),
+				Address: address,
+				Pages:   len(pages),
+				Missing: l.Missing,
+			})
 			m.entries, all = append(m.entries, l.entry("letter", pages)), append(all, pages...)
 		}
 	}

@@ -126,14 +126,21 @@ func (d *salesDocument) checkComplete(rd *app.Reader, unrestricted *store.Reader
 	complete := d.account.Exists() && len(d.lines) == len(allLines)
 	for _, name := range []string{d.Entity.Name, d.Entity.Name + "_line"} {
 		full, visible := rd.FullSchema().Entity(name), rd.Schema().Entity(name)
-		for field := range strings.FieldsSeq("number quantity unit_price discount tax_rate amount subtotal discount_amount freight tax_amount tax_included total paid credited balance") {
+		const required = "number quantity unit_price discount tax_rate amount " +
+			"subtotal discount_amount freight tax_amount tax_included total paid credited balance"
+		for field := range strings.FieldsSeq(required) {
 			complete = complete && visible != nil && (full.Field(field) == nil || visible.Field(field) != nil)
 		}
 	}
 	if complete {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeForbidden, Item: d.Entity.Name, Message: "you cannot see the customer, the lines or some amounts of this document, so its PDF would be incomplete; ask the document's owner for the PDF"}
+	return &crm.Error{
+		Code: crm.CodeForbidden,
+		Item: d.Entity.Name,
+		Message: "you cannot see the customer, the lines or some amounts of this document, " +
+			"so its PDF would be incomplete; ask the document's owner for the PDF",
+	}
 }
 
 // A tax is the net amount and the tax for one named rate.

@@ -35,8 +35,15 @@ func requestID(ctx context.Context, c *app.Call) (crm.RecordID, error) {
 
 // create is an app.Filler that creates the activity.
 func (e entry) create(rd *app.Reader, ed *app.Edit) error {
-	v := channel.Values{"kind": crm.ChoiceValue(e.kind), "direction": crm.ChoiceValue("out"), "at": crm.InstantValue(rd.App.Now()), "done": crm.BoolValue(true),
-		"subject": crm.TextValue(channel.Clip(e.subject, 255)), "body": crm.TextValue(channel.Clip(e.body, 16<<10)), "pages": crm.IntegerValue(int64(len(e.pages)))}
+	v := channel.Values{
+		"kind":      crm.ChoiceValue(e.kind),
+		"direction": crm.ChoiceValue("out"),
+		"at":        crm.InstantValue(rd.App.Now()),
+		"done":      crm.BoolValue(true),
+		"subject":   crm.TextValue(channel.Clip(e.subject, 255)),
+		"body":      crm.TextValue(channel.Clip(e.body, 16<<10)),
+		"pages":     crm.IntegerValue(int64(len(e.pages))),
+	}
 	maps.Copy(v, e.values)
 	for _, rec := range []*crm.Record{e.to.addressee.Data, e.to.about.Data} {
 		if rec == nil {

@@ -257,7 +257,8 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 	}
 	id := app.ByID{ID: written.Subject.ID}
 	if in.AttachPDF {
-		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, records.NewFile{ID: pdfID(id.ID), Name: pdf.Name, Content: pdf.Content, Source: in.Entity}); err != nil {
+		file := records.NewFile{ID: pdfID(id.ID), Name: pdf.Name, Content: pdf.Content, Source: in.Entity}
+		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, file); err != nil {
 			return out, err
 		}
 	}
@@ -308,7 +309,8 @@ func outgoingValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 	}
 	if isEmail(rd, about) {
 		text := func(field string) string { return channel.Get(rd, about, field).Str() }
-		v["thread"], v["references"] = crm.TextValue(cmp.Or(text("thread"), id.String())), referencesValue(append(strings.Fields(text("references")), text("message_id")))
+		v["thread"] = crm.TextValue(cmp.Or(text("thread"), id.String()))
+		v["references"] = referencesValue(append(strings.Fields(text("references")), text("message_id")))
 	}
 	person, err := channel.FindPerson(rd, splitAddresses(v["recipients"])[0])
 	switch {
@@ -440,7 +442,10 @@ func Correct(ctx context.Context, c *app.Call, in CorrectInput) (api.Email, erro
 	})
 }
 
-func changeDelivery(ctx context.Context, c *app.Call, in app.ByID, intent string, change func(*store.Reader, *crm.Request, *crm.Record) error) (api.Email, error) {
+func changeDelivery(
+	ctx context.Context, c *app.Call, in app.ByID, intent string,
+	change func(*store.Reader, *crm.Request, *crm.Record) error,
+) (api.Email, error) {
 	_, err := c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		_, r, err := app.LiveRecord(rd.Reader, "activity", in.ID)
 		if err != nil {

@@ -64,7 +64,9 @@ func activityID(m *mailparse.Message, raw []byte) crm.RecordID {
 	if m.ID == "" || m.Problem != "" {
 		h.Write(raw)
 	} else {
-		fmt.Fprintf(h, "%q %d", []string{m.ID, m.From.Address, joinAddresses(m.To), m.Subject, strings.TrimSpace(m.Text), strings.TrimSpace(m.HTML)}, m.Date.Unix())
+		textBody, htmlBody := strings.TrimSpace(m.Text), strings.TrimSpace(m.HTML)
+		parts := []string{m.ID, m.From.Address, joinAddresses(m.To), m.Subject, textBody, htmlBody}
+		fmt.Fprintf(h, "%q %d", parts, m.Date.Unix())
 		for _, f := range slices.Concat(m.Attachments, m.Images) {
 			fmt.Fprintf(h, " %q %x", f.Name, sha256.Sum256(f.Data))
 		}
@@ -111,9 +113,17 @@ func (m *incoming) envelope() channel.Values {
 	if at.Unix() <= 0 || at.After(m.Arrived) {
 		at = m.Arrived
 	}
-	v := channel.Values{"kind": crm.ChoiceValue("email"), "done": crm.BoolValue(true), "at": crm.InstantValue(at),
-		"sender": emailValue(m.From.Address), "reply_to": emailValue(m.ReplyTo.Address), "recipients": crm.TextValue(joinAddresses(m.To)), "copies": crm.TextValue(joinAddresses(m.Cc)),
-		"message_id": crm.TextValue(m.ID), "references": referencesValue(m.References)}
+	v := channel.Values{
+		"kind":       crm.ChoiceValue("email"),
+		"done":       crm.BoolValue(true),
+		"at":         crm.InstantValue(at),
+		"sender":     emailValue(m.From.Address),
+		"reply_to":   emailValue(m.ReplyTo.Address),
+		"recipients": crm.TextValue(joinAddresses(m.To)),
+		"copies":     crm.TextValue(joinAddresses(m.Cc)),
+		"message_id": crm.TextValue(m.ID),
+		"references": referencesValue(m.References),
+	}
 	if m.AuthenticationFailed {
 		v["authentication_failed"] = crm.BoolValue(true)
 	}
@@ -173,7 +183,9 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		switch size := int64(len(data)); {
 		case size > maxFileBytes:
 			notes = append(notes, fmt.Sprintf("%s is larger than %d MB, and is only on the mail server.", name, maxFileBytes>>20))
-			p.refusals = append(p.refusals, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("a file of %d bytes is only on the mail server; raise file_mb at the masters and resync the mailbox to store it", size)})
+			reason := fmt.Sprintf("a file of %d bytes is only on the mail server; "+
+				"raise file_mb at the masters and resync the mailbox to store it", size)
+			p.refusals = append(p.refusals, &crm.Error{Code: crm.CodeTooLarge, Message: reason})
 		case size == 0:
 			notes = append(notes, name+" is empty.")
 		default:
@@ -187,7 +199,9 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	}
 	if m.Problem != "" {
 		notes = append(notes, "This email may be incomplete ("+m.Problem+"). The original is on the mail server.")
-		p.refusals = append(p.refusals, &crm.Error{Code: CodeUnparsed, Message: "it could not be read completely; compare the activity " + m.activity.String() + " with the original on the mail server"})
+		reason := "it could not be read completely; " +
+			"compare the activity " + m.activity.String() + " with the original on the mail server"
+		p.refusals = append(p.refusals, &crm.Error{Code: CodeUnparsed, Message: reason})
 	}
 	for i, f := range slices.Concat(m.Attachments, m.Images, b.images) {
 		attach(strconv.Itoa(i), f.Name, f.Data)

@@ -95,7 +95,12 @@ func senderMailbox(rd *store.Reader, address, actor string) (*mailbox, error) {
 	}
 	box, err := findMailbox(rd, address)
 	if err == nil && (box == nil || !box.allowsSender(actor, channel.Get(rd, user, "roles").Set())) {
-		err = &crm.Error{Code: crm.CodeForbidden, Item: "from", Message: app.Truncate(address) + " is not a mailbox that you can send from; choose another sender, or connect the mailbox"}
+		err = &crm.Error{
+			Code: crm.CodeForbidden,
+			Item: "from",
+			Message: app.Truncate(address) + " is not a mailbox that you can send from; " +
+				"choose another sender, or connect the mailbox",
+		}
 	}
 	return box, err
 }

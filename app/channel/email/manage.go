@@ -60,7 +60,11 @@ func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[
 			if err != nil {
 				return err
 			}
-			item := api.Mailbox{MailboxSettings: box.MailboxSettings, CanSend: box.allowsSender(c.Actor, channel.Get(rd, user, "roles").Set()), CanManage: !restricted || box.isOwner(c.Actor)}
+			item := api.Mailbox{
+				MailboxSettings: box.MailboxSettings,
+				CanSend:         box.allowsSender(c.Actor, channel.Get(rd, user, "roles").Set()),
+				CanManage:       !restricted || box.isOwner(c.Actor),
+			}
 			if item.CanManage && box.state != nil {
 				item.Connection, item.Status = new(box.connection()), box.status()
 			}
@@ -85,7 +89,11 @@ func (in ByAddress) get(ctx context.Context, c *app.Call) (api.Mailbox, error) {
 }
 
 func (in ByAddress) notFound() error {
-	return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Address), Message: "you manage no mailbox with this address; run `tradepost channel mailbox list`"}
+	return &crm.Error{
+		Code:    crm.CodeNotFound,
+		Item:    app.Truncate(in.Address),
+		Message: "you manage no mailbox with this address; run `tradepost channel mailbox list`",
+	}
 }
 
 // edit commits the ops, if any, that build adds for a mailbox that the caller manages.
@@ -130,7 +138,9 @@ func CreateMailbox(ctx context.Context, c *app.Call, in api.MailboxInput) (out a
 	id := c.App.NewID()
 	settings[crm.MailboxAddress] = crm.TextValue(in.Address)
 	err = queue.EditCurrent(ctx, onBehalfOf(c, in.Address), "mailbox.create", func(rd *store.Reader, req *crm.Request) error {
-		req.Ops = append(req.Ops, settings.Op(crm.OpCreate, crm.EntityMailbox, id), connectionValues(in.Connection).Op(crm.OpCreate, crm.EntityMailboxState, stateID(id)))
+		createMailbox := settings.Op(crm.OpCreate, crm.EntityMailbox, id)
+		createState := connectionValues(in.Connection).Op(crm.OpCreate, crm.EntityMailboxState, stateID(id))
+		req.Ops = append(req.Ops, createMailbox, createState)
 		return queue.Activate(rd, req)
 	})
 	if err != nil {
@@ -240,7 +250,11 @@ func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddre
 	if restricted, err := c.App.IsRestricted(ctx, c.Actor); err != nil {
 		return nil, err
 	} else if restricted && !(strings.EqualFold(in.Owner, c.Actor) && strings.EqualFold(in.Address, ownAddress)) {
-		return nil, &crm.Error{Code: crm.CodeForbidden, Item: "address", Message: "you can connect only a personal mailbox with your own address; ask an administrator to connect another"}
+		return nil, &crm.Error{
+			Code:    crm.CodeForbidden,
+			Item:    "address",
+			Message: "you can connect only a personal mailbox with your own address; ask an administrator to connect another",
+		}
 	}
 	if err := cmp.Or(checkSettings(in.MailboxSettings), checkConnection(in.Connection)); err != nil {
 		return nil, err
@@ -254,7 +268,9 @@ func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddre
 		}
 		user, err := channel.FindByEmail(rd, catalog.User, in.Owner)
 		if user == nil {
-			return cmp.Or(err, app.Invalid("owner", "%q is not a user; give the email address of the mailbox's owner, or choose the kind shared or support", app.Truncate(in.Owner)))
+			return cmp.Or(err, app.Invalid("owner",
+				"%q is not a user; give the email address of the mailbox's owner, or choose the kind shared or support",
+				app.Truncate(in.Owner)))
 		}
 		v[crm.MailboxOwner] = crm.TextValue(user.ID.String())
 		return nil
@@ -340,10 +356,12 @@ func testConnection(ctx context.Context, env app.Env, conn *api.MailConnection) 
 	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
 	failed := func(item string, err error) error {
-		return &crm.Error{Code: CodeConnection, Item: item, Message: strings.TrimPrefix(describe(err), "the email was not sent: ") + "; the mailbox was not saved"}
+		reason := strings.TrimPrefix(describe(err), "the email was not sent: ")
+		return &crm.Error{Code: CodeConnection, Item: item, Message: reason + "; the mailbox was not saved"}
 	}
 	if o := cmp.Or(conn.OAuth, new(api.MailOAuth)); conn.Password+o.ClientSecret+o.RefreshToken+o.Code == "" {
-		return app.Invalid("password", "give the password or the OAuth credentials; they are needed again to change a server, the user name, or what another user's mailbox shares")
+		return app.Invalid("password", "give the password or the OAuth credentials; "+
+			"they are needed again to change a server, the user name, or what another user's mailbox shares")
 	}
 	login, rotated, err := authorize(ctx, env, conn)
 	if err != nil {

@@ -72,7 +72,11 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 		p.visible, err = rd.As(current.Owner, access.Read, p.now)
 	}
 	if err == nil && (current.Owner == "" || p.visible.PrecheckOps([]crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity}}) != nil) {
-		err = &crm.Error{Code: crm.CodeForbidden, Message: "the mailbox's owner is deactivated or may not create activities; change their role, or remove the mailbox"}
+		err = &crm.Error{
+			Code: crm.CodeForbidden,
+			Message: "the mailbox's owner is deactivated or may not create activities; " +
+				"change their role, or remove the mailbox",
+		}
 	}
 	return p, err
 }
@@ -80,7 +84,8 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 func (p *planner) plan(m *incoming) (*plan, error) {
 	out := &plan{message: m}
 	if len(m.raw) == 0 {
-		out.outcome, out.refusals = refused, []error{&crm.Error{Code: CodeUnparsed, Message: "the mail server returned no content; check the message there, and resync the mailbox"}}
+		const reason = "the mail server returned no content; check the message there, and resync the mailbox"
+		out.outcome, out.refusals = refused, []error{&crm.Error{Code: CodeUnparsed, Message: reason}}
 		return out, nil
 	}
 	existing, err := p.all.Record(catalog.Activity, m.activity)
@@ -190,8 +195,10 @@ func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error
 	case found.outbound || !m.needsAnswer():
 	case hasCase && existing == nil:
 		return p.reopenCase(out, found.links["case"].Link())
-	case !hasCase && p.box.Kind == api.MailboxSupport && (existing == nil || existing.Cell(p.all.Schema().EntityByID(catalog.Activity).Field("case").ID) == nil):
-		return p.openCase(out, found)
+	case !hasCase && p.box.Kind == api.MailboxSupport:
+		if existing == nil || existing.Cell(p.all.Schema().EntityByID(catalog.Activity).Field("case").ID) == nil {
+			return p.openCase(out, found)
+		}
 	}
 	return nil
 }

@@ -24,9 +24,23 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 		text := func(field string) string { return channel.Get(rd.Reader, r, field).Str() }
 		files, err := records.ListFiles(rd, app.Ref{Entity: e.Name, ID: r.ID})
 		slices.Reverse(files.Items)
-		out = api.Email{ID: c.Disclose(e.Name, r.ID), Thread: text("thread"), Direction: text("direction"), At: channel.Get(rd.Reader, r, "at").Time(),
-			From: text("sender"), To: cmp.Or(text("recipients"), text("number")), Cc: text("copies"), Bcc: text("blind_copies"), Subject: text("subject"), Text: text("body"), HTML: text("html"),
-			Automatic: text("automatic"), Delivery: text("delivery"), DeliveryNote: text("delivery_note"), Attachments: files.Items}
+		out = api.Email{
+			ID:           c.Disclose(e.Name, r.ID),
+			Thread:       text("thread"),
+			Direction:    text("direction"),
+			At:           channel.Get(rd.Reader, r, "at").Time(),
+			From:         text("sender"),
+			To:           cmp.Or(text("recipients"), text("number")),
+			Cc:           text("copies"),
+			Bcc:          text("blind_copies"),
+			Subject:      text("subject"),
+			Text:         text("body"),
+			HTML:         text("html"),
+			Automatic:    text("automatic"),
+			Delivery:     text("delivery"),
+			DeliveryNote: text("delivery_note"),
+			Attachments:  files.Items,
+		}
 		out.AuthenticationFailed = channel.Get(rd.Reader, r, "authentication_failed").Bool()
 		if r.Value(crm.FieldCreatedBy).Str() == actor {
 			out.EditedBy = lastEditor(rd.Reader, r, "direction", "at", "sender", "reply_to", "recipients", "copies",

@@ -187,8 +187,16 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 	if d.files, err = checkAuthor(rd, r); err != nil {
 		return err
 	}
-	d.message = mail.Message{To: splitAddresses(get("recipients")), Cc: splitAddresses(get("copies")), Bcc: splitAddresses(get("blind_copies")), Origin: mail.Person,
-		References: strings.Fields(get("references").Str()), Subject: get("subject").Str(), Text: get("body").Str(), HTML: mailhtml.Sanitize(get("html").Str())}
+	d.message = mail.Message{
+		To:         splitAddresses(get("recipients")),
+		Cc:         splitAddresses(get("copies")),
+		Bcc:        splitAddresses(get("blind_copies")),
+		Origin:     mail.Person,
+		References: strings.Fields(get("references").Str()),
+		Subject:    get("subject").Str(),
+		Text:       get("body").Str(),
+		HTML:       mailhtml.Sanitize(get("html").Str()),
+	}
 	m := &d.message
 	if m.HTML != "" {
 		m.Text = mailhtml.ToText(m.HTML)
@@ -217,7 +225,11 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 	queued := r.Cell(catalog.ActivityDelivery).Stamp
 	isForeign := func(s crm.Stamp) bool { return s.Rev > queued.Rev && access.AuthorOf(s) != access.AuthorOf(queued) }
-	denied := &crm.Error{Code: crm.CodeForbidden, Message: "someone else changed the message after it was queued, or its author no longer has access to it; check it and send it again"}
+	denied := &crm.Error{
+		Code: crm.CodeForbidden,
+		Message: "someone else changed the message after it was queued, or its author no longer has access to it; " +
+			"check it and send it again",
+	}
 	scoped, err := rd.AsAuthor(access.AuthorOf(queued))
 	if err != nil {
 		return nil, err
@@ -226,7 +238,9 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 		return nil, cmp.Or(err, error(denied))
 	}
 	for _, f := range rd.Schema().EntityByID(r.Entity).Fields {
-		if c := r.Cell(f.ID); c != nil && !c.Stamp.Derived() && slices.Contains(access.MessageContent, f.Name) && (isForeign(c.Stamp) || scoped.Schema().EntityByID(r.Entity).FieldByID(f.ID) == nil) {
+		c := r.Cell(f.ID)
+		isContent := c != nil && !c.Stamp.Derived() && slices.Contains(access.MessageContent, f.Name)
+		if isContent && (isForeign(c.Stamp) || scoped.Schema().EntityByID(r.Entity).FieldByID(f.ID) == nil) {
 			return nil, denied
 		}
 	}
@@ -243,7 +257,8 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 		}
 	}
 	if size > maxSentFileBytes {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("the attachments are larger than %d MB; remove some and send it again", maxSentFileBytes>>20)}
+		reason := fmt.Sprintf("the attachments are larger than %d MB; remove some and send it again", maxSentFileBytes>>20)
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Message: reason}
 	}
 	return files, nil
 }
@@ -294,7 +309,8 @@ func (d *delivery) chooseSender(rd *store.Reader, author access.Author, address 
 	}
 	d.from = netmail.Address{Name: cmp.Or(d.box.Name, name), Address: d.box.Address}
 	if ok, err := author.IsPlausible(rd); !ok && (d.box.user != nil || len(d.box.Roles) > 0) {
-		return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: "from", Message: "the message was queued at a site where its author cannot sign in; check it and send it again"}))
+		const reason = "the message was queued at a site where its author cannot sign in; check it and send it again"
+		return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: "from", Message: reason}))
 	}
 	return nil
 }

@@ -37,7 +37,8 @@ func (s *syncer) store(ctx context.Context, messages []*incoming) error {
 			messages[0].rejected = err
 			continue
 		default:
-			plans[0] = &plan{message: messages[0], outcome: refused, refusals: []error{refusal(err, "it is only on the mail server; fix the cause and resync the mailbox")}}
+			reason := refusal(err, "it is only on the mail server; fix the cause and resync the mailbox")
+			plans[0] = &plan{message: messages[0], outcome: refused, refusals: []error{reason}}
 			err = s.commit(ctx, plans)
 		}
 		if err != nil {

@@ -115,7 +115,9 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 			return err
 		}
 		if last != nil {
-			out.refusals = append(out.refusals, &crm.Error{Code: CodeSenderLimit, Message: fmt.Sprintf("its sender has opened %d cases in one hour, so it opened no other; check for a mail loop", casesPerHour)})
+			reason := fmt.Sprintf("its sender has opened %d cases in one hour, so it opened no other; check for a mail loop",
+				casesPerHour)
+			out.refusals = append(out.refusals, &crm.Error{Code: CodeSenderLimit, Message: reason})
 			if !last.Deleted && found.party != "" {
 				found.links["case"] = crm.LinkValue(last.ID)
 			}
@@ -125,8 +127,14 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 		return err
 	}
 	text, _ := mailparse.SplitQuote(m.Text)
-	v := channel.Values{"subject": crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")), "description": crm.TextValue(channel.Clip(text, maxDescription)),
-		"origin": crm.ChoiceValue("email"), "account": found.links["account"], "contact": found.links["contact"], "order": found.links["order"]}
+	v := channel.Values{
+		"subject":     crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")),
+		"description": crm.TextValue(channel.Clip(text, maxDescription)),
+		"origin":      crm.ChoiceValue("email"),
+		"account":     found.links["account"],
+		"contact":     found.links["contact"],
+		"order":       found.links["order"],
+	}
 	if v["account"].IsNull() && v["contact"].IsNull() { // a lead
 		if v["account"], err = accountLink(p.all, p.box.MailboxSettings); err != nil {
 			return err

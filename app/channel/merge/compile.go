@@ -126,7 +126,9 @@ func (c *Compiled) parseText(in, source string) (t text, err error) {
 		name, fallback, hasFallback := strings.Cut(inner, "|")
 		f := &field{in: in, name: strings.TrimSpace(name), fallback: strings.Trim(strings.TrimSpace(fallback), `"`), hasFallback: hasFallback}
 		if f.path = strings.Split(f.name, "."); len(f.path) > maxPathLength || slices.Contains(f.path, "") {
-			return nil, app.Invalid(in, "%q is not a merge field; write up to %d names with dots between them, such as {{ account.name }}", app.Truncate("{{"+inner+"}}"), maxPathLength)
+			return nil, app.Invalid(in,
+				"%q is not a merge field; write up to %d names with dots between them, such as {{ account.name }}",
+				app.Truncate("{{"+inner+"}}"), maxPathLength)
 		}
 		if c.fields = append(c.fields, f); len(c.fields) > maxFields {
 			return nil, app.Invalid(in, "a template can have at most %d merge fields", maxFields)

@@ -149,7 +149,11 @@ func TestRender(t *testing.T) {
 
 func BenchmarkRender(b *testing.B) {
 	withRecords(b, func(rd *store.Reader) {
-		t := Template{Subject: "Invoice {{ number }}", HTML: "<p>Dear {{ recipient.first_name }}, {{ total }} is due {{ today }}.</p><p>{{ sender }}, {{ letterhead }}</p>"}
+		t := Template{
+			Subject: "Invoice {{ number }}",
+			HTML: "<p>Dear {{ recipient.first_name }}, {{ total }} is due {{ today }}.</p>" +
+				"<p>{{ sender }}, {{ letterhead }}</p>",
+		}
 		for b.Loop() {
 			_, err := render(rd, "invoice", t)
 			must(b, err)
@@ -161,8 +165,21 @@ func TestTemplates(t *testing.T) {
 	template := func(name, language string) []string {
 		return []string{"message_template", name + language, "name", name, "language", language, "body", "text"}
 	}
+	stored := [][]string{
+		template("A", ""), template("A", "en"), template("A", "fr"), template("A", "fr-CA"), template("A", "pt-BR"),
+		template("B", "sk"), template("B", "en"),
+		template("C", "sk"),
+	}
 	withRecords(t, func(rd *store.Reader) {
-		for _, c := range [][3]string{{"a", "fr_ca", "fr-CA"}, {"A", "fr-BE", "fr"}, {"A", "pt", "pt-BR"}, {"A", "de", ""}, {"A", "", ""}, {"B", "de", "en"}, {"C", "de", "sk"}} {
+		for _, c := range [][3]string{
+			{"a", "fr_ca", "fr-CA"},
+			{"A", "fr-BE", "fr"},
+			{"A", "pt", "pt-BR"},
+			{"A", "de", ""},
+			{"A", "", ""},
+			{"B", "de", "en"},
+			{"C", "de", "sk"},
+		} {
 			if got, err := Find(rd, c[0], c[1]); err != nil || got.Language != c[2] {
 				t.Errorf("%q: got language %q and error %v", c, got.Language, err)
 			}
@@ -184,5 +201,5 @@ func TestTemplates(t *testing.T) {
 				t.Errorf("%q: got error %v", c, err)
 			}
 		}
-	}, template("A", ""), template("A", "en"), template("A", "fr"), template("A", "fr-CA"), template("A", "pt-BR"), template("B", "sk"), template("B", "en"), template("C", "sk"))
+	}, stored...)
 }

@@ -61,7 +61,8 @@ func (c *Compiled) Check(rd Schemas, e *crm.Entity) error {
 			}
 			if err := f.check(rd, e); err != nil {
 				problem := app.ErrorOf(err)
-				return &crm.Error{Code: problem.Code, Item: f.in, Message: fmt.Sprintf("merge field {{ %s }}: %s%s", app.Truncate(f.name), problem.Message, advice)}
+				message := fmt.Sprintf("merge field {{ %s }}: %s%s", app.Truncate(f.name), problem.Message, advice)
+				return &crm.Error{Code: problem.Code, Item: f.in, Message: message}
 			}
 		}
 	}

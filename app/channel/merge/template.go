@@ -65,7 +65,8 @@ func Find(rd *store.Reader, name, language string) (best Template, err error) {
 		}
 	}
 	if bestRank < 0 {
-		return best, &crm.Error{Code: crm.CodeNotFound, Item: "template", Message: fmt.Sprintf("there is no template named %q%s", app.Truncate(name), query.Suggest(name, names))}
+		message := fmt.Sprintf("there is no template named %q%s", app.Truncate(name), query.Suggest(name, names))
+		return best, &crm.Error{Code: crm.CodeNotFound, Item: "template", Message: message}
 	}
 	return best, nil
 }

@@ -49,7 +49,9 @@ func (p *Pops) Missed(ctx context.Context, d time.Duration) (calls []*api.Call, 
 		}
 		// The period limits the scan. It is long because a call can wait in a queue before it rings for the caller.
 		at := func(d time.Duration) string { return query.Literal(crm.InstantValue(p.call.App.Now().Add(d))) }
-		where, err := query.Parse(rd.Schema(), e, fmt.Sprintf("at > %s && at < %s && call_status in [%q, %q]", at(-time.Hour), at(time.Hour), api.CallRinging, api.CallAnswered))
+		filter := fmt.Sprintf("at > %s && at < %s && call_status in [%q, %q]",
+			at(-time.Hour), at(time.Hour), api.CallRinging, api.CallAnswered)
+		where, err := query.Parse(rd.Schema(), e, filter)
 		if err == nil {
 			page, err = rd.List(query.List{Entity: e, Where: where, Limit: query.MaxLimit})
 		}
@@ -172,7 +174,8 @@ func Dialer(ctx context.Context, c *app.Call, _ app.None) (out api.Dialer, err e
 func (s *Service) Dial(ctx context.Context, c *app.Call, in api.NewCall) (out api.Call, err error) {
 	l, agent, err := dialingLine(ctx, c)
 	if l == nil || err != nil {
-		return out, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: "line", Message: "you are not an agent of a phone line that can start calls at this node; ask an administrator"}))
+		const reason = "you are not an agent of a phone line that can start calls at this node; ask an administrator"
+		return out, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: "line", Message: reason}))
 	}
 	call := api.DialRequest{CallID: c.App.NewID().String(), CallerID: crm.SplitPhone(l.Number).E164(), Agent: agent.email, AgentNumber: agent.number}
 	err = c.Read(ctx, func(rd *app.Reader) error {

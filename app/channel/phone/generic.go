@@ -34,7 +34,12 @@ func (g generic) receive(_ *line, secret string, r message, now time.Time) (*api
 		return nil, app.File{}, errSignature
 	}
 	if signed, err := strconv.ParseInt(r.header.Get("Webhook-Timestamp"), 10, 64); err != nil || now.Sub(time.Unix(signed, 0)).Abs() > signatureLifetime {
-		return nil, app.File{}, &crm.Error{Code: crm.CodeUnauthorized, Item: "webhook-timestamp", Message: "the timestamp is more than 5 minutes off, so the request may be a replay; sign each attempt again, and check the clocks"}
+		return nil, app.File{}, &crm.Error{
+			Code: crm.CodeUnauthorized,
+			Item: "webhook-timestamp",
+			Message: "the timestamp is more than 5 minutes off, so the request may be a replay; " +
+				"sign each attempt again, and check the clocks",
+		}
 	}
 	return g.decode(r.body)
 }
@@ -44,7 +49,8 @@ func (generic) decode(body []byte) (*api.CallEvent, app.File, error) {
 	var ev api.CallEvent
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	if decoder.DisallowUnknownFields(); decoder.Decode(&ev) != nil || decoder.More() {
-		return nil, reply, app.Invalid("body", "send one JSON object with call_id and status, and optionally direction, number, agent, at (RFC 3339) and duration_seconds")
+		return nil, reply, app.Invalid("body", "send one JSON object with call_id and status, "+
+			"and optionally direction, number, agent, at (RFC 3339) and duration_seconds")
 	}
 	return &ev, reply, nil
 }

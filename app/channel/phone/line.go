@@ -97,8 +97,13 @@ func readLines(ctx context.Context, c *app.Call) (out []*line, err error) {
 func (l *line) secret(a *app.App) (string, error) {
 	secret, err := a.Env().Keys.Ring().Decrypt(crm.EntityPhoneLine, crm.PhoneLineSecret, l.record.Value(crm.PhoneLineSecret))
 	if crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
-		err = &crm.Error{Code: fieldcrypt.CodeNoKeys, Item: "line", Message: "this node has no encryption keys until it connects to a master, so it cannot check signatures or start calls; " +
-			"retry then, or send a generic line's events with its secret as a bearer token"}
+		err = &crm.Error{
+			Code: fieldcrypt.CodeNoKeys,
+			Item: "line",
+			Message: "this node has no encryption keys until it connects to a master, " +
+				"so it cannot check signatures or start calls; " +
+				"retry then, or send a generic line's events with its secret as a bearer token",
+		}
 	}
 	return secret, err
 }
@@ -116,7 +121,10 @@ func hashOf(secret string) crm.Value {
 // agentsNamed returns the agents with an email address or phone number, or all of them for "".
 func (l *line) agentsNamed(name string) []agent {
 	return slices.DeleteFunc(slices.Clone(l.agents), func(a agent) bool {
-		return name != "" && !strings.EqualFold(a.email, name) && (a.number == "" || strings.Contains(name, "@") || !crm.SplitPhone(a.number).SameNumber(crm.SplitPhone(name)))
+		if name == "" || strings.EqualFold(a.email, name) {
+			return false
+		}
+		return a.number == "" || strings.Contains(name, "@") || !crm.SplitPhone(a.number).SameNumber(crm.SplitPhone(name))
 	})
 }
 

@@ -51,7 +51,14 @@ func TestState_IgnoresOrderAndReplays(t *testing.T) {
 func TestTwilio_CombinesTheLegsOfACall(t *testing.T) {
 	const parent, leg = "CallSid=CA1&CallStatus=", "CallSid=CA2&ParentCallSid=CA1&CallStatus="
 	for want, callbacks := range map[string][]string{
-		"reached 42":  {parent + "ringing", leg + "no-answer", leg + "in-progress", leg + "completed&CallDuration=42", parent + "completed&DialCallStatus=completed&DialCallDuration=42", parent + "completed&CallDuration=50"},
+		"reached 42": {
+			parent + "ringing",
+			leg + "no-answer",
+			leg + "in-progress",
+			leg + "completed&CallDuration=42",
+			parent + "completed&DialCallStatus=completed&DialCallDuration=42",
+			parent + "completed&CallDuration=50",
+		},
 		"no_answer 0": {parent + "ringing", leg + "busy", parent + "in-progress&DialCallStatus=no-answer", parent + "completed&CallDuration=30"},
 		"reached 7":   {parent + "completed&CallDuration=7"},
 	} {
@@ -68,7 +75,11 @@ func TestTwilio_CombinesTheLegsOfACall(t *testing.T) {
 	}
 }
 
-var twilioLine = &line{name: "sales", agents: []agent{{number: "+351910000001"}}, PhoneSettings: api.PhoneSettings{PublicURL: "https://crm.example.com", AccountSID: "AC1"}}
+var twilioLine = &line{
+	name:          "sales",
+	agents:        []agent{{number: "+351910000001"}},
+	PhoneSettings: api.PhoneSettings{PublicURL: "https://crm.example.com", AccountSID: "AC1"},
+}
 
 type twiml struct {
 	Dial struct {
@@ -88,7 +99,11 @@ func TestTwilio_VerifiesSignatures(t *testing.T) {
 		if err != nil || ev.Number != "+351211234567" || xml.Unmarshal(reply.Content, &doc) != nil || doc.Dial.Number != "+351910000001" {
 			t.Errorf("got %+v, %s, %v", ev, reply.Content, err)
 		}
-		for _, forged := range []message{{address, nil, []byte(body)}, {address + "&call=1", header, []byte(body)}, {address, header, []byte(strings.Replace(body, "CA1", "CA2", 1))}} {
+		for _, forged := range []message{
+			{address, nil, []byte(body)},
+			{address + "&call=1", header, []byte(body)},
+			{address, header, []byte(strings.Replace(body, "CA1", "CA2", 1))},
+		} {
 			if _, _, err := (twilio{}).receive(twilioLine, "12345", forged, time.Time{}); err != errSignature {
 				t.Errorf("%s: got %v", forged, err)
 			}
@@ -105,7 +120,9 @@ func TestTwilio_CallbacksOfADialedCallKeepItsID(t *testing.T) {
 	}
 	callback := url.Values{"CallSid": {"CA1"}, "DialCallStatus": {"busy"}}
 	header := textproto.MIMEHeader{"X-Twilio-Signature": {twilioSignature("12345", doc.Dial.Action, callback)}}
-	if ev, _, err := (twilio{}).receive(twilioLine, "12345", message{doc.Dial.Action, header, []byte(callback.Encode())}, time.Time{}); err != nil || ev.CallID != "ours" || ev.Status != api.CallBusy {
+	signed := message{doc.Dial.Action, header, []byte(callback.Encode())}
+	ev, _, err := twilio{}.receive(twilioLine, "12345", signed, time.Time{})
+	if err != nil || ev.CallID != "ours" || ev.Status != api.CallBusy {
 		t.Errorf("got %+v, %v", ev, err)
 	}
 }

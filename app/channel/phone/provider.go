@@ -42,7 +42,11 @@ type message struct {
 
 const maxEventBytes = 32 << 10
 
-var errSignature = &crm.Error{Code: crm.CodeUnauthorized, Item: "signature", Message: "the signature or token is missing or wrong; check the line's secret, and for Twilio its public URL"}
+var errSignature = &crm.Error{
+	Code:    crm.CodeUnauthorized,
+	Item:    "signature",
+	Message: "the signature or token is missing or wrong; check the line's secret, and for Twilio its public URL",
+}
 
 // A Webhook is an unauthenticated request for a line.
 type Webhook struct {
@@ -115,7 +119,9 @@ func (m message) send(ctx context.Context, a *app.App) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return &crm.Error{Code: api.CodeCallFailed, Message: fmt.Sprintf("the phone provider refused the call with status %d; ask an administrator to check the line", resp.StatusCode)}
+		reason := fmt.Sprintf("the phone provider refused the call with status %d; ask an administrator to check the line",
+			resp.StatusCode)
+		return &crm.Error{Code: api.CodeCallFailed, Message: reason}
 	}
 	return nil
 }

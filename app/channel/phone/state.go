@@ -13,7 +13,10 @@ import (
 
 // statuses lists the states in order of precedence. A call has the highest one that was reported, so the order of the
 // reports does not matter.
-var statuses = []api.CallStatus{api.CallRinging, api.CallAnswered, api.CallEnded, api.CallFailed, api.CallBusy, api.CallNoAnswer, api.CallVoicemail, api.CallCompleted}
+var statuses = []api.CallStatus{
+	api.CallRinging, api.CallAnswered, api.CallEnded, api.CallFailed,
+	api.CallBusy, api.CallNoAnswer, api.CallVoicemail, api.CallCompleted,
+}
 
 var outcomes = map[api.CallStatus]string{api.CallAnswered: "reached", api.CallCompleted: "reached", api.CallEnded: "no_answer",
 	api.CallFailed: "failed", api.CallBusy: "busy", api.CallNoAnswer: "no_answer", api.CallVoicemail: "left_message"}

@@ -26,8 +26,18 @@ type twilio struct{}
 // maxTwilioAgents is the most numbers that one Dial verb can ring.
 const maxTwilioAgents = 10
 
-var twilioStatuses = map[string]api.CallStatus{"queued": api.CallRinging, "initiated": api.CallRinging, "ringing": api.CallRinging, "in-progress": api.CallAnswered,
-	"answered": api.CallCompleted, "completed": api.CallCompleted, "busy": api.CallBusy, "no-answer": api.CallNoAnswer, "canceled": api.CallNoAnswer, "failed": api.CallFailed}
+var twilioStatuses = map[string]api.CallStatus{
+	"queued":      api.CallRinging,
+	"initiated":   api.CallRinging,
+	"ringing":     api.CallRinging,
+	"in-progress": api.CallAnswered,
+	"answered":    api.CallCompleted,
+	"completed":   api.CallCompleted,
+	"busy":        api.CallBusy,
+	"no-answer":   api.CallNoAnswer,
+	"canceled":    api.CallNoAnswer,
+	"failed":      api.CallFailed,
+}
 
 // twilioWithheld spells ANONYMOUS, RESTRICTED, BLOCKED, UNKNOWN and UNAVAILABLE on a keypad.
 var twilioWithheld = []string{"+266696687", "+7378742833", "+2562533", "+8656696", "+86282452253"}
@@ -82,7 +92,11 @@ func (twilio) receive(l *line, secret string, r message, _ time.Time) (*api.Call
 // twilioEvent returns nil for a callback that says nothing about the call as a whole. dialed is the ID of a call that
 // [Service.Dial] started, or "".
 func twilioEvent(form url.Values, dialed string) *api.CallEvent {
-	ev := api.CallEvent{CallID: cmp.Or(dialed, form.Get("ParentCallSid"), form.Get("CallSid")), Status: twilioStatuses[form.Get("CallStatus")], Number: form.Get("From")}
+	ev := api.CallEvent{
+		CallID: cmp.Or(dialed, form.Get("ParentCallSid"), form.Get("CallSid")),
+		Status: twilioStatuses[form.Get("CallStatus")],
+		Number: form.Get("From"),
+	}
 	ev.At, _ = time.Parse(time.RFC1123Z, form.Get("Timestamp")) // only status callbacks have it
 	seconds := form.Get("CallDuration")
 	switch {
@@ -134,8 +148,17 @@ func (twilio) dial(l *line, secret string, call api.DialRequest, _ time.Time) (m
 		return message{}, app.Invalid("phone", "your user has no phone number in international format; ask an administrator to add it")
 	}
 	callback := l.PublicURL + "/phone/" + l.name + "?call=" + call.CallID
-	form := url.Values{"To": {call.AgentNumber}, "From": {call.CallerID}, "StatusCallback": {callback}, "Twiml": {dialTwiML(callback, call.CallerID, call.Number)}}
-	return message{strings.TrimRight(cmp.Or(l.DialURL, "https://api.twilio.com"), "/") + "/2010-04-01/Accounts/" + url.PathEscape(l.AccountSID) + "/Calls.json",
-		textproto.MIMEHeader{"Content-Type": {"application/x-www-form-urlencoded"}, "Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(l.AccountSID+":"+secret))}},
-		[]byte(form.Encode())}, nil
+	form := url.Values{
+		"To":             {call.AgentNumber},
+		"From":           {call.CallerID},
+		"StatusCallback": {callback},
+		"Twiml":          {dialTwiML(callback, call.CallerID, call.Number)},
+	}
+	baseURL := strings.TrimRight(cmp.Or(l.DialURL, "https://api.twilio.com"), "/")
+	endpoint := baseURL + "/2010-04-01/Accounts/" + url.PathEscape(l.AccountSID) + "/Calls.json"
+	header := textproto.MIMEHeader{
+		"Content-Type":  {"application/x-www-form-urlencoded"},
+		"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(l.AccountSID+":"+secret))},
+	}
+	return message{endpoint, header, []byte(form.Encode())}, nil
 }

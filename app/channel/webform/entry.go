@@ -91,7 +91,12 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 		if err != nil {
 			return err
 		}
-		activity["case"] = create(catalog.Case, channel.Values{"contact": activity["contact"], "owner": owner, "queue": queue, "origin": crm.ChoiceValue("Web")})
+		activity["case"] = create(catalog.Case, channel.Values{
+			"contact": activity["contact"],
+			"owner":   owner,
+			"queue":   queue,
+			"origin":  crm.ChoiceValue("Web"),
+		})
 	}
 	if e.consents {
 		activity["sender"] = crm.EmailValue(e.email())

@@ -116,7 +116,8 @@ func (f *Form) names(setting string) []string {
 func formOf(schema *crm.Schema, r *crm.Record) *Form {
 	f := &Form{record: r, entity: schema.EntityByID(catalog.WebForm), person: catalog.Lead}
 	text := func(name string) string { return f.setting(name).Str() }
-	f.Name, f.Title, f.ConsentText, f.ThankYou, f.Redirect, f.Language = text("name"), text("title"), text("consent_text"), text("thank_you"), text("redirect"), text("locale")
+	f.Name, f.Title, f.ConsentText = text("name"), text("title"), text("consent_text")
+	f.ThankYou, f.Redirect, f.Language = text("thank_you"), text("redirect"), text("locale")
 	if text("creates") == "case" {
 		f.person = catalog.Contact
 	}
@@ -165,7 +166,9 @@ func (f *Form) checkFields(rd *store.Reader) error {
 	for _, setting := range []string{"form_fields", "required_fields"} {
 		for _, name := range f.names(setting) {
 			if indexOf(f.Fields, name) < 0 {
-				return app.Invalid(setting, "this form cannot ask for %q; use text, number, date, checkbox and dropdown fields that are not unique or internal", app.Truncate(name))
+				return app.Invalid(setting, "this form cannot ask for %q; "+
+					"use text, number, date, checkbox and dropdown fields that are not unique or internal",
+					app.Truncate(name))
 			}
 		}
 	}

@@ -82,8 +82,10 @@ func (s *Service) Submit(ctx context.Context, c *app.Call, f *Form, in Submissio
 	if err != nil {
 		channel.Refuse(c, "form", f.Name, e.redact(err))
 	} else if names := f.unlistedInputs(in.Values); len(names) > 0 {
-		channel.RefuseQuietly(c, "form", f.Name, &crm.Error{Code: crm.CodeUnknownField,
-			Message: fmt.Sprintf("a submission was stored without the inputs %.100q; add them to the form, or remove them from the website", strings.Join(names, ", "))})
+		message := fmt.Sprintf(
+			"a submission was stored without the inputs %.100q; add them to the form, or remove them from the website",
+			strings.Join(names, ", "))
+		channel.RefuseQuietly(c, "form", f.Name, &crm.Error{Code: crm.CodeUnknownField, Message: message})
 	}
 	return nil, err
 }
@@ -149,7 +151,8 @@ func (f Field) Multiline() bool { return f.Kind == crm.Text && (f.Max == 0 || f.
 func (s *Service) store(ctx context.Context, a *app.App, e *entry) error {
 	author := e.form.author()
 	try := func(match bool) error {
-		decision, err := a.Try(ctx, app.DeferredCaller(author), app.Local, func(rd *store.Reader, req *crm.Request) error { return e.build(rd, req, a.NewID(), match) })
+		build := func(rd *store.Reader, req *crm.Request) error { return e.build(rd, req, a.NewID(), match) }
+		decision, err := a.Try(ctx, app.DeferredCaller(author), app.Local, build)
 		if err != nil {
 			return err
 		}

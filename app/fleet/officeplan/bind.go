@@ -51,7 +51,14 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, now time.Time) (*pl
 	if err != nil {
 		return nil, err
 	}
-	spec := &planfile.Spec{Digest: p.Digest(), Currency: p.Options.Currency, Worth: p.Options.worth(), Masters: p.Options.Masters, Sites: sites, Clients: p.clients(c)}
+	spec := &planfile.Spec{
+		Digest:   p.Digest(),
+		Currency: p.Options.Currency,
+		Worth:    p.Options.worth(),
+		Masters:  p.Options.Masters,
+		Sites:    sites,
+		Clients:  p.clients(c),
+	}
 	for _, role := range discovery.Roles {
 		spec.Roles = append(spec.Roles, planfile.Role{Name: string(role)})
 	}
@@ -121,9 +128,12 @@ func (p *Plan) sites(c planfile.Cluster) ([]planfile.Site, error) {
 			continue
 		}
 		if _, _, err := atlas.Find(n.City, ""); err != nil {
-			return nil, fmt.Errorf("cannot tell where master %d is: set `city` in its configuration, or run `tradepost site update %s --city CITY` (%w)", n.Node, n.Site, err)
+			return nil, fmt.Errorf("cannot tell where master %d is: "+
+				"set `city` in its configuration, or run `tradepost site update %s --city CITY` (%w)",
+				n.Node, n.Site, err)
 		}
-		sites = append(sites, planfile.Site{Name: fmt.Sprintf("%s (node %d)", n.City, n.Node), City: n.City, Node: n.Node, Never: []string{"*"}, Master: "never"})
+		name := fmt.Sprintf("%s (node %d)", n.City, n.Node)
+		sites = append(sites, planfile.Site{Name: name, City: n.City, Node: n.Node, Never: []string{"*"}, Master: "never"})
 	}
 	return sites, nil
 }

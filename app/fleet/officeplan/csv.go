@@ -71,7 +71,9 @@ func readRows(data []byte) (rows []row, ignored []string, problems Problems) {
 				return nil, nil, append(problems, Problem{line, err.Error()})
 			}
 		case len(cells) > len(columns):
-			problems = append(problems, Problem{line, fmt.Sprintf("%d values for %d columns: put quotes around a value that contains %q", len(cells), len(columns), r.Comma)})
+			message := fmt.Sprintf("%d values for %d columns: put quotes around a value that contains %q",
+				len(cells), len(columns), r.Comma)
+			problems = append(problems, Problem{line, message})
 		default:
 			next := row{line, map[column]string{}}
 			for i, cell := range cells {

@@ -51,7 +51,9 @@ func TestRead_AcceptsSpreadsheets(t *testing.T) {
 			continue
 		}
 		a, b := list.offices[0], list.offices[len(list.offices)-1]
-		if len(list.offices) != 2 || a.city.Name != "Munich" || a.people != 1200 || a.cost == nil || *a.cost != 99.5 || b.city.Name != "São Paulo" || b.people != 7 || b.cost != nil {
+		firstOK := a.city.Name == "Munich" && a.people == 1200 && a.cost != nil && *a.cost == 99.5
+		lastOK := b.city.Name == "São Paulo" && b.people == 7 && b.cost == nil
+		if len(list.offices) != 2 || !firstOK || !lastOK {
 			t.Errorf("%s: got %+v", name, list.offices)
 		}
 	}
@@ -77,7 +79,13 @@ func TestRead_ListsEveryProblem(t *testing.T) {
 
 func TestMake_SaysWhichCityItTook(t *testing.T) {
 	notes := strings.Join(mustPlan(t, "city,people,floor\nLondon,5\nLisboa,5\nLisbon,1\n", Defaults()).Notes, "\n")
-	for _, want := range []string{`Ignored columns: "floor"`, `Line 2: "London" is taken to be London, GB`, `"London (CA)"`, `Line 3: "Lisboa" is Lisbon, PT`, "Lines 3 and 4"} {
+	for _, want := range []string{
+		`Ignored columns: "floor"`,
+		`Line 2: "London" is taken to be London, GB`,
+		`"London (CA)"`,
+		`Line 3: "Lisboa" is Lisbon, PT`,
+		"Lines 3 and 4",
+	} {
 		if !strings.Contains(notes, want) {
 			t.Errorf("%s is missing from:\n%s", want, notes)
 		}
@@ -183,7 +191,9 @@ func TestBind(t *testing.T) {
 	}
 	to, want := bound.Move.To, p.Fleet()
 	want.Sites["node 4"] = roles
-	if diff := cmp.Diff(want.Sites, to.Sites); diff != "" || !slices.Equal(to.Masters, want.Masters) || to.Leader != want.Leader || bound.Cost.After != p.point(len(p.Nodes)).Hosting {
+	diff := cmp.Diff(want.Sites, to.Sites)
+	sameMasters := slices.Equal(to.Masters, want.Masters) && to.Leader == want.Leader
+	if diff != "" || !sameMasters || bound.Cost.After != p.point(len(p.Nodes)).Hosting {
 		t.Errorf("got %+v for %v, want %+v\n%s", to, bound.Cost.After, want, diff)
 	}
 	if hosts := bound.Move.Hosts; hosts["Lisbon"].Node != 1 || hosts["Madrid"].Node != 0 || !slices.Equal(to.Holds["Tokyo"], []string{"retail", "west"}) {

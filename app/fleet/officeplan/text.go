@@ -78,7 +78,8 @@ func (p *Plan) Masters() string {
 	if len(names) == 1 {
 		return fmt.Sprintf("The only master is in %s. While it is down, no edit is committed; --masters 3 tolerates one failure.", names[0])
 	}
-	return fmt.Sprintf("Masters: %s (leader), %s. The leader commits an edit in %s.", names[0], strings.Join(names[1:], ", "), FormatMillis(p.CommitMillis, p.CommitEstimated))
+	return fmt.Sprintf("Masters: %s (leader), %s. The leader commits an edit in %s.",
+		names[0], strings.Join(names[1:], ", "), FormatMillis(p.CommitMillis, p.CommitEstimated))
 }
 
 // FrontierLegend explains the columns of the frontier.
@@ -130,15 +131,22 @@ func (p *Plan) assumptions(list *List) (out []string) {
 	o, e := p.Options, p.EstimateError
 	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if unpriced := slices.DeleteFunc(slices.Clone(list.offices), func(l listedOffice) bool { return l.cost != nil }); len(unpriced) > 0 {
-		add("A node costs %g %s a month at the %s without a monthly cost in the list (--node-cost, --currency).", o.NodeCost, o.Currency, count(len(unpriced), "office", "offices"))
+		add("A node costs %g %s a month at the %s without a monthly cost in the list (--node-cost, --currency).",
+			o.NodeCost, o.Currency, count(len(unpriced), "office", "offices"))
 	}
-	add("Each person waits for %s round trips a day (--requests), on %d days a month. An hour of waiting costs %g %s (--hourly-cost).", FormatAmount(float64(o.Requests)), workingDays, o.HourlyCost, o.Currency)
-	add("The cluster has %s (--masters). Any office can host a node and store any data, and people use the nearest node.", count(o.Masters, "master", "masters"))
+	add("Each person waits for %s round trips a day (--requests), on %d days a month. "+
+		"An hour of waiting costs %g %s (--hourly-cost).",
+		FormatAmount(float64(o.Requests)), workingDays, o.HourlyCost, o.Currency)
+	add("The cluster has %s (--masters). Any office can host a node and store any data, and people use the nearest node.",
+		count(o.Masters, "master", "masters"))
 	add("Working offline is not priced: an office without a node needs the WAN. --nodes %d puts a node in every office.", max(len(p.Offices), o.Masters))
 	add("A round trip takes 0.3 ms within a city. Between cities, times were measured between data centers in July 2020; office links are usually slower.")
 	if p.EstimatedPairs > 0 {
-		add("Times marked ~ are estimated from distance (%s of %s of cities). On %s measured pairs left out of the fit, the median error is %.1f %% (%.1f ms), and 1 in 10 is off by more than %.0f %%.",
-			FormatAmount(float64(p.EstimatedPairs)), count(p.Pairs, "pair", "pairs"), FormatAmount(float64(e.Pairs)), e.MedianPercent, e.MedianMillis, e.P90Percent)
+		add("Times marked ~ are estimated from distance (%s of %s of cities). "+
+			"On %s measured pairs left out of the fit, the median error is %.1f %% (%.1f ms), "+
+			"and 1 in 10 is off by more than %.0f %%.",
+			FormatAmount(float64(p.EstimatedPairs)), count(p.Pairs, "pair", "pairs"),
+			FormatAmount(float64(e.Pairs)), e.MedianPercent, e.MedianMillis, e.P90Percent)
 	}
 	return out
 }

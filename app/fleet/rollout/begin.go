@@ -36,7 +36,9 @@ func ValidatePlan(p *planfile.Plan) error {
 		return planError(crm.CodeInvalid, "the plan was generated from a fleet file, not from a running cluster: plan again with --fleet cluster")
 	}
 	if edited := p.EditedMembers(); len(edited) > 0 {
-		return planError(CodeEdited, "the plan was modified after it was generated, in: %s. Edit the placement spec instead (must, never) and plan again", strings.Join(edited, ", "))
+		return planError(CodeEdited, "the plan was modified after it was generated, in: %s. "+
+			"Edit the placement spec instead (must, never) and plan again",
+			strings.Join(edited, ", "))
 	}
 	m := p.Move
 	if err := placement.Check(m.From, m.To, p.Steps, m.Residency); err != nil {
@@ -64,7 +66,9 @@ func (s *State) checkApplicable(p *planfile.Plan, cluster string, h Health, link
 		return planError(CodeStale, "the plan is for cluster %s, but this is cluster %s", m.Cluster, cluster)
 	}
 	if s.State.Active() {
-		return planError(CodeBusy, "rollout %d by %s is at step %d of %d: watch it with `tradepost apply`, or stop it with `tradepost plan rollback` or `abort`", s.Serial, s.By, s.Done+1, s.Steps)
+		return planError(CodeBusy, "rollout %d by %s is at step %d of %d: "+
+			"watch it with `tradepost apply`, or stop it with `tradepost plan rollback` or `abort`",
+			s.Serial, s.By, s.Done+1, s.Steps)
 	}
 	if changes := append(s.changesSince(m), linkChanges...); len(changes) > 0 {
 		return planError(CodeStale, "the cluster changed after planning: %s. Plan again", strings.Join(changes, "; "))

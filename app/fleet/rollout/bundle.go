@@ -74,9 +74,20 @@ func (b Bundle) files() ([]bundleFile, error) {
 		return nil, err
 	}
 	host, port := cmp.Or(u.Hostname(), b.Site), cmp.Or(u.Port(), "8400")
-	data := map[string]any{"Node": b.PendingNode, "Role": JoinRole(b.PendingNode), "Port": port, "TLS": u.Scheme == "https" && u.Port() != "",
-		"Sync": net.JoinHostPort(host, "7400"), "Raft": net.JoinHostPort(host, "7401"),
-		"Program": packaging.Binary, "Config": packaging.Config, "Etc": path.Dir(packaging.Config), "Dir": packaging.Dir, "User": packaging.User, "Image": packaging.Image}
+	data := map[string]any{
+		"Node":    b.PendingNode,
+		"Role":    JoinRole(b.PendingNode),
+		"Port":    port,
+		"TLS":     u.Scheme == "https" && u.Port() != "",
+		"Sync":    net.JoinHostPort(host, "7400"),
+		"Raft":    net.JoinHostPort(host, "7401"),
+		"Program": packaging.Binary,
+		"Config":  packaging.Config,
+		"Etc":     path.Dir(packaging.Config),
+		"Dir":     packaging.Dir,
+		"User":    packaging.User,
+		"Image":   packaging.Image,
+	}
 	files := []bundleFile{{name: "tradepost.yaml", mode: 0o644}, {name: "install.sh", mode: 0o755}, {name: "container.sh", mode: 0o755}}
 	for i, f := range files {
 		var text strings.Builder

@@ -41,9 +41,13 @@ func (ev stepEval) clockOrCertProblem(site string) string {
 	n := ev.nodes[site].Node
 	switch status := ev.health.NodeStatus[n]; {
 	case !status.Clock.IsZero() && status.Clock.Sub(status.ReceivedAt).Abs() > maxClockSkew:
-		return fmt.Sprintf("the clock of node %d at %s differs from the masters' by more than %.0f s: synchronize the clocks with NTP", n, site, maxClockSkew.Seconds())
+		return fmt.Sprintf(
+			"the clock of node %d at %s differs from the masters' by more than %.0f s: synchronize the clocks with NTP",
+			n, site, maxClockSkew.Seconds())
 	case !status.CertificateExpiry.IsZero() && status.CertificateExpiry.Sub(status.ReceivedAt) < minCertValidity:
-		return fmt.Sprintf("the certificate of node %d at %s expires on %s: run `tradepost operator cert rotate` on that node", n, site, status.CertificateExpiry.UTC().Format(time.DateOnly))
+		return fmt.Sprintf(
+			"the certificate of node %d at %s expires on %s: run `tradepost operator cert rotate` on that node",
+			n, site, status.CertificateExpiry.UTC().Format(time.DateOnly))
 	}
 	return ""
 }

@@ -26,11 +26,19 @@ type metricsSnapshot struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{}
 	reg.MustRegister(
-		m.latency("placement_predicted_latency_seconds", "Client-to-node round-trip time predicted by the applied plan, weighted by demand.", func(route api.RolloutRoute) *float64 { return &route.Predicted }),
-		m.latency("placement_measured_latency_seconds", "Measured round-trip time from the plan's clients to the nodes that serve them, weighted by demand.", func(route api.RolloutRoute) *float64 { return route.Measured }),
-		m.gauge("placement_layout_drift", "Differences between the fleet and the applied plan.", func(r *metricsSnapshot) float64 { return float64(len(r.Drift)) }),
-		m.gauge("placement_gap_ratio", "Optimality gap of the applied plan. 0 means that it is proven optimal.", func(r *metricsSnapshot) float64 { return r.optimalityGap }),
-		m.gauge("placement_paused", "1 while a rollout is paused because its next step would not be safe.", func(r *metricsSnapshot) float64 { return meter.BoolValue(r.State == api.RolloutPaused) }))
+		m.latency("placement_predicted_latency_seconds",
+			"Client-to-node round-trip time predicted by the applied plan, weighted by demand.",
+			func(route api.RolloutRoute) *float64 { return &route.Predicted }),
+		m.latency("placement_measured_latency_seconds",
+			"Measured round-trip time from the plan's clients to the nodes that serve them, weighted by demand.",
+			func(route api.RolloutRoute) *float64 { return route.Measured }),
+		m.gauge("placement_layout_drift", "Differences between the fleet and the applied plan.",
+			func(r *metricsSnapshot) float64 { return float64(len(r.Drift)) }),
+		m.gauge("placement_gap_ratio", "Optimality gap of the applied plan. 0 means that it is proven optimal.",
+			func(r *metricsSnapshot) float64 { return r.optimalityGap }),
+		m.gauge("placement_paused", "1 while a rollout is paused because its next step would not be safe.",
+			func(r *metricsSnapshot) float64 { return meter.BoolValue(r.State == api.RolloutPaused) }),
+	)
 	return m
 }
 

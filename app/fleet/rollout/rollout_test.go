@@ -52,7 +52,10 @@ func (s fixture) join(site, city string, master bool) {
 // The oldnew pairs are replaced in testSpec.
 func newFixture(t *testing.T, oldnew ...string) fixture {
 	t.Helper()
-	s := fixture{&State{sites: map[string]siteRecord{}, fleet: discovery.Fleet{Sites: map[string]discovery.Site{"hq": {}}}}, Health{1, map[crm.NodeID]RaftPeer{}, map[crm.NodeID]NodeStatus{}}}
+	s := fixture{
+		&State{sites: map[string]siteRecord{}, fleet: discovery.Fleet{Sites: map[string]discovery.Site{"hq": {}}}},
+		Health{1, map[crm.NodeID]RaftPeer{}, map[crm.NodeID]NodeStatus{}},
+	}
 	for site, code := range map[string]string{"madrid": "es", "tokyo": "jp", "hong-kong": "hk"} {
 		s.fleet.Sites[site] = discovery.Site{Territories: []string{code}, Home: code}
 	}
@@ -169,7 +172,10 @@ func TestNext_ChangesNothingWhileUnsafe(t *testing.T) {
 		{"remove Madrid", func(s fixture) { s.fleet.Nodes[3].Drain.Rev = 3 }, "running: waiting for Madrid to send its remaining edits"},
 		{"remove Madrid", func(s fixture) { s.fleet.Nodes[3].Drain.Rev = 3; delete(s.NodeStatus, 4) }, "paused: Madrid is unreachable"},
 		{"remove Madrid", func(s fixture) { acknowledgeDrain(s); delete(s.NodeStatus, 4) }, "paused: Madrid is unreachable"},
-		{"remove Madrid", func(s fixture) { acknowledgeDrain(s); s.NodeStatus[4] = NodeStatus{UnsentEdits: 2} }, "running: waiting for Madrid to send its remaining edits"},
+		{"remove Madrid", func(s fixture) {
+			acknowledgeDrain(s)
+			s.NodeStatus[4] = NodeStatus{UnsentEdits: 2}
+		}, "running: waiting for Madrid to send its remaining edits"},
 		{"remove Madrid", func(s fixture) { acknowledgeDrain(s); s.fleet.Nodes[3].Drain.Refusal = "resumed" }, "paused: Madrid is not drained"},
 	} {
 		s := fixtureAtStep(t, c.step)
@@ -178,7 +184,12 @@ func TestNext_ChangesNothingWhileUnsafe(t *testing.T) {
 		}
 		c.fault(s)
 		result := s.evaluateNextStep(s.Health, 0)
-		if got := fmt.Sprintf("%s: %s", map[bool]api.RolloutPhase{true: api.RolloutPaused, false: api.RolloutRunning}[result.unsafe], result.reason); len(result.ops) > 0 || !strings.HasPrefix(got, c.want) {
+		phase := api.RolloutRunning
+		if result.unsafe {
+			phase = api.RolloutPaused
+		}
+		got := fmt.Sprintf("%s: %s", phase, result.reason)
+		if len(result.ops) > 0 || !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %d ops and %q, want no ops and %q", c.step, len(result.ops), got, c.want)
 		}
 	}

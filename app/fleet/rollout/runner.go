@@ -103,12 +103,15 @@ func (r *Runner) Rollback(ctx context.Context, actor string, serial int, o api.R
 		case err != nil:
 			return err
 		case s.Plan != nil && serial != cmp.Or(s.Reverses, s.Serial):
-			return planError(CodeStale, "rollout %d was not rolled back, because the latest is rollout %d by %s; check `tradepost plan history`", serial, s.Serial, s.By)
+			return planError(CodeStale,
+				"rollout %d was not rolled back, because the latest is rollout %d by %s; check `tradepost plan history`",
+				serial, s.Serial, s.By)
 		case s.Reverses != 0 && s.State.Active():
 			reversePlan = s.Plan
 			return nil
 		case s.Plan == nil || s.Reverses != 0:
-			return planError(crm.CodeNotFound, "nothing to roll back: no plan was applied, or the last rollout was already a rollback; create a new plan instead")
+			return planError(crm.CodeNotFound, "nothing to roll back: "+
+				"no plan was applied, or the last rollout was already a rollback; create a new plan instead")
 		}
 		if reversePlan, err = s.Plan.Reverse(s.Cluster(r.Cluster, h.Leader), r.Now()); err != nil {
 			return err

@@ -47,7 +47,12 @@ func Read(r *store.Reader) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &State{RolloutProgress: api.RolloutProgress{State: api.RolloutNone}, fleet: fleet, sites: map[string]siteRecord{}, versions: map[crm.RecordID]crm.Version{}}
+	s := &State{
+		RolloutProgress: api.RolloutProgress{State: api.RolloutNone},
+		fleet:           fleet,
+		sites:           map[string]siteRecord{},
+		versions:        map[crm.RecordID]crm.Version{},
+	}
 	var lowestNode *crm.Record
 	for _, entity := range []crm.EntityID{crm.EntityNode, crm.EntitySite} {
 		for rec, err := range r.Scan(r.Schema().EntityByID(entity)) {
@@ -72,8 +77,13 @@ func (s *State) decode(rec *crm.Record) error {
 	if s.rolloutRecord, s.storedProgress = rec.ID, rec.Value(crm.NodeRollout); s.storedProgress.IsNull() {
 		return nil
 	}
-	err := errors.Join(json.Unmarshal([]byte(s.storedProgress.Str()), &s.RolloutProgress), decompressJSON(rec.Value(crm.NodePlan), &s.Plan), decompressJSON(rec.Value(crm.NodeEarlierRollouts), &s.History))
-	if err == nil && s.Plan != nil && s.Plan.Move != nil && s.Steps == len(s.Plan.Steps) && s.Done >= 0 && (s.Done < s.Steps || s.Done == s.Steps && !s.State.Active()) {
+	err := errors.Join(
+		json.Unmarshal([]byte(s.storedProgress.Str()), &s.RolloutProgress),
+		decompressJSON(rec.Value(crm.NodePlan), &s.Plan),
+		decompressJSON(rec.Value(crm.NodeEarlierRollouts), &s.History),
+	)
+	validPlan := err == nil && s.Plan != nil && s.Plan.Move != nil && s.Steps == len(s.Plan.Steps)
+	if validPlan && s.Done >= 0 && (s.Done < s.Steps || s.Done == s.Steps && !s.State.Active()) {
 		s.beginRev = rec.Cell(crm.NodePlan).Stamp.Rev
 		return nil
 	}
@@ -92,7 +102,9 @@ func compressJSON(v any) (crm.Value, error) {
 	}
 	text := base64.StdEncoding.EncodeToString(b.Bytes())
 	if len(text) > crm.MaxText {
-		return crm.Value{}, planError(crm.CodeTooLarge, "the compressed plan is %d bytes and the limit is %d: plan one region at a time (nodes that the spec omits are left unchanged)", len(text), crm.MaxText)
+		return crm.Value{}, planError(crm.CodeTooLarge, "the compressed plan is %d bytes and the limit is %d: "+
+			"plan one region at a time (nodes that the spec omits are left unchanged)",
+			len(text), crm.MaxText)
 	}
 	return crm.TextValue(text), nil
 }
@@ -113,7 +125,16 @@ func (s *State) Cluster(id string, leader crm.NodeID) planfile.Cluster {
 		c.Offices[name] = planfile.Office{City: site.City, Territories: site.Territories, Home: site.Home}
 	}
 	for _, n := range s.fleet.Nodes {
-		out := planfile.Node{Node: n.Node, Site: n.Site, City: cmp.Or(n.City, c.Offices[n.Site].City), URL: n.URL, Master: n.Master, Voter: n.Voter, Drained: n.Drain.Issued(), Roles: []string{}}
+		out := planfile.Node{
+			Node:    n.Node,
+			Site:    n.Site,
+			City:    cmp.Or(n.City, c.Offices[n.Site].City),
+			URL:     n.URL,
+			Master:  n.Master,
+			Voter:   n.Voter,
+			Drained: n.Drain.Issued(),
+			Roles:   []string{},
+		}
 		for _, role := range discovery.Roles {
 			state := n.Services[role].State
 			if state != discovery.Off {
@@ -133,7 +154,9 @@ func (s *State) nodesByPlanSite() map[string]discovery.Node {
 	out, m := map[string]discovery.Node{}, s.Plan.Move
 	hosts := maps.Clone(m.Hosts)
 	for name, h := range hosts {
-		if m.From.HasMaster(name) && !m.To.HasNode(name) { // the plan removes this master: match it by node number only, so that another master at its site is not mistaken for it afterward
+		if m.From.HasMaster(name) && !m.To.HasNode(name) {
+			// The plan removes this master. Match it by node number only, so that another master at its site is not
+			// mistaken for it afterward.
 			hosts[name] = planfile.Host{Node: h.Node}
 		}
 	}

@@ -92,8 +92,16 @@ func (s *State) evaluateNextStep(h Health, stableFor time.Duration) stepResult {
 
 // actionHandlers holds the handlers of the actions that require an existing node.
 var actionHandlers = map[placement.Action]func(stepEval) stepResult{
-	placement.Warm: stepEval.warm, placement.Verify: stepEval.verify, placement.Resume: stepEval.resume, placement.Promote: stepEval.promote, placement.Lead: stepEval.lead,
-	placement.Start: stepEval.start, placement.Stop: stepEval.stop, placement.Demote: stepEval.demote, placement.Drain: stepEval.drain, placement.Remove: stepEval.remove,
+	placement.Warm:    stepEval.warm,
+	placement.Verify:  stepEval.verify,
+	placement.Resume:  stepEval.resume,
+	placement.Promote: stepEval.promote,
+	placement.Lead:    stepEval.lead,
+	placement.Start:   stepEval.start,
+	placement.Stop:    stepEval.stop,
+	placement.Demote:  stepEval.demote,
+	placement.Drain:   stepEval.drain,
+	placement.Remove:  stepEval.remove,
 }
 
 func (ev stepEval) changeNode(n discovery.Node, c discovery.Change) stepResult {
@@ -305,7 +313,9 @@ func (ev stepEval) drain() stepResult {
 	case ev.node.Drain.Refusal != "":
 		return pause("%s is not drained: %s", ev.step.Site, ev.node.Drain.Refusal)
 	case !reachable:
-		return pause("%s is unreachable or down and may have unsent edits: bring it back online, or discard them with `tradepost node decommission %d --force`", ev.step.Site, ev.node.Node)
+		return pause("%s is unreachable or down and may have unsent edits: "+
+			"bring it back online, or discard them with `tradepost node decommission %d --force`",
+			ev.step.Site, ev.node.Node)
 	}
 	return wait("waiting for %s to send its remaining edits", ev.step.Site)
 }
@@ -327,7 +337,10 @@ func (ev stepEval) withDrainGuards(result stepResult) stepResult {
 		return crm.Guard{Kind: crm.GuardEquals, Entity: crm.EntityNode, Record: ev.node.Record, Field: f, Value: value}
 	}
 	if ev.node.Node != 0 && !ev.node.Master {
-		result.guards = []crm.Guard{equalsGuard(crm.NodeDrain, crm.BoolValue(true)), equalsGuard(crm.NodeDrainedRev, crm.IntegerValue(int64(ev.node.Drain.Rev)))}
+		result.guards = []crm.Guard{
+			equalsGuard(crm.NodeDrain, crm.BoolValue(true)),
+			equalsGuard(crm.NodeDrainedRev, crm.IntegerValue(int64(ev.node.Drain.Rev))),
+		}
 	}
 	return result
 }

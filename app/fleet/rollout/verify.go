@@ -38,7 +38,15 @@ func (s *State) Verify(links []wan.Link, hints Hints) api.RolloutReport {
 		linksTo[crm.NodeID(l.ToNode)] = append(linksTo[crm.NodeID(l.ToNode)], l)
 	}
 	for _, r := range s.Plan.Move.Routes {
-		route := api.RolloutRoute{Client: r.Client, Role: r.Role, Demand: r.Demand, Planned: r.After, Before: r.Millis.Before, Predicted: r.Millis.After, Finding: api.Unserved}
+		route := api.RolloutRoute{
+			Client:    r.Client,
+			Role:      r.Role,
+			Demand:    r.Demand,
+			Planned:   r.After,
+			Before:    r.Millis.Before,
+			Predicted: r.Millis.After,
+			Finding:   api.Unserved,
+		}
 		q := discovery.Query{Role: discovery.Role(r.Role), Site: cmp.Or(r.Office, r.City), QueriedNode: nodes[r.After].Node}
 		if endpoints := s.fleet.Nearest(q, hints(s.fleet, q.Site)); len(endpoints) > 0 {
 			route.Served = names[endpoints[0].Node]

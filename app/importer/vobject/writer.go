@@ -162,7 +162,8 @@ func (w *Writer) entry(values map[string]string) {
 	w.text("UID", values["external_id"])
 	w.line("DTSTAMP", at.Format("20060102T150405Z"))
 	local := at.In(w.zone)
-	allDay := component == "VEVENT" && hasDuration && minutes > 0 && minutes%minutesPerDay == 0 && local.Equal(time.Date(local.Year(), local.Month(), local.Day(), 0, 0, 0, 0, w.zone))
+	wholeDays := component == "VEVENT" && hasDuration && minutes > 0 && minutes%minutesPerDay == 0
+	allDay := wholeDays && local.Equal(time.Date(local.Year(), local.Month(), local.Day(), 0, 0, 0, 0, w.zone))
 	switch {
 	case allDay:
 		w.line("DTSTART;VALUE=DATE", local.Format("20060102"))

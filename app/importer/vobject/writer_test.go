@@ -57,7 +57,9 @@ func TestWriter_RoundTrip(t *testing.T) {
 		rapid.Check(t, func(t *rapid.T) {
 			cells := make([]string, len(table.Columns()))
 			for i, column := range table.Columns() {
-				if !rapid.Bool().Draw(t, "filled") && column != "external_id" && column != "last_name" && column != "name" && column != "at" && column != "kind" {
+				required := column == "external_id" || column == "last_name" || column == "name" ||
+					column == "at" || column == "kind"
+				if !rapid.Bool().Draw(t, "filled") && !required {
 					continue
 				}
 				switch name := trimOptionalMark(column); name {
@@ -113,7 +115,8 @@ func TestWriter_Formats(t *testing.T) {
 	if got != "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Tradepost//Tradepost//EN\r\nEND:VCALENDAR\r\n" {
 		t.Errorf("empty calendar: unexpected output %s", got)
 	}
-	if got := write(t, Contacts, "3.0", nil, [][]string{{"a", "", "Ann", "", "Berg"}}); got != "BEGIN:VCARD\r\nVERSION:3.0\r\nUID:a\r\nFN:Ann Berg\r\nN:Berg;Ann;;;\r\nEND:VCARD\r\n" {
+	got = write(t, Contacts, "3.0", nil, [][]string{{"a", "", "Ann", "", "Berg"}})
+	if got != "BEGIN:VCARD\r\nVERSION:3.0\r\nUID:a\r\nFN:Ann Berg\r\nN:Berg;Ann;;;\r\nEND:VCARD\r\n" {
 		t.Errorf("contact card: unexpected output %s", got)
 	}
 }
@@ -121,8 +124,11 @@ func TestWriter_Formats(t *testing.T) {
 // No input makes the reader panic, loop or move backward, and parsed rows survive a round trip.
 func FuzzReader(f *testing.F) {
 	for _, s := range []string{
-		card("N:Berg;Ann", "TEL;CELL:1", "ADR:;;a;b"), card("N;QUOTED-PRINTABLE;CHARSET=UTF-8:=C3=", "=B8;\\;;", "BDAY:--01"), card("PHOTO;ENCODING=b:AAAA", "AAAA", "", "ORG:a;b"),
-		zoneFile + event("DTSTART;TZID=Eastern:20260701T090000", "DURATION:P1DT2H", "RDATE:1"), event("DTSTART;VALUE=DATE:20260101", "DTEND:20260102", "STATUS:x"),
+		card("N:Berg;Ann", "TEL;CELL:1", "ADR:;;a;b"),
+		card("N;QUOTED-PRINTABLE;CHARSET=UTF-8:=C3=", "=B8;\\;;", "BDAY:--01"),
+		card("PHOTO;ENCODING=b:AAAA", "AAAA", "", "ORG:a;b"),
+		zoneFile + event("DTSTART;TZID=Eastern:20260701T090000", "DURATION:P1DT2H", "RDATE:1"),
+		event("DTSTART;VALUE=DATE:20260101", "DTEND:20260102", "STATUS:x"),
 		"BEGIN:VTODO\rDUE:20260101T0000\r\r\nEND:VTODO", "BEGIN:VCARD\nBEGIN:VCARD\nAGENT:\nBEGIN:VCARD", "BEGIN:VEVENT\nBEGIN:A\nBEGIN:B\nEND:VEVENT",
 		"BEGIN:VTIMEZONE\nTZID:x\nBEGIN:STANDARD\nDTSTART:1\nTZOFFSETTO:+9999\nEND:STANDARD\nEND:VTIMEZONE",
 	} {

@@ -80,7 +80,8 @@ func missingNote(missing map[rune]bool) string {
 		}
 		codes = append(codes, fmt.Sprintf("%U", r))
 	}
-	return "Some characters are shown as boxes because no font has them (" + strings.Join(codes, ", ") + "). An administrator can add a font with the pdf_fonts setting."
+	return "Some characters are shown as boxes because no font has them (" + strings.Join(codes, ", ") + "). " +
+		"An administrator can add a font with the pdf_fonts setting."
 }
 
 // A document is a PDF with the margins of a report.

@@ -23,7 +23,8 @@ func TestRender(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if bad := regexp.MustCompile(`<script|src=|href=|url\(|NaN|Inf\b|ZgotmplZ`).Find(page); bad != nil || !strings.Contains(string(page), p.Recommendation()) {
+		bad := regexp.MustCompile(`<script|src=|href=|url\(|NaN|Inf\b|ZgotmplZ`).Find(page)
+		if bad != nil || !strings.Contains(string(page), p.Recommendation()) {
 			t.Errorf("%q: the page contains %q or lacks the recommendation", rows, bad)
 		}
 		m := drawMap(p)

@@ -53,7 +53,8 @@ func nextTiers(c *kit.Call) (rows []kit.Row) {
 	for _, line := range c.Find("order_line", "order", c.Record.ID()) {
 		for _, tier := range tiers {
 			if missing := tier.quantity - line.Number("quantity"); missing > 0 && tier.percent > line.Number("discount") {
-				rows = append(rows, kit.Row{Label: cmp.Or(line.Text("description"), "Line"), Value: fmt.Sprintf("%.6g more for %g%% off", missing, tier.percent)})
+				hint := fmt.Sprintf("%.6g more for %g%% off", missing, tier.percent)
+				rows = append(rows, kit.Row{Label: cmp.Or(line.Text("description"), "Line"), Value: hint})
 				break
 			}
 		}
