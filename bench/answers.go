@@ -16,6 +16,8 @@ const comparedKeys = 3
 // checkLists returns an error unless each list has the same length and first sort keys in all engines.
 func (k *fixture) checkLists(ctx context.Context) error {
 	account := fmt.Sprintf("account == %q", recordID(catalog.Account, 1))
+	indexed := fmt.Sprintf("industry == %q && territory == %q", industries[0], territoryCode(0))
+	unindexed := fmt.Sprintf("territory == %q && number_of_employees > 10000", territoryCode(0))
 	for _, l := range []struct {
 		entity, filter, sort string
 		limit                int
@@ -24,8 +26,8 @@ func (k *fixture) checkLists(ctx context.Context) error {
 		column               int // the index of that field in the result of sql
 		args                 []any
 	}{
-		{"account", fmt.Sprintf("industry == %q && territory == %q", industries[0], territoryCode(0)), "name", 50, "name", indexedListSQL, 1, []any{industries[0], regions[0]}},
-		{"account", fmt.Sprintf("territory == %q && number_of_employees > 10000", territoryCode(0)), "name", 50, "name", unindexedListSQL, 1, []any{regions[0], 10000}},
+		{"account", indexed, "name", 50, "name", indexedListSQL, 1, []any{industries[0], regions[0]}},
+		{"account", unindexed, "name", 50, "name", unindexedListSQL, 1, []any{regions[0], 10000}},
 		{"contact", account, "last_name,first_name", 50, "last_name", listSQL, 2, []any{1}},
 		{"activity", account, "-at", 20, "subject", timelineSQL, 5, []any{1}},
 		{"order", account + ` && status in ["open", "confirmed"]`, "-order_date", 50, "order_date", openOrdersSQL, 3, []any{1}},

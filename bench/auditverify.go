@@ -62,7 +62,12 @@ func (b *bench) measureLargeAuditLog(context.Context) error {
 		return v.Finding.Err()
 	}
 	took := time.Since(start)
-	b.add(row{operation: opLogVerify, ours: fmt.Sprintf("%s entries in %s", formatThousands(float64(v.Size)), formatDuration(took)), budget: "10 M in ≤ 60 s", met: took.Seconds()/float64(v.Size) <= 60/10e6})
+	b.add(row{
+		operation: opLogVerify,
+		ours:      fmt.Sprintf("%s entries in %s", formatThousands(float64(v.Size)), formatDuration(took)),
+		budget:    "10 M in ≤ 60 s",
+		met:       took.Seconds()/float64(v.Size) <= 60/10e6,
+	})
 	return nil
 }
 
@@ -78,8 +83,15 @@ func writeAuditEntries(log *audit.Log, entries int) error {
 	at := time.Date(2026, 1, 5, 8, 0, 0, 0, time.UTC)
 	for n := range entries {
 		c := min(int(r.ExpFloat64()*800), customers)
-		e := audit.Entry{Time: at.Add(time.Duration(n) * 700 * time.Millisecond), Actor: fmt.Sprintf("user%d@example.com", r.IntN(25)), Request: fmt.Sprintf("a1b2c3d4-%d", n),
-			Entity: "account", Action: "open", Route: "GET /api/v1/{entity}/{id}", Records: ids[c : c+1]}
+		e := audit.Entry{
+			Time:    at.Add(time.Duration(n) * 700 * time.Millisecond),
+			Actor:   fmt.Sprintf("user%d@example.com", r.IntN(25)),
+			Request: fmt.Sprintf("a1b2c3d4-%d", n),
+			Entity:  "account",
+			Action:  "open",
+			Route:   "GET /api/v1/{entity}/{id}",
+			Records: ids[c : c+1],
+		}
 		switch r.IntN(10) {
 		case 0, 1:
 			e.Action, e.Route, e.Records = "list", "GET /api/v1/{entity}", ids[c/page*page:][:page]

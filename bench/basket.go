@@ -77,8 +77,11 @@ func (b *bench) measureCrossSell(ctx context.Context) (err error) {
 	}
 	slices.Sort(times[1:])
 	took := times[1+b.rounds/2]
-	b.add(atMost(row{operation: opAssociationRules, clients: 1, ours: fmt.Sprintf("%s rules from %s orders in %s; %s with an empty column cache", formatThousands(float64(rules.Total)),
-		formatThousands(float64(rules.Orders)), formatDuration(took), formatDuration(times[0]))}, took, 2*time.Second, time.Second, formatDuration))
+	summary := fmt.Sprintf("%s rules from %s orders in %s; %s with an empty column cache",
+		formatThousands(float64(rules.Total)), formatThousands(float64(rules.Orders)),
+		formatDuration(took), formatDuration(times[0]))
+	out := row{operation: opAssociationRules, clients: 1, ours: summary}
+	b.add(atMost(out, took, 2*time.Second, time.Second, formatDuration))
 	return b.measureSuggestions(ctx, cl)
 }
 
@@ -130,6 +133,7 @@ func (b *bench) measureSuggestions(ctx context.Context, cl *client.Client) error
 	}
 	slices.Sort(times)
 	p50, p99 := times[len(times)/2], times[len(times)*99/100]
-	b.add(atMost(row{operation: opSuggestions, clients: 1, ours: "p50 " + formatDuration(p50) + ", p99 " + formatDuration(p99)}, p50, 2*time.Millisecond, time.Millisecond, formatDuration))
+	out := row{operation: opSuggestions, clients: 1, ours: "p50 " + formatDuration(p50) + ", p99 " + formatDuration(p99)}
+	b.add(atMost(out, p50, 2*time.Millisecond, time.Millisecond, formatDuration))
 	return nil
 }

@@ -45,27 +45,70 @@ type options struct {
 }
 
 func fullOptions() options {
-	return options{rounds: 3, roundDuration: 700 * time.Millisecond, scale: 1, accounts: 100_000, nodeRecords: 500_000, backlog: 100_000, importRows: 100_000, auditEntries: 10_000_000, replicas: 200,
-		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, orgs: 1000, seeds: 100, sites: 1000,
-		growthRecords: []int{50_000, 500_000, 5_000_000}, growthReplicas: []int{1, 20, 200},
-		links: allLinks(), linkWork: clustertest.LinkTrial{Records: 20_000, Edits: 5000, FileBytes: 10e6}, idleLink: 3 * time.Hour}
+	return options{
+		rounds:         3,
+		roundDuration:  700 * time.Millisecond,
+		scale:          1,
+		accounts:       100_000,
+		nodeRecords:    500_000,
+		backlog:        100_000,
+		importRows:     100_000,
+		auditEntries:   10_000_000,
+		replicas:       200,
+		rtts:           []time.Duration{80 * time.Millisecond, 200 * time.Millisecond},
+		edits:          20,
+		idleDuration:   30 * time.Second,
+		quietPeriod:    60 * time.Millisecond,
+		restarts:       3,
+		orgs:           1000,
+		seeds:          100,
+		sites:          1000,
+		growthRecords:  []int{50_000, 500_000, 5_000_000},
+		growthReplicas: []int{1, 20, 200},
+		links:          allLinks(),
+		linkWork:       clustertest.LinkTrial{Records: 20_000, Edits: 5000, FileBytes: 10e6},
+		idleLink:       3 * time.Hour,
+	}
 }
 
 // mainOptions selects the main rows, and shrinks the data so that they finish within three minutes on two
 // cores. Time limits that depend on the amount of data shrink in proportion.
 func mainOptions() options {
 	o := fullOptions()
-	operations := []string{opCommit, opCreateHTTP, opConsensus, opListIndexed, opListUnindexed, opList, opPage, opPointHTTP, opMonth, opMonthCold, opBootstrap, opReopen, opCatchUp, opCatchUpWrite}
+	operations := []string{
+		opCommit, opCreateHTTP, opConsensus, opListIndexed, opListUnindexed, opList, opPage, opPointHTTP,
+		opMonth, opMonthCold, opBootstrap, opReopen, opCatchUp, opCatchUpWrite,
+	}
 	o.only = regexp.MustCompile("^(" + strings.Join(mapSlice(operations, regexp.QuoteMeta), "|") + ")$")
 	o.roundDuration, o.scale, o.accounts, o.nodeRecords, o.backlog = 300*time.Millisecond, 0.2, 20_000, 50_000, 10_000
 	return o
 }
 
 func smokeOptions() options {
-	return options{rounds: 1, roundDuration: 30 * time.Millisecond, scale: 0.01, accounts: 1000, nodeRecords: 3000, backlog: 300, importRows: 3000, auditEntries: 20_000, replicas: 2,
-		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, orgs: 4, seeds: 2, sites: 100,
-		growthRecords: []int{2000, 4000}, growthReplicas: []int{1, 3},
-		links: allLinks()[:1], linkWork: clustertest.LinkTrial{Records: 200, Edits: 50, FileBytes: 300e3}, idleLink: time.Minute}
+	return options{
+		rounds:         1,
+		roundDuration:  30 * time.Millisecond,
+		scale:          0.01,
+		accounts:       1000,
+		nodeRecords:    3000,
+		backlog:        300,
+		importRows:     3000,
+		auditEntries:   20_000,
+		replicas:       2,
+		rtts:           []time.Duration{20 * time.Millisecond},
+		edits:          2,
+		idleDuration:   100 * time.Millisecond,
+		quietPeriod:    20 * time.Millisecond,
+		restarts:       1,
+		orgs:           4,
+		seeds:          2,
+		sites:          100,
+		growthRecords:  []int{2000, 4000},
+		growthReplicas: []int{1, 3},
+		links:          allLinks()[:1],
+		linkWork:       clustertest.LinkTrial{Records: 200, Edits: 50, FileBytes: 300e3},
+		idleLink:       time.Minute,
+	}
 }
 
 // A bench holds the options and results of one section.

@@ -114,7 +114,10 @@ func TestPage_IsConsistent(t *testing.T) {
 }
 
 func TestParseFlags_Refuses(t *testing.T) {
-	for _, args := range []string{"-publish .. -quick", "-publish .. -main", "-publish .. -only list", "-publish .. -profile p", "-publish .. -backlog 1", "-sections missing", "-only (", "local"} {
+	for _, args := range []string{
+		"-publish .. -quick", "-publish .. -main", "-publish .. -only list", "-publish .. -profile p",
+		"-publish .. -backlog 1", "-sections missing", "-only (", "local",
+	} {
 		if _, _, err := parseFlags(strings.Fields(args)); err == nil {
 			t.Errorf("%s: no error", args)
 		}

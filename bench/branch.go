@@ -101,7 +101,10 @@ func (f *largeBranch) fill(ctx context.Context, c *cluster) error {
 	began := time.Now()
 	n, err := fill(ctx, f.master, d.items(builtinEntities()))
 	if err = errors.Join(err, stop()); err == nil {
-		f.note("one master committed %s records, %d KiB of values per edit, in %s: %s records/s", formatThousands(float64(n)), fillBatchBytes>>10, formatDuration(time.Since(began)), formatThousands(float64(n)/time.Since(began).Seconds()))
+		took := time.Since(began)
+		rate := float64(n) / took.Seconds()
+		f.note("one master committed %s records, %d KiB of values per edit, in %s: %s records/s",
+			formatThousands(float64(n)), fillBatchBytes>>10, formatDuration(took), formatThousands(rate))
 	}
 	return err
 }
@@ -138,8 +141,9 @@ func (f *largeBranch) bootstrap(ctx context.Context, c *cluster) (err error) {
 	f.note("the bootstrap sent %.1f MiB, %d B per record", float64(sent.down.bytes)/(1<<20), sent.down.bytes/int64(n))
 	if f.selected(opBootstrap) {
 		rate := float64(n) / took.Seconds()
-		f.add(atLeast(row{operation: opBootstrap, clients: 1, ours: fmt.Sprintf("%s records in %s: %s records/s", formatThousands(float64(n)), formatDuration(took), formatThousands(rate))},
-			rate, 60_000, 100_000, inUnit("records/s")))
+		summary := fmt.Sprintf("%s records in %s: %s records/s",
+			formatThousands(float64(n)), formatDuration(took), formatThousands(rate))
+		f.add(atLeast(row{operation: opBootstrap, clients: 1, ours: summary}, rate, 60_000, 100_000, inUnit("records/s")))
 	}
 	return nil
 }

@@ -61,7 +61,9 @@ type office struct {
 
 func (b *bench) measureBranchUser(ctx context.Context) (err error) {
 	d := makeData(42, max(b.scale/8, 0.005), 0)
-	b.note("the data set has %s accounts and %s order lines. Connections are already open, and the simulated WAN has no loss, bandwidth limit or slow start, which favors head office. A save at the branch is durable there, and reaches the master later.",
+	b.note("the data set has %s accounts and %s order lines. Connections are already open, "+
+		"and the simulated WAN has no loss, bandwidth limit or slow start, which favors head office. "+
+		"A save at the branch is durable there, and reaches the master later.",
 		formatThousands(float64(len(d.accounts)-1)), formatThousands(float64(len(d.lines)-1)))
 	dir, err := b.subdir("tryton")
 	if err != nil {

@@ -90,7 +90,9 @@ func (b *bench) measureCampaign(ctx context.Context, operation string, signed bo
 		return fmt.Errorf("the server received %d of %d emails", n, count)
 	}
 	rate := float64(count) / took.Seconds()
-	b.add(atLeast(row{operation: operation, ours: fmt.Sprintf("%s messages in %s: %s/s", formatThousands(float64(count)), formatDuration(took), formatThousands(rate))}, rate, 500, 1000, inUnit("messages/s")))
+	summary := fmt.Sprintf("%s messages in %s: %s/s",
+		formatThousands(float64(count)), formatDuration(took), formatThousands(rate))
+	b.add(atLeast(row{operation: operation, ours: summary}, rate, 500, 1000, inUnit("messages/s")))
 	return nil
 }
 

@@ -26,7 +26,12 @@ const (
 )
 
 // catchUp measures a branch that reconnects with a large backlog of edits.
-var catchUp = section{name: "catchup", title: "Catch-up after an outage", operations: []string{opReopen, opCatchUp, opCatchUpRead, opCatchUpWrite}, measure: (*bench).measureCatchUp}
+var catchUp = section{
+	name:       "catchup",
+	title:      "Catch-up after an outage",
+	operations: []string{opReopen, opCatchUp, opCatchUpRead, opCatchUpWrite},
+	measure:    (*bench).measureCatchUp,
+}
 
 // offlineDuration is how long the branch is disconnected.
 const offlineDuration = 72 * time.Hour
@@ -118,7 +123,9 @@ func (o *outage) queueEdits(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	o.note("the offline branch queued %s edits, %d KiB, in %s with 64 clients", formatThousands(float64(o.backlog)), o.member.Replica().Status().Outbox.Bytes>>10, formatDuration(time.Since(began)))
+	outboxKiB := o.member.Replica().Status().Outbox.Bytes >> 10
+	o.note("the offline branch queued %s edits, %d KiB, in %s with 64 clients",
+		formatThousands(float64(o.backlog)), outboxKiB, formatDuration(time.Since(began)))
 	o.clockLag.Store(0)
 	return o.member.stop()
 }
@@ -206,10 +213,12 @@ func (o *outage) reconnect(ctx context.Context) error {
 	writes := row{operation: opCatchUpWrite, clients: 1, ours: d.writes.String()}
 	writes.budget, writes.met = within(50*time.Millisecond, 250*time.Millisecond)
 	writes.goal, writes.goalMet = within(10*time.Millisecond, 50*time.Millisecond)
+	throughput := fmt.Sprintf("%s edits in %s: %s/s; %s total CPU time",
+		formatThousands(edits), formatDuration(d.took), formatThousands(edits/d.took.Seconds()), formatDuration(d.cpuUsed))
 	for _, r := range []row{
 		atMost(row{operation: opReopen, ours: fmt.Sprintf("%s edits in %s", formatThousands(edits), formatDuration(openTime))},
 			openTime, scaled(3*time.Second, share), scaled(time.Second, share), formatDuration),
-		atMost(row{operation: opCatchUp, ours: fmt.Sprintf("%s edits in %s: %s/s; %s total CPU time", formatThousands(edits), formatDuration(d.took), formatThousands(edits/d.took.Seconds()), formatDuration(d.cpuUsed))},
+		atMost(row{operation: opCatchUp, ours: throughput},
 			d.took, scaled(30*time.Second, share), scaled(10*time.Second, share), formatDuration),
 		{operation: opCatchUpRead, clients: 1, ours: d.reads.String()},
 		writes,

@@ -24,8 +24,16 @@ var (
 
 // plotComparison adds an engine's measurement to the chart that shows the operation, if there is one.
 func (b *bench) plotComparison(operation string, clients int, engine string, m measurement) {
-	labels := map[string]string{opPoint: "point read", opListIndexed: "list, indexed", opListUnindexed: "list, not indexed", opList: "list of contacts", opPage: "record page",
-		opRevenue: "revenue", opMonth: "one month", opPipeline: "pipeline"}
+	labels := map[string]string{
+		opPoint:         "point read",
+		opListIndexed:   "list, indexed",
+		opListUnindexed: "list, not indexed",
+		opList:          "list of contacts",
+		opPage:          "record page",
+		opRevenue:       "revenue",
+		opMonth:         "one month",
+		opPipeline:      "pipeline",
+	}
 	switch operation {
 	case opPoint, opListIndexed, opListUnindexed, opList, opPage:
 		b.plot(readChart, labels[operation], engine, m.p50.Seconds()*1e6)

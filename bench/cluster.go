@@ -232,9 +232,13 @@ func (c *cluster) createSite(ctx context.Context, name string) error {
 	for n := range regions {
 		codes = append(codes, territoryCode(n))
 	}
-	o, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, len(name)),
-		Cells: []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(name)}, {Field: crm.SiteTerritories, Value: crm.ChoicesValue(codes...)},
-			{Field: crm.SiteHome, Value: crm.TextValue(codes[0])}}}}})
+	cells := []crm.Input{
+		{Field: crm.SiteName, Value: crm.TextValue(name)},
+		{Field: crm.SiteTerritories, Value: crm.ChoicesValue(codes...)},
+		{Field: crm.SiteHome, Value: crm.TextValue(codes[0])},
+	}
+	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, len(name)), Cells: cells}
+	o, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{op}})
 	if err != nil {
 		return err
 	}
@@ -250,8 +254,12 @@ func (c *cluster) createSite(ctx context.Context, name string) error {
 // createTerritories creates one territory per region.
 func (c *cluster) createTerritories(ctx context.Context) error {
 	for n := range regions {
-		_, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "territory.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityTerritory, Record: recordID(crm.EntityTerritory, n+1),
-			Cells: []crm.Input{{Field: crm.TerritoryCode, Value: crm.TextValue(territoryCode(n))}, {Field: crm.TerritoryName, Value: crm.TextValue(regions[n])}}}}})
+		cells := []crm.Input{
+			{Field: crm.TerritoryCode, Value: crm.TextValue(territoryCode(n))},
+			{Field: crm.TerritoryName, Value: crm.TextValue(regions[n])},
+		}
+		op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityTerritory, Record: recordID(crm.EntityTerritory, n+1), Cells: cells}
+		_, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "territory.add", Ops: []crm.Op{op}})
 		if err != nil {
 			return err
 		}

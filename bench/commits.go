@@ -27,7 +27,9 @@ func (k *fixture) measureCommits(ctx context.Context) error {
 	var lastID atomic.Int64
 	lastID.Store(10_000_000)
 	runBaseline := func(ctx context.Context, p baselineDB, client int) error {
-		return p.exec(ctx, client, insertSQL, lastID.Add(1), k.bigAccount(), 17, 4711, "call", "quarterly renewal pricing question", activityBody, 1, "2026-01-31T10:00:00Z", 0)
+		const subject, at = "quarterly renewal pricing question", "2026-01-31T10:00:00Z"
+		id, accountID := lastID.Add(1), k.bigAccount()
+		return p.exec(ctx, client, insertSQL, id, accountID, 17, 4711, "call", subject, activityBody, 1, at, 0)
 	}
 	want := ratioBudget(postgres, 0.7, 1.2)
 	for _, clients := range []int{1, 16, 64} {

@@ -46,7 +46,9 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 	if peer != nil {
 		defer func() { err = errors.Join(err, peer.checkKeys(ctx), peer.close()) }()
 		engines = append(engines, engine{etcd, peer.put})
-		b.note("etcd %s runs as three processes, and its Go client sends puts of 250 B to the leader over gRPC. The masters run in the benchmark's process and are called directly.", peer.version)
+		b.note("etcd %s runs as three processes, and its Go client sends puts of 250 B to the leader over gRPC. "+
+			"The masters run in the benchmark's process and are called directly.",
+			peer.version)
 	}
 	b.lengthenRounds()
 	for _, clients := range []int{1, 16, 64} {

@@ -83,8 +83,16 @@ func (m *member) client() (*client.Client, error) {
 
 // activityFields returns the request body for the same activity as newActivity.
 func activityFields() map[string]any {
-	return map[string]any{"owner": recordID(catalog.User, 1).String(), "kind": "call", "subject": "quarterly renewal pricing question", "body": activityBody,
-		"at": "2026-01-31T10:00:00Z", "account": recordID(catalog.Account, 1+rand.IntN(bigAccounts)).String(), "contact": recordID(catalog.Contact, 1).String(), "done": false}
+	return map[string]any{
+		"owner":   recordID(catalog.User, 1).String(),
+		"kind":    "call",
+		"subject": "quarterly renewal pricing question",
+		"body":    activityBody,
+		"at":      "2026-01-31T10:00:00Z",
+		"account": recordID(catalog.Account, 1+rand.IntN(bigAccounts)).String(),
+		"contact": recordID(catalog.Contact, 1).String(),
+		"done":    false,
+	}
 }
 
 // create creates a record over HTTP. It fails unless the response reports the edit as saved at the given

@@ -24,14 +24,21 @@ const (
 	opAnalysisWrite = "durable write at the branch while analyses run continuously, over HTTP"
 )
 
-var customerAnalyses = section{name: "customers", title: "Segments and customer value", operations: []string{opRFM, opBGNBD, opAnalysisWrite}, measure: (*bench).measureCustomerAnalyses}
+var customerAnalyses = section{
+	name:       "customers",
+	title:      "Segments and customer value",
+	operations: []string{opRFM, opBGNBD, opAnalysisWrite},
+	measure:    (*bench).measureCustomerAnalyses,
+}
 
 // rfmSQL returns the customers in each cell of the RFM grid. Quantiles are faster than window functions.
 const rfmSQL = `WITH c AS MATERIALIZED (SELECT DATE '2100-01-01' - max(order_date) AS r, count(*) AS f, sum(total_cents)::BIGINT AS m
 		FROM orders WHERE status NOT IN ('draft', 'cancelled') GROUP BY account_id),
-	q AS (SELECT quantile_disc(r, [0.2, 0.4, 0.6, 0.8]) AS qr, quantile_disc(f, [0.2, 0.4, 0.6, 0.8]) AS qf, quantile_disc(m, [0.2, 0.4, 0.6, 0.8]) AS qm FROM c)
+	q AS (SELECT quantile_disc(r, [0.2, 0.4, 0.6, 0.8]) AS qr, quantile_disc(f, [0.2, 0.4, 0.6, 0.8]) AS qf, ` +
+	`quantile_disc(m, [0.2, 0.4, 0.6, 0.8]) AS qm FROM c)
 	SELECT 5 - (r > qr[1])::INT - (r > qr[2])::INT - (r > qr[3])::INT - (r > qr[4])::INT,
-		(2 + (f > qf[1])::INT + (f > qf[2])::INT + (f > qf[3])::INT + (f > qf[4])::INT + (m > qm[1])::INT + (m > qm[2])::INT + (m > qm[3])::INT + (m > qm[4])::INT) // 2,
+		(2 + (f > qf[1])::INT + (f > qf[2])::INT + (f > qf[3])::INT + (f > qf[4])::INT + ` +
+	`(m > qm[1])::INT + (m > qm[2])::INT + (m > qm[3])::INT + (m > qm[4])::INT) // 2,
 		count(*), sum(m), avg(r), avg(f) FROM c, q GROUP BY 1, 2`
 
 func (b *bench) measureCustomerAnalyses(ctx context.Context) (err error) {
@@ -138,7 +145,8 @@ func (b *bench) measureValueFit(ctx context.Context) error {
 func (b *bench) measureWritesDuringAnalyses(ctx context.Context, branch *client.Client, q api.CustomerQuery) error {
 	q.Backtest = true
 	write := engine{ours, func(ctx context.Context, _ int) error {
-		_, err := branch.Create(ctx, "order", api.Fields{"account": recordID(catalog.Account, 1+rand.IntN(100)).String(), "order_date": q.AsOf, "total": "10 EUR"}, 0)
+		accountID := recordID(catalog.Account, 1+rand.IntN(100)).String()
+		_, err := branch.Create(ctx, "order", api.Fields{"account": accountID, "order_date": q.AsOf, "total": "10 EUR"}, 0)
 		return err
 	}}
 	analyze := engine{ours, func(ctx context.Context, _ int) error {
@@ -170,7 +178,8 @@ func (b *bench) measureWritesDuringAnalyses(ctx context.Context, branch *client.
 	if err := errors.Join(err, controlErr); err != nil {
 		return err
 	}
-	r := row{operation: opAnalysisWrite, clients: 1, ours: busy.String(), peers: []string{"no analysis: " + idle.String(), "one core busy with hashing: " + control.String()}}
+	peers := []string{"no analysis: " + idle.String(), "one core busy with hashing: " + control.String()}
+	r := row{operation: opAnalysisWrite, clients: 1, ours: busy.String(), peers: peers}
 	b.add(atMost(r, busy.p99, 50*time.Millisecond, 10*time.Millisecond, func(d time.Duration) string { return formatDuration(d) + " at p99" }))
 	return nil
 }

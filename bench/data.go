@@ -17,11 +17,26 @@ var (
 	activityKinds    = []string{"call", "email", "meeting", "note", "task"}
 	titles           = []string{"CEO", "CFO", "CTO", "Buyer", "Sales Manager", "Engineer", "Office Manager", "Procurement Lead", "Director", "Analyst"}
 	legalForms       = []string{"GmbH", "Ltd", "Inc", "SA", "AB", "LLC"}
-	firstNames       = []string{"Anna", "Boris", "Chen", "Dana", "Emil", "Fatima", "Georg", "Hana", "Ivan", "Julia", "Karim", "Lena", "Marco", "Nadia", "Oscar", "Petra", "Quentin", "Rosa", "Sven", "Tanja", "Uma", "Viktor", "Wanda", "Xavier", "Yara", "Zoltan", "Zoë", "Łukasz", "Søren", "María"}
-	namePrefixes     = []string{"Ander", "Berg", "Carls", "Dom", "Eriks", "Fisch", "Garc", "Hoff", "Ivan", "Jans", "Kowal", "Lind", "Müll", "Nov", "Olss", "Peters", "Rossi", "Schmid", "Tana", "Vasil", "Weber", "Yama", "Zhang", "Öst"}
-	nameSuffixes     = []string{"son", "mann", "ski", "ova", "er", "ez", "ini", "sen", "ko", "ato", "berg", "strom", "a", "us"}
-	cities           = []string{"Oslo", "Lisbon", "Vienna", "Berlin", "Leeds", "Boston", "Denver", "Lima", "Osaka", "Jakarta", "Perth", "Nairobi", "Zürich", "Malmö", "Gdańsk"}
-	words            = []string{"quarterly", "renewal", "pricing", "delivery", "contract", "follow", "up", "site", "visit", "invoice", "question", "demo", "requested", "shipping", "delay", "budget", "approved", "meeting", "notes", "technical", "issue", "escalated", "resolved", "license", "extension", "discount", "offer", "sent", "customer", "happy", "waiting", "for", "legal", "review", "training", "scheduled"}
+	firstNames       = []string{
+		"Anna", "Boris", "Chen", "Dana", "Emil", "Fatima", "Georg", "Hana", "Ivan", "Julia",
+		"Karim", "Lena", "Marco", "Nadia", "Oscar", "Petra", "Quentin", "Rosa", "Sven", "Tanja",
+		"Uma", "Viktor", "Wanda", "Xavier", "Yara", "Zoltan", "Zoë", "Łukasz", "Søren", "María",
+	}
+	namePrefixes = []string{
+		"Ander", "Berg", "Carls", "Dom", "Eriks", "Fisch", "Garc", "Hoff", "Ivan", "Jans", "Kowal", "Lind",
+		"Müll", "Nov", "Olss", "Peters", "Rossi", "Schmid", "Tana", "Vasil", "Weber", "Yama", "Zhang", "Öst",
+	}
+	nameSuffixes = []string{"son", "mann", "ski", "ova", "er", "ez", "ini", "sen", "ko", "ato", "berg", "strom", "a", "us"}
+	cities       = []string{
+		"Oslo", "Lisbon", "Vienna", "Berlin", "Leeds", "Boston", "Denver", "Lima",
+		"Osaka", "Jakarta", "Perth", "Nairobi", "Zürich", "Malmö", "Gdańsk",
+	}
+	words = []string{
+		"quarterly", "renewal", "pricing", "delivery", "contract", "follow", "up", "site", "visit",
+		"invoice", "question", "demo", "requested", "shipping", "delay", "budget", "approved", "meeting",
+		"notes", "technical", "issue", "escalated", "resolved", "license", "extension", "discount", "offer",
+		"sent", "customer", "happy", "waiting", "for", "legal", "review", "training", "scheduled",
+	}
 )
 
 const (

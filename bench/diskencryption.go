@@ -77,7 +77,8 @@ func (b *bench) measureDiskEncryption(ctx context.Context) (err error) {
 		return err
 	}
 	for encrypted, m := range eb.nodes {
-		eb.fixtures[encrypted] = &fixture{bench: b, branch: m.Replica(), size: sizes{contacts: len(d.contacts) - 1, bigAccounts: min(bigAccounts, len(d.accounts)-1)}}
+		size := sizes{contacts: len(d.contacts) - 1, bigAccounts: min(bigAccounts, len(d.accounts)-1)}
+		eb.fixtures[encrypted] = &fixture{bench: b, branch: m.Replica(), size: size}
 	}
 	return eb.compareReplicas(ctx, b)
 }
@@ -123,8 +124,15 @@ func (eb *encryptionBench) measureBootstraps(ctx context.Context, b *bench, reco
 		rate := func(d time.Duration) string {
 			return fmt.Sprintf("%s records/s, %s", formatThousands(float64(records)/d.Seconds()), formatDuration(d))
 		}
-		b.add(row{operation: opEncryptedBootstrap, clients: 1, ours: rate(encryptedTime), peers: []string{unencrypted + ": " + rate(unencryptedTime)}, ratio: formatNumber(float64(unencryptedTime) / float64(encryptedTime)),
-			budget: "≥ 0.9 × " + unencrypted, met: unencryptedTime >= encryptedTime*9/10})
+		b.add(row{
+			operation: opEncryptedBootstrap,
+			clients:   1,
+			ours:      rate(encryptedTime),
+			peers:     []string{unencrypted + ": " + rate(unencryptedTime)},
+			ratio:     formatNumber(float64(unencryptedTime) / float64(encryptedTime)),
+			budget:    "≥ 0.9 × " + unencrypted,
+			met:       unencryptedTime >= encryptedTime*9/10,
+		})
 	}
 	return nil
 }
@@ -166,7 +174,8 @@ func (eb *encryptionBench) compareReplicas(ctx context.Context, b *bench) error 
 		runOn := func(k *fixture) func(context.Context, int) error {
 			return func(ctx context.Context, _ int) error { return run(k, ctx) }
 		}
-		return b.compareAndReport(ctx, operation, clients, encryptionBudget, engine{ours, runOn(eb.fixtures[true])}, engine{unencrypted, runOn(eb.fixtures[false])})
+		engines := []engine{{ours, runOn(eb.fixtures[true])}, {unencrypted, runOn(eb.fixtures[false])}}
+		return b.compareAndReport(ctx, operation, clients, encryptionBudget, engines...)
 	}
 	for _, clients := range []int{1, 16} {
 		if err := compareOp(opEncryptedCommit, clients, func(k *fixture, ctx context.Context) error {

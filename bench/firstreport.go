@@ -41,7 +41,8 @@ func (k *fixture) measureAfterWarmUp(ctx context.Context, cases []reportCase, mo
 		}
 	}
 	p50 := median(times)
-	out := row{operation: opMonthAfterWarmUp, clients: 1, ours: fmt.Sprintf("p50 %s, after a warm-up of %s", formatDuration(p50), formatDuration(median(warmUps)))}
+	summary := fmt.Sprintf("p50 %s, after a warm-up of %s", formatDuration(p50), formatDuration(median(warmUps)))
+	out := row{operation: opMonthAfterWarmUp, clients: 1, ours: summary}
 	out.budget, out.met = "p50 ≤ 50 ms", p50 <= 50*time.Millisecond
 	k.add(out)
 	return nil

@@ -65,8 +65,9 @@ func (b *bench) measureFleet(ctx context.Context, replicas int) (err error) {
 	}
 	idle := scaled(cpuTime()-before, 1/b.idleDuration.Seconds()) / nodes
 	size := fmt.Sprint("replicas: ", replicas)
+	p50, worst := formatDuration(median(times)), formatDuration(slices.Max(times))
 	for _, r := range []row{
-		{operation: opFanOut, clients: 1, ours: fmt.Sprintf("p50 %s, worst of %d %s", formatDuration(median(times)), len(times), formatDuration(slices.Max(times)))},
+		{operation: opFanOut, clients: 1, ours: fmt.Sprintf("p50 %s, worst of %d %s", p50, len(times), worst)},
 		{operation: opFanOutCPU, clients: 1, ours: formatDuration(perEdit)},
 		{operation: opFleetIdle, ours: formatDuration(idle)},
 	} {
@@ -84,7 +85,8 @@ func (c *cluster) timeFanOut(ctx context.Context, product item) (time.Duration, 
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	began := time.Now()
-	o, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "product.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: catalog.Product, Record: product.id, Cells: product.cells}}})
+	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Product, Record: product.id, Cells: product.cells}
+	o, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "product.create", Ops: []crm.Op{op}})
 	if err != nil {
 		return 0, err
 	}

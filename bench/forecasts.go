@@ -15,7 +15,12 @@ const (
 	opTrends         = "revenue trends by region at a branch, over HTTP"
 )
 
-var forecasts = section{name: "forecasts", title: "Forecasts and trends", operations: []string{opForecastMonths, opForecastWeeks, opTrends}, measure: (*bench).measureForecasts}
+var forecasts = section{
+	name:       "forecasts",
+	title:      "Forecasts and trends",
+	operations: []string{opForecastMonths, opForecastWeeks, opTrends},
+	measure:    (*bench).measureForecasts,
+}
 
 func (b *bench) measureForecasts(ctx context.Context) (err error) {
 	c, asOf := &cluster{dir: filepath.Join(b.dir, "forecasts"), serveHTTP: true}, formatDate(dataSpanSeconds)

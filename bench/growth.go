@@ -57,7 +57,9 @@ func (b *bench) measureGrowth(ctx context.Context) (err error) {
 		}
 		branches = append(branches, s)
 	}
-	b.note("times are p50 for one client, with the sizes taking turns. Before the point reads and the searches, their pages are loaded into the page cache. The ratio is the cost relative to the smallest size.")
+	b.note("times are p50 for one client, with the sizes taking turns. " +
+		"Before the point reads and the searches, their pages are loaded into the page cache. " +
+		"The ratio is the cost relative to the smallest size.")
 	for _, op := range []struct {
 		name      string
 		perRecord bool
@@ -121,8 +123,14 @@ func (b *bench) startSizedBranch(ctx context.Context, c *cluster, records int) (
 		return nil, err
 	}
 	d := makeData(42, float64(records)/recordsAtScaleOne, 0)
-	s := &sizedBranch{name: formatThousands(float64(records)) + " records", records: records, revenue: reportCases(expectedTotals{revenue: d.revenue()})[0], columns: store.NewColumns(0),
-		fixture: &fixture{bench: b, size: sizes{contacts: len(d.contacts) - 1, bigAccounts: min(bigAccounts, len(d.accounts)-1)}}}
+	size := sizes{contacts: len(d.contacts) - 1, bigAccounts: min(bigAccounts, len(d.accounts)-1)}
+	s := &sizedBranch{
+		name:    formatThousands(float64(records)) + " records",
+		records: records,
+		revenue: reportCases(expectedTotals{revenue: d.revenue()})[0],
+		columns: store.NewColumns(0),
+		fixture: &fixture{bench: b, size: size},
+	}
 	began := time.Now()
 	if err := c.startLoadedMaster(ctx, nil, d); err != nil {
 		return nil, err

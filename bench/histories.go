@@ -34,10 +34,12 @@ func (b *bench) measureHistories(context.Context) error {
 		return err
 	}
 	timePer1000 := s.WallTime * 1000 / time.Duration(b.seeds)
-	b.add(row{operation: opHistories, ours: fmt.Sprintf("%d in %s, %s edits acknowledged; 1,000 in %s", b.seeds, formatDuration(s.WallTime), formatThousands(float64(s.Acked)), formatDuration(timePer1000)),
-		budget: "1,000 in ≤ 600 s", met: timePer1000 <= historiesBudget})
+	summary := fmt.Sprintf("%d in %s, %s edits acknowledged; 1,000 in %s",
+		b.seeds, formatDuration(s.WallTime), formatThousands(float64(s.Acked)), formatDuration(timePer1000))
+	b.add(row{operation: opHistories, ours: summary, budget: "1,000 in ≤ 600 s", met: timePer1000 <= historiesBudget})
 	if len(s.Failed) > 0 {
-		return fmt.Errorf("simulated histories: %d of %d seeds failed, starting with seed %d: %w", len(s.Failed), b.seeds, s.Failed[0].Script.Seed, s.Failed[0].Err)
+		return fmt.Errorf("simulated histories: %d of %d seeds failed, starting with seed %d: %w",
+			len(s.Failed), b.seeds, s.Failed[0].Script.Seed, s.Failed[0].Err)
 	}
 	return nil
 }

@@ -39,7 +39,12 @@ const (
 	floodClients = 256
 )
 
-var hosting = section{name: "hosting", title: "Hosting", operations: []string{opOrgCreate, opOrgWake, opOrgMemory, opOrgDisk, opOrgFlood, opOrgFloodAlone}, measure: (*bench).measureHosting}
+var hosting = section{
+	name:       "hosting",
+	title:      "Hosting",
+	operations: []string{opOrgCreate, opOrgWake, opOrgMemory, opOrgDisk, opOrgFlood, opOrgFloodAlone},
+	measure:    (*bench).measureHosting,
+}
 
 // A tenant is an organization and the ID of one of its accounts.
 type tenant struct {
@@ -70,7 +75,8 @@ func (t *tenant) addAccounts(ctx context.Context, batch int) error {
 	const count = 200
 	body, now := append(make([]byte, 0, count*128), `{"intent":"account.create","ops":[`...), time.Now()
 	for i := range count {
-		body = fmt.Appendf(body, `{"op":"create","entity":"account","record":"%s","fields":{"name":"Company %d"}},`, crm.NewRecordID(now, rand.Reader), batch*count+i)
+		id, n := crm.NewRecordID(now, rand.Reader), batch*count+i
+		body = fmt.Appendf(body, `{"op":"create","entity":"account","record":"%s","fields":{"name":"Company %d"}},`, id, n)
 	}
 	return t.Do(ctx, "POST", "/api/v1/mutations", json.RawMessage(append(body[:len(body)-1], "]}"...)), nil)
 }
@@ -157,8 +163,11 @@ func (b *bench) measureHosting(ctx context.Context) (err error) {
 		tenants[i] = &tenant{name: fmt.Sprint("org", i)}
 	}
 	active, idle := tenants[:max(2, b.orgs/20)], tenants[max(2, b.orgs/20):]
-	b.note("one host process with default settings and %s organizations. %d are active: each has %s accounts and gets 4 requests per second (the mix: a read, a scan, a search and an edit). "+
-		"Meanwhile, each idle one is opened by an edit, one after another. The floods come first; each has %d clients without pauses, each sign-in comes from a new address, and the ratio is that of the worst flood. "+
+	b.note("one host process with default settings and %s organizations. %d are active: "+
+		"each has %s accounts and gets 4 requests per second (the mix: a read, a scan, a search and an edit). "+
+		"Meanwhile, each idle one is opened by an edit, one after another. "+
+		"The floods come first; each has %d clients without pauses, "+
+		"each sign-in comes from a new address, and the ratio is that of the worst flood. "+
 		"One client reads up to 90 times per second and waits for each response, so a pause of the host counts as one slow read",
 		formatThousands(float64(b.orgs)), len(active), formatThousands(orgAccounts), floodClients)
 	times, err := timeEach(tenants, 8, func(t *tenant) (err error) {
@@ -282,7 +291,14 @@ func (b *bench) measureFloods(ctx context.Context, active []*tenant, hostAddr st
 			worst, results = max(worst, p99Of(reads)), append(results, formatSpread(reads)+": "+summary)
 		}
 		ratio := float64(worst) / float64(p99Of(c.baseline))
-		b.add(atMost(row{operation: c.operation, clients: floodClients, ours: strings.Join(results, "<br>"), peers: []string{"without a flood: " + formatSpread(c.baseline)}, ratio: times(ratio)}, ratio, 3, 2, times))
+		out := row{
+			operation: c.operation,
+			clients:   floodClients,
+			ours:      strings.Join(results, "<br>"),
+			peers:     []string{"without a flood: " + formatSpread(c.baseline)},
+			ratio:     times(ratio),
+		}
+		b.add(atMost(out, ratio, 3, 2, times))
 	}
 	return nil
 }
@@ -290,7 +306,8 @@ func (b *bench) measureFloods(ctx context.Context, active []*tenant, hostAddr st
 func (b *bench) measureWaking(ctx context.Context, active, idle []*tenant) error {
 	return whileActive(ctx, active, func() error {
 		times, err := timeEach(idle, 1, func(t *tenant) error { return t.addAccount(ctx) })
-		b.add(atMost(row{operation: opOrgWake, clients: 1, ours: formatSpread(times)}, p99Of(times), 500*time.Millisecond, 200*time.Millisecond, formatDuration))
+		out := row{operation: opOrgWake, clients: 1, ours: formatSpread(times)}
+		b.add(atMost(out, p99Of(times), 500*time.Millisecond, 200*time.Millisecond, formatDuration))
 		return err
 	})
 }

@@ -65,8 +65,9 @@ func (k *fixture) measureHTTPPointReads(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		err = k.compareAndReport(ctx, opPointHTTP, clients, want, engine{ours, func(_ context.Context, n int) error { return apiClients[n].get(k.contactPath()) }},
-			engine{bareHandler, func(_ context.Context, n int) error { return bareClients[n].get(k.contactPath()) }})
+		runAPI := func(_ context.Context, n int) error { return apiClients[n].get(k.contactPath()) }
+		runBare := func(_ context.Context, n int) error { return bareClients[n].get(k.contactPath()) }
+		err = k.compareAndReport(ctx, opPointHTTP, clients, want, engine{ours, runAPI}, engine{bareHandler, runBare})
 		if err = errors.Join(err, closeAll(apiClients), closeAll(bareClients)); err != nil {
 			return err
 		}

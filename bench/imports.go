@@ -26,13 +26,26 @@ const (
 )
 
 // importing measures CSV import and export on a replica that runs in a child process.
-var importing = section{name: "import", title: "Import and export", operations: []string{opImport, opImportMemory, opExport, opExportParquet}, measure: (*bench).measureImport}
+var importing = section{
+	name:       "import",
+	title:      "Import and export",
+	operations: []string{opImport, opImportMemory, opExport, opExportParquet},
+	measure:    (*bench).measureImport,
+}
 
 // flatSpec is the import spec for the file that writeFlatCSV writes. It maps each row to an account, a
 // product, an order and an order line.
-var flatSpec = api.ImportSpec{Entity: "order_line", Currency: "EUR", CreateLinks: []string{"order", "product"}, Set: []string{"order.status=invoiced"},
-	Map: []string{"Invoice=order.external_id", "Invoice=order.number", "Date=order.order_date", "Customer=order.account.external_id", "Customer=order.account.name",
-		"Country=order.region", "Code=product.external_id", "Code=product.code", "Description=product.name"}}
+var flatSpec = api.ImportSpec{
+	Entity:      "order_line",
+	Currency:    "EUR",
+	CreateLinks: []string{"order", "product"},
+	Set:         []string{"order.status=invoiced"},
+	Map: []string{
+		"Invoice=order.external_id", "Invoice=order.number", "Date=order.order_date",
+		"Customer=order.account.external_id", "Customer=order.account.name", "Country=order.region",
+		"Code=product.external_id", "Code=product.code", "Description=product.name",
+	},
+}
 
 // writeFlatCSV writes a CSV file like a shop's export: about 20 rows per invoice, each of which repeats
 // the customer and the product.
@@ -48,7 +61,9 @@ func writeFlatCSV(path string, rows int) error {
 		customer := r.IntN(rows/100 + 1)
 		for range min(1+r.IntN(40), rows-row) {
 			product := r.IntN(rows/100 + 1)
-			fmt.Fprintf(w, "%d,P%d,Product number %d,%d,%s,%d.%02d,%d,Country %d\n", invoice, product, product, 1+r.IntN(24), day.Format(time.DateOnly), r.IntN(30), r.IntN(100), customer, customer%38)
+			quantity, wholeEuros, cents := 1+r.IntN(24), r.IntN(30), r.IntN(100)
+			fmt.Fprintf(w, "%d,P%d,Product number %d,%d,%s,%d.%02d,%d,Country %d\n",
+				invoice, product, product, quantity, day.Format(time.DateOnly), wholeEuros, cents, customer, customer%38)
 			row++
 		}
 	}
@@ -161,11 +176,14 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 	cpuUsed -= cpuBefore
 	rate := float64(b.importRows) / job.Duration().Seconds()
 	if b.selected(opImport) {
-		b.add(row{operation: opImport, clients: 1, budget: "≥ 5,000 rows/s", met: rate >= 5000,
-			ours: fmt.Sprintf("%s rows and %s linked records in %s: %s rows/s; %s CPU time", formatThousands(float64(b.importRows)), formatThousands(float64(job.Counts.Linked)), formatDuration(job.Duration()), formatThousands(rate), formatDuration(cpuUsed))})
+		summary := fmt.Sprintf("%s rows and %s linked records in %s: %s rows/s; %s CPU time",
+			formatThousands(float64(b.importRows)), formatThousands(float64(job.Counts.Linked)),
+			formatDuration(job.Duration()), formatThousands(rate), formatDuration(cpuUsed))
+		b.add(row{operation: opImport, clients: 1, ours: summary, budget: "≥ 5,000 rows/s", met: rate >= 5000})
 	}
 	if b.selected(opImportMemory) {
-		b.add(row{operation: opImportMemory, ours: fmt.Sprintf("%d MiB peak, excluding mapped files", peak-memoryBefore), budget: "≤ 100 MiB", met: peak-memoryBefore <= 100})
+		summary := fmt.Sprintf("%d MiB peak, excluding mapped files", peak-memoryBefore)
+		b.add(row{operation: opImportMemory, ours: summary, budget: "≤ 100 MiB", met: peak-memoryBefore <= 100})
 	}
 	for _, export := range []struct{ operation, format string }{{opExport, "csv"}, {opExportParquet, "parquet"}} {
 		if !b.selected(export.operation) {
@@ -177,7 +195,9 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 		}
 		took := time.Since(began)
 		rate = float64(b.importRows) / took.Seconds()
-		b.add(row{operation: export.operation, clients: 1, ours: fmt.Sprintf("%s rows in %s: %s rows/s", formatThousands(float64(b.importRows)), formatDuration(took), formatThousands(rate)), budget: "≥ 50,000 rows/s", met: rate >= 50_000})
+		summary := fmt.Sprintf("%s rows in %s: %s rows/s",
+			formatThousands(float64(b.importRows)), formatDuration(took), formatThousands(rate))
+		b.add(row{operation: export.operation, clients: 1, ours: summary, budget: "≥ 50,000 rows/s", met: rate >= 50_000})
 	}
 	return nil
 }

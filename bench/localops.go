@@ -14,8 +14,13 @@ import (
 var localOperations = section{
 	name:  "local",
 	title: "Reads, reports and writes at a replica",
-	operations: []string{opPoint, opPointView, opPointHTTP, opAuditPoint, opAuditList, opAuditBytes, opListIndexed, opListUnindexed, opList, opPage, opSearchName, opSearchShort, opSearchTypo, opSearchPhone, opOverview, opSegment, opRevenue, opMonth, opPipeline, opMedian, opCohorts,
-		opRevenueCold, opMonthCold, opMonthAfterWarmUp, opPipelineCold, opRevenueChanged, opCommit},
+	operations: []string{
+		opPoint, opPointView, opPointHTTP, opAuditPoint, opAuditList, opAuditBytes,
+		opListIndexed, opListUnindexed, opList, opPage,
+		opSearchName, opSearchShort, opSearchTypo, opSearchPhone, opOverview, opSegment,
+		opRevenue, opMonth, opPipeline, opMedian, opCohorts,
+		opRevenueCold, opMonthCold, opMonthAfterWarmUp, opPipelineCold, opRevenueChanged, opCommit,
+	},
 	measure: (*bench).measureLocalOperations,
 }
 
@@ -53,8 +58,11 @@ func (b *bench) measureLocalOperations(ctx context.Context) (err error) {
 		defer func() { err = errors.Join(err, k.duckDB.close()) }()
 	}
 	want := d.expectedTotals()
-	for _, measure := range []func(context.Context) error{k.checkLists, k.measurePointReads, k.measureHTTPPointReads, k.measureAuditing, k.measureLists, k.measureAccountPage, k.measureSearches,
-		func(ctx context.Context) error { return k.measureReports(ctx, want) }, k.measureCommits} {
+	measureReports := func(ctx context.Context) error { return k.measureReports(ctx, want) }
+	for _, measure := range []func(context.Context) error{
+		k.checkLists, k.measurePointReads, k.measureHTTPPointReads, k.measureAuditing, k.measureLists,
+		k.measureAccountPage, k.measureSearches, measureReports, k.measureCommits,
+	} {
 		if err := measure(ctx); err != nil {
 			return err
 		}

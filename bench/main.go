@@ -55,7 +55,9 @@ func parseFlags(args []string) (o options, office string, err error) {
 	names := f.String("sections", "", "measure only the sections in this comma-separated `list`: "+sectionNames())
 	only := f.String("only", "", "measure only the operations that match this regular `expression`")
 	rounds := f.Uint("rounds", 0, fmt.Sprintf("number of rounds per comparison; results are medians over the rounds (default %d)", o.rounds))
-	records := f.Uint("records", 0, fmt.Sprintf("number of records on the node that is bootstrapped and restarted, and in the imported archive (default %d)", o.nodeRecords))
+	recordsUsage := fmt.Sprintf("number of records on the node that is bootstrapped and restarted, "+
+		"and in the imported archive (default %d)", o.nodeRecords)
+	records := f.Uint("records", 0, recordsUsage)
 	backlog := f.Uint("backlog", 0, fmt.Sprintf("number of edits that a branch queues during 72 hours offline (default %d)", o.backlog))
 	root := f.String("publish", "", "replace the measured sections on the results page of the repository in this `directory`")
 	profile := f.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`, and report no timings")

@@ -61,7 +61,9 @@ func (b *bench) measureScreenPop(ctx context.Context) (err error) {
 	slices.Sort(times)
 	p99 := times[calls*99/100]
 	b.note("a single master with %s records, and %d calls", formatThousands(float64(b.nodeRecords)), calls)
-	b.add(atMost(row{operation: opScreenPop, clients: 1, ours: "p50 " + formatDuration(times[calls/2]) + ", p99 " + formatDuration(p99)}, p99, 50*time.Millisecond, 20*time.Millisecond, formatDuration))
+	summary := "p50 " + formatDuration(times[calls/2]) + ", p99 " + formatDuration(p99)
+	out := row{operation: opScreenPop, clients: 1, ours: summary}
+	b.add(atMost(out, p99, 50*time.Millisecond, 20*time.Millisecond, formatDuration))
 	return nil
 }
 
@@ -77,7 +79,8 @@ func (c *callCenter) open(ctx context.Context) error {
 		return err
 	}
 	err = poll(ctx, func() (err error) { // until the node has its encryption keys
-		c.line, err = c.admin.Phone().SaveLine(ctx, api.PhoneLine{Name: "sales", Agents: []string{agent}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
+		line := api.PhoneLine{Name: "sales", Agents: []string{agent}, PhoneSettings: api.PhoneSettings{Provider: "generic"}}
+		c.line, err = c.admin.Phone().SaveLine(ctx, line)
 		return err
 	})
 	if err != nil {
@@ -97,7 +100,8 @@ func (c *callCenter) open(ctx context.Context) error {
 
 func (c *callCenter) timeCall(ctx context.Context, id, number string) (time.Duration, error) {
 	start := time.Now()
-	r, err := client.NewCallEventRequest(ctx, c.admin.BaseURL+"/phone/"+c.line.Name, c.line.Secret, start, api.CallEvent{CallID: id, Status: api.CallRinging, Number: number})
+	ringing := api.CallEvent{CallID: id, Status: api.CallRinging, Number: number}
+	r, err := client.NewCallEventRequest(ctx, c.admin.BaseURL+"/phone/"+c.line.Name, c.line.Secret, start, ringing)
 	if err != nil {
 		return 0, err
 	}
@@ -125,7 +129,8 @@ func (c *callCenter) checkMatch(ctx context.Context, call api.Call, contact stri
 		return err
 	}
 	var hits api.Items[api.SearchHit]
-	if err := c.admin.Do(ctx, "GET", "/api/v1/search?entity=contact&q="+url.QueryEscape(call.Number), nil, &hits); err != nil || len(hits.Items) > 1 && activity.Contact == "" {
+	searchPath := "/api/v1/search?entity=contact&q=" + url.QueryEscape(call.Number)
+	if err := c.admin.Do(ctx, "GET", searchPath, nil, &hits); err != nil || len(hits.Items) > 1 && activity.Contact == "" {
 		return err
 	}
 	return fmt.Errorf("the call from %s is linked to contact %q, not %s", call.Number, activity.Contact, contact)

@@ -24,9 +24,14 @@ const (
 
 // planning measures the placement planner on OR-Library problems, which have published optima, and on real
 // cities.
-var planning = section{name: "placement", title: "Site placement", operations: []string{opPlacement, opFleet}, measure: func(b *bench, ctx context.Context) error {
-	return errors.Join(b.measureFleetPlan(ctx), b.measureORLibrary(ctx))
-}}
+var planning = section{
+	name:       "placement",
+	title:      "Site placement",
+	operations: []string{opPlacement, opFleet},
+	measure: func(b *bench, ctx context.Context) error {
+		return errors.Join(b.measureFleetPlan(ctx), b.measureORLibrary(ctx))
+	},
+}
 
 // planningBudget is the time allowed to solve one problem to proven optimality.
 const planningBudget = time.Minute
@@ -78,11 +83,20 @@ func (b *bench) measureFleetPlan(ctx context.Context) error {
 		b.note("skipped the 200-site plan: cannot read the round-trip times between cities: %v", err)
 		return nil
 	}
-	spec := &planfile.Spec{Worth: 0.4, Masters: 5, Roles: []planfile.Role{{Name: "application", Wanted: 60}, {Name: "sdk"}, {Name: "async", AtLeast: 2}, {Name: "discovery", AtLeast: 3}, {Name: "help"}}}
+	roles := []planfile.Role{
+		{Name: "application", Wanted: 60},
+		{Name: "sdk"},
+		{Name: "async", AtLeast: 2},
+		{Name: "discovery", AtLeast: 3},
+		{Name: "help"},
+	}
+	spec := &planfile.Spec{Worth: 0.4, Masters: 5, Roles: roles}
 	for i, s := range m.Sites[:sites] {
 		d := float64(1 + i*53%17)
-		spec.Sites = append(spec.Sites, planfile.Site{Name: s.Name, Rent: float64(60 + i*37%90), Price: map[string]float64{"application": 20, "sdk": 15, "async": 15, "discovery": 2, "help": 1}})
-		spec.Clients = append(spec.Clients, planfile.Client{Name: s.Name, Edits: d / 10, Demand: map[string]float64{"application": d, "sdk": d / 4, "async": d / 10, "discovery": 0.1, "help": d / 20}})
+		price := map[string]float64{"application": 20, "sdk": 15, "async": 15, "discovery": 2, "help": 1}
+		demand := map[string]float64{"application": d, "sdk": d / 4, "async": d / 10, "discovery": 0.1, "help": d / 20}
+		spec.Sites = append(spec.Sites, planfile.Site{Name: s.Name, Rent: float64(60 + i*37%90), Price: price})
+		spec.Clients = append(spec.Clients, planfile.Client{Name: s.Name, Edits: d / 10, Demand: demand})
 	}
 	ctx, cancel := context.WithTimeout(ctx, planningBudget)
 	defer cancel()
@@ -92,7 +106,8 @@ func (b *bench) measureFleetPlan(ctx context.Context) error {
 		return fmt.Errorf("plan of %d sites: %w", sites, err)
 	}
 	took := time.Since(began)
-	b.add(row{operation: opFleet, ours: fmt.Sprintf("%s; %d sites chosen, gap %.3f %%", formatDuration(took), len(plan.Sites), 100*plan.Gap), budget: "≤ 10 s", met: took <= budget})
+	summary := fmt.Sprintf("%s; %d sites chosen, gap %.3f %%", formatDuration(took), len(plan.Sites), 100*plan.Gap)
+	b.add(row{operation: opFleet, ours: summary, budget: "≤ 10 s", met: took <= budget})
 	return nil
 }
 

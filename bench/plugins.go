@@ -27,7 +27,14 @@ const (
 
 // plugins measures the VAT example on both engines. Its edits are dry runs, because the variation of fsync would hide
 // the hook's time.
-var plugins = section{name: "plugins", title: "Plug-ins", operations: []string{opHookCompiler, opHookInterpreter}, measure: func(b *bench, ctx context.Context) error {
+var plugins = section{
+	name:       "plugins",
+	title:      "Plug-ins",
+	operations: []string{opHookCompiler, opHookInterpreter},
+	measure:    (*bench).measurePlugins,
+}
+
+func (b *bench) measurePlugins(ctx context.Context) error {
 	dir := filepath.Join(b.dir, "vat")
 	if err := plugin.NewProject(dir, "vat"); err != nil {
 		return err
@@ -37,7 +44,7 @@ var plugins = section{name: "plugins", title: "Plug-ins", operations: []string{o
 		return err
 	}
 	return errors.Join(b.measureHook(ctx, opHookCompiler, sandbox.Compiler, pkg), b.measureHook(ctx, opHookInterpreter, sandbox.Interpreter, pkg))
-}}
+}
 
 func (b *bench) measureHook(ctx context.Context, operation string, engine sandbox.Engine, pkg []byte) (err error) {
 	if !b.selected(operation) {
@@ -94,7 +101,8 @@ func (b *bench) timeVATEdits(ctx context.Context, node app.Node, want string) (t
 	if err != nil {
 		return nil, err
 	}
-	req := crm.Request{Actor: "bench", Intent: "account.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: account.ID, Record: crm.RecordID{}.Derive("vat"), Cells: cells}}}
+	op := crm.Op{Kind: crm.OpCreate, Entity: account.ID, Record: crm.RecordID{}.Derive("vat"), Cells: cells}
+	req := crm.Request{Actor: "bench", Intent: "account.create", Ops: []crm.Op{op}}
 	for range 100 * b.rounds {
 		began := time.Now()
 		decision, err := node.Try(ctx, req)

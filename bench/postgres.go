@@ -39,7 +39,10 @@ func startPostgres(ctx context.Context, dir string, d *data) (_ *postgresServer,
 		return nil, err
 	}
 	p := &postgresServer{statements: map[string]string{}}
-	for _, text := range []string{pointSQL, listSQL, indexedListSQL, unindexedListSQL, accountSQL, timelineSQL, openOrdersSQL, revenueSQL, monthSQL, pipelineSQL, insertSQL} {
+	for _, text := range []string{
+		pointSQL, listSQL, indexedListSQL, unindexedListSQL, accountSQL, timelineSQL, openOrdersSQL,
+		revenueSQL, monthSQL, pipelineSQL, insertSQL,
+	} {
 		p.statements[text] = numberPlaceholders(text)
 	}
 	defer func() {

@@ -30,7 +30,8 @@ func (k *fixture) measurePointReads(ctx context.Context) error {
 	runTradepost := func(ctx context.Context, _ int) error {
 		return k.read(ctx, func(r *store.Reader) error { return k.readRandomContact(r) })
 	}
-	if err := k.compareAndReport(ctx, opPoint, 1, p50Budget(5*time.Microsecond), k.engines(runTradepost, runBaseline)...); err != nil || !k.selected(opPointView) {
+	err := k.compareAndReport(ctx, opPoint, 1, p50Budget(5*time.Microsecond), k.engines(runTradepost, runBaseline)...)
+	if err != nil || !k.selected(opPointView) {
 		return err
 	}
 	return k.read(ctx, func(r *store.Reader) error {

@@ -163,8 +163,8 @@ func (w *itemWriter) putAccountsAndContacts() {
 func (w *itemWriter) putSales() {
 	for n, o := range w.opportunities[1:] {
 		w.put(catalog.Opportunity, n+1, o.account, link("account", catalog.Account, o.account), link("contact", catalog.Contact, o.contact),
-			text("name", o.name), choice("stage", stageOf(o.stage)), euros("amount", int64(o.cents)), number("probability", int64(stageProbability[o.stage]), 0),
-			owner(o.owner), date("close_date", o.closeAt))
+			text("name", o.name), choice("stage", stageOf(o.stage)), euros("amount", int64(o.cents)),
+			number("probability", int64(stageProbability[o.stage]), 0), owner(o.owner), date("close_date", o.closeAt))
 	}
 	for n, o := range w.orders[1:] {
 		w.put(catalog.Order, n+1, o.account, link("account", catalog.Account, o.account), link("contact", catalog.Contact, o.contact),

@@ -104,7 +104,9 @@ func corruptAndRepair(ctx context.Context, branch *member, c *cluster, link *met
 		return nil
 	})
 	took := time.Since(began)
-	return fmt.Sprintf("%s and %s KiB for %s records", formatDuration(took), formatThousands(float64(link.read().minus(before).down.wireBytes())/1024), formatThousands(float64(records))), err
+	sentKiB := float64(link.read().minus(before).down.wireBytes()) / 1024
+	return fmt.Sprintf("%s and %s KiB for %s records",
+		formatDuration(took), formatThousands(sentKiB), formatThousands(float64(records))), err
 }
 
 func checkUpToDate(s replica.Status) error {

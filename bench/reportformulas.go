@@ -13,10 +13,26 @@ const (
 )
 
 var formulaCases = []reportCase{
-	{warmOperation: opMedian, budget: 30 * time.Millisecond, entity: "order_line", groups: "order.region", measures: "median(amount), count_distinct(order.account)",
-		sql: `SELECT o.region, median(l.amount_cents), count(DISTINCT o.account_id) FROM orders o JOIN order_lines l ON l.order_id = o.id GROUP BY 1 ORDER BY 1`},
-	{warmOperation: opCohorts, budget: 30 * time.Millisecond, entity: "order", groups: "first(order_date, account):month, since_first(order_date, account):month", measures: "count_distinct(account)",
-		sql: `SELECT c, m, count(DISTINCT account_id) FROM (SELECT account_id, substr(order_date,1,7) AS m FROM orders) JOIN (SELECT account_id, substr(min(order_date),1,7) AS c FROM orders GROUP BY 1) USING (account_id) GROUP BY 1, 2 ORDER BY 1, 2`},
+	{
+		warmOperation: opMedian,
+		budget:        30 * time.Millisecond,
+		entity:        "order_line",
+		groups:        "order.region",
+		measures:      "median(amount), count_distinct(order.account)",
+		sql: `SELECT o.region, median(l.amount_cents), count(DISTINCT o.account_id) ` +
+			`FROM orders o JOIN order_lines l ON l.order_id = o.id GROUP BY 1 ORDER BY 1`,
+	},
+	{
+		warmOperation: opCohorts,
+		budget:        30 * time.Millisecond,
+		entity:        "order",
+		groups:        "first(order_date, account):month, since_first(order_date, account):month",
+		measures:      "count_distinct(account)",
+		sql: `SELECT c, m, count(DISTINCT account_id) ` +
+			`FROM (SELECT account_id, substr(order_date,1,7) AS m FROM orders) ` +
+			`JOIN (SELECT account_id, substr(min(order_date),1,7) AS c FROM orders GROUP BY 1) USING (account_id) ` +
+			`GROUP BY 1, 2 ORDER BY 1, 2`,
+	},
 }
 
 // measureFormulas compares reports that cannot be added up from partial results with DuckDB.

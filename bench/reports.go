@@ -42,7 +42,8 @@ type reportCase struct {
 func reportCases(want expectedTotals) []reportCase {
 	const isSold = `order.status in ["shipped", "invoiced"]`
 	return []reportCase{
-		{opRevenue, opRevenueCold, 2500 * time.Microsecond, "order_line", "order.order_date:month,order.region", "count,sum(amount)", isSold, revenueSQL, 3, want.revenue},
+		{opRevenue, opRevenueCold, 2500 * time.Microsecond, "order_line", "order.order_date:month,order.region",
+			"count,sum(amount)", isSold, revenueSQL, 3, want.revenue},
 		{opMonth, opMonthCold, time.Millisecond, "order_line", "order.region,order.owner", "count,sum(amount)",
 			isSold + ` && order.order_date >= date("2024-05-01") && order.order_date < date("2024-06-01")`, monthSQL, 3, want.month},
 		{opPipeline, opPipelineCold, time.Millisecond, "opportunity", "stage,owner", "count,sum(amount),sum(amount*probability)",
@@ -208,7 +209,13 @@ func (k *fixture) measureAfterEdit(ctx context.Context, rc reportCase, c *store.
 		}
 		times = append(times, time.Since(began))
 	}
-	k.add(row{operation: opRevenueChanged, clients: 1, ours: "p50 " + formatDuration(median(times)), budget: "p50 ≤ " + formatDuration(rc.budget), met: median(times) <= rc.budget})
+	k.add(row{
+		operation: opRevenueChanged,
+		clients:   1,
+		ours:      "p50 " + formatDuration(median(times)),
+		budget:    "p50 ≤ " + formatDuration(rc.budget),
+		met:       median(times) <= rc.budget,
+	})
 	return nil
 }
 

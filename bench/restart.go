@@ -197,7 +197,8 @@ func (f *largeBranch) measureRestarts(ctx context.Context) error {
 		mib       [2]int
 	}{{opMemory, afterReads}, {opMemoryReports, afterReports}} {
 		if f.selected(m.operation) {
-			f.add(atMost(row{operation: m.operation, ours: fmt.Sprintf("%d MiB, of which %d MiB are not mapped files", m.mib[0], m.mib[1])}, float64(m.mib[0]), 250, 200, inUnit("MiB")))
+			summary := fmt.Sprintf("%d MiB, of which %d MiB are not mapped files", m.mib[0], m.mib[1])
+			f.add(atMost(row{operation: m.operation, ours: summary}, float64(m.mib[0]), 250, 200, inUnit("MiB")))
 		}
 	}
 	return nil
@@ -229,9 +230,10 @@ func (f *largeBranch) runWorkload(ctx context.Context, c *child) (afterReads, af
 	if afterReads[0], afterReads[1], err = c.memory(); err != nil {
 		return afterReads, afterReports, err
 	}
+	byMonthAndRegion := url.QueryEscape("order.order_date:month,order.region")
 	for range 5 {
 		for _, q := range []string{
-			"reports?entity=order_line&group=" + url.QueryEscape("order.order_date:month,order.region") + "&measure=" + url.QueryEscape("count,sum(unit_price)"),
+			"reports?entity=order_line&group=" + byMonthAndRegion + "&measure=" + url.QueryEscape("count,sum(unit_price)"),
 			"reports?entity=opportunity&group=" + url.QueryEscape("stage,owner") + "&measure=" + url.QueryEscape("count,sum(amount)"),
 		} {
 			if err := c.get(ctx, q); err != nil {

@@ -28,7 +28,8 @@ func (b *bench) measureScoring(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	const fields = "type,lead_source,product,account.industry,account.number_of_employees,account.billing_address.country" // the node has no base currency for amounts
+	// The node has no base currency for amounts.
+	const fields = "type,lead_source,product,account.industry,account.number_of_employees,account.billing_address.country"
 	a, start := admin.Analytics(), time.Now()
 	ranked, _, err := a.Scores(ctx, api.ScoreQuery{Entity: "opportunity", Fields: fields, Limit: 200})
 	if err != nil {
@@ -38,7 +39,8 @@ func (b *bench) measureScoring(ctx context.Context) (err error) {
 	b.note("a single master with %d closed and %d open deals", ranked.Evaluation.Records, ranked.Total)
 	b.add(atMost(row{operation: opScoreFit, clients: 1, ours: formatDuration(took)}, took, 2*time.Second, time.Second, formatDuration))
 
-	if _, err := a.Models().Save(ctx, api.ModelDefinition{Name: "deal-score", Kind: "score", Settings: map[string]string{"entity": "opportunity", "fields": fields}}); err != nil {
+	settings := map[string]string{"entity": "opportunity", "fields": fields}
+	if _, err := a.Models().Save(ctx, api.ModelDefinition{Name: "deal-score", Kind: "score", Settings: settings}); err != nil {
 		return err
 	}
 	if _, err := a.Models().Await(ctx, "deal-score"); err != nil {

@@ -48,9 +48,16 @@ func (b *bench) measureScrape(ctx context.Context) (err error) {
 		return err
 	}
 	slices.Sort(times)
-	b.add(row{operation: fmt.Sprintf("%s, %d replicas", opScrape, b.replicas), clients: 1,
-		ours:   fmt.Sprintf("%s / %s; %s series, %d kB", formatDuration(times[49]), formatDuration(times[98]), formatThousands(float64(series)), len(body)/1000),
-		budget: "p50 ≤ 20 ms, ≤ 20,000 series", met: times[49] <= 20*time.Millisecond && series <= 20_000})
+	p50, p99 := times[49], times[98]
+	summary := fmt.Sprintf("%s / %s; %s series, %d kB",
+		formatDuration(p50), formatDuration(p99), formatThousands(float64(series)), len(body)/1000)
+	b.add(row{
+		operation: fmt.Sprintf("%s, %d replicas", opScrape, b.replicas),
+		clients:   1,
+		ours:      summary,
+		budget:    "p50 ≤ 20 ms, ≤ 20,000 series",
+		met:       p50 <= 20*time.Millisecond && series <= 20_000,
+	})
 	return nil
 }
 
@@ -64,8 +71,9 @@ func (c *cluster) startFleet(ctx context.Context, replicas int) (*member, error)
 		return nil, err
 	}
 	for i := range replicas {
-		_, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, i),
-			Cells: []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(fmt.Sprint("site-", i))}}}}})
+		cells := []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(fmt.Sprint("site-", i))}}
+		op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, i), Cells: cells}
+		_, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{op}})
 		if err != nil {
 			return nil, err
 		}

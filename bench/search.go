@@ -85,7 +85,8 @@ func (k *fixture) measureSegment(ctx context.Context) error {
 	return k.compareAndReport(ctx, opSegment, 1, p50Budget(50*time.Millisecond), engine{ours, func(ctx context.Context, _ int) error {
 		return k.read(ctx, func(r *store.Reader) error {
 			s := r.Schema()
-			where := fmt.Sprintf(`quantity > %d && order.region == %q && order.status in ["shipped", "invoiced"]`, rand.IntN(10), regions[rand.IntN(len(regions))])
+			where := fmt.Sprintf(`quantity > %d && order.region == %q && order.status in ["shipped", "invoiced"]`,
+				rand.IntN(10), regions[rand.IntN(len(regions))])
 			def, err := report.Parse(s, s.Entity("order_line"), "", "count", where, "", 0)
 			if err != nil {
 				return err

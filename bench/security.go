@@ -24,7 +24,12 @@ const (
 )
 
 // security measures permission checks, password hashing and field encryption.
-var security = section{name: "security", title: "Permissions and cryptography", operations: []string{opAuthorize, opPassword, opEncrypt, opDecrypt}, measure: (*bench).measureSecurity}
+var security = section{
+	name:       "security",
+	title:      "Permissions and cryptography",
+	operations: []string{opAuthorize, opPassword, opEncrypt, opDecrypt},
+	measure:    (*bench).measureSecurity,
+}
 
 func (b *bench) measureSecurity(ctx context.Context) error {
 	if err := b.measureAuthorization(ctx); err != nil {
@@ -58,7 +63,9 @@ func (b *bench) measureEncryption(ctx context.Context) error {
 	n := 0
 	encryptNext := func() (crm.Value, error) {
 		n++
-		return ring.Encrypt(rand.Reader, now, fieldcrypt.Location{Entity: catalog.Account, Record: recordID(catalog.Account, n), Field: field, Territory: crm.FirstTerritory}, true, iban)
+		id := recordID(catalog.Account, n)
+		location := fieldcrypt.Location{Entity: catalog.Account, Record: id, Field: field, Territory: crm.FirstTerritory}
+		return ring.Encrypt(rand.Reader, now, location, true, iban)
 	}
 	err = b.compareAndReport(ctx, opEncrypt, 1, p50Budget(5*time.Microsecond), engine{ours, func(context.Context, int) error {
 		_, err := encryptNext()
@@ -105,8 +112,16 @@ func (b *bench) measureAuthorization(ctx context.Context) (err error) {
 		return err
 	}
 	user := builtinEntities()[slices.IndexFunc(builtinEntities(), func(e *crm.Entity) bool { return e.ID == catalog.User })]
-	assignRole := crm.Op{Kind: crm.OpPatch, Entity: catalog.User, Record: recordID(catalog.User, 1), BaseVersion: crm.Version{Rev: crm.Pending - 1},
-		Cells: []crm.Input{{Field: user.Field("roles").ID, Value: crm.ChoicesValue("shipping")}, {Field: user.Field("site").ID, Value: crm.TextValue("lisbon")}}}
+	assignRole := crm.Op{
+		Kind:        crm.OpPatch,
+		Entity:      catalog.User,
+		Record:      recordID(catalog.User, 1),
+		BaseVersion: crm.Version{Rev: crm.Pending - 1},
+		Cells: []crm.Input{
+			{Field: user.Field("roles").ID, Value: crm.ChoicesValue("shipping")},
+			{Field: user.Field("site").ID, Value: crm.TextValue("lisbon")},
+		},
+	}
 	o, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "user.edit", Ops: []crm.Op{assignRole}})
 	if err != nil {
 		return err
@@ -140,7 +155,8 @@ func (b *bench) measureAuthorization(ctx context.Context) (err error) {
 			return err
 		}
 		perField := r.measurements[ours].p50 / time.Duration(fields)
-		b.add(row{operation: opAuthorize, clients: 1, ours: fmt.Sprintf("%s, %d fields", formatDuration(perField), fields), budget: "≤ 1 µs", met: perField <= time.Microsecond})
+		summary := fmt.Sprintf("%s, %d fields", formatDuration(perField), fields)
+		b.add(row{operation: opAuthorize, clients: 1, ours: summary, budget: "≤ 1 µs", met: perField <= time.Microsecond})
 		return nil
 	})
 	return err

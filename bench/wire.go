@@ -21,8 +21,10 @@ const (
 func (f *largeBranch) measureWire(ctx context.Context) error {
 	changePhone := func(n int) crm.Request { // use different contacts, because the feed carries only a record's latest state
 		contactID := recordID(catalog.Contact, 1+n%f.size.contacts)
-		return crm.Request{Actor: "bench", Intent: "contact.update", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Contact, Record: contactID,
-			BaseVersion: crm.Version{Rev: f.master.Status().Revision}, Cells: []crm.Input{{Field: 27, Value: crm.PhoneValue(fmt.Sprintf("+%d%09d", 1+rand.IntN(98), rand.IntN(1e9)))}}}}}
+		base := crm.Version{Rev: f.master.Status().Revision}
+		cells := []crm.Input{{Field: 27, Value: crm.PhoneValue(fmt.Sprintf("+%d%09d", 1+rand.IntN(98), rand.IntN(1e9)))}}
+		op := crm.Op{Kind: crm.OpPatch, Entity: catalog.Contact, Record: contactID, BaseVersion: base, Cells: cells}
+		return crm.Request{Actor: "bench", Intent: "contact.update", Ops: []crm.Op{op}}
 	}
 	createActivity := func(int) crm.Request { return newActivity(1+rand.IntN(f.size.bigAccounts), randomWords(14)) }
 	for _, m := range []struct {
@@ -39,7 +41,10 @@ func (f *largeBranch) measureWire(ctx context.Context) error {
 		}
 	}
 	if f.selected(opWireField) || f.selected(opWireActivity) {
-		f.note("wire: TLS records as written below TLS at both ends; each write counts as ⌈n/%d⌉ segments of %d B of IPv4 and TCP headers (timestamps); pure ACKs are excluded: at most one of %d B per segment in the other direction", segmentSize, segmentHeaderSize, segmentHeaderSize)
+		f.note("wire: TLS records as written below TLS at both ends; "+
+			"each write counts as ⌈n/%d⌉ segments of %d B of IPv4 and TCP headers (timestamps); "+
+			"pure ACKs are excluded: at most one of %d B per segment in the other direction",
+			segmentSize, segmentHeaderSize, segmentHeaderSize)
 	}
 	return nil
 }
@@ -82,8 +87,14 @@ func (f *largeBranch) measureBatches(ctx context.Context, operation string, batc
 	if batchSize == 1 {
 		budgetBytes, label = 150, "alone"
 	}
-	out := row{operation: operation + ", " + label, ours: fmt.Sprintf("%d B (%d B of TLS in %.2f segments); upstream %d B", t.down.wireBytes()/n, t.down.bytes/n, float64(t.down.segments)/float64(n), t.up.wireBytes()/n),
-		budget: fmt.Sprintf("≤ %d B", budgetBytes), met: t.down.wireBytes()/n <= budgetBytes}
+	summary := fmt.Sprintf("%d B (%d B of TLS in %.2f segments); upstream %d B",
+		t.down.wireBytes()/n, t.down.bytes/n, float64(t.down.segments)/float64(n), t.up.wireBytes()/n)
+	out := row{
+		operation: operation + ", " + label,
+		ours:      summary,
+		budget:    fmt.Sprintf("≤ %d B", budgetBytes),
+		met:       t.down.wireBytes()/n <= budgetBytes,
+	}
 	if operation == opWireField && batchSize == 1 {
 		out = atMost(out, float64(t.down.wireBytes()/n), 150, 120, inUnit("B"))
 	}

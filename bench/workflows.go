@@ -24,7 +24,12 @@ const (
 	opWorkflowTimers  = "CPU of an idle master with waiting timers"
 )
 
-var workflows = section{name: "workflows", title: "Workflows", operations: []string{opWorkflowRuns, opWorkflowLatency, opWorkflowTimers}, measure: (*bench).measureWorkflows}
+var workflows = section{
+	name:       "workflows",
+	title:      "Workflows",
+	operations: []string{opWorkflowRuns, opWorkflowLatency, opWorkflowTimers},
+	measure:    (*bench).measureWorkflows,
+}
 
 const (
 	rateLeads    = `{name: rate, entity: lead, trigger: {type: created, condition: rating == null}, steps: [{type: update, set: {rating: warm}}]}`
@@ -59,7 +64,9 @@ func (b *bench) measureWorkflows(ctx context.Context) (err error) {
 		return err
 	}
 	rate := float64(runs) / took.Seconds()
-	b.add(atLeast(row{operation: opWorkflowRuns, ours: fmt.Sprintf("%s runs in %s: %s/s", formatThousands(float64(runs)), formatDuration(took), formatThousands(rate))}, rate, 1000, 2000, inUnit("runs/s")))
+	throughput := fmt.Sprintf("%s runs in %s: %s/s",
+		formatThousands(float64(runs)), formatDuration(took), formatThousands(rate))
+	b.add(atLeast(row{operation: opWorkflowRuns, ours: throughput}, rate, 1000, 2000, inUnit("runs/s")))
 	if err := b.measureIdleTimers(ctx, n); err != nil {
 		return err
 	}
@@ -71,7 +78,8 @@ func (b *bench) measureWorkflows(ctx context.Context) (err error) {
 	}
 	slices.Sort(times)
 	p50, p99 := times[len(times)/2], times[len(times)*99/100]
-	b.add(atMost(row{operation: opWorkflowLatency, clients: 1, ours: "p50 " + formatDuration(p50) + ", p99 " + formatDuration(p99)}, p99, 100*time.Millisecond, 25*time.Millisecond, formatDuration))
+	out := row{operation: opWorkflowLatency, clients: 1, ours: "p50 " + formatDuration(p50) + ", p99 " + formatDuration(p99)}
+	b.add(atMost(out, p99, 100*time.Millisecond, 25*time.Millisecond, formatDuration))
 	return nil
 }
 
@@ -103,7 +111,11 @@ func (b *bench) measureIdleTimers(ctx context.Context, n workflowNode) error {
 		return err
 	}
 	with := idlePercent()
-	out := row{operation: opWorkflowTimers, ours: fmt.Sprintf("%s timers: %.2f%% of a core", formatThousands(float64(timers)), with), peers: []string{fmt.Sprintf("no timers: %.2f%%", without)}}
+	out := row{
+		operation: opWorkflowTimers,
+		ours:      fmt.Sprintf("%s timers: %.2f%% of a core", formatThousands(float64(timers)), with),
+		peers:     []string{fmt.Sprintf("no timers: %.2f%%", without)},
+	}
 	b.add(atMost(out, with-without, 0.1, 0.05, func(v float64) string { return fmt.Sprintf("%g%% of a core more", v) }))
 	return nil
 }
@@ -120,7 +132,8 @@ func (n workflowNode) createPeople(ctx context.Context, e crm.EntityID, count in
 		req := crm.Request{Actor: "bench", Intent: "bench.create"}
 		for range min(100, count-len(ids)) {
 			id := crm.NewRecordID(time.Now(), rand.Reader)
-			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpCreate, Entity: e, Record: id, Cells: []crm.Input{{Field: lastName, Value: crm.TextValue(id.String())}}})
+			cells := []crm.Input{{Field: lastName, Value: crm.TextValue(id.String())}}
+			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpCreate, Entity: e, Record: id, Cells: cells})
 			ids = append(ids, id)
 		}
 		_, err = commit(ctx, n.Master(), req)
