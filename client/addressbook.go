@@ -175,7 +175,9 @@ func (b *addressBook) requiredPosition(url string) crm.SessionToken {
 		return crm.SessionToken{} // the cursor holds the position
 	}
 	if url == b.currentURL && !b.failedAt[url].IsZero() {
-		return crm.SessionToken{} // the client saw its position at this node, so a check is needless; after a restore of the masters from a backup, it would never pass
+		// The client saw its position at this node, so a check is needless. After a restore of the masters from a
+		// backup, it would never pass.
+		return crm.SessionToken{}
 	}
 	return b.position
 }

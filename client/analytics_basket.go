@@ -16,7 +16,8 @@ func (a Analytics) Rules(ctx context.Context, q api.AssociationQuery) (api.Assoc
 
 // Suggestions returns the products that a saved model suggests. The result is empty if there is no such model.
 func (a Analytics) Suggestions(ctx context.Context, q api.SuggestionQuery) (api.Suggestions, crm.Freshness, error) {
-	return analyze[api.Suggestions](ctx, a, url.Values{"account": {q.Account}, "products": {q.Products}, "limit": countParam(q.Limit), "model": {q.Model}}, "suggestions")
+	params := url.Values{"account": {q.Account}, "products": {q.Products}, "limit": countParam(q.Limit), "model": {q.Model}}
+	return analyze[api.Suggestions](ctx, a, params, "suggestions")
 }
 
 // SuggestionsOnDemand is like Suggestions, but first learns from the orders that the caller may read.

@@ -19,7 +19,8 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	if _, err = io.Copy(w, body); err == nil || body.err == nil {
 		return err // nil, or an error from w
 	}
-	return &crm.Error{Code: crm.CodeUnavailable, Op: "receive backup", Item: c.BaseURL, Message: "the master aborted the transfer and the backup was not announced; check its log and try again", Err: err}
+	const message = "the master aborted the transfer and the backup was not announced; check its log and try again"
+	return &crm.Error{Code: crm.CodeUnavailable, Op: "receive backup", Item: c.BaseURL, Message: message, Err: err}
 }
 
 // readErrorRecorder records a read error, to distinguish it from a write error.

@@ -70,7 +70,13 @@ func (c *Client) do(ctx context.Context, q request, out any) (http.Header, error
 		err = json.Unmarshal(body, out)
 	}
 	if err != nil {
-		return resp.Header, &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: c.BaseURL, Message: "the response is truncated or not from a tradepost node", Err: err}
+		return resp.Header, &crm.Error{
+			Code:    crm.CodeUnavailable,
+			Op:      q.method + " " + q.path,
+			Item:    c.BaseURL,
+			Message: "the response is truncated or not from a tradepost node",
+			Err:     err,
+		}
 	}
 	return resp.Header, nil
 }
@@ -158,10 +164,13 @@ func decodeProblem(resp *http.Response, q request, baseURL string) error {
 		err = json.Unmarshal(body, &p)
 	}
 	if resp.StatusCode == http.StatusRequestHeaderFieldsTooLarge || resp.StatusCode == http.StatusRequestURITooLong {
-		return &crm.Error{Code: crm.CodeTooLarge, Item: "query", Message: fmt.Sprintf("the filter and other parameters total %d bytes; the limit is about %d", len(q.query.Encode()), api.MaxHeaderBytes)}
+		message := fmt.Sprintf("the filter and other parameters total %d bytes; the limit is about %d",
+			len(q.query.Encode()), api.MaxHeaderBytes)
+		return &crm.Error{Code: crm.CodeTooLarge, Item: "query", Message: message}
 	}
 	if err != nil || p.Code == "" {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: baseURL, Message: "unexpected response " + resp.Status + " that is not from a tradepost node; check for a proxy in between"}
+		message := "unexpected response " + resp.Status + " that is not from a tradepost node; check for a proxy in between"
+		return &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: baseURL, Message: message}
 	}
 	if p.Outcome != nil {
 		return &rejectedError{p.Err(), *p.Outcome}

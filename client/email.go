@@ -15,7 +15,8 @@ func (c *Client) Emails() Emails { return Emails{c} }
 
 // Compose proposes an email about a record, or a reply if the record is an email. template may be empty.
 func (e Emails) Compose(ctx context.Context, entity, record, template string) (api.EmailDraft, error) {
-	return fetch[api.EmailDraft](ctx, e.c, request{method: "GET", path: path("emails", "compose"), query: url.Values{"entity": {entity}, "record": {record}, "template": {template}}})
+	params := url.Values{"entity": {entity}, "record": {record}, "template": {template}}
+	return fetch[api.EmailDraft](ctx, e.c, request{method: "GET", path: path("emails", "compose"), query: params})
 }
 
 // Create puts an email on a timeline, and queues it unless it is a draft.

@@ -59,7 +59,10 @@ func (f *Failover) CurrentURL() string {
 }
 
 // transientCodes are the errors after which the request might succeed at another node, or later.
-var transientCodes = []crm.Code{api.CodeNotServing, api.CodeRestarting, crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeStale, crm.CodeLeaseExpired, crm.CodeLeaseLocked, crm.CodeRemoved}
+var transientCodes = []crm.Code{
+	api.CodeNotServing, api.CodeRestarting, crm.CodeUnavailable, crm.CodeNoLeader,
+	crm.CodeStale, crm.CodeLeaseExpired, crm.CodeLeaseLocked, crm.CodeRemoved,
+}
 
 func isTransient(err error) bool {
 	return err != nil && slices.Contains(transientCodes, crm.CodeOf(err))
@@ -183,7 +186,9 @@ func (call *failoverCall) probe(ctx context.Context, url string) error {
 
 // discover sends a discovery request to a node. The node responds once it has reached minPosition and its
 // own edit with sequence number afterSeq is committed.
-func (call *failoverCall) discover(ctx context.Context, url string, minPosition crm.SessionToken, afterSeq crm.Seq) (d api.DiscoveryResponse, position crm.SessionToken, err error) {
+func (call *failoverCall) discover(
+	ctx context.Context, url string, minPosition crm.SessionToken, afterSeq crm.Seq,
+) (d api.DiscoveryResponse, position crm.SessionToken, err error) {
 	probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	q := discoveryRequest(discovery.Platform, call.book.site(), call.Key)

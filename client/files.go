@@ -35,7 +35,13 @@ func (c *Client) Attach(ctx context.Context, entity, id string, info FileInfo, c
 		if _, err = content.Seek(out.Offset, io.SeekStart); err != nil {
 			return out, err
 		}
-		if _, err = c.do(ctx, request{method: "PUT", path: path("file", out.ID, "content"), query: url.Values{"offset": {strconv.FormatInt(out.Offset, 10)}}, body: io.LimitReader(content, info.Size-out.Offset)}, &out); err != nil {
+		upload := request{
+			method: "PUT",
+			path:   path("file", out.ID, "content"),
+			query:  url.Values{"offset": {strconv.FormatInt(out.Offset, 10)}},
+			body:   io.LimitReader(content, info.Size-out.Offset),
+		}
+		if _, err = c.do(ctx, upload, &out); err != nil {
 			return out, err
 		}
 		if !out.Done && out.Offset == prevOffset {

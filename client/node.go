@@ -55,13 +55,15 @@ func (c *Client) Resolve(ctx context.Context, id, action string, w Wait) (Mutati
 // ApplyRemedy resolves a collision with one of its Remedies. record may be empty if only one remedy has the
 // action.
 func (c *Client) ApplyRemedy(ctx context.Context, id, action, record string, w Wait) (MutationResult, error) {
-	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: api.ResolveRequest{Action: action, Record: record}})
+	body := api.ResolveRequest{Action: action, Record: record}
+	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: body})
 }
 
 // Apply closes a review item by applying its parked or rejected edit again. The values in fields override
 // those of the edit for the affected record.
 func (c *Client) Apply(ctx context.Context, id string, fields api.Fields, w Wait) (MutationResult, error) {
-	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: map[string]any{"action": "apply", "fields": fields}})
+	body := map[string]any{"action": "apply", "fields": fields}
+	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: body})
 }
 
 // ErrReload ends a change stream that has missed changes. The caller must reload its data.
@@ -94,7 +96,13 @@ func (c *Client) Changes(ctx context.Context, entities ...string) iter.Seq2[api.
 			}
 		}
 		if ctx.Err() == nil {
-			yield(api.ChangeEvent{}, &crm.Error{Code: crm.CodeUnavailable, Op: "watch changes", Item: c.BaseURL, Message: "the node ended the stream", Err: lines.Err()})
+			yield(api.ChangeEvent{}, &crm.Error{
+				Code:    crm.CodeUnavailable,
+				Op:      "watch changes",
+				Item:    c.BaseURL,
+				Message: "the node ended the stream",
+				Err:     lines.Err(),
+			})
 		}
 	}
 }

@@ -46,7 +46,8 @@ func (c *Client) SetAutopilotPolicy(ctx context.Context, changes map[string]any)
 func (c *Client) UpgradeStatus(ctx context.Context) (s upgrade.Status, err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("raft", "upgrade")}, &s)
 	if crm.CodeOf(err) == crm.CodeInvalid { // an older node has no such route, and parses the path as /{entity}/{id}
-		err = &crm.Error{Code: crm.CodeNotFound, Op: "get upgrade status", Item: c.BaseURL, Message: "this node runs an older version that does not report its upgrade status; ask an upgraded master"}
+		const message = "this node runs an older version that does not report its upgrade status; ask an upgraded master"
+		err = &crm.Error{Code: crm.CodeNotFound, Op: "get upgrade status", Item: c.BaseURL, Message: message}
 	}
 	return s, err
 }

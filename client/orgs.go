@@ -24,7 +24,8 @@ func orgRequest(method string, body any, parts ...string) request {
 func callOrgs[T any](ctx context.Context, o Orgs, q request) (out T, err error) {
 	_, err = o.Client.do(ctx, q, &out)
 	if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeNotFound && e.Item == q.path {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: o.Client.BaseURL, Message: "this is a node or an organization, not a host; use the host's own address and token"}
+		const message = "this is a node or an organization, not a host; use the host's own address and token"
+		err = &crm.Error{Code: crm.CodeNotFound, Item: o.Client.BaseURL, Message: message}
 	}
 	return out, err
 }

@@ -58,6 +58,11 @@ func NewCallEventRequest(ctx context.Context, url, secret string, now time.Time,
 	}
 	id := strconv.FormatInt(now.UnixNano(), 36)
 	signature, err := signer.Sign(id, now, body)
-	r.Header = http.Header{"Content-Type": {"application/json"}, "Webhook-Id": {id}, "Webhook-Timestamp": {strconv.FormatInt(now.Unix(), 10)}, "Webhook-Signature": {signature}}
+	r.Header = http.Header{
+		"Content-Type":      {"application/json"},
+		"Webhook-Id":        {id},
+		"Webhook-Timestamp": {strconv.FormatInt(now.Unix(), 10)},
+		"Webhook-Signature": {signature},
+	}
 	return r, err
 }

@@ -30,7 +30,8 @@ func (c *Client) ApplyPlan(ctx context.Context, plan *planfile.Plan, o api.Rollo
 // RollBack reverts the rollout with the given serial number, and returns the plan that does so. The error has
 // code plan_stale if another rollout has started since.
 func (c *Client) RollBack(ctx context.Context, serial int, o api.RolloutOptions) (out *planfile.Plan, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("placement", "rollback"), body: map[string]any{"rollout": serial, "hold": o.Hold.String(), "dry_run": o.DryRun}}, &out)
+	body := map[string]any{"rollout": serial, "hold": o.Hold.String(), "dry_run": o.DryRun}
+	_, err = c.do(ctx, request{method: "POST", path: path("placement", "rollback"), body: body}, &out)
 	return out, err
 }
 

@@ -31,7 +31,8 @@ func (c *Client) WanDemand(ctx context.Context) (out api.WanItems[wan.Demand], e
 // WanHistory returns the probes between two sites or cities that are no older than period, oldest first.
 // An empty name matches any location.
 func (c *Client) WanHistory(ctx context.Context, from, to string, period time.Duration) ([]wan.Link, error) {
-	return getItems[wan.Link](ctx, c, request{method: "GET", path: path("wan", "history"), query: url.Values{"from": {from}, "to": {to}, "last": {period.String()}}})
+	params := url.Values{"from": {from}, "to": {to}, "last": {period.String()}}
+	return getItems[wan.Link](ctx, c, request{method: "GET", path: path("wan", "history"), query: params})
 }
 
 // ProbeWan makes the node measure its links now, and returns the results.

@@ -59,7 +59,8 @@ func (c *Client) Get(ctx context.Context, entity, id string, opts ReadOptions) (
 // survivor. The error has crm.CodeNotFound if no record matches, and crm.CodeInvalid if several do.
 func (c *Client) Lookup(ctx context.Context, entity, field, value string) (api.Record, error) {
 	var rec api.Record
-	_, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("lookup"), query: url.Values{"entity": {entity}, "field": {field}, "value": {value}}}, &rec)
+	params := url.Values{"entity": {entity}, "field": {field}, "value": {value}}
+	_, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("lookup"), query: params}, &rec)
 	return rec, err
 }
 
@@ -266,7 +267,8 @@ func getItems[T any](ctx context.Context, c *Client, q request) ([]T, error) {
 // Report runs a report and returns its result and the freshness of the read.
 func (c *Client) Report(ctx context.Context, query api.ReportQuery) (api.ReportResult, crm.Freshness, error) {
 	var out api.ReportResult
-	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("reports"), query: reportParams(query), header: ReadOptions{Consistency: query.Consistency}.header()}, &out)
+	params, header := reportParams(query), ReadOptions{Consistency: query.Consistency}.header()
+	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("reports"), query: params, header: header}, &out)
 	return out, parseFreshness(h), err
 }
 
@@ -293,7 +295,9 @@ func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Write
 	}
 	trailer, err := c.export(ctx, request{anyNode: true, query: q, header: x.header()}, x.Reason, w)
 	if n := trailer.Get(api.HeaderUnreadable); n != "" {
-		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: "the file is complete, but " + n + " encrypted values could not be decrypted and appear as " + api.UnreadableCell + "; enter them again"}
+		message := "the file is complete, but " + n + " encrypted values could not be decrypted " +
+			"and appear as " + api.UnreadableCell + "; enter them again"
+		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: message}
 	}
 	return err
 }

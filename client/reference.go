@@ -26,5 +26,6 @@ func (a Analytics) ImportReferenceTable(ctx context.Context, name string, file i
 	if opts.KeepFirst {
 		q.Set("keep_first", "true")
 	}
-	return fetch[api.ReferenceImport](ctx, a.c.withoutTimeout(), request{method: "PUT", path: path("analytics", "reference-tables", name), query: q, body: file})
+	upload := request{method: "PUT", path: path("analytics", "reference-tables", name), query: q, body: file}
+	return fetch[api.ReferenceImport](ctx, a.c.withoutTimeout(), upload)
 }

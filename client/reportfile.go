@@ -28,7 +28,17 @@ func (c *Client) ReportFile(ctx context.Context, saved api.SavedReport, format, 
 // reportParams returns the query parameters of a report.
 func reportParams(query api.ReportQuery) url.Values {
 	q := url.Values{"entity": {query.Entity}}
-	for name, text := range map[string]string{"group": query.Group, "measure": query.Measure, "filter": query.Filter, "sort": query.Sort, "currency": query.Currency, "rate_date": query.RateDate, "period": query.Period, "having": query.Having} {
+	optional := map[string]string{
+		"group":     query.Group,
+		"measure":   query.Measure,
+		"filter":    query.Filter,
+		"sort":      query.Sort,
+		"currency":  query.Currency,
+		"rate_date": query.RateDate,
+		"period":    query.Period,
+		"having":    query.Having,
+	}
+	for name, text := range optional {
 		setParam(q, name, text)
 	}
 	setLimit(q, query.Limit)

@@ -22,8 +22,22 @@ func (c *Client) SaveReport(ctx context.Context, saved api.SavedReport, w Wait) 
 	if err != nil {
 		return EditResult{}, err
 	}
-	fields := api.Fields{"name": saved.Name, "group": saved.Group, "measure": saved.Measure, "filter": saved.Filter, "period": saved.Period, "sort": saved.Sort, "limit": nil, "having": saved.Having, "top": nil,
-		"currency": saved.Currency, "rate_date": saved.RateDate, "chart": cmp.Or(saved.Chart, "table"), "shared": saved.Shared, "description": saved.Description}
+	fields := api.Fields{
+		"name":        saved.Name,
+		"group":       saved.Group,
+		"measure":     saved.Measure,
+		"filter":      saved.Filter,
+		"period":      saved.Period,
+		"sort":        saved.Sort,
+		"limit":       nil,
+		"having":      saved.Having,
+		"top":         nil,
+		"currency":    saved.Currency,
+		"rate_date":   saved.RateDate,
+		"chart":       cmp.Or(saved.Chart, "table"),
+		"shared":      saved.Shared,
+		"description": saved.Description,
+	}
 	for name, value := range fields {
 		if text, ok := value.(string); ok && strings.TrimSpace(text) == "" {
 			fields[name] = nil

@@ -17,7 +17,8 @@ func (c *Client) SetPassword(ctx context.Context, user, password string) error {
 // existing credentials. With sendEmail, the node emails the link to the user.
 func (c *Client) Invite(ctx context.Context, user string, resetCredentials, sendEmail bool) (api.Invitation, error) {
 	var out api.Invitation
-	_, err := c.do(ctx, request{method: "POST", path: path("user", user, "invitation"), body: map[string]bool{"reset_credentials": resetCredentials, "send_email": sendEmail}}, &out)
+	body := map[string]bool{"reset_credentials": resetCredentials, "send_email": sendEmail}
+	_, err := c.do(ctx, request{method: "POST", path: path("user", user, "invitation"), body: body}, &out)
 	return out, err
 }
 

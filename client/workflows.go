@@ -33,7 +33,8 @@ func (w Workflows) Save(ctx context.Context, in api.WorkflowSave) (api.Workflow,
 
 // Export returns a version of a definition as YAML. Version 0 is the current one.
 func (w Workflows) Export(ctx context.Context, name string, version int) (api.WorkflowSource, error) {
-	return fetch[api.WorkflowSource](ctx, w.c, request{method: "GET", path: path("workflows", name, "yaml"), query: url.Values{"version": {strconv.Itoa(version)}}})
+	params := url.Values{"version": {strconv.Itoa(version)}}
+	return fetch[api.WorkflowSource](ctx, w.c, request{method: "GET", path: path("workflows", name, "yaml"), query: params})
 }
 
 // Versions returns the latest 100 versions, latest first.
@@ -75,7 +76,8 @@ func (c *Client) WorkflowRuns() WorkflowRuns { return WorkflowRuns{c} }
 
 // List returns up to 50 runs of a workflow, latest first. state is active, done, failed, stopped, or "" for all.
 func (w WorkflowRuns) List(ctx context.Context, name, state, cursor string) (api.WorkflowRunList, error) {
-	return fetch[api.WorkflowRunList](ctx, w.c, request{method: "GET", path: path("workflows", name, "runs"), query: url.Values{"state": {state}, "cursor": {cursor}}})
+	params := url.Values{"state": {state}, "cursor": {cursor}}
+	return fetch[api.WorkflowRunList](ctx, w.c, request{method: "GET", path: path("workflows", name, "runs"), query: params})
 }
 
 // ForRecord returns the buttons and the latest runs of a record.

@@ -26,7 +26,9 @@ func (d *Duration) UnmarshalText(text []byte) error {
 
 // An AutopilotPolicy holds the autopilot settings. It is stored in the Raft log, so all masters share it.
 type AutopilotPolicy struct {
-	LastContact   Duration `json:"last_contact"`  // how long a master may be out of contact and still count as healthy, before a margin for round trips is added; 200ms to 1m
+	// How long a master may be out of contact and still count as healthy, before a margin for round trips is added;
+	// 200ms to 1m.
+	LastContact   Duration `json:"last_contact"`
 	MaxTrailing   int      `json:"max_trailing"`  // how many log entries a healthy master may lag behind the leader; 64 to 1,000,000
 	Stabilization Duration `json:"stabilization"` // how long a master must be healthy before it becomes a voter; up to 1h
 	DeadAfter     Duration `json:"dead_after"`    // a voter that is unreachable this long is removed once it has been replaced; 1m or more, or 0 for never

@@ -2,7 +2,8 @@ package api
 
 // A ConvertLeadRequest converts a lead into an account, a contact and optionally an opportunity.
 type ConvertLeadRequest struct {
-	Account       string `json:"account,omitempty"`     // id of an existing account, or NewRecord; "" creates an account only if no existing one may match the lead
+	// The id of an existing account, or NewRecord; "" creates an account only if no existing one may match the lead.
+	Account       string `json:"account,omitempty"`
 	Contact       string `json:"contact,omitempty"`     // like Account
 	Opportunity   Fields `json:"opportunity,omitempty"` // field values for the new opportunity
 	NoOpportunity bool   `json:"no_opportunity,omitempty"`

@@ -41,7 +41,9 @@ func ParseSessionToken(s string) (crm.SessionToken, error) {
 			n[i], err = strconv.ParseUint(parts[i], 10, bits)
 		}
 		if len(parts) != len(n) || err != nil {
-			return crm.SessionToken{}, &crm.Error{Code: crm.CodeInvalid, Item: HeaderSessionToken, Message: fmt.Sprintf("%.60q is not a session token such as 1.1204.3.17; copy it from the %s header of a response", s, HeaderSessionToken)}
+			message := fmt.Sprintf("%.60q is not a session token such as 1.1204.3.17; copy it from the %s header of a response",
+				s, HeaderSessionToken)
+			return crm.SessionToken{}, &crm.Error{Code: crm.CodeInvalid, Item: HeaderSessionToken, Message: message}
 		}
 	}
 	return crm.SessionToken{Timeline: n[0], Rev: crm.Rev(n[1]), Node: crm.NodeID(n[2]), Seq: crm.Seq(n[3])}, nil

@@ -31,10 +31,11 @@ type FileProfile struct {
 
 // An ImportColumn is a column of the file and the paths of the fields that it maps to.
 type ImportColumn struct {
-	Header    string   `json:"header"`
-	Paths     []string `json:"paths"`                                                  // empty if the column is ignored
-	MatchedBy string   `json:"matched_by,omitempty" enum:"explicit,preset,name,alias"` // how it was matched: by an explicit mapping, a preset, the field's name or an alias
-	Sample    string   `json:"sample,omitempty"`                                       // the first non-empty cell
+	Header string   `json:"header"`
+	Paths  []string `json:"paths"` // empty if the column is ignored
+	// How the column was matched: by an explicit mapping, a preset, the field's name or an alias.
+	MatchedBy string `json:"matched_by,omitempty" enum:"explicit,preset,name,alias"`
+	Sample    string `json:"sample,omitempty"` // the first non-empty cell
 }
 
 // SkippedContent counts one kind of content that an import skips.
@@ -54,7 +55,9 @@ type JobCounts struct {
 	Partial            int `json:"partial,omitempty"`             // created, updated or unchanged rows from which an invalid value was dropped
 	Linked             int `json:"created_links,omitempty"`       // additional records created because rows link to them
 	PossibleDuplicates int `json:"possible_duplicates,omitempty"` // created rows that may duplicate an existing record
-	Pending            int `json:"pending"`                       // rows that the masters have not committed yet; they are included in the other counts, which may therefore still change
+	// Rows that the masters have not committed yet. They are included in the other counts, which may therefore
+	// still change.
+	Pending int `json:"pending"`
 }
 
 // Rows returns the total number of rows.
@@ -110,9 +113,11 @@ const (
 // An ImportSpec configures an import, like the flags of `tradepost import`. Empty settings are detected
 // from the file or take their default.
 type ImportSpec struct {
-	Entity         string   `json:"entity,omitempty"`    // "" for an archive
-	Answers        []string `json:"answers,omitempty"`   // answers to the questions of an ImportPlan, each as "ID=answer"
-	Map            []string `json:"map,omitempty"`       // column mappings, each as "Header=path" with a field path; "A+B=path" joins columns, and an empty path ignores the column
+	Entity  string   `json:"entity,omitempty"`  // "" for an archive
+	Answers []string `json:"answers,omitempty"` // answers to the questions of an ImportPlan, each as "ID=answer"
+	// Column mappings, each as "Header=path" with a field path. "A+B=path" joins columns, and an empty path
+	// ignores the column.
+	Map            []string `json:"map,omitempty"`
 	MapValue       []string `json:"map_value,omitempty"` // replacements for cell values, each as "Header:cell=value"
 	Set            []string `json:"set,omitempty"`       // field values for every row, each as "path=value"
 	IgnoreUnmapped bool     `json:"ignore_unmapped,omitempty"`
@@ -121,7 +126,8 @@ type ImportSpec struct {
 	SkipEmpty      []string `json:"skip_empty,omitempty"`      // headers; a row is skipped if one of these cells is empty
 	Skip           []string `json:"skip,omitempty"`            // conditions for skipping a row, each as "Header=cell", where * is a wildcard
 	SkipDuplicates bool     `json:"skip_duplicates,omitempty"` // skip rows that definitely duplicate a record with another key
-	CreateLinks    []string `json:"create_links,omitempty"`    // paths of links whose missing targets are created, or "none"; by default, the accounts in a column such as Company
+	// Paths of links whose missing targets are created, or "none"; by default, the accounts in a column such as Company.
+	CreateLinks []string `json:"create_links,omitempty"`
 
 	Mode      string `json:"mode,omitempty"`      // "" means ImportUpsert
 	Currency  string `json:"currency,omitempty"`  // ISO 4217 code for amounts without a currency, and for symbols such as $

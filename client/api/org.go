@@ -24,7 +24,9 @@ var orgNamePattern = regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)*$`)
 // ValidateOrgName returns an error with code invalid unless name is safe as both a DNS label and a file name.
 func ValidateOrgName(name string) error {
 	if len(name) > 40 || !orgNamePattern.MatchString(name) {
-		return &crm.Error{Code: crm.CodeInvalid, Item: "name", Message: fmt.Sprintf("%.50q cannot be a subdomain; use up to 40 lowercase letters and digits, with single hyphens between them", name)}
+		message := fmt.Sprintf("%.50q cannot be a subdomain; "+
+			"use up to 40 lowercase letters and digits, with single hyphens between them", name)
+		return &crm.Error{Code: crm.CodeInvalid, Item: "name", Message: message}
 	}
 	return nil
 }
@@ -56,10 +58,15 @@ type Org struct {
 
 // An OrgQuota limits an organization.
 type OrgQuota struct {
-	Users             int `json:"users" yaml:"users"`                             // active users with a role in one hosted organization; 0 means no limit
-	StorageMB         int `json:"storage_mb" yaml:"storage_mb"`                   // MiB of records, history and attachments in one hosted organization; 0 means no limit
-	RequestsPerSecond int `json:"requests_per_second" yaml:"requests_per_second"` // HTTP requests per second to one hosted organization; 0 means no limit
-	Jobs              int `json:"jobs" yaml:"jobs"`                               // open imports and mass updates in one hosted organization, and its background jobs that run at once; 0 means no limit
+	// Active users with a role in one hosted organization; 0 means no limit.
+	Users int `json:"users" yaml:"users"`
+	// MiB of records, history and attachments in one hosted organization; 0 means no limit.
+	StorageMB int `json:"storage_mb" yaml:"storage_mb"`
+	// HTTP requests per second to one hosted organization; 0 means no limit.
+	RequestsPerSecond int `json:"requests_per_second" yaml:"requests_per_second"`
+	// Open imports and mass updates in one hosted organization, and its background jobs that run at once;
+	// 0 means no limit.
+	Jobs int `json:"jobs" yaml:"jobs"`
 }
 
 // StorageBytes returns the storage quota in bytes.

@@ -13,14 +13,16 @@ type Overview struct {
 	Opportunities Section[Record]       `json:"opportunities"`     // open opportunities only
 	Orders        Section[OrderDetails] `json:"orders"`
 	Invoices      Section[Record]       `json:"invoices"`
-	Payments      Section[Record]       `json:"unallocated_payments"`    // payments without an invoice; empty for a contact
-	Balance       []Balance             `json:"balance"`                 // one entry per currency
-	TotalBalance  *Balance              `json:"total_balance,omitempty"` // if Balance has several currencies: their sum at the latest rates, in the account's currency or, if it has none, the organization's
-	RatesSince    string                `json:"rates_since,omitempty"`   // date of the oldest exchange rate used for TotalBalance
-	MissingRates  []string              `json:"missing_rates,omitempty"` // currencies without an exchange rate, which TotalBalance leaves out
-	Cases         Section[Record]       `json:"cases"`
-	Feedback      Section[Record]       `json:"feedback"`
-	Activities    Section[Record]       `json:"activities"` // newest first
+	Payments      Section[Record]       `json:"unallocated_payments"` // payments without an invoice; empty for a contact
+	Balance       []Balance             `json:"balance"`              // one entry per currency
+	// If Balance has several currencies: their sum at the latest rates, in the account's currency or, if it has
+	// none, the organization's.
+	TotalBalance *Balance        `json:"total_balance,omitempty"`
+	RatesSince   string          `json:"rates_since,omitempty"`   // date of the oldest exchange rate used for TotalBalance
+	MissingRates []string        `json:"missing_rates,omitempty"` // currencies without an exchange rate, which TotalBalance leaves out
+	Cases        Section[Record] `json:"cases"`
+	Feedback     Section[Record] `json:"feedback"`
+	Activities   Section[Record] `json:"activities"` // newest first
 }
 
 // A Section holds the first records of a list.

@@ -60,7 +60,8 @@ func (r Record) Decode(v any) error {
 		err = json.Unmarshal(b, v)
 	}
 	if err != nil {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "decode " + r.Entity, Item: r.ID, Message: "the record does not fit the Go type; compare the type with the entity's fields", Err: err}
+		const message = "the record does not fit the Go type; compare the type with the entity's fields"
+		return &crm.Error{Code: crm.CodeInvalid, Op: "decode " + r.Entity, Item: r.ID, Message: message, Err: err}
 	}
 	return nil
 }

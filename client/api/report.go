@@ -43,22 +43,36 @@ type SavedReport struct {
 
 // Query returns the query that runs the report, with link titles.
 func (r SavedReport) Query() ReportQuery {
-	return ReportQuery{Entity: r.Entity, Group: r.Group, Measure: r.Measure, Filter: r.Filter, Period: r.Period, Having: r.Having, Top: r.Top, Sort: r.Sort, Limit: r.Limit, Currency: r.Currency, RateDate: r.RateDate, Titles: true}
+	return ReportQuery{
+		Entity:   r.Entity,
+		Group:    r.Group,
+		Measure:  r.Measure,
+		Filter:   r.Filter,
+		Period:   r.Period,
+		Having:   r.Having,
+		Top:      r.Top,
+		Sort:     r.Sort,
+		Limit:    r.Limit,
+		Currency: r.Currency,
+		RateDate: r.RateDate,
+		Titles:   true,
+	}
 }
 
 // A ReportResult is the result of a report. Values have the same format as in records. A date bucket is
 // represented by its first day.
 type ReportResult struct {
 	Basis
-	Columns        []ReportColumn      `json:"columns"`
-	Rows           [][]json.RawMessage `json:"rows"`
-	Totals         []json.RawMessage   `json:"totals"`                    // one per column; null for the columns that the report groups by
-	Mixed          int                 `json:"mixed"`                     // records excluded because their amounts are in different currencies
-	Unsplit        bool                `json:"unsplit,omitempty"`         // all amounts have one currency, and its rows include records without an amount
-	LinkedSums     string              `json:"linked_sums,omitempty"`     // the sums and averages that count a linked record once for every record that links to it, separated by commas
-	Omitted        int                 `json:"omitted,omitempty"`         // rows beyond the server's maximum when no limit was given; the totals include them
-	Filter         string              `json:"filter,omitempty"`          // the effective filter, including the period
-	PreviousTotals []json.RawMessage   `json:"previous_totals,omitempty"` // totals of the previous period, if the report has a period and no grouping
+	Columns []ReportColumn      `json:"columns"`
+	Rows    [][]json.RawMessage `json:"rows"`
+	Totals  []json.RawMessage   `json:"totals"`            // one per column; null for the columns that the report groups by
+	Mixed   int                 `json:"mixed"`             // records excluded because their amounts are in different currencies
+	Unsplit bool                `json:"unsplit,omitempty"` // all amounts have one currency, and its rows include records without an amount
+	// The sums and averages that count a linked record once for every record that links to it, separated by commas.
+	LinkedSums     string            `json:"linked_sums,omitempty"`
+	Omitted        int               `json:"omitted,omitempty"`         // rows beyond the server's maximum when no limit was given; the totals include them
+	Filter         string            `json:"filter,omitempty"`          // the effective filter, including the period
+	PreviousTotals []json.RawMessage `json:"previous_totals,omitempty"` // totals of the previous period, if the report has a period and no grouping
 
 	Currency     string        `json:"currency,omitempty"`      // the currency that amounts were converted to
 	RateDate     string        `json:"rate_date,omitempty"`     // for converted amounts: path of the date field that selected the rate

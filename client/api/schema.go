@@ -42,7 +42,8 @@ func (t Schema) Schema() (*crm.Schema, error) {
 			f.ID, f.Name = field.ID, field.Name
 			var ok bool
 			if f.Kind, ok = crm.ParseKind(f.KindName); !ok {
-				return nil, &crm.Error{Code: crm.CodeFormat, Op: "read schema", Item: e.Name + "." + f.Name, Message: "this client does not support the field kind " + f.KindName}
+				message := "this client does not support the field kind " + f.KindName
+				return nil, &crm.Error{Code: crm.CodeFormat, Op: "read schema", Item: e.Name + "." + f.Name, Message: message}
 			}
 			e.Fields = append(e.Fields, &f)
 		}

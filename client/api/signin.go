@@ -4,23 +4,28 @@ import "time"
 
 // A Session is a signed-in user's session.
 type Session struct {
-	ID              string     `json:"id"`
-	Actor           string     `json:"actor"`  // email address
-	Method          string     `json:"method"` // how the user authenticated
-	Address         string     `json:"address"`
-	UserAgent       string     `json:"user_agent"`
-	CreatedAt       time.Time  `json:"created_at"`
-	LastSeenAt      time.Time  `json:"last_seen_at"`
-	AuthenticatedAt *time.Time `json:"authenticated_at,omitempty"`                                 // when the user last authenticated; omitted if a third party asserted the identity
-	Current         bool       `json:"current,omitempty"`                                          // this is the session of the current request
-	Privileges      []string   `json:"privileges,omitempty" enum:"administer,audit,approve,erase"` // the session's admin privileges: administer (all permissions), audit, approve (break-glass access) and erase (personal data)
-	User            *SearchHit `json:"user,omitempty"`                                             // the user's record
-	Roles           []string   `json:"roles,omitempty"`                                            // the user's roles
-	Locale          string     `json:"locale,omitempty"`                                           // from the user's record, such as en-GB
-	CanCreate       []string   `json:"can_create,omitempty"`                                       // the entities of which the user may create records
-	CanImport       bool       `json:"can_import,omitempty"`                                       // the user may import records of some entity
-	Mail            bool       `json:"mail,omitempty"`                                             // this node has a mail server for invitations and password resets
-	PendingMFA      string     `json:"pending_mfa,omitempty" enum:"set_up,confirm"`                // set_up or confirm: other requests are refused until the user has set up or presented a second factor
+	ID         string    `json:"id"`
+	Actor      string    `json:"actor"`  // email address
+	Method     string    `json:"method"` // how the user authenticated
+	Address    string    `json:"address"`
+	UserAgent  string    `json:"user_agent"`
+	CreatedAt  time.Time `json:"created_at"`
+	LastSeenAt time.Time `json:"last_seen_at"`
+	// When the user last authenticated; omitted if a third party asserted the identity.
+	AuthenticatedAt *time.Time `json:"authenticated_at,omitempty"`
+	Current         bool       `json:"current,omitempty"` // this is the session of the current request
+	// The session's admin privileges: administer (all permissions), audit, approve (break-glass access) and
+	// erase (personal data).
+	Privileges []string   `json:"privileges,omitempty" enum:"administer,audit,approve,erase"`
+	User       *SearchHit `json:"user,omitempty"`       // the user's record
+	Roles      []string   `json:"roles,omitempty"`      // the user's roles
+	Locale     string     `json:"locale,omitempty"`     // from the user's record, such as en-GB
+	CanCreate  []string   `json:"can_create,omitempty"` // the entities of which the user may create records
+	CanImport  bool       `json:"can_import,omitempty"` // the user may import records of some entity
+	// Whether this node has a mail server for invitations and password resets.
+	Mail bool `json:"mail,omitempty"`
+	// If set_up or confirm, other requests are refused until the user has set up or presented a second factor.
+	PendingMFA string `json:"pending_mfa,omitempty" enum:"set_up,confirm"`
 }
 
 // An Authentication holds a user's credentials: an email address and a password, with a code if the

@@ -7,6 +7,7 @@ type SignInStatus struct {
 	User                string     `json:"user"` // user id
 	Methods             []string   `json:"methods" enum:"password,totp,passkey,identity"`
 	InvitationExpiresAt *time.Time `json:"invitation_expires_at,omitempty"` // when the user's open invitation expires
-	LastSeenAt          *time.Time `json:"last_seen_at,omitempty"`          // last activity at this node within 28 days; accurate to the hour unless the user is signed in
-	SignedIn            bool       `json:"signed_in,omitempty"`             // the user is signed in now
+	// The last activity at this node within 28 days; accurate to the hour unless the user is signed in.
+	LastSeenAt *time.Time `json:"last_seen_at,omitempty"`
+	SignedIn   bool       `json:"signed_in,omitempty"` // the user is signed in now
 }

@@ -112,14 +112,15 @@ type WorkflowStepResult struct {
 
 // A WorkflowRun is one run of a workflow on one record.
 type WorkflowRun struct {
-	ID        string               `json:"id"` // also its ID in the job queue
-	Workflow  string               `json:"workflow"`
-	Label     string               `json:"label"`
-	Version   int                  `json:"version"`
-	Entity    string               `json:"entity"`
-	Record    string               `json:"record"`
-	Title     string               `json:"title,omitempty"`                                                     // of the record
-	State     string               `json:"state" enum:"requested,running,waiting,approval,done,failed,stopped"` // requested: the masters have yet to receive a button press or a decision
+	ID       string `json:"id"` // also its ID in the job queue
+	Workflow string `json:"workflow"`
+	Label    string `json:"label"`
+	Version  int    `json:"version"`
+	Entity   string `json:"entity"`
+	Record   string `json:"record"`
+	Title    string `json:"title,omitempty"` // of the record
+	// State is "requested" while the masters have yet to receive a button press or a decision.
+	State     string               `json:"state" enum:"requested,running,waiting,approval,done,failed,stopped"`
 	StartedAt time.Time            `json:"started_at"`
 	Time      time.Time            `json:"time"` // when it continues, or when it ended
 	Steps     []WorkflowStepResult `json:"steps,omitempty"`
