@@ -49,8 +49,9 @@ func TestAllocation(t *testing.T) {
 		t.Errorf("transfer reserved stock: exit %d", r.code)
 	}
 	createRecord(t, d, "product", "code=TAR", "name=Tar")
-	if r := tradepost(t, d, "", "sales", "allocation", "transfer", "lisbon", "porto", "TAR", "1"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "has no allocation of TAR") {
-		t.Errorf("transfer without an allocation: exit %d\n%s", r.code, r.stderr)
+	unallocated := tradepost(t, d, "", "sales", "allocation", "transfer", "lisbon", "porto", "TAR", "1")
+	if unallocated.code != cli.ExitFailed || !strings.Contains(unallocated.stderr, "has no allocation of TAR") {
+		t.Errorf("transfer without an allocation: exit %d\n%s", unallocated.code, unallocated.stderr)
 	}
 	for _, quantity := range []string{"30", "40"} {
 		file := filepath.Join(t.TempDir(), "stock.csv")

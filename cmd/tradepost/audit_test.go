@@ -33,7 +33,13 @@ func appendReads(t *testing.T, dir string, n *auth.NodeCert) audit.Head {
 	l, err := audit.Open(audit.Config{Dir: filepath.Join(dir, "audit"), Signer: n.NoteSigner(), Now: func() time.Time { return noon }})
 	must(t, err)
 	for i := range 11 {
-		e := audit.Entry{Time: noon.Add(time.Duration(i) * time.Hour), Actor: "ana", Action: "open", Entity: "account", Records: []audit.Record{{Entity: "account", ID: crm.RecordID{byte(i)}}}}
+		e := audit.Entry{
+			Time:    noon.Add(time.Duration(i) * time.Hour),
+			Actor:   "ana",
+			Action:  "open",
+			Entity:  "account",
+			Records: []audit.Record{{Entity: "account", ID: crm.RecordID{byte(i)}}},
+		}
 		if i == 10 {
 			e.Outcome = "forbidden"
 		}
@@ -124,7 +130,8 @@ func TestAudit_PublishedHeads(t *testing.T) {
 	dir, d := newAuditDir(t), newTestNode(t) // has one replica, node 1
 	writeNodeOneIdentity(t, dir)
 	publish := d.publishHead
-	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "has not published a tree head") {
+	r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published")
+	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "has not published a tree head") {
 		t.Errorf("no published head: exit %d\n%s", r.code, r.stderr)
 	}
 	current, err := audit.Verify(filepath.Join(dir, "audit"), audit.VerifyOptions{Signers: nodeVerifiers(t, dir)})
@@ -133,7 +140,8 @@ func TestAudit_PublishedHeads(t *testing.T) {
 	wantContains(t, mustRun(t, d, "audit", "verify", "--dir", dir, "--published"), "checkpoints verified  2")
 	publish(audit.Head{Size: 4})
 	publish(current.Head)
-	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 0 to 3: changed") {
+	r = tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published")
+	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 0 to 3: changed") {
 		t.Errorf("earlier published head of a different log: exit %d\n%s", r.code, r.stderr)
 	}
 }

@@ -134,7 +134,8 @@ func newInputFixture(t *testing.T) *inputFixture {
 	must(t, err)
 	d := &testNode{url: "http://" + node.HTTPAddr(), tokenFile: filepath.Join(t.TempDir(), "token")}
 	must(t, os.WriteFile(d.tokenFile, []byte(token), 0o600))
-	b := &inputFixture{t: t, node: node, cliNode: d, ids: map[string]string{}, acceptCache: map[string]bool{}, staff: &client.Client{BaseURL: d.url, Token: token}}
+	staff := &client.Client{BaseURL: d.url, Token: token}
+	b := &inputFixture{t: t, node: node, cliNode: d, ids: map[string]string{}, acceptCache: map[string]bool{}, staff: staff}
 	// A new master creates its first encryption keys up to a second after it is ready.
 	for start := time.Now(); ; <-time.After(100 * time.Millisecond) { // in virtual time
 		keys, err := b.staff.Keys(t.Context())
@@ -211,7 +212,10 @@ var validFieldValues = map[string]inputRow{
 // semanticBadValues are invalid values that cannot be derived from the schema's kinds and limits, keyed by
 // "field" or "entity.compatibleField".
 var semanticBadValues = map[string][]badValue{
-	"time_zone":            {{fault: "unknown time zone", text: "Mars/Olympus", want: crm.CodeInvalid}, {fault: "local time zone", text: "Local", want: crm.CodeInvalid}},
+	"time_zone": {
+		{fault: "unknown time zone", text: "Mars/Olympus", want: crm.CodeInvalid},
+		{fault: "local time zone", text: "Local", want: crm.CodeInvalid},
+	},
 	"account.territory":    {{fault: "unknown territory", text: "nowhere", want: crm.CodeNotFound}},
 	"lead.territory":       {{fault: "unknown territory", text: "nowhere", want: crm.CodeNotFound}},
 	"saved_view.entity":    {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, onlyOp: "create"}},
@@ -264,8 +268,17 @@ func (b *inputFixture) validValue(e *crm.Entity, f *crm.Field) string {
 	case f.Kind == crm.Date:
 		text = noon.AddDate(0, 0, -b.serial).Format(time.DateOnly)
 	default:
-		text = cmp.Or(map[crm.Kind]string{crm.Integer: "1", crm.Decimal: "1", crm.Bool: "true", crm.Instant: time.Now().Add(30 * time.Minute).Format(time.RFC3339),
-			crm.Email: "user#@example.com", crm.URL: "https://example.com", crm.Phone: "+47 22 00 00 00", crm.File: "Ynl0ZXM="}[f.Kind], "v#")
+		textByKind := map[crm.Kind]string{
+			crm.Integer: "1",
+			crm.Decimal: "1",
+			crm.Bool:    "true",
+			crm.Instant: time.Now().Add(30 * time.Minute).Format(time.RFC3339),
+			crm.Email:   "user#@example.com",
+			crm.URL:     "https://example.com",
+			crm.Phone:   "+47 22 00 00 00",
+			crm.File:    "Ynl0ZXM=",
+		}
+		text = cmp.Or(textByKind[f.Kind], "v#")
 		if f.Money {
 			text += " EUR"
 		}
@@ -374,7 +387,8 @@ func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badV
 	case f.Required && !f.Immutable:
 		invalidInValidRecord("required value cleared", "", crm.CodeRequired, "update")
 	}
-	if f.Unique && !f.Immutable && f.Series == "" && (f.Kind == crm.Text || f.Kind == crm.Email) { // on create, an import would update the existing record instead
+	if f.Unique && !f.Immutable && f.Series == "" && (f.Kind == crm.Text || f.Kind == crm.Email) {
+		// On create, an import would update the existing record instead.
 		invalidInValidRecord("duplicate value", "", crm.CodeDuplicateKey, "update")
 	}
 	if f.Immutable && f.Kind == crm.Text && f.Required {
@@ -416,7 +430,8 @@ func (b *inputFixture) checkRejected(ch inputChannel, e *crm.Entity, bad badValu
 	got := cmp.Or(ch.send(e.Name, id, row), &crm.Error{})
 	b.removeJobs(ch)
 	if _, changed := b.changedSince(before, ch, id); got.Code != bad.want || changed != nil {
-		b.t.Errorf("%s.%s, %s, by %s: code %q (%.200s), changed %v; want %q and no change", e.Name, bad.field, bad.fault, ch.name, got.Code, got.Message, changed, bad.want)
+		b.t.Errorf("%s.%s, %s, by %s: code %q (%.200s), changed %v; want %q and no change",
+			e.Name, bad.field, bad.fault, ch.name, got.Code, got.Message, changed, bad.want)
 	}
 	return true
 }
@@ -490,8 +505,13 @@ func (b *inputFixture) changedSince(rev crm.Rev, ch inputChannel, target string)
 func (b *inputFixture) channels() []inputChannel {
 	out := []inputChannel{{"record mass update", "update", b.sendByMassUpdate}}
 	for _, op := range []string{"create", "update"} {
-		out = append(out, inputChannel{"API " + op, op, b.sendByAPI(b.staff)}, inputChannel{"mutation " + op, op, b.sendByMutation},
-			inputChannel{"CLI " + op, op, b.sendByCLI}, inputChannel{"import " + op, op, b.sendByImport}, inputChannel{"portal " + op, op, b.sendByAPI(b.portal)})
+		out = append(out,
+			inputChannel{"API " + op, op, b.sendByAPI(b.staff)},
+			inputChannel{"mutation " + op, op, b.sendByMutation},
+			inputChannel{"CLI " + op, op, b.sendByCLI},
+			inputChannel{"import " + op, op, b.sendByImport},
+			inputChannel{"portal " + op, op, b.sendByAPI(b.portal)},
+		)
 	}
 	return out
 }
@@ -542,7 +562,8 @@ func (b *inputFixture) sendByMutation(entity, id string, row inputRow) *crm.Erro
 }
 
 func (b *inputFixture) sendByMassUpdate(entity, id string, row inputRow) *crm.Error {
-	job, err := b.staff.StartMassUpdate(b.t.Context(), api.MassUpdate{Verb: api.MassPatch, Entity: entity, Records: []api.MassRecord{{ID: id}}, Set: b.jsonFields(row)})
+	patch := api.MassUpdate{Verb: api.MassPatch, Entity: entity, Records: []api.MassRecord{{ID: id}}, Set: b.jsonFields(row)}
+	job, err := b.staff.StartMassUpdate(b.t.Context(), patch)
 	for err == nil && job.State.Active() {
 		job, err = b.staff.Job(b.t.Context(), job.ID, time.Second)
 	}

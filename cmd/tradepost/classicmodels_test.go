@@ -32,7 +32,8 @@ func TestClassicModels(t *testing.T) {
 			runImportCommands(t, nodeOf(importer), dir, importDocCommands(t, "Classic Models"))
 			must(t, c.Converge(t.Context()))
 			for _, want := range [][3]string{
-				{"account", "count", "122"}, {"contact", "count", "122"}, {"order", "count", "326"}, {"order_line", "count", "2,996"}, {"payment", "count", "273"},
+				{"account", "count", "122"}, {"contact", "count", "122"},
+				{"order", "count", "326"}, {"order_line", "count", "2,996"}, {"payment", "count", "273"},
 				{"order", "sum(total)", "USD 9,604,190.61 USD"}, {"payment", "sum(amount)", "USD 8,853,839.23 USD"},
 			} {
 				if got := reportRow(t, nodeOf(other), "report", want[0], "--measure", want[1]); got != want[2] {

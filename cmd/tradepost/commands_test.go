@@ -26,13 +26,16 @@ func wantContains(t *testing.T, out string, substrings ...string) {
 func TestRecordLifecycle(t *testing.T) {
 	d := newTestNode(t)
 	var w cli.EditOutput
-	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "create", "account", "name=Acme", "billing_address.city=Oslo", "tags=a,b", "external_id=ACME", "-o", "json")), &w))
+	created := mustRun(t, d, "record", "create", "account",
+		"name=Acme", "billing_address.city=Oslo", "tags=a,b", "external_id=ACME", "-o", "json")
+	must(t, json.Unmarshal([]byte(created), &w))
 	id, token := w.Record.ID, w.Record.ETag
 	if w.Saved != "committed" || w.Outcome.Kind != "accepted" || w.Record.Text("tags") != "a;b" {
 		t.Errorf("create: got %+v, want a committed, accepted record with tags a;b", w)
 	}
 	mustRun(t, d, "record", "update", "account", id, "billing_address.country=Norway", "tags=", "number_of_employees=7", "--base-version", token)
-	if r := tradepost(t, d, "", "record", "update", "account", id, "tags=c", "--base-version", "1204.0"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "is not a record version") {
+	r := tradepost(t, d, "", "record", "update", "account", id, "tags=c", "--base-version", "1204.0")
+	if r.code != cli.ExitUsage || !strings.Contains(r.stderr, "is not a record version") {
 		t.Errorf("malformed --base-version: exit %d\n%s", r.code, r.stderr)
 	}
 	out := mustRun(t, d, "record", "get", "account", id)
@@ -43,7 +46,7 @@ func TestRecordLifecycle(t *testing.T) {
 	mustRun(t, d, "record", "create", "contact", "last_name=Nansen", "account.external_id=ACME")
 	wantContains(t, mustRun(t, d, "record", "list", "contact"), "Nansen", "Acme")
 	wantContains(t, mustRun(t, d, "record", "list", "account", "--filter", `billing_address.city == "oslo"`, "--fields", "name"), "ID", "NAME", "Acme")
-	r := tradepost(t, d, `{"name":"From JSON","tags":{"add":["x"]}}`, "record", "update", "account", id, "--json", "-")
+	r = tradepost(t, d, `{"name":"From JSON","tags":{"add":["x"]}}`, "record", "update", "account", id, "--json", "-")
 	if r.code != cli.ExitOK {
 		t.Errorf("--json: exit %d\n%s", r.code, r.stderr)
 	}
@@ -90,7 +93,8 @@ func TestConfirm(t *testing.T) {
 func TestConflicts(t *testing.T) {
 	d, account, conflict := newPopulatedNode(t)
 	wantContains(t, mustRun(t, d, "record", "get", "account", account), "+351 21 222 2222", conflict)
-	wantContains(t, mustRun(t, d, "review", "show", conflict), "account Acme", "field    Phone (phone)", "kept     +351 21 222 2222, by bo, at node 9, 21 November 2026",
+	wantContains(t, mustRun(t, d, "review", "show", conflict), "account Acme", "field    Phone (phone)",
+		"kept     +351 21 222 2222, by bo, at node 9, 21 November 2026",
 		"lost     +351 21 111 1111, by ana, at ", "--action use_other|keep_current|dismiss")
 	if r := tradepost(t, d, "", "review", "list", "--detailed-exitcode"); r.code != cli.ExitNeedsReview || r.stderr != "" {
 		t.Errorf("--detailed-exitcode with an open conflict: exit %d\n%s", r.code, r.stderr)
@@ -115,7 +119,8 @@ func TestGrants(t *testing.T) {
 	}
 	mustRun(t, d, "territory", "rename", "nordic", "Scandinavia")
 	wantContains(t, mustRun(t, d, "territory", "list"), "Spain and Portugal", "Scandinavia")
-	if r := tradepost(t, d, "", "import", "territory", tempCSV(t, "code,name\nalps,Alps\n")); r.code == cli.ExitOK || strings.Contains(mustRun(t, d, "territory", "list"), "Alps") {
+	r := tradepost(t, d, "", "import", "territory", tempCSV(t, "code,name\nalps,Alps\n"))
+	if r.code == cli.ExitOK || strings.Contains(mustRun(t, d, "territory", "list"), "Alps") {
 		t.Errorf("import a territory: exit %d\n%s", r.code, r.stdout)
 	}
 	if r := tradepost(t, d, "", "territory", "grant", "porto", "iberia"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "porto: no such site") {
@@ -157,7 +162,11 @@ func TestNodeRemove(t *testing.T) {
 	d := newTestNode(t) // has one replica, node 1
 	d.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{{
 		Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.RecordID{8},
-		Cells: []crm.Input{{Field: crm.NodeSite, Value: crm.TextValue("hq")}, {Field: crm.NodeRole, Value: crm.ChoiceValue("master")}, {Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}},
+		Cells: []crm.Input{
+			{Field: crm.NodeSite, Value: crm.TextValue("hq")},
+			{Field: crm.NodeRole, Value: crm.ChoiceValue("master")},
+			{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")},
+		},
 	}}})
 	mustRun(t, d, "node", "remove", "1", "--yes")
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
@@ -182,7 +191,9 @@ func TestNextCommand(t *testing.T) {
 func TestReportHasTotals(t *testing.T) {
 	d := newTestNode(t)
 	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n"))
-	runImport(t, d, cli.ExitOK, "order", tempCSV(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n2,2026-01-31,2.50 EUR,A\n3,2026-02-01,1 EUR,B\n"))
+	orders := tempCSV(t, "external_id,order_date,freight,account\n"+
+		"1,2026-01-05,10 EUR,A\n2,2026-01-31,2.50 EUR,A\n3,2026-02-01,1 EUR,B\n")
+	runImport(t, d, cli.ExitOK, "order", orders)
 	out := mustRun(t, d, "report", "order", "--group", "order_date:month,account.name", "--measure", "count, sum(freight) as freight")
 	wantContains(t, out, "2026-01", "12.50 EUR", "Acme", "total", "13.50 EUR")
 
@@ -234,10 +245,12 @@ func TestEnvironment(t *testing.T) {
 	if r := runWithProcess(t, d, withEnv("TRADEPOST_OUTPUT", "json"), "", "version", "-o", "table"); strings.HasPrefix(r.stdout, "{") {
 		t.Errorf("TRADEPOST_OUTPUT overrode the flag: %s", r.stdout)
 	}
-	if r := tradepost(t, d, "", "record", "reveal", "contact", "01890f3e-7c5a-7d2b-8e4f-0123456789ab", "national_id"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, `"reason"`) {
+	r := tradepost(t, d, "", "record", "reveal", "contact", "01890f3e-7c5a-7d2b-8e4f-0123456789ab", "national_id")
+	if r.code != cli.ExitUsage || !strings.Contains(r.stderr, `"reason"`) {
 		t.Errorf("missing required flag: exit %d, %s", r.code, r.stderr)
 	}
-	if r := runWithProcess(t, d, withEnv("TRADEPOST_TIMEOUT", "soon"), "", "version"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "TRADEPOST_TIMEOUT") {
+	r = runWithProcess(t, d, withEnv("TRADEPOST_TIMEOUT", "soon"), "", "version")
+	if r.code != cli.ExitUsage || !strings.Contains(r.stderr, "TRADEPOST_TIMEOUT") {
 		t.Errorf("invalid TRADEPOST_TIMEOUT: exit %d\n%s", r.code, r.stderr)
 	}
 	dir := t.TempDir()

@@ -20,12 +20,23 @@ func TestConfig_Origins(t *testing.T) {
 	for _, x := range listing.Items {
 		got[x.Key] = x
 	}
-	for _, want := range []agent.SettingOutput{{Key: "dir", Value: "nowhere", Origin: "$TRADEPOST_DIR"}, {Key: "city", Value: "Faro", Origin: "--city"}, {Key: "scrub.every", Value: "24h0m0s", Origin: file + ":4"}, {Key: "scrub.mb_per_second", Value: 4.0, Origin: "default"}} {
+	for _, want := range []agent.SettingOutput{
+		{Key: "dir", Value: "nowhere", Origin: "$TRADEPOST_DIR"},
+		{Key: "city", Value: "Faro", Origin: "--city"},
+		{Key: "scrub.every", Value: "24h0m0s", Origin: file + ":4"},
+		{Key: "scrub.mb_per_second", Value: 4.0, Origin: "default"},
+	} {
 		if got[want.Key] != want {
 			t.Errorf("got %+v, want %+v", got[want.Key], want)
 		}
 	}
-	for text, wantErr := range map[string]string{"\nraft_timing: far": "raft_timing (" + file + ":2)", "\n\nraft_timingg: multi-region": "line 3", "raft_log: memory": "raft_log (" + file + ":1)", "a: &a {b: *a}": "unknown setting a", "[": "line 1"} {
+	for text, wantErr := range map[string]string{
+		"\nraft_timing: far":             "raft_timing (" + file + ":2)",
+		"\n\nraft_timingg: multi-region": "line 3",
+		"raft_log: memory":               "raft_log (" + file + ":1)",
+		"a: &a {b: *a}":                  "unknown setting a",
+		"[":                              "line 1",
+	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		if r := tradepost(t, nil, "", "node", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, wantErr) {
 			t.Errorf("%q: %+v", text, r)

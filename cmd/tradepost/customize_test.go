@@ -44,7 +44,8 @@ func TestCustomizePage(t *testing.T) {
 	}
 	wantOutput("parent: account", "running | stopped | scrapped", "19", "label: Site visit", "retire  machine  hours", "name: badge")
 	wantContains(t, mustRun(t, d, "record", "list", "machine", "--sort", "serial"), "M-2", "scrapped")
-	if s := strings.TrimSpace(out[slices.IndexFunc(out, func(s string) bool { return strings.Contains(s, "label: Site visit") })+2]); strings.Contains(s, "\n") {
+	exportStep := slices.IndexFunc(out, func(s string) bool { return strings.Contains(s, "label: Site visit") })
+	if s := strings.TrimSpace(out[exportStep+2]); strings.Contains(s, "\n") {
 		t.Errorf("applying the file again made changes:\n%s", s)
 	}
 

@@ -143,7 +143,9 @@ func TestMaven(t *testing.T) {
 			t.Errorf("report does not contain %s:\n%s", want, out)
 		}
 	}
-	wantContains(t, mustRun(t, d, "report", "opportunity", "--group", "product", "--measure", "count,sum(amount)", "--having", "count>1450"), "1,866", "1,651", "1,480")
+	topProducts := mustRun(t, d, "report", "opportunity",
+		"--group", "product", "--measure", "count,sum(amount)", "--having", "count>1450")
+	wantContains(t, topProducts, "1,866", "1,651", "1,480")
 	wantContains(t, reportRow(t, d, "report", "opportunity", "--filter", `created_at < timestamp("2018-01-01T00:00:00Z")`), "8,300")
 	if got := reportRow(t, d, "report", "opportunity", "--filter", "account == null"); got != "1,425" {
 		t.Errorf("got %s opportunities without an account, want 1,425", got)
@@ -219,11 +221,15 @@ func TestOnlineRetail(t *testing.T) {
 	}
 	out := mustRun(t, d, "report", "order_line", "--group", "order.region", "--measure", "sum(quantity*unit_price) as revenue", "-o", "json")
 	for country, sum := range revenue {
-		if amount := sum.FloatString(2); !strings.Contains(out, `"`+amount+`"`) && !strings.Contains(out, `"`+strings.TrimRight(strings.TrimRight(amount, "0"), ".")+`"`) {
+		amount := sum.FloatString(2)
+		trimmed := strings.TrimRight(strings.TrimRight(amount, "0"), ".")
+		if !strings.Contains(out, `"`+amount+`"`) && !strings.Contains(out, `"`+trimmed+`"`) {
 			t.Errorf("%s: no revenue of %s in\n%s", country, amount, out)
 		}
 	}
-	if got := runImport(t, d, cli.ExitOK, append(commands[0][1:], "--dry-run")...); got.Created+got.Updated+got.Linked > 0 { // a second import must not create duplicates
+	// A second import must not create duplicates.
+	dryRun := append(commands[0][1:], "--dry-run")
+	if got := runImport(t, d, cli.ExitOK, dryRun...); got.Created+got.Updated+got.Linked > 0 {
 		t.Errorf("second import: got %+v, want no changes", got)
 	}
 }

@@ -146,7 +146,11 @@ func TestMentionedCommands(t *testing.T) {
 		for _, m := range commandMention.FindAllStringSubmatch(string(b), -1) {
 			count++
 			cmd, rest, err := commandTree().Find(strings.Fields(m[1]))
-			if err != nil || cmd.HasSubCommands() && len(rest) > 0 && !(isRunnableGroup(cmd) && (strings.HasPrefix(rest[0], "-") || cmd.Args(cmd, rest[:1]) == nil)) {
+			valid := err == nil
+			if valid && cmd.HasSubCommands() && len(rest) > 0 {
+				valid = isRunnableGroup(cmd) && (strings.HasPrefix(rest[0], "-") || cmd.Args(cmd, rest[:1]) == nil)
+			}
+			if !valid {
 				t.Errorf("%s: `tradepost %s`: no such command, %v", path, m[1], err)
 			}
 		}

@@ -33,7 +33,8 @@ func TestDuplicate(t *testing.T) {
 		t.Errorf("--detailed-exitcode with duplicates: got exit %d, want 2", r.code)
 	}
 	mustRun(t, d, "duplicate", "merge", "account", duplicate, original, "--take", "name")
-	if got := mustRun(t, d, "record", "get", "account", duplicate); !strings.Contains(got, original) || !strings.Contains(got, "a@acme.example") || !strings.Contains(got, "ACME") {
+	got := mustRun(t, d, "record", "get", "account", duplicate)
+	if !strings.Contains(got, original) || !strings.Contains(got, "a@acme.example") || !strings.Contains(got, "ACME") {
 		t.Errorf("lookup by the merged ID:\n%s", got)
 	}
 	mustRun(t, d, "duplicate", "undo", "account", duplicate)

@@ -135,7 +135,8 @@ func TestUnreachable(t *testing.T) {
 	if strings.Count(r.stderr, "select a node") != 1 {
 		t.Errorf("want the hint exactly once:\n%s", r.stderr)
 	}
-	if r := tradepost(t, nil, "", "org", "list", "--addr", "127.0.0.1:1"); !strings.Contains(r.stderr, "tradepost host") || strings.Contains(r.stderr, "tradepost serve") {
+	r = tradepost(t, nil, "", "org", "list", "--addr", "127.0.0.1:1")
+	if !strings.Contains(r.stderr, "tradepost host") || strings.Contains(r.stderr, "tradepost serve") {
 		t.Errorf("want the hint for a host:\n%s", r.stderr)
 	}
 	d := newTestNode(t)
@@ -143,7 +144,8 @@ func TestUnreachable(t *testing.T) {
 	if r := tradepost(t, d, "", "record", "create", "account", "name=Acme"); r.code != cli.ExitUnavailable || strings.Contains(r.stderr, "TRADEPOST_ADDR") {
 		t.Errorf("an error from a reachable node must not include the address hint: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "record", "list", "account", "--filter", strings.Repeat("true || ", 20_000)+"true"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "[too_large]") {
+	r = tradepost(t, d, "", "record", "list", "account", "--filter", strings.Repeat("true || ", 20_000)+"true")
+	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "[too_large]") {
 		t.Errorf("oversized filter: exit %d\n%s", r.code, r.stderr)
 	}
 	r = runWithProcess(t, nil, nil, "", "status", "--addr", d.url)

@@ -88,14 +88,17 @@ func TestImport_LinksByName(t *testing.T) {
 			want = api.JobCounts{Failed: 1}
 		}
 		importCounting(t, d, want, "contact", fmt.Sprintf("last_name,account.name\nP%d,%s\n", i, c.name))
-		if r := tradepost(t, d, "", "record", "create", "contact", fmt.Sprint("last_name=P", i), "account.name="+c.name); (r.code == cli.ExitOK) != (c.want != "") {
+		r := tradepost(t, d, "", "record", "create", "contact", fmt.Sprint("last_name=P", i), "account.name="+c.name)
+		if (r.code == cli.ExitOK) != (c.want != "") {
 			t.Errorf("record create with %q: exit %d\n%s", c.name, r.code, r.stderr)
 		}
 		if c.want != "" {
-			wantExportedRows(t, d, "contact", "last_name", fmt.Sprintf(`last_name == "P%d" && account.external_id == %q`, i, c.want), fmt.Sprintf("P%d\nP%[1]d", i))
+			filter := fmt.Sprintf(`last_name == "P%d" && account.external_id == %q`, i, c.want)
+			wantExportedRows(t, d, "contact", "last_name", filter, fmt.Sprintf("P%d\nP%[1]d", i))
 		}
 	}
-	importCounting(t, d, api.JobCounts{Created: 3, Linked: 1}, "contact", "last_name,account.name\nA,Bär AG\nB,BÄR AG\nC,Ba\u0308r AG\n", "--create-links", "account")
+	const spellings = "last_name,account.name\nA,Bär AG\nB,BÄR AG\nC,Ba\u0308r AG\n"
+	importCounting(t, d, api.JobCounts{Created: 3, Linked: 1}, "contact", spellings, "--create-links", "account")
 }
 
 func TestImport_KeyOfAMergedRecord(t *testing.T) {
@@ -148,11 +151,16 @@ func TestImport_StageHistory(t *testing.T) {
 
 func TestImport_JoinedColumns(t *testing.T) {
 	d := newTestNode(t)
-	importCounting(t, d, api.JobCounts{Created: 2}, "account", "Id,First,Last,Line 1,Line 2,Zip+4,Town,Time,Day\n1,Ana,Silva,Main St 1,Floor 2,12345,Rome,21:30:00,14/03/2015\n2,,Berg,,Dock 4,,Oslo,,15/03/2015\n",
-		"--map", "First+Last=name", "--map", "Line 1+Line 2=billing_address.street", "--map", "Zip+4+Town=description", "--map", "Time+Day=created_at", "--zone", "UTC")
+	const accounts = "Id,First,Last,Line 1,Line 2,Zip+4,Town,Time,Day\n" +
+		"1,Ana,Silva,Main St 1,Floor 2,12345,Rome,21:30:00,14/03/2015\n" +
+		"2,,Berg,,Dock 4,,Oslo,,15/03/2015\n"
+	importCounting(t, d, api.JobCounts{Created: 2}, "account", accounts,
+		"--map", "First+Last=name", "--map", "Line 1+Line 2=billing_address.street",
+		"--map", "Zip+4+Town=description", "--map", "Time+Day=created_at", "--zone", "UTC")
 	wantExportedRows(t, d, "account", "name,description,created_at", "", "Ana Silva,12345 Rome,2015-03-14T21:30:00.000Z\nBerg,Oslo,2015-03-15T00:00:00.000Z")
 	wantExportedRows(t, d, "account", "billing_address", `name == "Ana Silva"`, "\"Main St 1\nFloor 2\",,,,")
-	importCounting(t, d, api.JobCounts{Created: 1}, "opportunity", "name,First,Last,Sum,In\nDeal,Ana,Silva,12.50,CHF\n", "--map", "First+Last=account.name", "--map", "Sum+In=amount")
+	importCounting(t, d, api.JobCounts{Created: 1}, "opportunity", "name,First,Last,Sum,In\nDeal,Ana,Silva,12.50,CHF\n",
+		"--map", "First+Last=account.name", "--map", "Sum+In=amount")
 	wantExportedRows(t, d, "opportunity", "amount", `account.external_id == "1"`, "12.50 CHF")
 	for mapping, want := range map[string]string{"A+B=number_of_employees": "cannot be joined", "A+C=name": `no column "C"`} {
 		wantContains(t, tradepost(t, d, "", "import", "account", tempCSV(t, "A,B\n1,200\n"), "--map", mapping).stderr, want)
@@ -177,7 +185,8 @@ func TestImport_EditedExport(t *testing.T) {
 	importCounting(t, d, api.JobCounts{Unchanged: 2}, "account", file)
 	importCounting(t, d, api.JobCounts{Updated: 1, Unchanged: 1}, "account", strings.Replace(file, "Acme", "Apex", 1))
 	importCounting(t, d, api.JobCounts{Failed: 1, Unchanged: 1}, "account", file, "--key", "external_id")
-	importCounting(t, d, api.JobCounts{Updated: 1, Unchanged: 1}, "account", strings.Replace(mustRun(t, d, "export", "account", "--fields", "id,name"), "Apex", "Axis", 1))
+	renamed := strings.Replace(mustRun(t, d, "export", "account", "--fields", "id,name"), "Apex", "Axis", 1)
+	importCounting(t, d, api.JobCounts{Updated: 1, Unchanged: 1}, "account", renamed)
 
 	const added = "id,external_id,name\n,B,Bolt Ltd\n,C,Cog\n,,Dyno\n"
 	importCounting(t, d, api.JobCounts{Updated: 1, Created: 2}, "account", added)

@@ -37,7 +37,8 @@ Wren,,,,,
 
 	importCounting(t, d, api.JobCounts{Failed: 1}, "contact", "Name,Company\nBo Berg,Corner\n", "--create-links", "none")
 	importCounting(t, d, api.JobCounts{Failed: 1}, "contact", "Name,AccountId\nBo Berg,Acme\n", "--create-links", "account")
-	if got := runImport(t, d, cli.ExitFailed, "contact", tempCSV(t, "Name,account\nBo Berg,Corner\n")); !strings.Contains(got.Failures[0].Error, "--create-links account") {
+	got := runImport(t, d, cli.ExitFailed, "contact", tempCSV(t, "Name,account\nBo Berg,Corner\n"))
+	if !strings.Contains(got.Failures[0].Error, "--create-links account") {
 		t.Errorf("a column of an export must not create accounts: %+v", got)
 	}
 }

@@ -112,14 +112,17 @@ func TestImportBisects(t *testing.T) {
 func TestImportOffline(t *testing.T) {
 	d := newTestNode(t)
 	d.offline = true
-	if out := mustRun(t, d, "import", "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n")); !strings.Contains(out, "confirmed by the masters): 2; run `tradepost job show 1`") {
+	out := mustRun(t, d, "import", "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n"))
+	if !strings.Contains(out, "confirmed by the masters): 2; run `tradepost job show 1`") {
 		t.Errorf("offline import: want 2 pending rows, got\n%s", out)
 	}
 	got := runImport(t, d, cli.ExitFailed, "account", tempCSV(t, "external_id,name,employees\nC,Cog,7\nD,Dock,many\n"))
 	if want := (api.JobCounts{Created: 1, Failed: 1, Pending: 1}); got.JobCounts != want {
 		t.Errorf("%+v, want %+v", got.JobCounts, want)
 	}
-	if out := mustRun(t, d, "job", "show", "2"); !strings.Contains(out, "1 created, 0 updated, 0 unchanged, 1 failed") || !strings.Contains(out, "confirmed by the masters): 1") {
+	out = mustRun(t, d, "job", "show", "2")
+	hasCounts := strings.Contains(out, "1 created, 0 updated, 0 unchanged, 1 failed")
+	if !hasCounts || !strings.Contains(out, "confirmed by the masters): 1") {
 		t.Errorf("job show: want 1 created, 1 failed and 1 pending row, got\n%s", out)
 	}
 	if out := mustRun(t, d, "job", "failed", "2"); !strings.Contains(out, "D,Dock,many,3,") {
@@ -143,7 +146,8 @@ func TestImportModes(t *testing.T) {
 	if got := runImport(t, d, cli.ExitOK, "account", first, "--mode", "create").JobCounts; got != (api.JobCounts{Unchanged: 2}) {
 		t.Errorf("create again: %+v", got)
 	}
-	if got := runImport(t, d, cli.ExitFailed, "account", second, "--mode", "create", "--dry-run").JobCounts; got != (api.JobCounts{Created: 1, Unchanged: 1, Failed: 1}) {
+	dryRun := runImport(t, d, cli.ExitFailed, "account", second, "--mode", "create", "--dry-run")
+	if got := dryRun.JobCounts; got != (api.JobCounts{Created: 1, Unchanged: 1, Failed: 1}) {
 		t.Errorf("create with --dry-run: %+v", got)
 	}
 	wantAbsent(t, second+".failed.csv")
@@ -230,7 +234,8 @@ func TestImportResumeRefusesAChangedFile(t *testing.T) {
 	if r.code != cli.ExitUsage || !strings.Contains(r.stderr, "has changed") {
 		t.Errorf("--resume with a changed file: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "import", "account", tempCSV(t, "name\nAcme\n"), "--resume"); r.code != cli.ExitOK && !strings.Contains(r.stderr, "has changed") {
+	r = tradepost(t, d, "", "import", "account", tempCSV(t, "name\nAcme\n"), "--resume")
+	if r.code != cli.ExitOK && !strings.Contains(r.stderr, "has changed") {
 		t.Errorf("--resume with a different file of the same name: exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -271,7 +276,8 @@ func TestImportLinksWithinAFile(t *testing.T) {
 	if got := runImport(t, d, cli.ExitOK, "account", name, "--map", "Owned by=").JobCounts; got != (api.JobCounts{Created: 4}) {
 		t.Errorf("by key: %+v", got)
 	}
-	if got := runImport(t, newTestNode(t), cli.ExitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=").JobCounts; got != (api.JobCounts{Created: 4}) {
+	byName := runImport(t, newTestNode(t), cli.ExitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=")
+	if got := byName.JobCounts; got != (api.JobCounts{Created: 4}) {
 		t.Errorf("by name: %+v", got)
 	}
 }
@@ -288,7 +294,8 @@ func TestImportAddresses(t *testing.T) {
 
 func TestExportRoundTrip(t *testing.T) {
 	d := newTestNode(t)
-	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1 \"quoted\", with comma", "phone=+47 22 12 34 56", "tags=a,b", "account_number=NULL",
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1 \"quoted\", with comma",
+		"phone=+47 22 12 34 56", "tags=a,b", "account_number=NULL",
 		"billing_address.street=-Street\nsecond line", "billing_address.city=Oslo", "annual_revenue=-12.50 EUR", "description='=x")
 	safe := mustRun(t, d, "export", "account")
 	for _, want := range []string{`'=1+1`, "'NULL", `"'-Street`, "+47 22 12 34 56", "-12.50 EUR", "''=x", "billing_address.city"} {
@@ -311,7 +318,9 @@ func TestExportRoundTrip(t *testing.T) {
 		t.Errorf("export from another node differs: %s", cmp.Diff(safe, got))
 	}
 	byID := mustRun(t, d, "export", "account", "--fields", "id,name,phone")
-	if got := runImport(t, d, cli.ExitOK, "account", tempCSV(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1)), "--key", "id").JobCounts; got != (api.JobCounts{Updated: 1}) {
+	edited := tempCSV(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1))
+	got := runImport(t, d, cli.ExitOK, "account", edited, "--key", "id").JobCounts
+	if got != (api.JobCounts{Updated: 1}) {
 		t.Errorf("--key id: got %+v, want 1 updated", got)
 	}
 }
@@ -397,8 +406,14 @@ func TestImportFailedRowsKeepTheirFormats(t *testing.T) {
 		entity, content, fields, want string
 		args                          []string
 	}{
-		{"opportunity", "external_id!name!close_date!amount!probability\n1!a!3/13/2026!12,50!50\n2!Ko\x9aice!3/4/2026!$1.200!WRONG\n", "name,close_date,amount,probability", "Košice,2026-03-04,1200 CAD,0.5%",
-			[]string{"--delimiter", "!", "--encoding", "windows-1250", "--currency", "CAD"}},
+		{
+			entity: "opportunity",
+			content: "external_id!name!close_date!amount!probability\n" +
+				"1!a!3/13/2026!12,50!50\n2!Ko\x9aice!3/4/2026!$1.200!WRONG\n",
+			fields: "name,close_date,amount,probability",
+			want:   "Košice,2026-03-04,1200 CAD,0.5%",
+			args:   []string{"--delimiter", "!", "--encoding", "windows-1250", "--currency", "CAD"},
+		},
 		{"activity", "external_id,kind,at,done\n2,call,2027-07-01 09:00,WRONG\n", "at", "2027-07-01T03:30:00.000Z", []string{"--zone", "Asia/Kolkata"}},
 	} {
 		name := tempCSV(t, c.content)
@@ -439,7 +454,8 @@ func TestImportDetectsFormats(t *testing.T) {
 // Exporting and importing a workbook changes nothing. The test also covers export as JSON lines.
 func TestWorkbookRoundTrip(t *testing.T) {
 	d := newTestNode(t)
-	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1", "annual_revenue=-12.505 EUR", "number_of_employees=1200", "billing_address.city=Oslo", "billing_address.postal_code=0154", "tags=a,b")
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1", "annual_revenue=-12.505 EUR",
+		"number_of_employees=1200", "billing_address.city=Oslo", "billing_address.postal_code=0154", "tags=a,b")
 	mustRun(t, d, "record", "create", "order", "external_id=1", "account.external_id=A", "order_date=2026-04-03", "total=9007199254740993 EUR", "discount=12.5")
 	mustRun(t, d, "record", "create", "activity", "external_id=x", "kind=call", "at=2026-11-21T09:00:01Z", "done=true")
 	other := newTestNodeAfter(t, d)
@@ -456,7 +472,8 @@ func TestWorkbookRoundTrip(t *testing.T) {
 			t.Errorf("%s: export from another node differs: %s", entity, diff)
 		}
 	}
-	if r := tradepost(t, d, "", "import", "account", tempFile(t, "a.xlsx", "PK\x03\x04 half of xl/workbook.xml")); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "the workbook cannot be read") {
+	r := tradepost(t, d, "", "import", "account", tempFile(t, "a.xlsx", "PK\x03\x04 half of xl/workbook.xml"))
+	if r.code != cli.ExitUsage || !strings.Contains(r.stderr, "the workbook cannot be read") {
 		t.Errorf("truncated workbook: exit %d\n%s", r.code, r.stderr)
 	}
 	if lines := mustRun(t, d, "export", "account", "--format", "jsonl", "--fields", "name"); !strings.Contains(lines, `"name":"=1+1"`) {

@@ -11,7 +11,9 @@ import (
 func TestImportIssuedInvoices(t *testing.T) {
 	d := newTestNode(t)
 	acme := createRecordID(t, d, "account", "name=Acme")
-	invoices := tempCSV(t, "external_id,number,account,status,invoice_date,total\nI1,2020-1,"+acme+",issued,2020-01-05,30 EUR\nI2,2020-2,"+acme+",void,2020-01-06,\n")
+	invoices := tempCSV(t, "external_id,number,account,status,invoice_date,total\n"+
+		"I1,2020-1,"+acme+",issued,2020-01-05,30 EUR\n"+
+		"I2,2020-2,"+acme+",void,2020-01-06,\n")
 	const header = "external_id,invoice.external_id,quantity,unit_price\n"
 	lines := tempCSV(t, header+"L1,I1,1,10 EUR\nL3,I2,1,5 EUR\nL2,I1,2,10 EUR\n")
 	first, second := runImport(t, d, cli.ExitOK, "invoice", invoices), runImport(t, d, cli.ExitOK, "invoice_line", lines)
@@ -38,7 +40,8 @@ func TestEraseMentionInIssuedInvoice(t *testing.T) {
 	d := newTestNode(t)
 	acme := createRecordID(t, d, "account", "name=Acme")
 	anna := createRecordID(t, d, "contact", "first_name=Anna", "last_name=Xylander", "email=anna@x.example", "account="+acme)
-	invoice := createRecordID(t, d, "invoice", "account="+acme, "contact="+anna, "invoice_date=2001-01-05", "status=issued", "total=10 EUR", "description=Ordered by anna@x.example")
+	invoice := createRecordID(t, d, "invoice", "account="+acme, "contact="+anna,
+		"invoice_date=2001-01-05", "status=issued", "total=10 EUR", "description=Ordered by anna@x.example")
 	mustRun(t, d, "privacy", "erase", "contact:"+anna, "--reason", "asked", "--force", "--confirm")
 	if got := mustRun(t, d, "record", "get", "invoice", invoice); strings.Contains(got, "anna@") {
 		t.Errorf("the invoice still mentions the person:\n%s", got)

@@ -30,7 +30,8 @@ func TestKeys(t *testing.T) {
 	if _, err := keyring.ReadEscrow(strings.NewReader(out), strings.NewReader(other.String())); err == nil {
 		t.Error("a different identity decrypted the export")
 	}
-	if r := tradepost(t, d, "", "operator", "key", "export", "--to", "age1nobody"); r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {
+	r := tradepost(t, d, "", "operator", "key", "export", "--to", "age1nobody")
+	if r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {
 		t.Errorf("export to an invalid recipient: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := tradepost(t, d, "", "operator", "key", "import", filepath.Join(t.TempDir(), "none"), "--identity", "none"); r.code != cli.ExitUsage {
@@ -52,7 +53,9 @@ func TestNodeDecommission(t *testing.T) {
 	if r := tradepost(t, d, "", "node", "decommission", "1", "--force", "--yes"); r.code == cli.ExitOK {
 		t.Errorf("second decommission succeeded, want an error: %s", r.stdout)
 	}
-	wantContains(t, mustRun(t, d, "node", "decommission", "1", "--stolen", "--yes"), "certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "operator key export") // the theft is discovered after the removal
+	// The theft is discovered after the removal.
+	wantContains(t, mustRun(t, d, "node", "decommission", "1", "--stolen", "--yes"),
+		"certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "operator key export")
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  pending")
 }
@@ -64,7 +67,8 @@ func TestRecordReveal(t *testing.T) {
 	var list struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "list", "contact", "-o", "json")), &list))
 	contact := list.Items[0].ID
-	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "national_id", "--reason", "curious"); r.code == cli.ExitOK || !strings.Contains(r.stderr, "cannot be revealed because this node has no audit log") {
+	r := tradepost(t, d, "", "record", "reveal", "contact", contact, "national_id", "--reason", "curious")
+	if r.code == cli.ExitOK || !strings.Contains(r.stderr, "cannot be revealed because this node has no audit log") {
 		t.Errorf("reveal without an audit log: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "last_name", "--reason", "curious"); !strings.Contains(r.stderr, "not encrypted") {
@@ -77,11 +81,16 @@ func TestFieldAdd_Encrypted(t *testing.T) {
 	mustRun(t, d, "schema", "field", "add", "contact", "passport", "--kind", "encrypted", "--indexed")
 	wantContains(t, mustRun(t, d, "schema", "entity", "show", "contact"), "passport", "encrypted")
 	for _, flag := range []string{"--unique", "--search"} {
-		if r := tradepost(t, d, "", "schema", "field", "add", "contact", "visa", "--kind", "encrypted", flag); r.code == cli.ExitOK || !strings.Contains(r.stderr, "encrypted, so it cannot be unique") {
+		r := tradepost(t, d, "", "schema", "field", "add", "contact", "visa", "--kind", "encrypted", flag)
+		if r.code == cli.ExitOK || !strings.Contains(r.stderr, "encrypted, so it cannot be unique") {
 			t.Errorf("encrypted field with %s: exit %d\n%s", flag, r.code, r.stderr)
 		}
 	}
-	for _, command := range []string{"report contact --group passport", "record list contact --sort passport", `record list contact --filter passport.contains("1")`} {
+	for _, command := range []string{
+		"report contact --group passport",
+		"record list contact --sort passport",
+		`record list contact --filter passport.contains("1")`,
+	} {
 		if r := tradepost(t, d, "", strings.Fields(command)...); r.code == cli.ExitOK || !strings.Contains(r.stderr, "encrypted") {
 			t.Errorf("%s: exit %d\n%s", command, r.code, r.stderr)
 		}

@@ -45,7 +45,12 @@ func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
 		text, flag string
 		want       []string
 	}{
-		{"city,people\nLisbno,5\nValencia,0\n", "--nodes=0", []string{`offices.csv:2: unknown city "Lisbno"`, `offices.csv:3: city "Valencia" is ambiguous`, "offices.csv:3: people is 0", "3 problems"}},
+		{"city,people\nLisbno,5\nValencia,0\n", "--nodes=0", []string{
+			`offices.csv:2: unknown city "Lisbno"`,
+			`offices.csv:3: city "Valencia" is ambiguous`,
+			"offices.csv:3: people is 0",
+			"3 problems",
+		}},
 		{good, "--nodes=4", []string{"cannot place 4 nodes"}},
 		{good, "--masters=2", []string{"must be 1, 3, 5 or 7"}},
 		{good, "--hourly-cost=NaN", []string{"must be greater than 0"}},
@@ -55,7 +60,8 @@ func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
 		r := tradepost(t, nil, "", "plan", list, "--save", plan, tc.flag)
 		files, err := os.ReadDir(filepath.Dir(list))
 		must(t, err)
-		if r.code != cli.ExitUsage || r.stdout != "" || len(files) != 1 || slices.ContainsFunc(tc.want, func(s string) bool { return !strings.Contains(r.stderr, s) }) {
+		unreported := func(s string) bool { return !strings.Contains(r.stderr, s) }
+		if r.code != cli.ExitUsage || r.stdout != "" || len(files) != 1 || slices.ContainsFunc(tc.want, unreported) {
 			t.Errorf("%+v: exit %d, files %v\n%s", tc, r.code, files, r.stderr)
 		}
 	}

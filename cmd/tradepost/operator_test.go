@@ -28,7 +28,13 @@ import (
 
 // masterOnlyCommands need a real master, which a testNode is not. TestOperator checks their JSON output,
 // and TestEveryListHasJSON checks the rest.
-var masterOnlyCommands = []string{"operator autopilot get", "operator autopilot state", "operator gossip list", "operator gossip members", "operator cert list", "operator recovery list", "operator upgrade status", "operator upgrade check", "export mirror status"}
+var masterOnlyCommands = []string{
+	"operator autopilot get", "operator autopilot state",
+	"operator gossip list", "operator gossip members",
+	"operator cert list", "operator recovery list",
+	"operator upgrade status", "operator upgrade check",
+	"export mirror status",
+}
 
 // startSingleMaster runs a single-master cluster. It returns a testNode with only the address and token
 // set, and the data directory.

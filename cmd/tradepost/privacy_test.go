@@ -73,8 +73,13 @@ func TestPrivacyLifecycle(t *testing.T) {
 	if r := tradepost(t, d, "", "privacy", "receipt", anna); r.code == cli.ExitOK || !strings.Contains(r.stderr, "no such erasure") {
 		t.Errorf("receipt for a contact ID: exit %d\n%s", r.code, r.stderr)
 	}
-	output := mustRun(t, d, "record", "list", "account", "--fields", "name,description") + mustRun(t, d, "record", "get", "account", acme) + mustRun(t, d, "record", "list-deleted") +
-		mustRun(t, d, "record", "list", "activity") + mustRun(t, d, "record", "list", "case") + mustRun(t, d, "record", "history", "account", acme) + mustRun(t, d, "record", "list", "erasure")
+	output := mustRun(t, d, "record", "list", "account", "--fields", "name,description") +
+		mustRun(t, d, "record", "get", "account", acme) +
+		mustRun(t, d, "record", "list-deleted") +
+		mustRun(t, d, "record", "list", "activity") +
+		mustRun(t, d, "record", "list", "case") +
+		mustRun(t, d, "record", "history", "account", acme) +
+		mustRun(t, d, "record", "list", "erasure")
 	if strings.Contains(output, "Xylander") || strings.Contains(output, "anna@") || strings.Contains(output, "21 000 0100") {
 		t.Errorf("personal data remains after erasure:\n%s", output)
 	}
@@ -110,7 +115,8 @@ func TestPrivacy_RequiresErasurePermission(t *testing.T) {
 		tradepost(t, d, "gravel umbrella sonata\n", "user", "password", role+"@example.com")
 		token := filepath.Join(t.TempDir(), "token")
 		must(t, os.WriteFile(token, []byte(mustRun(t, d, "user", "token", role+"@example.com")), 0o600))
-		if r := tradepost(t, d, "", "privacy", "export", "contact:"+anna, "--token-file", token); allowed && (r.code != cli.ExitDenied || !strings.Contains(r.stderr, d.url+"/signin")) {
+		r := tradepost(t, d, "", "privacy", "export", "contact:"+anna, "--token-file", token)
+		if allowed && (r.code != cli.ExitDenied || !strings.Contains(r.stderr, d.url+"/signin")) {
 			t.Errorf("%s before signing in: exit %d\n%s", role, r.code, r.stderr)
 		}
 		signIn(t, d, `{"email":"`+role+`@example.com","password":"gravel umbrella sonata"}`)

@@ -51,7 +51,8 @@ func TestRoleLifecycle(t *testing.T) {
 	person := strings.Fields(mustRun(t, d, "record", "create", "contact", "last_name=Costa", "account="+acme))[1]
 	customer := filepath.Join(t.TempDir(), "customer.token")
 	must(t, os.WriteFile(customer, []byte(mustRun(t, d, "record", "customer", "token", person)), 0o600))
-	if r := tradepost(t, d, "", "record", "list", "account", "--token-file", customer); r.code != cli.ExitOK || !strings.Contains(r.stdout, "Acme") || strings.Contains(r.stdout, "5000") {
+	r := tradepost(t, d, "", "record", "list", "account", "--token-file", customer)
+	if r.code != cli.ExitOK || !strings.Contains(r.stdout, "Acme") || strings.Contains(r.stdout, "5000") {
 		t.Errorf("list accounts with a customer token: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	mustRun(t, d, "record", "customer", "token", person, "--revoke")

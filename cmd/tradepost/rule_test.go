@@ -16,8 +16,11 @@ func TestRuleLifecycle(t *testing.T) {
 	mustRun(t, d, "record", "create", "opportunity", "name=Next", "account.name=Acme")
 
 	expression := `stage != "Closed Won" || amount > 0`
-	wantContains(t, mustRun(t, d, "schema", "rule", "test", "--entity", "opportunity", "--expression", expression, "--message", "How much?"), "1 of 2 opportunity records violate the rule", "Old", "How much?")
-	mustRun(t, d, "schema", "rule", "add", "won", "--entity", "opportunity", "--field", "amount", "--expression", expression, "--message", "A sale that is won has an amount")
+	validation := mustRun(t, d, "schema", "rule", "test", "--entity", "opportunity",
+		"--expression", expression, "--message", "How much?")
+	wantContains(t, validation, "1 of 2 opportunity records violate the rule", "Old", "How much?")
+	mustRun(t, d, "schema", "rule", "add", "won", "--entity", "opportunity", "--field", "amount",
+		"--expression", expression, "--message", "A sale that is won has an amount")
 	wantContains(t, mustRun(t, d, "schema", "rule", "list"), "won", "opportunity", "validation", expression)
 	wantContains(t, mustRun(t, d, "schema", "rule", "show", "won"), "A sale that is won has an amount", "active      true")
 
@@ -28,9 +31,13 @@ func TestRuleLifecycle(t *testing.T) {
 	if r := tradepost(t, d, "", "schema", "rule", "test", "won", "--detailed-exitcode"); r.code != cli.ExitNeedsReview {
 		t.Errorf("violated rule: exit %d", r.code)
 	}
-	wantContains(t, mustRun(t, d, "schema", "rule", "test", "--entity", "opportunity", "--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`), "0 of 2 opportunity records")
+	move := mustRun(t, d, "schema", "rule", "test", "--entity", "opportunity",
+		"--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`)
+	wantContains(t, move, "0 of 2 opportunity records")
 	var out struct{ Item api.TestRuleResult }
-	must(t, json.Unmarshal([]byte(mustRun(t, d, "schema", "rule", "test", "won", "--kind", "computed", "--field", "next_step", "--expression", `"call"`, "-o", "json")), &out))
+	computed := mustRun(t, d, "schema", "rule", "test", "won",
+		"--kind", "computed", "--field", "next_step", "--expression", `"call"`, "-o", "json")
+	must(t, json.Unmarshal([]byte(computed), &out))
 	if out.Item.Violations != 2 || out.Item.Checked != 2 || !strings.Contains(out.Item.Examples[0].Message, `would be "call", not ""`) {
 		t.Errorf("test of a computed rule: got %+v, want 2 violations in 2 records", out.Item)
 	}
@@ -48,8 +55,13 @@ func TestRuleLifecycle(t *testing.T) {
 		t.Errorf("apply a validation rule: exit %d", r.code)
 	}
 
-	for expression, want := range map[string]string{`amount >`: "1:9: unexpected end", `amont > 0`: `did you mean "amount"?`, `name.matches("(a+)+$")`: "unknown function matches"} {
-		for _, args := range [][]string{{"schema", "rule", "edit", "won", "--expression", expression}, {"schema", "rule", "test", "won", "--expression", expression}} {
+	for expression, want := range map[string]string{
+		`amount >`:               "1:9: unexpected end",
+		`amont > 0`:              `did you mean "amount"?`,
+		`name.matches("(a+)+$")`: "unknown function matches",
+	} {
+		for _, verb := range []string{"edit", "test"} {
+			args := []string{"schema", "rule", verb, "won", "--expression", expression}
 			if r := tradepost(t, d, "", args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, want) {
 				t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)
 			}

@@ -36,7 +36,12 @@ func TestScripts(t *testing.T) {
 			}
 			return nil
 		},
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"ready": waitUntilReady, "await-keys": awaitKeys, "backup-settings": writeBackupSettings, "setenv-file": setenvFile},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"ready":           waitUntilReady,
+			"await-keys":      awaitKeys,
+			"backup-settings": writeBackupSettings,
+			"setenv-file":     setenvFile,
+		},
 	})
 }
 

@@ -34,7 +34,11 @@ func TestServiceAccountLifecycle(t *testing.T) {
 	}
 	first := saveToken("user", "service-account", "add", "erp", "--role", "erp", "--from", "127.0.0.0/8,::1")
 	checkAccess(true, "Acme")
-	for _, args := range [][]string{{"user", "service-account", "list"}, {"user", "service-account", "show", "erp"}, {"user", "service-account", "show", "erp", "-o", "json"}} {
+	for _, args := range [][]string{
+		{"user", "service-account", "list"},
+		{"user", "service-account", "show", "erp"},
+		{"user", "service-account", "show", "erp", "-o", "json"},
+	} {
 		text := mustRun(t, d, args...)
 		wantContains(t, text, "erp", "127.0.0.0/8")
 		if strings.Contains(text, first) || strings.Contains(text, "hash") {

@@ -35,7 +35,8 @@ func TestSignInLifecycle(t *testing.T) {
 	signIn(t, d, `{"invitation":"`+invitation+`","password":"gravel umbrella sonata"}`)
 	wantContains(t, mustRun(t, d, "user", "session", "list"), "ana@example.com", "invitation", "127.0.0.1")
 
-	if r := tradepost(t, d, "ladder quartz violin\n", "user", "password", "ana@example.com"); r.code != cli.ExitOK || !strings.Contains(r.stderr, "tokens were revoked") {
+	r := tradepost(t, d, "ladder quartz violin\n", "user", "password", "ana@example.com")
+	if r.code != cli.ExitOK || !strings.Contains(r.stderr, "tokens were revoked") {
 		t.Fatalf("password from standard input: exit %d\n%s", r.code, r.stderr)
 	}
 	signIn(t, d, `{"email":"ana@example.com","password":"ladder quartz violin"}`)

@@ -99,7 +99,9 @@ func newPopulatedNode(t *testing.T) (d *testNode, account, conflict string) {
 	mustRun(t, d, "user", "service-account", "add", "erp", "--role", "interns")
 	mustRun(t, d, "schema", "rule", "add", "named", "--entity", "account", "--expression", "name != null")
 	var created cli.EditOutput
-	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=ACME", "phone=+351 21 000 0000", "-o", "json")), &created))
+	createdJSON := mustRun(t, d, "record", "create", "account",
+		"name=Acme", "external_id=ACME", "phone=+351 21 000 0000", "-o", "json")
+	must(t, json.Unmarshal([]byte(createdJSON), &created))
 	account = created.Record.ID
 	baseVersion := created.Record.ETag
 	mustRun(t, d, "record", "update", "account", account, "phone=+351 21 111 1111")
@@ -146,12 +148,28 @@ func TestEveryListHasJSON(t *testing.T) {
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	mustRun(t, d, "plan", "../../crm/fleet/planfile/testdata/fleet.yaml", "--save", plan)
 	var email cli.EditOutput
-	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "create", "activity", "kind=email", "subject=Hello", "at=2026-01-05T10:00:00Z", "-o", "json")), &email))
+	emailJSON := mustRun(t, d, "record", "create", "activity",
+		"kind=email", "subject=Hello", "at=2026-01-05T10:00:00Z", "-o", "json")
+	must(t, json.Unmarshal([]byte(emailJSON), &email))
 	args := map[string][]string{
-		"backup list": {"--from", t.TempDir()},
-		"record list": {"account"}, "duplicate list": {"account"}, "record tag list": {"account"}, "record get": {"account", account}, "record customer show": {account}, "review show": {conflict},
-		"report": {"account", "--group", "name"}, "job show": {"1"}, "search": {"acme"}, "schema rule show": {"named"}, "role show": {"interns"}, "user service-account show": {"erp"}, "schema entity show": {"account"},
-		"plan show": {plan}, "node status": {"1"}, "file list": {"account", account}, "channel email show": {email.Record.ID},
+		"backup list":               {"--from", t.TempDir()},
+		"record list":               {"account"},
+		"duplicate list":            {"account"},
+		"record tag list":           {"account"},
+		"record get":                {"account", account},
+		"record customer show":      {account},
+		"review show":               {conflict},
+		"report":                    {"account", "--group", "name"},
+		"job show":                  {"1"},
+		"search":                    {"acme"},
+		"schema rule show":          {"named"},
+		"role show":                 {"interns"},
+		"user service-account show": {"erp"},
+		"schema entity show":        {"account"},
+		"plan show":                 {plan},
+		"node status":               {"1"},
+		"file list":                 {"account", account},
+		"channel email show":        {email.Record.ID},
 	}
 	readCommands := []string{"list", "show", "get", "status", "check", "version", "report", "search", "list-peers"}
 	count := 0

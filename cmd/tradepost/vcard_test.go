@@ -65,7 +65,8 @@ func TestImportCards(t *testing.T) {
 		t.Errorf("accounts: exit %d\n%s", r.code, r.stderr)
 	}
 	got := runImport(t, d, cli.ExitFailed, "contact", name, "--map", "more emails=description")
-	if got.JobCounts != (api.JobCounts{Created: 3, Partial: 2}) || !strings.Contains(got.Failures[1].Error, "--create-links account") || got.Failures[0].Line != 21 {
+	wantCounts, wantHint := api.JobCounts{Created: 3, Partial: 2}, "--create-links account"
+	if got.JobCounts != wantCounts || !strings.Contains(got.Failures[1].Error, wantHint) || got.Failures[0].Line != 21 {
 		t.Errorf("without --create-links: %+v", got)
 	}
 	got = runImport(t, d, cli.ExitFailed, "contact", name, "--create-links", "account")
@@ -139,7 +140,8 @@ func TestImportSkipsInvalidOptionalValues(t *testing.T) {
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme", "phone=+47 22 12 34 56")
 	name := tempCSV(t, "external_id,name,Phone?\nA,Acme AS,none\nB,,none\n")
 	got := runImport(t, d, cli.ExitFailed, "account", name, "--map", "Phone?=phone?")
-	if got.JobCounts != (api.JobCounts{Updated: 1, Partial: 1, Failed: 1}) || got.Failures[1].Error != `name: required for a new account; column 3 (Phone?): "none" is not a phone number` {
+	const wantErr = `name: required for a new account; column 3 (Phone?): "none" is not a phone number`
+	if got.JobCounts != (api.JobCounts{Updated: 1, Partial: 1, Failed: 1}) || got.Failures[1].Error != wantErr {
 		t.Errorf("with a key: %+v", got)
 	}
 	wantContains(t, mustRun(t, d, "export", "account"), "Acme AS", "+47 22 12 34 56")
@@ -160,12 +162,15 @@ func TestImportSkipsInvalidOptionalValues(t *testing.T) {
 // again produces the same file.
 func TestExportCardsRoundTrip(t *testing.T) {
 	d, other := newTestNode(t), newTestNode(t)
-	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme; Sons, Ltd", "phone=+47 22 12 34 56", "website=https://example.com/a,b", "tags=a,b",
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme; Sons, Ltd",
+		"phone=+47 22 12 34 56", "website=https://example.com/a,b", "tags=a,b",
 		"billing_address.street=Gate 1\nc/o Berg", "billing_address.city=Oslo", "shipping_address.city=Bergen")
 	mustRun(t, d, "record", "create", "account", "external_id=B", "name=Acme; Sons, Ltd", "description=another one of the same name")
-	mustRun(t, d, "record", "create", "contact", "last_name=Berg", "first_name=Åse", "account.external_id=B", "email=a@example.com", "birthdate=1985-04-12", "description='=1+1")
+	mustRun(t, d, "record", "create", "contact", "last_name=Berg", "first_name=Åse", "account.external_id=B",
+		"email=a@example.com", "birthdate=1985-04-12", "description='=1+1")
 	mustRun(t, d, "record", "create", "contact", "last_name=NULL", "external_id=n", "mailing_address.country=Norway", "points=3")
-	mustRun(t, d, "record", "create", "activity", "external_id=call", "kind=call", "subject=About tea", "at=2026-11-21T09:00:00.123Z", "duration_minutes=5", "done=true", "direction=in")
+	mustRun(t, d, "record", "create", "activity", "external_id=call", "kind=call", "subject=About tea",
+		"at=2026-11-21T09:00:00.123Z", "duration_minutes=5", "done=true", "direction=in")
 	mustRun(t, d, "record", "create", "activity", "kind=task", "at=2026-11-21", "due_date=2026-11-30", "done=false", "body=a\nb")
 	mustRun(t, d, "record", "create", "activity", "kind=meeting", "at=2026-11-21", "duration_minutes=1440")
 	for _, c := range []struct{ entity, format, ext string }{
@@ -213,7 +218,8 @@ func TestCardsForTheWrongEntity(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"import", "contact", events}, "the file contains no contact records; it contains only events: 1 (import them with: tradepost import activity"},
+		{[]string{"import", "contact", events}, "the file contains no contact records; " +
+			"it contains only events: 1 (import them with: tradepost import activity"},
 		{[]string{"import", "contact", tempFile(t, "empty.vcf", "")}, "the file contains no vCards or calendar entries"},
 		{[]string{"import", "order", events}, "neither holds records of order"},
 		{[]string{"import", "activity", events, "--zone", "Oslo"}, "is not a known time zone"},
@@ -319,7 +325,10 @@ func TestCorporaRoundTrip(t *testing.T) {
 			if err := json.Unmarshal([]byte(r.stdout), &got); err != nil {
 				t.Errorf("%s: exit %d, %s", name, r.code, r.stderr)
 			}
-			sum.Created, sum.Updated, sum.Unchanged, sum.Failed = sum.Created+got.Created, sum.Updated+got.Updated, sum.Unchanged+got.Unchanged, sum.Failed+got.Failed
+			sum.Created += got.Created
+			sum.Updated += got.Updated
+			sum.Unchanged += got.Unchanged
+			sum.Failed += got.Failed
 			return nil
 		}))
 		t.Logf("%s: %+v", c.entity, sum)

@@ -71,7 +71,8 @@ file is stored. The current context changes only with --use.`,
 			return err
 		}
 		if _, err := f.Get(newContext.Name); err == nil {
-			return &crm.Error{Code: crm.CodeExists, Item: newContext.Name, Message: "the context already exists; choose another name, or run `tradepost context remove` first"}
+			const message = "the context already exists; choose another name, or run `tradepost context remove` first"
+			return &crm.Error{Code: crm.CodeExists, Item: newContext.Name, Message: message}
 		}
 		if err := contexts.Add(path, newContext); err != nil {
 			return err

@@ -86,10 +86,12 @@ func CheckOutcomeReceived(w client.Wait, outcome *api.Outcome) error {
 }
 
 func (output EditOutput) write(w io.Writer) {
-	if output.Record != nil {
-		fmt.Fprintln(w, strings.TrimSpace(strings.Join([]string{Cell(output.Record.Entity), Cell(output.Record.ID), Cell(output.Record.Text("number")), Cell(MoneyFieldFormatter("total")(output.Record))}, " ")))
-		if output.Record.Entity == "order" && output.Record.Text("approval") == "waiting" {
-			fmt.Fprintf(w, "pending approval: %s\n", Cell(output.Record.Text("shortfall")))
+	if r := output.Record; r != nil {
+		total := MoneyFieldFormatter("total")(r)
+		cells := []string{Cell(r.Entity), Cell(r.ID), Cell(r.Text("number")), Cell(total)}
+		fmt.Fprintln(w, strings.TrimSpace(strings.Join(cells, " ")))
+		if r.Entity == "order" && r.Text("approval") == "waiting" {
+			fmt.Fprintf(w, "pending approval: %s\n", Cell(r.Text("shortfall")))
 		}
 	}
 	WriteOutcome(w, output.Saved, output.Node, output.Seq, output.Outcome)
@@ -114,7 +116,8 @@ func WriteOutcome(w io.Writer, saved string, node crm.NodeID, seq crm.Seq, outco
 // sorted by the first field. The example in its help is "tradepost ENTITY list"; replace it if the command
 // has another path.
 func ListCommand(c *Env, entity, short string, fields ...string) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: short, Args: WantArgs(), Example: "  tradepost " + entity + " list", RunE: func(cmd *cobra.Command, _ []string) error {
+	list := &cobra.Command{Use: "list", Short: short, Args: WantArgs(), Example: "  tradepost " + entity + " list"}
+	list.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
 			return err
@@ -127,5 +130,6 @@ func ListCommand(c *Env, entity, short string, fields ...string) *cobra.Command 
 			items = append(items, it)
 		}
 		return c.Print(NewListing(items), RecordGrid(items, fields).Render)
-	}}
+	}
+	return list
 }

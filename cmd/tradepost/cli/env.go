@@ -138,7 +138,8 @@ Exit codes: 0 success, 1 failure, 2 needs review (only with --detailed-exitcode)
 64 usage error, 69 node or quorum unavailable, 75 timeout, 77 permission denied.`,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil { // cobra validates these later too, but its error would be reported as an internal error
+			// cobra validates these later too, but its error would be reported as an internal error.
+			if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil {
 				return UsageError("", "%s", err)
 			}
 			return c.resolveGlobals(cmd)

@@ -44,11 +44,12 @@ const (
 
 // HintsByCode holds the hint that is printed after an error, by error code.
 var HintsByCode = map[crm.Code]string{
-	crm.CodeNoLeader:         "a majority of the masters must be running and able to reach each other; run `tradepost operator raft list-peers` to list them",
-	api.CodeNotServing:       "run `tradepost node discover` to list available nodes; user and admin tokens are valid only on the node that issued them",
-	crm.CodeDeleted:          "run `tradepost record restore` to restore it",
-	crm.CodeStale:            "the node is lagging or offline; run `tradepost status` for details",
-	crm.CodeTimeout:          "raise --timeout to wait longer; a saved edit stays pending until the node reaches the masters; run `tradepost status` for details",
+	crm.CodeNoLeader:   "a majority of the masters must be running and able to reach each other; run `tradepost operator raft list-peers` to list them",
+	api.CodeNotServing: "run `tradepost node discover` to list available nodes; user and admin tokens are valid only on the node that issued them",
+	crm.CodeDeleted:    "run `tradepost record restore` to restore it",
+	crm.CodeStale:      "the node is lagging or offline; run `tradepost status` for details",
+	crm.CodeTimeout: "raise --timeout to wait longer; a saved edit stays pending until the node reaches the masters; " +
+		"run `tradepost status` for details",
 	crm.CodeUnauthorized:     "pass a token file with --token-file or TRADEPOST_TOKEN_FILE; a node's initial token is admin.token in its data directory",
 	crm.CodeInternal:         "see the node's log for details",
 	recovery.CodeNewerData:   "pass --" + DiscardNewerFlag + " to " + DiscardNewerHelp,
@@ -59,7 +60,8 @@ var HintsByCode = map[crm.Code]string{
 const unreachableHint = "select a node with --addr, TRADEPOST_ADDR or `tradepost context use`, or start one with `tradepost serve`"
 
 // unreachableHostHint is the hint for a host that does not respond to a `tradepost org` command.
-const unreachableHostHint = "check that `tradepost host` is running at this address; the command may have taken effect, so check `tradepost org list` before you repeat it"
+const unreachableHostHint = "check that `tradepost host` is running at this address; " +
+	"the command may have taken effect, so check `tradepost org list` before you repeat it"
 
 // ExitCode returns the exit code of a command that ended with err.
 func ExitCode(err error) int {

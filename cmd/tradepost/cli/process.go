@@ -29,8 +29,10 @@ type Process struct {
 	WriteFile func(name string, content []byte, mode fs.FileMode) error // for files that other users must be able to read
 	Exit      func(code int)                                            // ends the process immediately; used when a node must not keep running
 
-	CheckRestart func(context.Context) error // returns an error if Restart would fail; the field is nil if the command runs inside another program, such as a test
-	Restart      func() error                // replaces this process with the binary on disk
+	// CheckRestart returns an error if Restart would fail. It is nil if the command runs inside another
+	// program, such as a test.
+	CheckRestart func(context.Context) error
+	Restart      func() error // replaces this process with the binary on disk
 }
 
 // A File is an *os.File or a test substitute.

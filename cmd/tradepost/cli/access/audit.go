@@ -290,7 +290,12 @@ func fetchPublishedHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audi
 	}
 	i := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Node == id })
 	if i < 0 {
-		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "unknown to the node at --addr; point --addr at a master of the same cluster"}
+		return nil, &crm.Error{
+			Code:    crm.CodeNotFound,
+			Op:      "verify audit log",
+			Item:    fmt.Sprintf("node %d", id),
+			Message: "unknown to the node at --addr; point --addr at a master of the same cluster",
+		}
 	}
 	history, err := cl.History(ctx, "node", nodes[i].ID)
 	if err != nil {
@@ -313,7 +318,12 @@ func fetchPublishedHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audi
 		}
 	}
 	if len(heads) == 0 {
-		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "the node has not published a tree head yet; it publishes one every hour while it is online"}
+		return nil, &crm.Error{
+			Code:    crm.CodeNotFound,
+			Op:      "verify audit log",
+			Item:    fmt.Sprintf("node %d", id),
+			Message: "the node has not published a tree head yet; it publishes one every hour while it is online",
+		}
 	}
 	return heads, nil
 }
@@ -335,7 +345,14 @@ func verifyProof(c *cli.Env, file string, ca *x509.Certificate) (verifyResult, e
 	if err != nil {
 		return verifyResult{}, err
 	}
-	v := verifyResult{Signer: checkpoint.Origin, Entries: checkpoint.Size, First: p.Number, Root: checkpoint.Root.String(), Signed: &checkpoint.Time, Entry: json.RawMessage(p.Line)}
+	v := verifyResult{
+		Signer:  checkpoint.Origin,
+		Entries: checkpoint.Size,
+		First:   p.Number,
+		Root:    checkpoint.Root.String(),
+		Signed:  &checkpoint.Time,
+		Entry:   json.RawMessage(p.Line),
+	}
 	v.Cosigners, err = cosignersOf(checkpoint)
 	return v, err
 }

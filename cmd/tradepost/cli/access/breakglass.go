@@ -11,7 +11,7 @@ import (
 )
 
 func breakGlassCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{
+	group := &cobra.Command{
 		Use: "break-glass", Short: "Manage temporary break-glass access",
 		Long: `Manage break-glass access: an extra role for up to one hour. A second person must approve
 it, unless the branch is offline, in which case it takes effect immediately. Access
@@ -20,15 +20,21 @@ never extended.
 
 Everything done with break-glass access is flagged in the audit log, and the access is
 submitted for review.`,
-	}, breakGlassRequest(c), breakGlassAction(c, "approve", "Approve another user's break-glass request"), breakGlassAction(c, "end", "End break-glass access early"), breakGlassList(c))
+	}
+	approve := breakGlassAction(c, "approve", "Approve another user's break-glass request")
+	end := breakGlassAction(c, "end", "End break-glass access early")
+	return cli.CommandGroup(group, breakGlassRequest(c), approve, end, breakGlassList(c))
 }
 
 func breakGlassRequest(c *cli.Env) *cobra.Command {
 	var req api.BreakGlassRequest
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "request ROLE REASON", Short: "Request break-glass access to a role", Args: cli.WantArgs("ROLE", "REASON"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
-		Example: `  tradepost role break-glass request service "Acme outage, Ana is out sick" --ticket 4711 --minutes 30`,
+		Use:               "request ROLE REASON",
+		Short:             "Request break-glass access to a role",
+		Args:              cli.WantArgs("ROLE", "REASON"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
+		Example:           `  tradepost role break-glass request service "Acme outage, Ana is out sick" --ticket 4711 --minutes 30`,
 	}
 	cmd.Flags().StringVar(&req.Ticket, "ticket", "", "reference to the ticket that describes the incident")
 	cmd.Flags().IntVar(&req.Minutes, "minutes", 60, "duration in minutes, at most 60")
@@ -44,7 +50,8 @@ func breakGlassRequest(c *cli.Env) *cobra.Command {
 
 func breakGlassAction(c *cli.Env, verb, short string) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cli.WantArgs("ID"), Example: "  tradepost role break-glass " + verb + " 01890f3e-7c5a-7d2b-8e4f-0123456789ab"}
+	example := "  tradepost role break-glass " + verb + " 01890f3e-7c5a-7d2b-8e4f-0123456789ab"
+	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cli.WantArgs("ID"), Example: example}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
@@ -66,6 +73,7 @@ func breakGlassList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.NewListing(page.Items), cli.RecordGrid(page.Items, []string{"id", "user", "role", "site", "until", "approved_by", "unapproved", "reason", "ticket"}).Render)
+			columns := []string{"id", "user", "role", "site", "until", "approved_by", "unapproved", "reason", "ticket"}
+			return c.Print(cli.NewListing(page.Items), cli.RecordGrid(page.Items, columns).Render)
 		}}
 }

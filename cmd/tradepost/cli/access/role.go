@@ -103,8 +103,12 @@ func roleList(c *cli.Env) *cobra.Command {
 }
 
 func roleShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show ROLE", Short: "Show the permissions of a role", Args: cli.WantArgs("ROLE"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
-		Example: `  tradepost role show sales`,
+	return &cobra.Command{
+		Use:               "show ROLE",
+		Short:             "Show the permissions of a role",
+		Args:              cli.WantArgs("ROLE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
+		Example:           `  tradepost role show sales`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -114,14 +118,19 @@ func roleShow(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.NewListing(permissions), cli.RecordGrid(permissions, slices.Concat([]string{"entity"}, permissionActions, []string{"hidden", "fixed", "only", "require_mfa"})).Render)
-		}}
+			columns := slices.Concat([]string{"entity"}, permissionActions, []string{"hidden", "fixed", "only", "require_mfa"})
+			return c.Print(cli.NewListing(permissions), cli.RecordGrid(permissions, columns).Render)
+		},
+	}
 }
 
 func roleSet(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "set ROLE ENTITY", Short: "Set a role's permission for an entity", Args: cli.WantArgs("ROLE", "ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
+		Use:               "set ROLE ENTITY",
+		Short:             "Set a role's permission for an entity",
+		Args:              cli.WantArgs("ROLE", "ENTITY"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
 		Long: `Set a role's permission for an entity. Use "*" as ENTITY to set the default for entities
 without a permission of their own. The role is created if it does not exist. The default
 does not allow changing settings, such as letterheads or retention rules, unless it is the
@@ -198,7 +207,8 @@ Omitted flags keep their current value. In a new permission they default to none
 
 // findPermission returns a role's permission for an entity, or a record with an empty ID if there is none.
 func findPermission(ctx context.Context, cl *client.Client, role, entity string) (api.Record, error) {
-	page, _, err := cl.Page(ctx, "permission", client.Query{Filter: "role == " + query.Literal(crm.TextValue(role)) + " && entity == " + query.Literal(crm.TextValue(entity))})
+	filter := "role == " + query.Literal(crm.TextValue(role)) + " && entity == " + query.Literal(crm.TextValue(entity))
+	page, _, err := cl.Page(ctx, "permission", client.Query{Filter: filter})
 	if err != nil || len(page.Items) == 0 {
 		return api.Record{}, err
 	}
@@ -208,16 +218,20 @@ func findPermission(ctx context.Context, cl *client.Client, role, entity string)
 func roleRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "remove ROLE ENTITY", Short: "Remove a role's permission for an entity", Args: cli.WantArgs("ROLE", "ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
-		Long:    `Remove a role's permission for an entity. Its default permission ("*") then applies.`,
-		Example: `  tradepost role remove sales account`,
+		Use:               "remove ROLE ENTITY",
+		Short:             "Remove a role's permission for an entity",
+		Args:              cli.WantArgs("ROLE", "ENTITY"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
+		Long:              `Remove a role's permission for an entity. Its default permission ("*") then applies.`,
+		Example:           `  tradepost role remove sales account`,
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			permission, err := findPermission(ctx, api, args[0], args[1])
 			if err == nil && permission.ID == "" {
-				err = &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the role has no permission for " + args[1] + "; run `tradepost role show` to list its permissions"}
+				message := "the role has no permission for " + args[1] + "; run `tradepost role show` to list its permissions"
+				err = &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: message}
 			}
 			if err != nil {
 				return client.EditResult{}, err

@@ -30,7 +30,8 @@ expiration date.
 
 Service accounts can be changed only on a master. Their API keys work on every node. See
 docs/api/service-accounts.md.`},
-		serviceAccountAdd(c), serviceAccountList(c), serviceAccountShow(c), serviceAccountRotate(c), serviceAccountDisable(c), serviceAccountEnable(c), serviceAccountRemove(c))
+		serviceAccountAdd(c), serviceAccountList(c), serviceAccountShow(c), serviceAccountRotate(c),
+		serviceAccountDisable(c), serviceAccountEnable(c), serviceAccountRemove(c))
 }
 
 // An apiKeyOutput is the output of the commands that issue an API key. The key is shown only once.
@@ -194,10 +195,12 @@ func serviceAccountEnable(c *cli.Env) *cobra.Command {
 		Use: "enable", Short: "Enable a disabled, idle or expired service account",
 		Example: `  tradepost user service-account enable erp --days 30`,
 	}
-	cmd.Flags().IntVar(&days, "days", defaultServiceAccountDays, fmt.Sprintf("days from now until the service account expires, at most %d", access.MaxServiceAccountDays))
+	daysHelp := fmt.Sprintf("days from now until the service account expires, at most %d", access.MaxServiceAccountDays)
+	cmd.Flags().IntVar(&days, "days", defaultServiceAccountDays, daysHelp)
 	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
 		now := c.Now().UTC()
-		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, api.Fields{"active": true, "started": now, "until": now.AddDate(0, 0, days)}, 0); err != nil {
+		fields := api.Fields{"active": true, "started": now, "until": now.AddDate(0, 0, days)}
+		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "enabled service account", account.Text("name"))

@@ -111,7 +111,10 @@ when it is back online.`,
 
 func sessionCommand(c *cli.Env) *cobra.Command {
 	listCmd := &cobra.Command{
-		Use: "list [EMAIL]", Short: "List the sessions on this node", Args: cli.WantArgs("[EMAIL]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
+		Use:               "list [EMAIL]",
+		Short:             "List the sessions on this node",
+		Args:              cli.WantArgs("[EMAIL]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Example: `  tradepost user session list
   tradepost user session list ana@example.com`,
 	}
@@ -126,11 +129,18 @@ func sessionCommand(c *cli.Env) *cobra.Command {
 		}
 		g := cli.NewGrid("id", "user", "method", "address", "signed in", "last seen")
 		for _, session := range items {
-			g.Add(session.ID, session.Actor, session.Method, session.Address, session.CreatedAt.In(c.Now().Location()).Format("2006-01-02 15:04"), session.LastSeenAt.In(c.Now().Location()).Format("15:04"))
+			signedIn := session.CreatedAt.In(c.Now().Location()).Format("2006-01-02 15:04")
+			lastSeen := session.LastSeenAt.In(c.Now().Location()).Format("15:04")
+			g.Add(session.ID, session.Actor, session.Method, session.Address, signedIn, lastSeen)
 		}
 		return c.Print(cli.NewListing(items), g.Render)
 	}
-	revokeCmd := &cobra.Command{Use: "revoke ID", Short: "Revoke a session on this node", Args: cli.WantArgs("ID"), Example: "  tradepost user session revoke 4f1c09ab77de2310"}
+	revokeCmd := &cobra.Command{
+		Use:     "revoke ID",
+		Short:   "Revoke a session on this node",
+		Args:    cli.WantArgs("ID"),
+		Example: "  tradepost user session revoke 4f1c09ab77de2310",
+	}
 	revokeCmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err == nil {

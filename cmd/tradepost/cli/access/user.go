@@ -37,7 +37,8 @@ func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f.StringVar(&u.name, "name", "", "display name")
 	f.StringSliceVar(&u.roles, "role", nil, "roles of the user (replaces the current list)")
 	f.StringVar(&u.site, "site", "", "site where the user works")
-	f.StringSliceVar(&u.signInSites, "signin-sites", nil, "other sites where the user may sign in; they receive the user's credentials (replaces the current list)")
+	f.StringSliceVar(&u.signInSites, "signin-sites", nil,
+		"other sites where the user may sign in; they receive the user's credentials (replaces the current list)")
 	f.StringVar(&u.team, "team", "", "team of the user; created if it is new")
 	f.StringVar(&u.timeZone, "time-zone", "", "time zone of the user, such as Europe/Oslo (default: the site's)")
 	f.StringVar(&u.locale, "locale", "", "language and region of the user, such as en-US; determines the first day of the week")
@@ -145,7 +146,10 @@ func userEdit(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var active bool
 	cmd := &cobra.Command{
-		Use: "edit EMAIL", Short: "Edit or deactivate a user", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
+		Use:               "edit EMAIL",
+		Short:             "Edit or deactivate a user",
+		Args:              cli.WantArgs("EMAIL"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Example: `  tradepost user edit ana@example.com --role sales,billing
   tradepost user edit ana@example.com --signin-sites porto,madrid
   tradepost user edit rui@example.com --active=false`,
@@ -183,7 +187,10 @@ func userEdit(c *cli.Env) *cobra.Command {
 
 func userToken(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "token EMAIL", Short: "Create an API token for a user on this node", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
+		Use:               "token EMAIL",
+		Short:             "Create an API token for a user on this node",
+		Args:              cli.WantArgs("EMAIL"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Long: `Create and print an API token for a user. It replaces the user's previous token and is
 valid only on this node, while the user may sign in there. Keep it secret.`,
 		Example: `  tradepost user token ana@example.com >ana.token
@@ -207,8 +214,12 @@ valid only on this node, while the user may sign in there. Keep it secret.`,
 }
 
 func userRevoke(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "revoke EMAIL", Short: "Revoke a user's API token on this node", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
-		Example: `  tradepost user revoke ana@example.com`,
+	return &cobra.Command{
+		Use:               "revoke EMAIL",
+		Short:             "Revoke a user's API token on this node",
+		Args:              cli.WantArgs("EMAIL"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
+		Example:           `  tradepost user revoke ana@example.com`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {

@@ -147,7 +147,8 @@ func (bf *backupFlags) register(cmd *cobra.Command) {
 		f.StringVar(&bf.config, "config", "", "config file of a master (default: $TRADEPOST_CONFIG)")
 	}
 	f.StringVar(&bf.from, "from", "", "backup target: a directory or s3://bucket/prefix?endpoint=URL&region=NAME (default: backup.target in --config)")
-	f.StringVar(&bf.credentialsFile, "credentials-file", "", "S3 credentials file in the format of ~/.aws/credentials (default: backup.credentials_file in --config, or the AWS_* variables)")
+	f.StringVar(&bf.credentialsFile, "credentials-file", "", "S3 credentials file in the format of ~/.aws/credentials "+
+		"(default: backup.credentials_file in --config, or the AWS_* variables)")
 }
 
 const (
@@ -193,7 +194,10 @@ func findBackup(ctx context.Context, c *cli.Env, bf *backupFlags, args []string)
 }
 
 // withUnpackedBackup decrypts the backup into bf.scratchDir, calls use, and deletes the decrypted files.
-func withUnpackedBackup(ctx context.Context, c *cli.Env, bf *backupFlags, t *backup.Target, m backupset.Manifest, use func(*recovery.UnpackedBackup) error) error {
+func withUnpackedBackup(
+	ctx context.Context, c *cli.Env, bf *backupFlags, t *backup.Target, m backupset.Manifest,
+	use func(*recovery.UnpackedBackup) error,
+) error {
 	if bf.identityFile == "" {
 		return cli.UsageError("--identity", "pass the file that contains the private key for %s", strings.Join(m.Recipients, " or "))
 	}

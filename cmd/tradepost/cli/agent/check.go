@@ -72,7 +72,9 @@ of any kind other than "encryption" or "content", replace it.`,
 		if detailed {
 			return cli.NeedsReviewIf(true)
 		}
-		return &crm.Error{Code: crm.CodeCorrupt, Op: "check", Message: "found " + cli.FormatCount(len(findings), "problem") + "; copy the data directory before you try to repair it"}
+		problems := cli.FormatCount(len(findings), "problem")
+		message := "found " + problems + "; copy the data directory before you try to repair it"
+		return &crm.Error{Code: crm.CodeCorrupt, Op: "check", Message: message}
 	}
 	return cmd
 }

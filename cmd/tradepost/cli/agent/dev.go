@@ -78,7 +78,8 @@ every check passes.`,
 		if o.Dir == "" {
 			o.ContextsFile = contexts.Path(c.LookupEnv, c.ConfigDir)
 		}
-		o.AlwaysPassContext = slices.ContainsFunc([]string{"TRADEPOST_ADDR", "TRADEPOST_TOKEN_FILE", "TRADEPOST_CONTEXT", "TRADEPOST_DIR"}, func(variable string) bool {
+		contextOverrides := []string{"TRADEPOST_ADDR", "TRADEPOST_TOKEN_FILE", "TRADEPOST_CONTEXT", "TRADEPOST_DIR"}
+		o.AlwaysPassContext = slices.ContainsFunc(contextOverrides, func(variable string) bool {
 			value, _ := c.LookupEnv(variable)
 			return value != ""
 		})

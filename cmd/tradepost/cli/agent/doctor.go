@@ -53,7 +53,12 @@ fails.`,
 		m.Listen, m.ListenUDP = listenAddresses(s, *role != "replica")
 		findings := m.Check(cmd.Context())
 		if err := s.CheckStart(); err != nil {
-			findings = append(findings, preflight.Finding{Check: "settings", Severity: preflight.Failure, Detail: err.Error(), Remedy: "Fix the setting, or make its file readable by the user that runs the node."})
+			findings = append(findings, preflight.Finding{
+				Check:    "settings",
+				Severity: preflight.Failure,
+				Detail:   err.Error(),
+				Remedy:   "Fix the setting, or make its file readable by the user that runs the node.",
+			})
 		}
 		return cluster.ReportFindings(c, findings, detailed, checksFailedMessage)
 	}

@@ -18,7 +18,8 @@ import (
 )
 
 func encryptionCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "encryption", Short: "Manage disk encryption on replicas"}, encryptionEnable(c), encryptionUnlock(c), encryptionLock(c), encryptionRecoveryKey(c))
+	group := &cobra.Command{Use: "encryption", Short: "Manage disk encryption on replicas"}
+	return cli.CommandGroup(group, encryptionEnable(c), encryptionUnlock(c), encryptionLock(c), encryptionRecoveryKey(c))
 }
 
 // localNodeCommand sets up cmd to take no arguments and call run with the settings of a local node.
@@ -108,7 +109,8 @@ func promptForRecoveryKey(c *cli.Env, dir string) error {
 		c.Note("%v", err)
 		c.Note("Try again:")
 	}
-	return &crm.Error{Code: fscrypt.CodeLocked, Op: "unlock data directory", Item: dir, Message: "no recovery key was entered, so the directory is still locked", Err: lines.Err()}
+	const message = "no recovery key was entered, so the directory is still locked"
+	return &crm.Error{Code: fscrypt.CodeLocked, Op: "unlock data directory", Item: dir, Message: message, Err: lines.Err()}
 }
 
 func encryptionLock(c *cli.Env) *cobra.Command {

@@ -45,8 +45,10 @@ func orgChangeFlags(f *pflag.FlagSet, change *api.OrgChange) {
 		field      **int
 		name, help string
 	}{
-		{&change.Users, "users", "active users with a role"}, {&change.StorageMB, "storage-mb", "MiB of records, history and attachments"},
-		{&change.RequestsPerSecond, "requests-per-second", "HTTP requests per second"}, {&change.Jobs, "jobs", "open imports, and of background jobs that run at once"},
+		{&change.Users, "users", "active users with a role"},
+		{&change.StorageMB, "storage-mb", "MiB of records, history and attachments"},
+		{&change.RequestsPerSecond, "requests-per-second", "HTTP requests per second"},
+		{&change.Jobs, "jobs", "open imports, and of background jobs that run at once"},
 	} {
 		f.Func(quota.name, "maximum `number` of "+quota.help+"; 0 means no limit", func(text string) error {
 			n, err := strconv.Atoi(text)
@@ -145,12 +147,13 @@ func orgAction(c *cli.Env, verb, short, done string, do func(client.Orgs, contex
 
 func orgEdit(c *cli.Env) *cobra.Command {
 	var change api.OrgChange
-	cmd := orgAction(c, "edit", "Change an organization's quotas or company name, and restart it", "changed", func(orgs client.Orgs, ctx context.Context, name string) (api.Org, error) {
+	edit := func(orgs client.Orgs, ctx context.Context, name string) (api.Org, error) {
 		if change == (api.OrgChange{}) {
 			return api.Org{}, cli.UsageError("", "nothing to change; give a flag such as --users")
 		}
 		return orgs.Edit(ctx, name, change)
-	})
+	}
+	cmd := orgAction(c, "edit", "Change an organization's quotas or company name, and restart it", "changed", edit)
 	cmd.Example += " --users 50 --storage-mb 20480"
 	orgChangeFlags(cmd.Flags(), &change)
 	optionalString(cmd.Flags(), &change.MovedSync, "moved-sync", "after a move: sync `address` to forward replicas to")
@@ -159,18 +162,22 @@ func orgEdit(c *cli.Env) *cobra.Command {
 }
 
 func orgDelete(c *cli.Env) *cobra.Command {
-	cmd := orgAction(c, "delete", "Delete a suspended, failed or moved organization", "deleted", func(orgs client.Orgs, ctx context.Context, name string) (api.Org, error) {
+	confirmAndDelete := func(orgs client.Orgs, ctx context.Context, name string) (api.Org, error) {
 		if err := c.Confirm("permanently delete all data and keys of " + name + " at this host"); err != nil {
 			return api.Org{}, err
 		}
 		return orgs.Delete(ctx, name)
-	})
+	}
+	cmd := orgAction(c, "delete", "Delete a suspended, failed or moved organization", "deleted", confirmAndDelete)
 	cmd.Long = `Delete an organization's data and keys at this host. Suspend it first. Its backups are kept.`
 	return cmd
 }
 
 func orgReplicate(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "replicate NAME CONTEXT...", Short: "Run an organization at further hosts, for high availability", Args: cli.WantArgs("NAME", "CONTEXT..."),
+	return &cobra.Command{
+		Use:   "replicate NAME CONTEXT...",
+		Short: "Run an organization at further hosts, for high availability",
+		Args:  cli.WantArgs("NAME", "CONTEXT..."),
 		Long: `Add a master of the organization at each host, given as a saved context. With three hosts,
 it survives the loss of one. With two, it stops if either is lost.`,
 		Example: `  tradepost org replicate acme host-2 host-3`,
@@ -182,7 +189,9 @@ it survives the loss of one. With two, it stops if either is lost.`,
 					return err
 				}
 				if _, err := (client.Orgs{Client: cl}).Get(ctx, name); crm.CodeOf(err) != api.CodeOrgNotFound { // fail before any host has joined
-					return cmp.Or[error](err, &crm.Error{Code: crm.CodeExists, Item: host, Message: "this host already has " + name + "; leave it out or, if its master was removed, delete the organization there"})
+					message := "this host already has " + name +
+						"; leave it out or, if its master was removed, delete the organization there"
+					return cmp.Or[error](err, &crm.Error{Code: crm.CodeExists, Item: host, Message: message})
 				}
 				cl.HTTP.Timeout = 0
 				targets = append(targets, client.Orgs{Client: cl})
@@ -234,7 +243,10 @@ and restore its snapshot.db there with "tradepost operator snapshot restore".`,
 
 func orgMoveOut(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
-	cmd := &cobra.Command{Use: "out NAME --dir DIR --sync ADDRESS", Short: "Move an organization from the host into a data directory on this machine", Args: cli.WantArgs("NAME"),
+	cmd := &cobra.Command{
+		Use:   "out NAME --dir DIR --sync ADDRESS",
+		Short: "Move an organization from the host into a data directory on this machine",
+		Args:  cli.WantArgs("NAME"),
 		Long: `Stop the organization and download its data directory. Give the new master's addresses
 as for "tradepost init". The host then forwards replicas to its sync address, and
 redirects browsers to --web-address. If the move is interrupted, repeat the command.`,

@@ -119,7 +119,10 @@ func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s confi
 // checkAndConfirmRestore checks that no other master is running, that s.Dir has no newer records than the
 // snapshot, and that no keys are missing, unless flags skip these checks. It then prompts the user to
 // confirm a restore into targetDir.
-func checkAndConfirmRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s config.Settings, snapshot string, keys *fieldcrypt.Ring, targetDir string) error {
+func checkAndConfirmRestore(
+	ctx context.Context, c *cli.Env, rf *restoreFlags, s config.Settings,
+	snapshot string, keys *fieldcrypt.Ring, targetDir string,
+) error {
 	if !rf.ignoreRunningMasters {
 		if err := recovery.CheckNoLiveMasters(ctx, s, snapshot, config.Env{Now: c.Now}); err != nil {
 			return err
@@ -132,7 +135,8 @@ func checkAndConfirmRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s
 	}
 	switch err := recovery.CheckKeys(ctx, s, snapshot, keys); {
 	case crm.CodeOf(err) == recovery.CodeBackupKeysMissing && rf.keysLost:
-		c.Note("Warning: field encryption keys are missing. Do not restart any branch: it may have the last copy. See \"If the keys are lost\" in docs/operations/backup.md.")
+		c.Note("Warning: field encryption keys are missing. Do not restart any branch: it may have the last copy. " +
+			"See \"If the keys are lost\" in docs/operations/backup.md.")
 	case crm.CodeOf(err) == recovery.CodeBackupKeysMissing:
 		c.Note("Nothing was restored. If the keys are permanently lost, pass --%s to restore without the encrypted values.", cli.KeysLostFlag)
 		return err
@@ -149,7 +153,9 @@ func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.
 	}
 	if keys != nil { // imported last, so that the keys of records that the restore erased again are never written
 		if err := server.ImportKeys(s.Dir, keys); err != nil {
-			return errors.Join(fmt.Errorf("the data was restored without its keys; run `tradepost operator key import` before you start the master: %w", err), datadir.SaveNetwork(s))
+			importErr := fmt.Errorf("the data was restored without its keys; "+
+				"run `tradepost operator key import` before you start the master: %w", err)
+			return errors.Join(importErr, datadir.SaveNetwork(s))
 		}
 	}
 	return finishRestore(c, s, result, rf.serveCommandLine(c, s.Dir, cmd.Flags()))
@@ -186,7 +192,9 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
 	cmd.Flags().BoolVar(&ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !confirmed {
-			return cli.UsageError("--"+votersLostFlag, "recovery creates two clusters if the old voters are running or start again; shut them down permanently, then pass --%s", votersLostFlag)
+			return cli.UsageError("--"+votersLostFlag,
+				"recovery creates two clusters if the old voters are running or start again; "+
+					"shut them down permanently, then pass --%s", votersLostFlag)
 		}
 		s, err := loadSettings(c, &sf, cmd.Flags())
 		if err != nil {

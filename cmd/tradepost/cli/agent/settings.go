@@ -33,7 +33,8 @@ var stringSettingFlags = []stringSettingFlag{
 	{"web-address", "public URL of this server, such as https://crm.example.com", func(s *config.Settings) *string { return &s.WebAddress }},
 	{"web-cert", "TLS certificate chain file for --http; reloaded when it changes", func(s *config.Settings) *string { return &s.WebCert }},
 	{"web-key", "private key file for --web-cert", func(s *config.Settings) *string { return &s.WebKey }},
-	{"sync", "listen address for replication and, on a master, for joining nodes (masters and relays only)", func(s *config.Settings) *string { return &s.Listen.Sync }},
+	{"sync", "listen address for replication and, on a master, for joining nodes (masters and relays only)",
+		func(s *config.Settings) *string { return &s.Listen.Sync }},
 	{"raft", "listen address for Raft (masters only)", func(s *config.Settings) *string { return &s.Listen.Raft }},
 	{"gossip", "listen address for gossip, UDP and TCP; empty disables gossip", func(s *config.Settings) *string { return &s.Listen.Gossip }},
 	{"advertise-http", "address to advertise for --http", func(s *config.Settings) *string { return &s.Advertise.HTTP }},
@@ -42,7 +43,8 @@ var stringSettingFlags = []stringSettingFlag{
 	{"advertise-gossip", "address to advertise for --gossip", func(s *config.Settings) *string { return &s.Advertise.Gossip }},
 	{"city", "city of the node; init also makes it the country of the first site", func(s *config.Settings) *string { return &s.City }},
 	{"country", "ISO 3166 country code of the node, for display", func(s *config.Settings) *string { return &s.Country }},
-	{"raft-timing", "Raft timeouts: single-region (voters within 30 ms) or multi-region (masters only)", func(s *config.Settings) *string { return &s.RaftTiming }},
+	{"raft-timing", "Raft timeouts: single-region (voters within 30 ms) or multi-region (masters only)",
+		func(s *config.Settings) *string { return &s.RaftTiming }},
 	{"raft-log", "log store for Raft: wal or bbolt (masters only)", func(s *config.Settings) *string { return &s.RaftLog }},
 	{"log-level", "log level: debug, info, warn or error", func(s *config.Settings) *string { return &s.LogLevel }},
 	{"log-format", "log format: text or json", func(s *config.Settings) *string { return &s.LogFormat }},
@@ -103,7 +105,8 @@ func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.S
 		}
 	}
 	if s.RaftLog == "memory" { // Settings.Validate accepts "memory" because simulations use it
-		return s, &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: "raft_log", Message: "an in-memory log loses committed edits when the master stops; use wal or bbolt"}
+		const message = "an in-memory log loses committed edits when the master stops; use wal or bbolt"
+		return s, &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: "raft_log", Message: message}
 	}
 	return s, s.Validate()
 }

@@ -42,7 +42,10 @@ func writeRules(w io.Writer, rules api.AssociationRules) {
 		g.Add(leftSide(r), r.Then.Title, r.Orders, fmt.Sprintf("%.4f", r.Support), fmt.Sprintf("%.3f", r.Confidence), fmt.Sprintf("%.2f", r.Lift))
 	}
 	g.Render(w)
-	fmt.Fprintf(w, "Showing %d of %s, from %s with %s.\n", len(rules.Items), cli.FormatCount(rules.Total, "rule"), cli.FormatCount(rules.Orders, documentOf(rules.Source)), cli.FormatCount(rules.Products, "product"))
+	total := cli.FormatCount(rules.Total, "rule")
+	documents := cli.FormatCount(rules.Orders, documentOf(rules.Source))
+	products := cli.FormatCount(rules.Products, "product")
+	fmt.Fprintf(w, "Showing %d of %s, from %s with %s.\n", len(rules.Items), total, documents, products)
 }
 
 func leftSide(r api.AssociationRule) string {

@@ -80,7 +80,8 @@ func segmentationRows(r api.Segmentation) csvTable {
 }
 
 func customerValueRows(r api.CustomerValue) csvTable {
-	t := csvTable{header: "id,name,segment,days_since_order,orders,revenue,predicted_purchases,predicted_value,churn_risk,currency", omitted: r.Customers - len(r.Items)}
+	const header = "id,name,segment,days_since_order,orders,revenue,predicted_purchases,predicted_value,churn_risk,currency"
+	t := csvTable{header: header, omitted: r.Customers - len(r.Items)}
 	for _, c := range r.Items {
 		t.add(c.ID, c.Name, c.Segment, c.Recency, c.Orders, c.Revenue, c.Prediction.Purchases, c.Prediction.Value, c.Prediction.Risk, r.Currency)
 	}

@@ -42,7 +42,12 @@ func clustersCommand(c *cli.Env) *cobra.Command {
 	var q api.ClusterQuery
 	cmd := &cobra.Command{Use: "clusters", Short: "Find groups of similar customers with k-means", Args: cli.WantArgs(),
 		Example: "  tradepost analyze clusters --clusters 5 --fields industry,billing_address.country"}
-	analysis[api.ClusterQuery, api.Segmentation]{kind: "clusters", request: client.Analytics.Clusters, write: writeSegmentation, rows: segmentationRows}.bind(c, cmd, &q)
+	analysis[api.ClusterQuery, api.Segmentation]{
+		kind:    "clusters",
+		request: client.Analytics.Clusters,
+		write:   writeSegmentation,
+		rows:    segmentationRows,
+	}.bind(c, cmd, &q)
 	addCustomerFlags(cmd, &q.CustomerQuery)
 	cmd.Flags().IntVar(&q.Clusters, "clusters", 0, "`number` of clusters, from 2 to 10 (default 4)")
 	cmd.Flags().StringVar(&q.Fields, "fields", "", "`paths` from the account to use besides recency, frequency and monetary value")
@@ -53,7 +58,12 @@ func customerValueCommand(c *cli.Env) *cobra.Command {
 	var q api.CustomerValueQuery
 	cmd := &cobra.Command{Use: "customer-value", Short: "Predict the purchases, revenue and churn risk of customers", Args: cli.WantArgs(),
 		Example: "  tradepost analyze customer-value --horizon 180\n  tradepost analyze customer-value --segment \"At risk\""}
-	analysis[api.CustomerValueQuery, api.CustomerValue]{kind: "customer-value", request: client.Analytics.CustomerValue, write: writeCustomerValue, rows: customerValueRows}.bind(c, cmd, &q)
+	analysis[api.CustomerValueQuery, api.CustomerValue]{
+		kind:    "customer-value",
+		request: client.Analytics.CustomerValue,
+		write:   writeCustomerValue,
+		rows:    customerValueRows,
+	}.bind(c, cmd, &q)
 	addCustomerFlags(cmd, &q.CustomerQuery)
 	cmd.Flags().IntVar(&q.Horizon, "horizon", 0, "`days` to predict (default 365)")
 	return cmd

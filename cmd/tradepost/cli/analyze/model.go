@@ -30,9 +30,10 @@ func modelCommand(c *cli.Env) *cobra.Command {
 		}
 		return printModel(c, m)
 	})
-	refit := awaitsFit(c, named("refit", "Fit a model to the current records"), func(ctx context.Context, models client.Models, args []string) (api.Model, error) {
+	startRefit := func(ctx context.Context, models client.Models, args []string) (api.Model, error) {
 		return models.Refit(ctx, args[0])
-	})
+	}
+	refit := awaitsFit(c, named("refit", "Fit a model to the current records"), startRefit)
 	remove := named("remove", "Remove a model and its history")
 	remove.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		if err := c.Confirm("remove the model " + args[0] + " and its history"); err != nil {
@@ -43,15 +44,24 @@ func modelCommand(c *cli.Env) *cobra.Command {
 		}
 		return cli.PrintDone(c, "removed", "model "+args[0])
 	})
-	return cli.CommandGroup(&cobra.Command{Use: "model", Short: "Manage models that are refitted on a schedule",
-		Long: "A model is a saved analysis. The masters fit it to the records of all territories,\nand send its parameters to every branch. Only an administrator can change models, at a master."},
-		modelSave(c), modelList(c), modelKinds(c), show, refit, remove)
+	group := &cobra.Command{
+		Use:   "model",
+		Short: "Manage models that are refitted on a schedule",
+		Long: "A model is a saved analysis. The masters fit it to the records of all territories,\n" +
+			"and send its parameters to every branch. Only an administrator can change models, at a master.",
+	}
+	return cli.CommandGroup(group, modelSave(c), modelList(c), modelKinds(c), show, refit, remove)
 }
 
 func modelSave(c *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "save NAME KIND [SETTING=VALUE...]", Short: "Create or replace a model, and fit it", Args: cli.WantArgs("NAME", "KIND", "[SETTING=VALUE...]"),
-		Long:    "Create or replace a model, and fit it. New settings discard the parameters and the history.\nRun `tradepost analyze model kinds` to list the kinds and their settings.",
-		Example: "  tradepost analyze model save lead-score score entity=lead --schedule daily"}
+	cmd := &cobra.Command{
+		Use:   "save NAME KIND [SETTING=VALUE...]",
+		Short: "Create or replace a model, and fit it",
+		Args:  cli.WantArgs("NAME", "KIND", "[SETTING=VALUE...]"),
+		Long: "Create or replace a model, and fit it. New settings discard the parameters and the history.\n" +
+			"Run `tradepost analyze model kinds` to list the kinds and their settings.",
+		Example: "  tradepost analyze model save lead-score score entity=lead --schedule daily",
+	}
 	schedule := cmd.Flags().String("schedule", "weekly", "how often to refit: daily, weekly, monthly or manual")
 	cli.CompleteFlagChoices(cmd, "schedule", "daily", "weekly", "monthly", "manual")
 	return awaitsFit(c, cmd, func(ctx context.Context, models client.Models, args []string) (api.Model, error) {
@@ -172,8 +182,10 @@ func formatBacktest(b *api.Backtest) string {
 	if b.Metric == "wape" || b.Metric == "hit_rate" {
 		format = func(x float64) string { return fmt.Sprintf("%.1f%%", 100*x) }
 	}
-	return strings.ReplaceAll(fmt.Sprintf("Back-test on %s from %s to %s: %s %s, %s %s for the baseline (%s).",
-		cli.FormatCount(b.Cases, "prediction"), b.From, b.To, cmp.Or(metricNames[b.Metric], b.Metric), format(b.Model), verdict, format(b.Baseline), b.BaselineName), "_", " ")
+	predictions, metric := cli.FormatCount(b.Cases, "prediction"), cmp.Or(metricNames[b.Metric], b.Metric)
+	summary := fmt.Sprintf("Back-test on %s from %s to %s: %s %s, %s %s for the baseline (%s).",
+		predictions, b.From, b.To, metric, format(b.Model), verdict, format(b.Baseline), b.BaselineName)
+	return strings.ReplaceAll(summary, "_", " ")
 }
 
 var metricNames = map[string]string{"wape": "relative error", "brier_score": "Brier score"}

@@ -15,7 +15,8 @@ import (
 )
 
 func referenceCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "reference", Short: "Import external data for reports, filters and models"}, referenceImport(c), referenceList(c))
+	group := &cobra.Command{Use: "reference", Short: "Import external data for reports, filters and models"}
+	return cli.CommandGroup(group, referenceImport(c), referenceList(c))
 }
 
 func referenceImport(c *cli.Env) *cobra.Command {

@@ -78,7 +78,8 @@ func describeMethod(r api.Forecast) string {
 func funnelCommand(c *cli.Env) *cobra.Command {
 	var q api.FunnelQuery
 	cmd := &cobra.Command{Use: "funnel", Short: "Show the conversion and time in each stage of a pipeline", Args: cli.WantArgs(),
-		Long:    "Follow the opportunities that were created in a period through their stages, up to now. An\nopportunity reaches every stage up to the furthest one that it was ever in.",
+		Long: "Follow the opportunities that were created in a period through their stages, up to now. An\n" +
+			"opportunity reaches every stage up to the furthest one that it was ever in.",
 		Example: "  tradepost analyze funnel --pipeline Sales --from 2026-01-01"}
 	analysis[api.FunnelQuery, api.Funnel]{request: client.Analytics.Funnel, write: writeFunnel, rows: funnelRows}.bind(c, cmd, &q)
 	f := cmd.Flags()
@@ -93,7 +94,8 @@ func writeFunnel(w io.Writer, r api.Funnel) {
 	g := cli.NewGrid("stage", "reached", "conversion", "open", "lost", "skipped", "median days")
 	g.RightAligned = []int{1, 2, 3, 4, 5, 6}
 	for _, s := range r.Stages {
-		g.Add(s.Name, s.Reached.Count, formatScaled("%.0f%%", 100, s.Conversion), s.Open.Count, s.Lost.Count, s.Skipped.Count, formatScaled("%.1f", 1, s.MedianDays))
+		conversion, medianDays := formatScaled("%.0f%%", 100, s.Conversion), formatScaled("%.1f", 1, s.MedianDays)
+		g.Add(s.Name, s.Reached.Count, conversion, s.Open.Count, s.Lost.Count, s.Skipped.Count, medianDays)
 	}
 	g.Add("Won", r.WonWithHistory.Count, "", "", "", "", "")
 	g.Render(w)

@@ -16,7 +16,8 @@ import (
 func scoreCommand(c *cli.Env) *cobra.Command {
 	var q api.ScoreQuery
 	cmd := &cobra.Command{Use: "score [ENTITY]", Short: "Rank leads, deals or other records by the probability of an outcome", Args: cli.WantArgs("[ENTITY]"),
-		Long: "Learn from the closed records that you may read, and rank the open ones with the reasons for each score.\nWith --model, use the parameters of a saved model instead.",
+		Long: "Learn from the closed records that you may read, and rank the open ones with the reasons for each score.\n" +
+			"With --model, use the parameters of a saved model instead.",
 		Example: `  tradepost analyze score lead
   tradepost analyze score --model lead-score --filter 'rating == "hot"'
   tradepost analyze score account --outcome 'churned == true' --fields industry,number_of_employees`,
@@ -56,7 +57,11 @@ func formatScoreReasons(reasons []api.ScoreReason) string {
 	return strings.Join(parts, ", ")
 }
 
-var scoreFieldStatuses = map[string]string{"possible_leak": "used; may reveal the outcome", "leak": "excluded: reveals the outcome", "no_variation": "excluded: empty, constant or too varied"}
+var scoreFieldStatuses = map[string]string{
+	"possible_leak": "used; may reveal the outcome",
+	"leak":          "excluded: reveals the outcome",
+	"no_variation":  "excluded: empty, constant or too varied",
+}
 
 func writeScoreEvaluation(w io.Writer, e api.ScoreEvaluation) {
 	fmt.Fprintf(w, "Learned from %d records, %.1f%% with the outcome. Cross-validated AUC: %.3f (0.5 is chance).\n%s\n\n",

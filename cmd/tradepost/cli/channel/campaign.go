@@ -23,9 +23,10 @@ func campaignCommand(c *cli.Env) *cobra.Command {
 	list.Example = "  tradepost channel campaign list"
 
 	var to string
-	test := campaignEdit(c, "test", "Send a test email in each language of the template", func(campaign client.Campaign, ctx context.Context, w client.Wait) (client.EditResult, error) {
+	sendTest := func(campaign client.Campaign, ctx context.Context, w client.Wait) (client.EditResult, error) {
 		return campaign.Test(ctx, to, w)
-	})
+	}
+	test := campaignEdit(c, "test", "Send a test email in each language of the template", sendTest)
 	test.Flags().StringVar(&to, "to", "", "address that gets the test")
 	test.Example += " --to ana@example.com"
 
@@ -37,7 +38,8 @@ func campaignCommand(c *cli.Env) *cobra.Command {
 	send.Flags().TimeVar(&at, "at", time.Time{}, []string{time.RFC3339}, "when to start, in RFC 3339 format")
 
 	return cli.CommandGroup(&cobra.Command{Use: "campaign", Short: "Send email to a segment of contacts or leads",
-		Long: "Send email to a segment of contacts or leads. CAMPAIGN is a name or an ID.\nUse `tradepost record` for the objects campaign, campaign_member and suppression."},
+		Long: "Send email to a segment of contacts or leads. CAMPAIGN is a name or an ID.\n" +
+			"Use `tradepost record` for the objects campaign, campaign_member and suppression."},
 		campaignCreate(c), list,
 		campaignReport(c, "audience", "Count who would get a campaign, and why others would not", client.Campaign.Audience, writeAudience),
 		test, send,
@@ -68,7 +70,15 @@ func campaignCreate(c *cli.Env) *cobra.Command {
 					return out, err
 				}
 			}
-			fields := api.Fields{"name": args[0], "audience": *audience, "filter": *filter, "exclude": *exclude, "template": *template, "purpose": *purpose, "reply_to": *replyTo}
+			fields := api.Fields{
+				"name":     args[0],
+				"audience": *audience,
+				"filter":   *filter,
+				"exclude":  *exclude,
+				"template": *template,
+				"purpose":  *purpose,
+				"reply_to": *replyTo,
+			}
 			if *limit != 0 {
 				fields["hourly_limit"] = *limit
 			}
@@ -131,7 +141,9 @@ func campaignEdit(c *cli.Env, verb, short string, edit func(client.Campaign, con
 	return cmd
 }
 
-func campaignReport[T cli.Aggregate](c *cli.Env, verb, short string, get func(client.Campaign, context.Context) (T, error), write func(io.Writer, T)) *cobra.Command {
+func campaignReport[T cli.Aggregate](
+	c *cli.Env, verb, short string, get func(client.Campaign, context.Context) (T, error), write func(io.Writer, T),
+) *cobra.Command {
 	cmd := namedCampaignCommand(verb, short)
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		campaign, err := findCampaign(ctx, cl, args[0])

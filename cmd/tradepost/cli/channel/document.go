@@ -19,8 +19,12 @@ import (
 func pdfCommand(c *cli.Env) *cobra.Command {
 	var language string
 	entities := []string{"quote", "order", "invoice", "credit_note"}
-	cmd := &cobra.Command{Use: "pdf ENTITY ID", Short: "Write a quote, order, invoice or credit note to standard output as a PDF", Args: cli.WantArgs("ENTITY", "ID"), ValidArgs: entities,
-		Example: "  tradepost channel pdf invoice 01890f3e-7c5a-7d2b-8e4f-0123456789ab >invoice.pdf",
+	cmd := &cobra.Command{
+		Use:       "pdf ENTITY ID",
+		Short:     "Write a quote, order, invoice or credit note to standard output as a PDF",
+		Args:      cli.WantArgs("ENTITY", "ID"),
+		ValidArgs: entities,
+		Example:   "  tradepost channel pdf invoice 01890f3e-7c5a-7d2b-8e4f-0123456789ab >invoice.pdf",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 			if !slices.Contains(entities, args[0]) {
 				return cli.UsageError("ENTITY", "must be quote, order, invoice or credit_note")
@@ -63,7 +67,11 @@ func letterCommand(c *cli.Env) *cobra.Command {
 	var in api.MailMergeRequest
 	var path string
 	var dryRun bool
-	cmd := &cobra.Command{Use: "letter ENTITY [ID...]", Short: "Create letters as one PDF, and log them on the timeline", Args: cli.WantArgs("ENTITY", "[ID...]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+	cmd := &cobra.Command{
+		Use:               "letter ENTITY [ID...]",
+		Short:             "Create letters as one PDF, and log them on the timeline",
+		Args:              cli.WantArgs("ENTITY", "[ID...]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Create a letter for each of up to 500 records, and write them all to one PDF. The output lists
 the records that get no letter, such as those without an address. More than one record needs
 the export permission.`,
@@ -143,7 +151,11 @@ func missingNote(fields []string) string {
 
 func faxCommand(c *cli.Env) *cobra.Command {
 	var in api.FaxRequest
-	cmd := &cobra.Command{Use: "fax ENTITY ID", Short: "Send a letter or a sales document by fax", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+	cmd := &cobra.Command{
+		Use:               "fax ENTITY ID",
+		Short:             "Send a letter or a sales document by fax",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Send a fax through the company's email-to-fax gateway. Without a text, it sends the PDF of a
 quote, order, invoice or credit note. To follow the delivery, run "tradepost channel email show".`,
 		Example: "  tradepost channel fax invoice 01890f3e-7c5a-7d2b-8e4f-0123456789ab"}

@@ -26,7 +26,11 @@ func emailCommand(c *cli.Env) *cobra.Command {
 }
 
 func emailAction(c *cli.Env, use, short string, call func(client.Emails, context.Context, string) (api.Email, error)) *cobra.Command {
-	return &cobra.Command{Use: use + " ID", Short: short, Args: cli.WantArgs("ID"), Example: "  tradepost channel email " + use + " 01890f3e-7c5a-7d2b-8e4f-0123456789ab",
+	return &cobra.Command{
+		Use:     use + " ID",
+		Short:   short,
+		Args:    cli.WantArgs("ID"),
+		Example: "  tradepost channel email " + use + " 01890f3e-7c5a-7d2b-8e4f-0123456789ab",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 			m, err := call(cl.Emails(), ctx, args[0])
 			if err != nil {
@@ -67,7 +71,11 @@ type sendFlags struct {
 
 func emailSend(c *cli.Env) *cobra.Command {
 	var in sendFlags
-	cmd := &cobra.Command{Use: "send ENTITY ID", Short: "Send an email about a record", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+	cmd := &cobra.Command{
+		Use:               "send ENTITY ID",
+		Short:             "Send an email about a record",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Send an email with your signature, and put it on the record's timeline. To reply to an email,
 name its activity. At an offline branch, the email waits until the branch reconnects.`,
 		Example: "  tradepost channel email send quote 01890f3e-7c5a-7d2b-8e4f-0123456789ab --template Quote --pdf",

@@ -15,7 +15,11 @@ import (
 )
 
 func mailboxCommand(c *cli.Env) *cobra.Command {
-	list := &cobra.Command{Use: "list", Short: "List mailboxes and the progress of their sync", Args: cli.WantArgs(), Example: "  tradepost channel mailbox list",
+	list := &cobra.Command{
+		Use:     "list",
+		Short:   "List mailboxes and the progress of their sync",
+		Args:    cli.WantArgs(),
+		Example: "  tradepost channel mailbox list",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 			boxes, err := cl.Mailboxes().List(ctx)
 			if err != nil {
@@ -33,12 +37,18 @@ func mailboxCommand(c *cli.Env) *cobra.Command {
 		}
 		return cli.PrintDone(c, "removed", "mailbox "+args[0])
 	})
-	return cli.CommandGroup(&cobra.Command{Use: "mailbox", Short: "Connect IMAP mailboxes", Long: "Connect IMAP mailboxes. Run these commands against a master."},
-		mailboxAdd(c), list, mailboxUpdate(c), mailboxAction(c, "resync", "Read a mailbox again from its start", client.Mailboxes.Resync), remove)
+	resync := mailboxAction(c, "resync", "Read a mailbox again from its start", client.Mailboxes.Resync)
+	group := &cobra.Command{
+		Use:   "mailbox",
+		Short: "Connect IMAP mailboxes",
+		Long:  "Connect IMAP mailboxes. Run these commands against a master.",
+	}
+	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove)
 }
 
 func addressCommand(use, short string) *cobra.Command {
-	return &cobra.Command{Use: use + " ADDRESS", Short: short, Args: cli.WantArgs("ADDRESS"), Example: "  tradepost channel mailbox " + use + " support@example.com"}
+	example := "  tradepost channel mailbox " + use + " support@example.com"
+	return &cobra.Command{Use: use + " ADDRESS", Short: short, Args: cli.WantArgs("ADDRESS"), Example: example}
 }
 
 func mailboxAction(c *cli.Env, use, short string, call func(client.Mailboxes, context.Context, string) (api.Mailbox, error)) *cobra.Command {
@@ -152,7 +162,12 @@ func (in *mailboxFlags) bind(f *pflag.FlagSet) {
 }
 
 func (in *mailboxFlags) readSecrets(c *cli.Env) error {
-	for secret, file := range map[*string]string{&in.Connection.Password: in.passwordFile, &in.oauth.ClientSecret: in.clientSecretFile, &in.oauth.RefreshToken: in.refreshTokenFile} {
+	fileBySecret := map[*string]string{
+		&in.Connection.Password: in.passwordFile,
+		&in.oauth.ClientSecret:  in.clientSecretFile,
+		&in.oauth.RefreshToken:  in.refreshTokenFile,
+	}
+	for secret, file := range fileBySecret {
 		if file == "" {
 			continue
 		}

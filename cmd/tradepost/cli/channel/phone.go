@@ -23,7 +23,11 @@ func phoneCommand(c *cli.Env) *cobra.Command {
 			}
 			return c.Print(cli.NewListing(lines), func(w io.Writer) { writePhoneLines(w, lines...) })
 		})}
-	remove := &cobra.Command{Use: "remove NAME", Short: "Remove a phone line and keep its calls", Args: cli.WantArgs("NAME"), Example: "  tradepost channel phone remove sales",
+	remove := &cobra.Command{
+		Use:     "remove NAME",
+		Short:   "Remove a phone line and keep its calls",
+		Args:    cli.WantArgs("NAME"),
+		Example: "  tradepost channel phone remove sales",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 			err := cl.Phone().RemoveLine(ctx, args[0])
 			if err == nil {
@@ -31,7 +35,11 @@ func phoneCommand(c *cli.Env) *cobra.Command {
 			}
 			return err
 		})}
-	call := &cobra.Command{Use: "call NUMBER", Short: "Ring your phone and connect it to a number", Args: cli.WantArgs("NUMBER"), Example: "  tradepost channel phone call +351211234567",
+	call := &cobra.Command{
+		Use:     "call NUMBER",
+		Short:   "Ring your phone and connect it to a number",
+		Args:    cli.WantArgs("NUMBER"),
+		Example: "  tradepost channel phone call +351211234567",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 			call, err := cl.Phone().Dial(ctx, args[0])
 			if err != nil {

@@ -31,7 +31,8 @@ when it is removed.`,
 		}
 		return printPolicy(c, p)
 	})
-	return cli.CommandGroup(&cobra.Command{Use: "autopilot", Short: "Manage automatic health checks and removal of masters"}, get, autopilotSet(c), autopilotState(c))
+	group := &cobra.Command{Use: "autopilot", Short: "Manage automatic health checks and removal of masters"}
+	return cli.CommandGroup(group, get, autopilotSet(c), autopilotState(c))
 }
 
 // policyFlags has one flag per policy field. The field function returns a pointer to that field.
@@ -39,10 +40,13 @@ var policyFlags = []struct {
 	name, help string
 	field      func(*api.AutopilotPolicy) any
 }{
-	{"last-contact", "time without contact after which a master is unhealthy; four times its round-trip time is added to allow for distance", func(p *api.AutopilotPolicy) any { return &p.LastContact }},
+	{"last-contact", "time without contact after which a master is unhealthy; " +
+		"four times its round-trip time is added to allow for distance",
+		func(p *api.AutopilotPolicy) any { return &p.LastContact }},
 	{"max-trailing", "maximum number of log entries that a healthy master may lag behind", func(p *api.AutopilotPolicy) any { return &p.MaxTrailing }},
 	{"stabilization", "time that a master must be healthy before it becomes a voter", func(p *api.AutopilotPolicy) any { return &p.Stabilization }},
-	{"dead-after", "time after which an unreachable voter is removed, once replaced; 0s disables removal", func(p *api.AutopilotPolicy) any { return &p.DeadAfter }},
+	{"dead-after", "time after which an unreachable voter is removed, once replaced; 0s disables removal",
+		func(p *api.AutopilotPolicy) any { return &p.DeadAfter }},
 	{"min-quorum", "minimum number of healthy voters that must remain after a removal", func(p *api.AutopilotPolicy) any { return &p.MinQuorum }},
 }
 

@@ -40,7 +40,8 @@ date that each other node last reported.`,
 		}
 		for _, n := range nodes {
 			if !n.Self && n.Status != "removed" {
-				certs = append(certs, api.Certificate{Kind: "node", Node: n.Node, Site: n.Site, ExpiresAt: cmp.Or(n.Health, &api.NodeHealth{}).CertificateExpiresAt})
+				expiresAt := cmp.Or(n.Health, &api.NodeHealth{}).CertificateExpiresAt
+				certs = append(certs, api.Certificate{Kind: "node", Node: n.Node, Site: n.Site, ExpiresAt: expiresAt})
 			}
 		}
 		slices.SortStableFunc(certs, func(a, b api.Certificate) int { return cmp.Compare(a.Node, b.Node) })

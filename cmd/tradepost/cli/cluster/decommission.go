@@ -52,13 +52,15 @@ Run this command against a master.`,
 		}
 		number := n.Node
 		_, err = ReplicaRecord(ctx, cl, number)
-		alreadyRemoved := stolen && crm.CodeOf(err) == crm.CodeGuard // the node was already removed, either before the theft was discovered or by an interrupted run of this command
+		// The node may have been removed before the theft was discovered, or by an interrupted run of this command.
+		alreadyRemoved := stolen && crm.CodeOf(err) == crm.CodeGuard
 		if err != nil && !alreadyRemoved {
 			return err
 		}
 		if !n.Drain.Done() && !force && !stolen {
-			return &crm.Error{Code: crm.CodeGuard, Item: "node " + args[0], Message: fmt.Sprintf("the node is not drained, so its pending edits would be lost; "+
-				"run `tradepost node drain %d` first, or pass --force to discard them", number)}
+			message := fmt.Sprintf("the node is not drained, so its pending edits would be lost; "+
+				"run `tradepost node drain %d` first, or pass --force to discard them", number)
+			return &crm.Error{Code: crm.CodeGuard, Item: "node " + args[0], Message: message}
 		}
 		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err

@@ -30,7 +30,8 @@ docs/operations/cluster.md.`,
 	}
 	cmd.Flags().StringVar(&role, "role", string(discovery.Platform), "service: application (the web app and customer portal) or platform (the API)")
 	cmd.Flags().StringVar(&site, "site", "", "site of the client (default: the site of the node at --addr)")
-	cmd.Flags().StringVar(&clientName, "client", "", "client name, which determines the rollout stage at which the client moves to a new node (default: your name)")
+	cmd.Flags().StringVar(&clientName, "client", "",
+		"client name, which determines the rollout stage at which the client moves to a new node (default: your name)")
 	cli.CompleteFlagChoices(cmd, "role", string(discovery.Application), string(discovery.Platform))
 	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -185,15 +185,19 @@ online, and removing it would lose its new edits.`,
 
 // awaitCommand waits for a node to complete a drain or restart, and returns its status. It tolerates
 // errors while polling, because the master being polled may be the node that is restarting.
-func awaitCommand(ctx context.Context, c *cli.Env, cl *client.Client, n api.Node, deadline time.Duration, command func(api.Node) discovery.Command) (api.Node, error) {
+func awaitCommand(
+	ctx context.Context, c *cli.Env, cl *client.Client, n api.Node, deadline time.Duration,
+	command func(api.Node) discovery.Command,
+) (api.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
 	item, lastBlocker := fmt.Sprintf("node %d", n.Node), ""
 	for command(n).Pending() {
 		select {
 		case <-ctx.Done():
-			return n, &crm.Error{Code: cli.CodeCommandPending, Item: item, Message: fmt.Sprintf("%s; the request stays pending until you run `tradepost node resume %d`",
-				cmp.Or(lastBlocker, "the node did not respond and may be down or offline"), n.Node)}
+			reason := cmp.Or(lastBlocker, "the node did not respond and may be down or offline")
+			message := fmt.Sprintf("%s; the request stays pending until you run `tradepost node resume %d`", reason, n.Node)
+			return n, &crm.Error{Code: cli.CodeCommandPending, Item: item, Message: message}
 		case <-time.After(commandPollInterval):
 		}
 		nodes, err := cl.Nodes(ctx)

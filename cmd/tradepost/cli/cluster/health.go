@@ -23,7 +23,8 @@ func QuorumFinding(ctx context.Context, api *client.Client, severity preflight.S
 	f := preflight.Finding{Check: "quorum", Severity: preflight.Good, Detail: formatQuorum(s)}
 	switch {
 	case err != nil:
-		f.Severity, f.Detail, f.Remedy = preflight.Warning, "could not get the health of the masters", "This check requires admin permission. Run tradepost status against each master."
+		f.Severity, f.Detail = preflight.Warning, "could not get the health of the masters"
+		f.Remedy = "This check requires admin permission. Run tradepost status against each master."
 	case !s.Healthy:
 		f.Severity, f.Remedy = severity, "Start or replace the unhealthy master. Run tradepost operator autopilot state for details."
 		for _, x := range s.Servers {
@@ -32,7 +33,9 @@ func QuorumFinding(ctx context.Context, api *client.Client, severity preflight.S
 			}
 		}
 	case s.FailureTolerance == 0:
-		f.Severity, f.Remedy = preflight.Warning, "No edits can be committed while a voter is down, although replicas keep working. Run three voters to tolerate one failure."
+		f.Severity = preflight.Warning
+		f.Remedy = "No edits can be committed while a voter is down, although replicas keep working. " +
+			"Run three voters to tolerate one failure."
 	}
 	return f
 }
@@ -77,9 +80,12 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	}
 	switch problem := encryptionProblem(s); {
 	case problem != "":
-		add(preflight.Failure, "encrypted fields", "Run tradepost node check for details. If a key is missing, stop a master and run tradepost operator key import. See docs/operations/backup.md.", "%s", problem)
+		const remedy = "Run tradepost node check for details. " +
+			"If a key is missing, stop a master and run tradepost operator key import. See docs/operations/backup.md."
+		add(preflight.Failure, "encrypted fields", remedy, "%s", problem)
 	case s.Ready && !s.FieldEncryption:
-		add(preflight.Warning, "encrypted fields", "Nodes get the keys from a master. On a restored master, run tradepost operator key import.", "no encryption keys, so values cannot be entered or revealed")
+		const remedy = "Nodes get the keys from a master. On a restored master, run tradepost operator key import."
+		add(preflight.Warning, "encrypted fields", remedy, "no encryption keys, so values cannot be entered or revealed")
 	}
 	if r := s.ReplicaStatus; r != nil {
 		switch {
@@ -88,35 +94,49 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 		case r.Sync.State != api.SyncOffline:
 			add(preflight.Good, "sync", "", "%s", formatSync(r.Sync))
 		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code):
-			add(preflight.Failure, "connection to masters", "Edits stay pending until an admin intervenes. See NodeRejected in docs/operations/runbooks.md.", "rejected by the masters: %s", r.LastError)
+			const remedy = "Edits stay pending until an admin intervenes. See NodeRejected in docs/operations/runbooks.md."
+			add(preflight.Failure, "connection to masters", remedy, "rejected by the masters: %s", r.LastError)
 		default:
-			add(preflight.Warning, "connection to masters", "Users can keep working until the lease expires. Check the WAN connection and the masters' firewall. If a provider hosts your organization, ask whether it is suspended.", "offline: %s", r.LastError)
+			const remedy = "Users can keep working until the lease expires. " +
+				"Check the WAN connection and the masters' firewall. " +
+				"If a provider hosts your organization, ask whether it is suspended."
+			add(preflight.Warning, "connection to masters", remedy, "offline: %s", r.LastError)
 		}
 		if r.Lease != nil && r.Lease.State != auth.LeaseOpen.String() {
 			severity := preflight.Failure
 			if r.Lease.State == auth.LeaseExpiring.String() {
 				severity = preflight.Warning
 			}
-			add(severity, "lease", "Restore the WAN connection, or see tradepost node lease --help. If the node is online, check that the cluster has a leader.", "%s", formatLease(r.Lease))
+			const remedy = "Restore the WAN connection, or see tradepost node lease --help. " +
+				"If the node is online, check that the cluster has a leader."
+			add(severity, "lease", remedy, "%s", formatLease(r.Lease))
 		}
 		if offset := time.Duration(r.OffsetMillis * float64(time.Millisecond)); offset.Abs() > clockOffsetWarnThreshold {
 			add(preflight.Warning, "clock", "Start chrony or systemd-timesyncd.", "offset from the masters is %v", offset.Round(time.Millisecond))
 		}
 		if oldest := r.Outbox.Oldest; r.Connected && !oldest.IsZero() && now.Sub(oldest) > pendingAgeWarnThreshold {
-			add(preflight.Warning, "pending edits", "Run tradepost node outbox list to see them, and check the node's log for the cause.", "%d pending, oldest from %s", r.Outbox.Entries, oldest.Format(time.DateTime))
+			const remedy = "Run tradepost node outbox list to see them, and check the node's log for the cause."
+			add(preflight.Warning, "pending edits", remedy,
+				"%d pending, oldest from %s", r.Outbox.Entries, oldest.Format(time.DateTime))
 		}
 		if r.RepairStuck || r.Corruption != "" {
-			add(preflight.Failure, "data", "See docs/operations/runbooks.md for how to handle corruption.", "corrupt, and automatic repair has not fixed it: %s", r.Corruption)
+			const remedy = "See docs/operations/runbooks.md for how to handle corruption."
+			add(preflight.Failure, "data", remedy, "corrupt, and automatic repair has not fixed it: %s", r.Corruption)
 		} else if len(r.Diverged) > 0 {
-			add(preflight.Warning, "data", "The node repairs itself when it reaches a master. To find the cause, see StateDiverged in docs/operations/runbooks.md.", "digests do not match the masters")
+			const remedy = "The node repairs itself when it reaches a master. " +
+				"To find the cause, see StateDiverged in docs/operations/runbooks.md."
+			add(preflight.Warning, "data", remedy, "digests do not match the masters")
 		}
 	}
 	if m := s.MasterStatus; m != nil {
 		if m.UnexportedKeys > 0 {
-			add(preflight.Warning, "key export", "Run tradepost operator key export, and store the file separately from the backups.", "no export has the newest field encryption key, so encrypted values would be lost with the masters")
+			const remedy = "Run tradepost operator key export, and store the file separately from the backups."
+			add(preflight.Warning, "key export", remedy,
+				"no export has the newest field encryption key, so encrypted values would be lost with the masters")
 		}
 		for _, f := range m.Frozen {
-			add(preflight.Warning, fmt.Sprintf("node %d", f.Node), "Run tradepost node thaw --help for instructions.", "frozen; its edits are pending at %s", f.Site)
+			const remedy = "Run tradepost node thaw --help for instructions."
+			add(preflight.Warning, fmt.Sprintf("node %d", f.Node), remedy, "frozen; its edits are pending at %s", f.Site)
 		}
 		switch {
 		case m.Leader == 0:
@@ -136,7 +156,8 @@ func encryptionProblem(s api.Status) string {
 		problems = append(problems, fmt.Sprintf("values that cannot be decrypted: %d", s.UnreadableValues))
 	}
 	if s.OrphanedValues > 0 {
-		problems = append(problems, fmt.Sprintf("values whose key the masters lack: %d; do not restart this node, which has the key only in memory", s.OrphanedValues))
+		problems = append(problems, fmt.Sprintf("values whose key the masters lack: %d; "+
+			"do not restart this node, which has the key only in memory", s.OrphanedValues))
 	}
 	return strings.Join(problems, "; ")
 }
@@ -157,14 +178,24 @@ func JobQueueStatus(ctx context.Context, cl *client.Client, s api.Status) *api.Q
 // JobQueueFindings warns about a paused queue and failed jobs. q may be nil.
 func JobQueueFindings(q *api.QueueStatus) (out []preflight.Finding) {
 	if q != nil && q.Paused != "" {
-		out = append(out, preflight.Finding{Check: "job queue", Severity: preflight.Warning, Detail: "outbound jobs are paused: " + q.Paused, Remedy: "Run tradepost job queue resume."})
+		out = append(out, preflight.Finding{
+			Check:    "job queue",
+			Severity: preflight.Warning,
+			Detail:   "outbound jobs are paused: " + q.Paused,
+			Remedy:   "Run tradepost job queue resume.",
+		})
 	}
 	if q != nil && q.Failed > 0 {
 		count := cli.FormatCount(q.Failed, "job")
 		if q.Failed == api.MaxJobsCounted {
 			count = "at least " + count
 		}
-		out = append(out, preflight.Finding{Check: "failed jobs", Severity: preflight.Warning, Detail: count + " failed", Remedy: "Run tradepost job queue list --state failed, and retry or cancel each job."})
+		out = append(out, preflight.Finding{
+			Check:    "failed jobs",
+			Severity: preflight.Warning,
+			Detail:   count + " failed",
+			Remedy:   "Run tradepost job queue list --state failed, and retry or cancel each job.",
+		})
 	}
 	return out
 }

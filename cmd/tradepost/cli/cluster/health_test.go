@@ -13,7 +13,8 @@ func TestStatusFindings_ReadyNode(t *testing.T) {
 	replicaStatus := func(r api.ReplicaStatus) api.Status {
 		return api.Status{Ready: true, FieldEncryption: true, ReplicaStatus: &r}
 	}
-	if findings := StatusFindings(replicaStatus(api.ReplicaStatus{Connected: true, Lease: &api.LeaseStatus{State: "open"}}), noon); preflight.WorstSeverity(findings) != preflight.Good {
+	healthy := replicaStatus(api.ReplicaStatus{Connected: true, Lease: &api.LeaseStatus{State: "open"}})
+	if findings := StatusFindings(healthy, noon); preflight.WorstSeverity(findings) != preflight.Good {
 		t.Errorf("healthy replica: got %+v, want only good findings", findings)
 	}
 	for _, c := range []struct {

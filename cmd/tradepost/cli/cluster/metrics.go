@@ -33,7 +33,8 @@ func metricsCatalog(c *cli.Env) *cobra.Command {
 		Args:    cli.WantArgs("[WORD]"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			word := strings.ToLower(strings.Join(args, ""))
-			metrics := slices.DeleteFunc(monitoring.Catalog(), func(m monitoring.Metric) bool { return !strings.Contains(strings.ToLower(m.Name+" "+m.Help), word) })
+			lacksWord := func(m monitoring.Metric) bool { return !strings.Contains(strings.ToLower(m.Name+" "+m.Help), word) }
+			metrics := slices.DeleteFunc(monitoring.Catalog(), lacksWord)
 			if len(metrics) == 0 {
 				c.Note("No metric name or description contains %q.", word)
 			}

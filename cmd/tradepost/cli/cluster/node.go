@@ -43,7 +43,8 @@ master for this. If it gets no answer, the status of the other nodes is unknown.
 			return c.Print(cli.NewListing(nodes), nodeGrid(nodes, c.Now()).Render)
 		},
 	}
-	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"}, listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
+	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"},
+		listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
 		nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeLease(c), nodeTop(c), nodeDecommission(c))
 }
 
@@ -56,7 +57,8 @@ func nodeNotes(nodes []api.Node) (notes []string) {
 			notes = append(notes, fmt.Sprintf("Node %d at %s runs an older version than other nodes. Upgrade it.", n.Node, n.Site))
 		}
 		if n.FrozenReason != "" {
-			notes = append(notes, fmt.Sprintf("Node %d at %s is frozen and its edits are pending. Run `tradepost node thaw --help` for instructions.", n.Node, n.Site))
+			notes = append(notes, fmt.Sprintf("Node %d at %s is frozen and its edits are pending. "+
+				"Run `tradepost node thaw --help` for instructions.", n.Node, n.Site))
 		}
 	}
 	if unknown := withReachability(nodes, api.ReachabilityUnknown); len(unknown) > 0 {

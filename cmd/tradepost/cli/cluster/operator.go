@@ -11,7 +11,8 @@ import (
 
 func operatorCommand(c *cli.Env, raftRecover *cobra.Command) *cobra.Command {
 	raft := cli.CommandGroup(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftList(c), raftRemove(c), raftTransfer(c), raftRecover)
-	return cli.CommandGroup(&cobra.Command{Use: "operator", Short: "Manage Raft, upgrades, keys and other cluster internals"}, raft, autopilotCommand(c), gossipCommand(c))
+	group := &cobra.Command{Use: "operator", Short: "Manage Raft, upgrades, keys and other cluster internals"}
+	return cli.CommandGroup(group, raft, autopilotCommand(c), gossipCommand(c))
 }
 
 func raftList(c *cli.Env) *cobra.Command {
@@ -30,7 +31,9 @@ func raftList(c *cli.Env) *cobra.Command {
 				return err
 			}
 			if len(peers) > 0 && peers[0].Stale {
-				c.Note("source: local (stale). There is no cluster leader, so this is the last configuration known to this master. Start a majority of the voters. If they are permanently lost, see `tradepost operator raft recover --help`.")
+				c.Note("source: local (stale). There is no cluster leader, " +
+					"so this is the last configuration known to this master. Start a majority of the voters. " +
+					"If they are permanently lost, see `tradepost operator raft recover --help`.")
 			}
 			g := cli.NewGrid("id", "address", "suffrage", "leader")
 			for _, p := range peers {

@@ -138,7 +138,8 @@ func readPlanToShow(c *cli.Env, name string) (savedPlan, error) {
 		return saved, err
 	}
 	if edited := saved.plan.EditedMembers(); len(edited) > 0 {
-		c.Note("%s was changed after it was created, in: %s. Its figures may be wrong, and apply will reject it.", name, cli.Sanitize(strings.Join(edited, ", ")))
+		c.Note("%s was changed after it was created, in: %s. Its figures may be wrong, and apply will reject it.",
+			name, cli.Sanitize(strings.Join(edited, ", ")))
 	}
 	return saved, nil
 }

@@ -60,7 +60,8 @@ func showSiteExplanation(w io.Writer, reason planfile.Reason, currency string) {
 	if reason.Margin == nil {
 		fmt.Fprintf(w, "%s it: %s.\n", withOrWithout, reason.Infeasible)
 	} else {
-		fmt.Fprintf(w, "%s it, the monthly cost of the best plan changes by %+.2f %s, including latency cost. Sites: %s.\n", withOrWithout, *reason.Margin, currency, strings.Join(reason.AlternativeSites, ", "))
+		fmt.Fprintf(w, "%s it, the monthly cost of the best plan changes by %+.2f %s, including latency cost. Sites: %s.\n",
+			withOrWithout, *reason.Margin, currency, strings.Join(reason.AlternativeSites, ", "))
 	}
 	switch {
 	case reason.Pinned:

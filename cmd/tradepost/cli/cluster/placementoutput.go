@@ -15,7 +15,9 @@ func showPlan(w io.Writer, p *planfile.Plan) {
 	sites := cli.NewGrid("site", "current", "planned", "raft", "cost/month", "requests/s")
 	sites.RightAligned = []int{4, 5}
 	for _, s := range p.Sites {
-		sites.Add(s.Name, strings.Join(s.Now, ", "), strings.Join(s.Next, ", "), raftRole(p, s.Name), fmt.Sprintf("%.0f", s.Rent), fmt.Sprintf("%.1f", s.RequestsPerSecond))
+		current, planned := strings.Join(s.Now, ", "), strings.Join(s.Next, ", ")
+		cost, requests := fmt.Sprintf("%.0f", s.Rent), fmt.Sprintf("%.1f", s.RequestsPerSecond)
+		sites.Add(s.Name, current, planned, raftRole(p, s.Name), cost, requests)
 	}
 	sites.Render(w)
 	fmt.Fprintln(w)

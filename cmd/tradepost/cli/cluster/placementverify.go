@@ -58,7 +58,9 @@ func showVerifyReport(w io.Writer, r api.RolloutReport, now time.Time) {
 		if route.Measured != nil {
 			source = fmt.Sprintf("%s, %s ago", route.Source, formatSeconds(max(0, now.Sub(route.At).Seconds())))
 		}
-		g.Add(route.Client, route.Role, route.Planned, route.Served, formatLatency(route.Before), formatLatency(&route.Predicted), formatLatency(route.Measured), source, string(route.Finding))
+		before := formatLatency(route.Before)
+		predicted, measured := formatLatency(&route.Predicted), formatLatency(route.Measured)
+		g.Add(route.Client, route.Role, route.Planned, route.Served, before, predicted, measured, source, string(route.Finding))
 	}
 	g.Render(w)
 	fmt.Fprintln(w)

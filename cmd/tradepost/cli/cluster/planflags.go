@@ -24,7 +24,8 @@ type planFlags struct {
 }
 
 func (p *planFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&p.rtt, "rtt", "world", "source of round-trip times: cluster (measured by nodes), world (built in: measured in July 2020, or estimated) or a CSV file")
+	f.StringVar(&p.rtt, "rtt", "world", "source of round-trip times: cluster (measured by nodes), "+
+		"world (built in: measured in July 2020, or estimated) or a CSV file")
 	f.StringVar(&p.demand, "demand", "file", "source of request rates: cluster (counted by nodes) or file")
 	f.StringVar(&p.fleet, "fleet", "auto", "source of the current placement: cluster, file, or auto (cluster if you have a token and the file has none)")
 	f.DurationVar(&p.timeLimit, "time-limit", 10*time.Second, "time limit for the search; when it is reached, the best plan so far is returned")

@@ -69,7 +69,9 @@ func writeRecoveryList(w io.Writer, list api.RecoveryList) {
 	}
 	g.Render(w)
 	if list.ID != "" {
-		fmt.Fprintf(w, "\nTo recover all items that are not refused, and keep the current value wherever there is a conflict, run:\n  tradepost operator recovery confirm --list %s\n", list.ID)
+		fmt.Fprintf(w, "\nTo recover all items that are not refused, "+
+			"and keep the current value wherever there is a conflict, run:\n"+
+			"  tradepost operator recovery confirm --list %s\n", list.ID)
 	}
 }
 
@@ -122,7 +124,8 @@ Values that were entered since the restore are kept, unless you name the item an
 		if err != nil || len(result.Failures) == 0 {
 			return err
 		}
-		return &crm.Error{Code: result.Failures[0].Code, Op: "recover", Message: cli.FormatCount(len(result.Failures), "item") + " failed; correct the cause and list the items again"}
+		message := cli.FormatCount(len(result.Failures), "item") + " failed; correct the cause and list the items again"
+		return &crm.Error{Code: result.Failures[0].Code, Op: "recover", Message: message}
 	}
 	return cmd
 }
@@ -130,7 +133,8 @@ Values that were entered since the restore are kept, unless you name the item an
 func writeRecoveryResult(w io.Writer, r api.RecoveryResult) {
 	fmt.Fprintf(w, "Recovered %s and applied %s.\n", cli.FormatCount(r.Records, "record"), cli.FormatCount(r.Edits, "rejected edit"))
 	if len(r.Conflicts) > 0 {
-		fmt.Fprintf(w, "Kept the newer values in %s. To replace them, list the items again and confirm them with --overwrite.\n", cli.FormatCount(len(r.Conflicts), "item"))
+		fmt.Fprintf(w, "Kept the newer values in %s. To replace them, list the items again and confirm them with --overwrite.\n",
+			cli.FormatCount(len(r.Conflicts), "item"))
 	}
 	if len(r.NotListed) > 0 {
 		fmt.Fprintf(w, "Already recovered, or changed since it was listed: %s\n", cli.Sanitize(strings.Join(r.NotListed, ", ")))

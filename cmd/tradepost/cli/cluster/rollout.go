@@ -45,7 +45,8 @@ func followRollout(ctx context.Context, c *cli.Env, cl *client.Client, flags rol
 	}
 	for reported := (api.RolloutProgress{Serial: p.Serial}); ; {
 		if p.Serial != reported.Serial || p.State == api.RolloutAborted {
-			return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("rollout %d", reported.Serial), Message: "the rollout was aborted or superseded; see `tradepost plan history`"}
+			const message = "the rollout was aborted or superseded; see `tradepost plan history`"
+			return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("rollout %d", reported.Serial), Message: message}
 		}
 		printStepProgress(c, reported, p)
 		if reported = p.RolloutProgress; flags.detach || !p.State.Active() {
@@ -117,6 +118,8 @@ func writeSiteBundle(ctx context.Context, c *cli.Env, cl *client.Client, node ap
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, c.Remove(name))
 	}
-	c.Note("%s: extract %s on the new machine and run %s/install.sh or container.sh. The bundle contains a secret join token that is valid for 24 hours.", node.Name, name, node.Site)
+	c.Note("%s: extract %s on the new machine and run %s/install.sh or container.sh. "+
+		"The bundle contains a secret join token that is valid for 24 hours.",
+		node.Name, name, node.Site)
 	return nil
 }

@@ -28,8 +28,9 @@ func siteAdd(c *cli.Env) *cobra.Command {
 	var territories []string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "add NAME", Short: "Add a site",
-		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --language pt --territories iberia --default-territory iberia`, Args: cli.WantArgs("NAME"),
+		Use: "add NAME", Short: "Add a site", Args: cli.WantArgs("NAME"),
+		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --language pt ` +
+			`--territories iberia --default-territory iberia`,
 	}
 	f := cmd.Flags()
 	settings := settingsFlags(c, cmd)
@@ -117,7 +118,10 @@ it serves.`,
 
 func siteRemove(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NAME", Short: "Remove a site that is no longer in use", Args: cli.WantArgs("NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
+		Use:               "remove NAME",
+		Short:             "Remove a site that is no longer in use",
+		Args:              cli.WantArgs("NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 		Long: `Remove a site. The command fails during a rollout, and while a node, open join token,
 user, service account, allocation, credit limit or letterhead refers to the site.
 Territories and their records are kept, and orders keep the site's name. Run this

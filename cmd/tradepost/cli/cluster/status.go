@@ -228,7 +228,9 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 		}
 	}
 	if s.Abandoned > 0 {
-		outbox += fmt.Sprintf("; %s corrupted on disk: any that no master received are in the review queue and must be re-entered", cli.FormatCount(s.Abandoned, "edit"))
+		outbox += fmt.Sprintf("; %s corrupted on disk: "+
+			"any that no master received are in the review queue and must be re-entered",
+			cli.FormatCount(s.Abandoned, "edit"))
 	}
 	g.Add("outbox", outbox)
 	g.Add("digests", formatDigestStatus(s.ReplicaStatus, now))

@@ -85,10 +85,23 @@ func TestTop_State(t *testing.T) {
 
 // TestStatusPage compares the status output of a master and a replica with golden files.
 func TestStatusPage(t *testing.T) {
-	common := api.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, FieldEncryption: true, Revision: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
+	common := api.Status{
+		Node:            2,
+		Site:            "hq",
+		City:            "London",
+		Cluster:         "tp-1",
+		Version:         "v1",
+		Ready:           true,
+		FieldEncryption: true,
+		Revision:        587,
+		AsOf:            noon,
+		LagSeconds:      1.25,
+		Seq:             9,
+	}
 	m, r := common, common
 	m.Role, r.Role = "master", "replica"
-	m.MasterStatus = &api.MasterStatus{Leader: 1, Sessions: 3, Frozen: []api.FrozenNode{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
+	frozen := api.FrozenNode{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}
+	m.MasterStatus = &api.MasterStatus{Leader: 1, Sessions: 3, Frozen: []api.FrozenNode{frozen},
 		Raft:  api.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", LastContact: "19ms"},
 		Store: api.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
 	r.Ready, r.FieldEncryption, r.NotReady = false, false, "the base is empty"

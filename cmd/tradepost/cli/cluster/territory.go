@@ -24,7 +24,12 @@ commands that change territories against a master.`,
 func territoryAdd(c *cli.Env) *cobra.Command {
 	var name string
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "add CODE", Short: "Add a territory", Example: `  tradepost territory add iberia --name "Spain and Portugal"`, Args: cli.WantArgs("CODE")}
+	cmd := &cobra.Command{
+		Use:     "add CODE",
+		Short:   "Add a territory",
+		Example: `  tradepost territory add iberia --name "Spain and Portugal"`,
+		Args:    cli.WantArgs("CODE"),
+	}
 	cmd.Flags().StringVar(&name, "name", "", "display name (default: the code)")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

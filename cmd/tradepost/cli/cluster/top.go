@@ -67,7 +67,8 @@ type fleetFrame struct {
 }
 
 func (f fleetFrame) draw(order string) (header []string, table *cli.Grid, highlight []bool) {
-	table = cli.NewGrid("node", "site", "city", "role", "state", "rtt ms", "last seen", "last report", "req/s", "lag", "pending", "records", "disk free", "version")
+	table = cli.NewGrid("node", "site", "city", "role", "state", "rtt ms", "last seen", "last report",
+		"req/s", "lag", "pending", "records", "disk free", "version")
 	table.RightAligned = []int{0, 5, 6, 7, 8, 9, 10, 11, 12}
 	unhealthy, pending, requests := 0, 0, 0.0
 	for _, n := range f.sorted(order) {
@@ -86,7 +87,8 @@ func (f fleetFrame) draw(order string) (header []string, table *cli.Grid, highli
 	}
 	return []string{
 		fmt.Sprintf("%s   seen from node %d at %s   %s", f.At.Format(time.TimeOnly), f.Status.Node, f.Status.Site, f.leaderSummary()),
-		fmt.Sprintf("%s   rev %d, %s decisions/s   %.1f requests/s   %s pending", summary, f.Status.Revision, decisions, requests, cli.FormatCount(pending, "edit")),
+		fmt.Sprintf("%s   rev %d, %s decisions/s   %.1f requests/s   %s pending",
+			summary, f.Status.Revision, decisions, requests, cli.FormatCount(pending, "edit")),
 	}, table, highlight
 }
 
@@ -107,7 +109,14 @@ func healthOf(n api.Node) *api.NodeHealth { return cmp.Or(n.Health, &api.NodeHea
 func (f fleetFrame) sorted(order string) []api.Node {
 	sortValue := func(n api.Node) float64 {
 		health := healthOf(n)
-		return map[string]float64{"health": float64(len(f.problems(n))), "requests": health.Requests, "lag": health.LagSeconds, "pending": float64(health.Pending), "rtt": n.RTTMillis}[order]
+		valueByOrder := map[string]float64{
+			"health":   float64(len(f.problems(n))),
+			"requests": health.Requests,
+			"lag":      health.LagSeconds,
+			"pending":  float64(health.Pending),
+			"rtt":      n.RTTMillis,
+		}
+		return valueByOrder[order]
 	}
 	return slices.SortedStableFunc(slices.Values(f.Nodes), func(a, b api.Node) int {
 		if order == "site" {
@@ -128,9 +137,12 @@ func (f fleetFrame) row(n api.Node, problems []string) []any {
 	if n.Self {
 		n.LastSeenSeconds = new(0.0)
 	}
-	row := []any{n.Node, n.Site, n.City, role, cmp.Or(strings.Join(problems, ", "), nodeState(n)), rtt, formatRoundedSeconds(n.LastSeenSeconds), formatRoundedSeconds(n.LastReportSeconds)}
+	state := cmp.Or(strings.Join(problems, ", "), nodeState(n))
+	lastSeen, lastReport := formatRoundedSeconds(n.LastSeenSeconds), formatRoundedSeconds(n.LastReportSeconds)
+	row := []any{n.Node, n.Site, n.City, role, state, rtt, lastSeen, lastReport}
 	if health := n.Health; health != nil {
-		return append(row, fmt.Sprintf("%.1f", health.Requests), formatSeconds(health.LagSeconds), health.Pending, health.Records, cli.FormatBytes(health.DiskFree), health.Version)
+		requests, lag := fmt.Sprintf("%.1f", health.Requests), formatSeconds(health.LagSeconds)
+		return append(row, requests, lag, health.Pending, health.Records, cli.FormatBytes(health.DiskFree), health.Version)
 	}
 	return append(row, "-", "-", "-", "-", "-", "-")
 }

@@ -43,7 +43,8 @@ func TestTop_Screen(t *testing.T) {
 		screen, _ = screen.Update(step.msg)
 		text := screen.View().Content
 		lines := strings.Split(ansi.Strip(text), "\n")
-		if len(lines) > 20 || lines[2] != step.notice || !strings.Contains(lines[4], step.top) || ansi.StringWidth(lines[4]) > 60 || strings.Contains(text, "\x1b]") {
+		hasContent := lines[2] == step.notice && strings.Contains(lines[4], step.top)
+		if len(lines) > 20 || !hasContent || ansi.StringWidth(lines[4]) > 60 || strings.Contains(text, "\x1b]") {
 			t.Fatalf("after %T, want %s at the top and %q:\n%s", step.msg, step.top, step.notice, strings.Join(lines, "\n"))
 		}
 	}
@@ -52,12 +53,14 @@ func TestTop_Screen(t *testing.T) {
 func TestTop_RatesCoverLastInterval(t *testing.T) {
 	read := func(at time.Time, fast, total, sum int) *nodeCounters {
 		text := fmt.Sprintf("# TYPE H histogram\nH_bucket{L,le=\"0.1\"} %d\nH_bucket{L,le=\"1\"} %d\nH_count{L} %[2]d\nH_sum{L} %d\n", fast, total, sum)
-		c, err := parseCounters([]byte(strings.NewReplacer("H", "tradepost_http_request_duration_seconds", "L", `method="GET",route="/x",code_class="5xx"`).Replace(text)), at)
+		const metric, labels = "tradepost_http_request_duration_seconds", `method="GET",route="/x",code_class="5xx"`
+		c, err := parseCounters([]byte(strings.NewReplacer("H", metric, "L", labels).Replace(text)), at)
 		must(t, err)
 		return c
 	}
 	got := read(noon.Add(2*time.Second), 1005, 1010, 13).frameSince(read(noon, 1000, 1000, 10)).Routes
-	if want := (routeLoad{Route: "GET /x", RequestsPerSecond: 5, ServerErrors: 5, MeanMillis: 300, P95Millis: 1000, Total: 1010}); len(got) != 1 || got[0] != want {
+	want := routeLoad{Route: "GET /x", RequestsPerSecond: 5, ServerErrors: 5, MeanMillis: 300, P95Millis: 1000, Total: 1010}
+	if len(got) != 1 || got[0] != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -119,8 +119,10 @@ type routeLoad struct {
 	ClientErrors      float64 `json:"refused"` // 4xx responses
 	ServerErrors      float64 `json:"failed"`  // 5xx responses
 	MeanMillis        float64 `json:"mean_ms,omitempty"`
-	P95Millis         float64 `json:"p95_at_most_ms,omitempty"` // upper bound of the histogram bucket that contains the 95th percentile; omitted if there were no requests or it exceeds all buckets
-	Total             int     `json:"total"`                    // number of requests since the node started
+	// The upper bound of the histogram bucket that contains the 95th percentile; omitted if there were no requests
+	// or it exceeds all buckets.
+	P95Millis float64 `json:"p95_at_most_ms,omitempty"`
+	Total     int     `json:"total"` // number of requests since the node started
 }
 
 func (c *nodeCounters) frameSince(previous *nodeCounters) nodeFrame {
@@ -131,8 +133,13 @@ func (c *nodeCounters) frameSince(previous *nodeCounters) nodeFrame {
 		Goroutines: int(c.values["go_goroutines"]), InFlight: int(c.values["tradepost_http_requests_in_flight"])}
 	for _, name := range slices.Sorted(maps.Keys(c.routes)) {
 		r, previousRoute := c.routes[name], previous.routes[name]
-		load := routeLoad{Route: name, Total: int(r.count), RequestsPerSecond: rate(r.count, previousRoute.count),
-			ClientErrors: rate(r.countByStatusClass["4xx"], previousRoute.countByStatusClass["4xx"]), ServerErrors: rate(r.countByStatusClass["5xx"], previousRoute.countByStatusClass["5xx"])}
+		load := routeLoad{
+			Route:             name,
+			Total:             int(r.count),
+			RequestsPerSecond: rate(r.count, previousRoute.count),
+			ClientErrors:      rate(r.countByStatusClass["4xx"], previousRoute.countByStatusClass["4xx"]),
+			ServerErrors:      rate(r.countByStatusClass["5xx"], previousRoute.countByStatusClass["5xx"]),
+		}
 		if load.RequestsPerSecond > 0 {
 			load.MeanMillis, load.P95Millis = 1000*rate(r.totalSeconds, previousRoute.totalSeconds)/load.RequestsPerSecond, 1000*r.p95(previousRoute)
 		}
@@ -168,13 +175,19 @@ func (f nodeFrame) draw(order string) (header []string, table *cli.Grid, highlig
 		if r.P95Millis > 0 {
 			p95 = fmt.Sprintf("≤%g", r.P95Millis)
 		}
-		table.Add(r.Route, fmt.Sprintf("%.1f", r.RequestsPerSecond), fmt.Sprintf("%.1f", r.ClientErrors), fmt.Sprintf("%.1f", r.ServerErrors), mean, p95, r.Total)
+		refused, failed := fmt.Sprintf("%.1f", r.ClientErrors), fmt.Sprintf("%.1f", r.ServerErrors)
+		table.Add(r.Route, fmt.Sprintf("%.1f", r.RequestsPerSecond), refused, failed, mean, p95, r.Total)
 		highlight = append(highlight, r.ServerErrors > 0)
 	}
 	s := f.Status
-	summary := fmt.Sprintf("%s   node %d at %s, %s, %s   rev %d, lag %s", f.At.Format(time.TimeOnly), s.Node, s.Site, s.Role, cmp.Or(s.NotReady, "ready"), s.Revision, formatSeconds(s.LagSeconds))
+	readiness := cmp.Or(s.NotReady, "ready")
+	summary := fmt.Sprintf("%s   node %d at %s, %s, %s   rev %d, lag %s",
+		f.At.Format(time.TimeOnly), s.Node, s.Site, s.Role, readiness, s.Revision, formatSeconds(s.LagSeconds))
 	if s.ReplicaStatus != nil {
 		summary += fmt.Sprintf("   %s pending", cli.FormatCount(s.Outbox.Entries, "edit"))
 	}
-	return []string{summary, fmt.Sprintf("cpu %.0f %%   memory %s   %s   %s in flight", 100*f.CPUCores, cli.FormatBytes(f.MemoryBytes), cli.FormatCount(f.Goroutines, "goroutine"), cli.FormatCount(f.InFlight, "request"))}, table, highlight
+	goroutines, inFlight := cli.FormatCount(f.Goroutines, "goroutine"), cli.FormatCount(f.InFlight, "request")
+	resources := fmt.Sprintf("cpu %.0f %%   memory %s   %s   %s in flight",
+		100*f.CPUCores, cli.FormatBytes(f.MemoryBytes), goroutines, inFlight)
+	return []string{summary, resources}, table, highlight
 }

@@ -66,7 +66,8 @@ func nextUpgradeStep(s upgrade.Status) string {
 	case s.Phase() == upgrade.Rolling && s.RequiresManualFinalize():
 		return fmt.Sprintf("; version %d can be finalized once every master supports it", s.TargetVersion())
 	case s.Phase() != upgrade.Finalized:
-		return fmt.Sprintf("; version %d will be finalized automatically once every master supports it (to prevent this, run `tradepost operator upgrade hold`)", s.TargetVersion())
+		return fmt.Sprintf("; version %d will be finalized automatically once every master supports it "+
+			"(to prevent this, run `tradepost operator upgrade hold`)", s.TargetVersion())
 	}
 	for _, n := range s.Nodes {
 		if !n.Master && n.MaxProtocol != 0 && n.MaxProtocol < s.Active { // 0: a new node has not reported its version yet
@@ -123,8 +124,12 @@ should not start the upgrade.`,
 		active := s.ClusterVersion
 		findings := append([]preflight.Finding{versionFinding(active), QuorumFinding(ctx, cl, preflight.Failure)}, StatusFindings(s, c.Now())...)
 		if versions, err := cl.UpgradeStatus(ctx); active < syncproto.MaxVersion && (err != nil || !versions.RequiresManualFinalize()) {
-			findings = append(findings, preflight.Finding{Check: "rollback", Severity: preflight.Warning, Detail: "no upgrade hold found, so the upgrade will be finalized as soon as the last master runs this version",
-				Remedy: "Run tradepost operator upgrade hold --dir DIR on a master's machine."})
+			findings = append(findings, preflight.Finding{
+				Check:    "rollback",
+				Severity: preflight.Warning,
+				Detail:   "no upgrade hold found, so the upgrade will be finalized as soon as the last master runs this version",
+				Remedy:   "Run tradepost operator upgrade hold --dir DIR on a master's machine.",
+			})
 		}
 		return ReportFindings(c, findings, detailed, "the cluster is not ready for an upgrade")
 	})
@@ -132,7 +137,9 @@ should not start the upgrade.`,
 }
 
 func versionFinding(active uint16) preflight.Finding {
-	f := preflight.Finding{Check: "version", Severity: preflight.Good, Detail: fmt.Sprintf("cluster version %d is active; this binary supports %d to %d", active, syncproto.MinVersion, syncproto.MaxVersion)}
+	detail := fmt.Sprintf("cluster version %d is active; this binary supports %d to %d",
+		active, syncproto.MinVersion, syncproto.MaxVersion)
+	f := preflight.Finding{Check: "version", Severity: preflight.Good, Detail: detail}
 	if active < syncproto.MinVersion || active > syncproto.MaxVersion {
 		f.Severity, f.Remedy = preflight.Failure, "Use a release that supports the active cluster version. A cluster cannot be downgraded."
 	}
@@ -223,7 +230,8 @@ master that runs the new binary.`,
 		Args:    cli.WantArgs(),
 		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
 			leaderRead := client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}}
-			if _, _, err := api.Page(ctx, "node", client.Query{Limit: 1, ReadOptions: leaderRead}); crm.CodeOf(err) == crm.CodeNoLeader || crm.CodeOf(err) == crm.CodeStale {
+			_, _, readErr := api.Page(ctx, "node", client.Query{Limit: 1, ReadOptions: leaderRead})
+			if code := crm.CodeOf(readErr); code == crm.CodeNoLeader || code == crm.CodeStale {
 				c.Note("No leader could confirm this master's state. If the other masters have finalized the upgrade, the previous binary will not start.")
 			}
 			if _, err := mastersToDowngrade(ctx, api); err != nil {

@@ -18,7 +18,8 @@ func wanCommand(c *cli.Env) *cobra.Command {
 control the simulated WAN of "tradepost dev".`,
 	},
 		wanProbe(c), wanMatrix(c), wanLinks(c), wanHistory(c), wanDemand(c), wanImport(c), wanExport(c),
-		simulatedWANCommand(c, "cut SITE", "Disconnect a site from the simulated WAN", "  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", (*client.Client).CutWan),
+		simulatedWANCommand(c, "cut SITE", "Disconnect a site from the simulated WAN",
+			"  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", (*client.Client).CutWan),
 		simulatedWANCommand(c, "satellite SITE", "Simulate a link of 64 kbit/s and 700 ms that resets every 20 to 40 s",
 			"  tradepost wan satellite lagos", cli.WantArgs("SITE"), "slowed", (*client.Client).SatelliteWan),
 		simulatedWANCommand(c, "heal [SITE]", "Restore the simulated links of one or all sites",
@@ -26,21 +27,31 @@ control the simulated WAN of "tradepost dev".`,
 		wanShow(c))
 }
 
-func simulatedWANCommand(c *cli.Env, use, short, example string, args cobra.PositionalArgs, doneMessage string, change func(*client.Client, context.Context, string) error) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Example: example, Args: args, ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")), RunE: func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		site := ""
-		if len(args) == 1 {
-			site = args[0]
-		}
-		if err := change(api, cmd.Context(), site); err != nil {
-			return err
-		}
-		return cli.PrintDone(c, doneMessage, site)
-	}}
+func simulatedWANCommand(
+	c *cli.Env, use, short, example string, args cobra.PositionalArgs, doneMessage string,
+	change func(*client.Client, context.Context, string) error,
+) *cobra.Command {
+	return &cobra.Command{
+		Use:               use,
+		Short:             short,
+		Example:           example,
+		Args:              args,
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			site := ""
+			if len(args) == 1 {
+				site = args[0]
+			}
+			if err := change(api, cmd.Context(), site); err != nil {
+				return err
+			}
+			return cli.PrintDone(c, doneMessage, site)
+		},
+	}
 }
 
 func wanShow(c *cli.Env) *cobra.Command {

@@ -85,7 +85,9 @@ func showMatrix(w io.Writer, t wan.Table, now time.Time) {
 		fmt.Fprintln(w, "\nNo measurements yet. Run `tradepost wan probe` to measure now.")
 		return
 	}
-	fmt.Fprintf(w, "\n~ estimated   i imported   c measured by clients   ? unknown\nMatrix %s; the oldest value is %s old.\n", t.Matrix().ID(), formatSeconds(now.Sub(oldest).Seconds()))
+	fmt.Fprintf(w, "\n~ estimated   i imported   c measured by clients   ? unknown\n"+
+		"Matrix %s; the oldest value is %s old.\n",
+		t.Matrix().ID(), formatSeconds(now.Sub(oldest).Seconds()))
 }
 
 // formatMillis formats milliseconds so that a very short time does not appear as zero.

@@ -171,8 +171,10 @@ func printLinks(c *cli.Env, links []wan.Link) error {
 		if l.Loss < 1 && l.Throughput > 0 {
 			rate = fmt.Sprintf("%.2f Mbit/s", l.Throughput*8/1e6)
 		}
-		g.Add(slices.Concat([]any{l.Probed.In(c.Now().Location()).Format("Jan _2 15:04:05"), formatEndpoint(l.From, l.FromNode), formatEndpoint(l.To, l.ToNode), l.Source},
-			latencies, []any{fmt.Sprintf("%.0f %%", 100*l.Loss), rate, l.Error})...)
+		probed := l.Probed.In(c.Now().Location()).Format("Jan _2 15:04:05")
+		from, to := formatEndpoint(l.From, l.FromNode), formatEndpoint(l.To, l.ToNode)
+		loss := fmt.Sprintf("%.0f %%", 100*l.Loss)
+		g.Add(slices.Concat([]any{probed, from, to, l.Source}, latencies, []any{loss, rate, l.Error})...)
 	}
 	return c.Print(cli.NewListing(links), g.Render)
 }

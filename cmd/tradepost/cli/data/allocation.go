@@ -24,7 +24,12 @@ docs/user-guide/sales.md.`}, allocationList(c), allocationSet(c), allocationCred
 
 func allocationList(c *cli.Env) *cobra.Command {
 	var site string
-	cmd := &cobra.Command{Use: "list", Short: "List allocations and the amounts available", Args: cli.WantArgs(), Example: `  tradepost sales allocation list --site lisbon`}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List allocations and the amounts available",
+		Args:    cli.WantArgs(),
+		Example: `  tradepost sales allocation list --site lisbon`,
+	}
 	cmd.Flags().StringVar(&site, "site", "", "filter by site")
 	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -48,7 +53,8 @@ func allocationList(c *cli.Env) *cobra.Command {
 				}
 				items = append(items, record)
 				if entity == "allocation" {
-					g.Add(record.Text("site"), record.Text("product"), record.Text("granted"), record.Text("returned"), record.Text("reserved"), record.Text("shipped"), record.Text("free"))
+					g.Add(record.Text("site"), record.Text("product"), record.Text("granted"), record.Text("returned"),
+						record.Text("reserved"), record.Text("shipped"), record.Text("free"))
 					continue
 				}
 				item := "shared credit"
@@ -87,7 +93,8 @@ the site has already reserved cannot be withdrawn.`,
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			g := allocationRef{entity: "allocation", id: derive.AllocationID(args[0], product), keyFields: api.Fields{"site": args[0], "product": product.String()}}
+			keyFields := api.Fields{"site": args[0], "product": product.String()}
+			g := allocationRef{entity: "allocation", id: derive.AllocationID(args[0], product), keyFields: keyFields}
 			if delta != "" {
 				return g.setOrAdd(ctx, cl, delta, true, w)
 			}
@@ -143,13 +150,20 @@ func allocationTransfer(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			m := api.MutationRequest{Intent: "allocation.transfer", Ops: []crm.OpJSON{
-				addToGrantedOp("allocation", derive.AllocationID(args[0], product), "-"+args[3]), addToGrantedOp("allocation", derive.AllocationID(args[1], product), args[3])}}
+			decrease := addToGrantedOp("allocation", derive.AllocationID(args[0], product), "-"+args[3])
+			increase := addToGrantedOp("allocation", derive.AllocationID(args[1], product), args[3])
+			m := api.MutationRequest{Intent: "allocation.transfer", Ops: []crm.OpJSON{decrease, increase}}
 			if _, _, err := cl.Get(ctx, "allocation", m.Ops[0].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
-				return client.EditResult{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the site has no allocation of " + args[2] + " to transfer; run `tradepost sales allocation list`"}
+				message := "the site has no allocation of " + args[2] + " to transfer; run `tradepost sales allocation list`"
+				return client.EditResult{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: message}
 			}
 			if _, _, err := cl.Get(ctx, "allocation", m.Ops[1].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
-				m.Ops[1] = crm.OpJSON{Op: "create", Entity: "allocation", Fields: map[string]json.RawMessage{"site": jsonString(args[1]), "product": jsonString(product.String()), "granted": jsonString(args[3])}}
+				fields := map[string]json.RawMessage{
+					"site":    jsonString(args[1]),
+					"product": jsonString(product.String()),
+					"granted": jsonString(args[3]),
+				}
+				m.Ops[1] = crm.OpJSON{Op: "create", Entity: "allocation", Fields: fields}
 			}
 			result, err := cl.Mutate(ctx, m, w)
 			if err != nil {

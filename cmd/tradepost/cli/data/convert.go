@@ -77,7 +77,13 @@ func conversionCommand(c *cli.Env, conv conversion) *cobra.Command {
 	var req api.ConvertDocumentRequest
 	var wait cli.WaitFlag
 	source := strings.ToUpper(conv.sourceEntity)
-	cmd := &cobra.Command{Use: conv.verb + " " + source + " [FIELD=VALUE...]", Short: conv.short, Long: conv.long, Example: conv.example, Args: cli.WantArgs(source, "[FIELD=VALUE...]")}
+	cmd := &cobra.Command{
+		Use:     conv.verb + " " + source + " [FIELD=VALUE...]",
+		Short:   conv.short,
+		Long:    conv.long,
+		Example: conv.example,
+		Args:    cli.WantArgs(source, "[FIELD=VALUE...]"),
+	}
 	cmd.Flags().StringArrayVar(&lines, "line", nil, "include only this line (2, or a line ID), quantity (2=5) or range of lines (2-40) (repeatable)")
 	if conv.targetEntity == "invoice" {
 		cmd.Flags().BoolVar(&req.Shipped, "shipped", false, "invoice only shipped goods")

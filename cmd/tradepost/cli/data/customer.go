@@ -15,7 +15,8 @@ import (
 )
 
 func customerCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "customer", Short: "Manage customer overviews and portal access"}, customerShow(c), customerInvite(c), customerToken(c))
+	group := &cobra.Command{Use: "customer", Short: "Manage customer overviews and portal access"}
+	return cli.CommandGroup(group, customerShow(c), customerInvite(c), customerToken(c))
 }
 
 func customerInvite(c *cli.Env) *cobra.Command {

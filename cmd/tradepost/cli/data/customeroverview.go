@@ -32,7 +32,11 @@ func (overview customerOverview) write(w io.Writer) {
 	if overview.Account != nil {
 		writeRow("account", overview.Account.Text("name"))
 	}
-	for _, f := range []struct{ label, field string }{{"phone", "phone"}, {"mobile", "mobile_phone"}, {"email", "email"}, {"bill to", "billing_address"}, {"ship to", "shipping_address"}, {"address", "mailing_address"}} {
+	contactDetails := []struct{ label, field string }{
+		{"phone", "phone"}, {"mobile", "mobile_phone"}, {"email", "email"},
+		{"bill to", "billing_address"}, {"ship to", "shipping_address"}, {"address", "mailing_address"},
+	}
+	for _, f := range contactDetails {
 		writeRow(f.label, overview.Record.Text(f.field))
 	}
 	for _, o := range overview.Balance {
@@ -45,13 +49,56 @@ func (overview customerOverview) write(w io.Writer) {
 		writeRow("left out", "no exchange rate for "+strings.Join(overview.MissingRates, " and "))
 	}
 	overview.writeOrders(w)
-	writeSection(w, "invoices", overview.Invoices, sectionColumns{{"number", textField("number")}, {"date", textField("invoice_date")}, {"due", textField("due_date")}, {"status", textField("status")}, {"total", cli.MoneyFieldFormatter("total")}, {"balance", cli.MoneyFieldFormatter("balance")}})
-	writeSection(w, "unallocated payments", overview.Payments, sectionColumns{{"number", textField("number")}, {"date", textField("payment_date")}, {"amount", cli.MoneyFieldFormatter("amount")}, {"reference", textField("reference")}})
-	writeSection(w, "cases", overview.Cases, sectionColumns{{"number", textField("number")}, {"created", overview.timeField("created_at")}, {"status", textField("status")}, {"priority", textField("priority")}, {"subject", textField("subject")}})
-	writeSection(w, "open opportunities", overview.Opportunities, sectionColumns{{"name", textField("name")}, {"stage", textField("stage")}, {"probability %", textField("probability")}, {"amount", cli.MoneyFieldFormatter("amount")}, {"close date", textField("close_date")}, {"next step", textField("next_step")}})
-	writeSection(w, "contacts", overview.Contacts, sectionColumns{{"name", fullName}, {"title", textField("title")}, {"phone", textField("phone")}, {"mobile", textField("mobile_phone")}, {"email", textField("email")}})
-	writeSection(w, "feedback", overview.Feedback, sectionColumns{{"time", overview.timeField("given_at")}, {"kind", textField("kind")}, {"score", textField("score")}, {"sentiment", textField("sentiment")}, {"comment", textField("comment")}})
-	writeSection(w, "recent activity", overview.Activities, sectionColumns{{"time", overview.timeField("at")}, {"kind", textField("kind")}, {"contact", textField("contact")}, {"owner", textField("owner")}, {"subject", textField("subject")}})
+	writeSection(w, "invoices", overview.Invoices, sectionColumns{
+		{"number", textField("number")},
+		{"date", textField("invoice_date")},
+		{"due", textField("due_date")},
+		{"status", textField("status")},
+		{"total", cli.MoneyFieldFormatter("total")},
+		{"balance", cli.MoneyFieldFormatter("balance")},
+	})
+	writeSection(w, "unallocated payments", overview.Payments, sectionColumns{
+		{"number", textField("number")},
+		{"date", textField("payment_date")},
+		{"amount", cli.MoneyFieldFormatter("amount")},
+		{"reference", textField("reference")},
+	})
+	writeSection(w, "cases", overview.Cases, sectionColumns{
+		{"number", textField("number")},
+		{"created", overview.timeField("created_at")},
+		{"status", textField("status")},
+		{"priority", textField("priority")},
+		{"subject", textField("subject")},
+	})
+	writeSection(w, "open opportunities", overview.Opportunities, sectionColumns{
+		{"name", textField("name")},
+		{"stage", textField("stage")},
+		{"probability %", textField("probability")},
+		{"amount", cli.MoneyFieldFormatter("amount")},
+		{"close date", textField("close_date")},
+		{"next step", textField("next_step")},
+	})
+	writeSection(w, "contacts", overview.Contacts, sectionColumns{
+		{"name", fullName},
+		{"title", textField("title")},
+		{"phone", textField("phone")},
+		{"mobile", textField("mobile_phone")},
+		{"email", textField("email")},
+	})
+	writeSection(w, "feedback", overview.Feedback, sectionColumns{
+		{"time", overview.timeField("given_at")},
+		{"kind", textField("kind")},
+		{"score", textField("score")},
+		{"sentiment", textField("sentiment")},
+		{"comment", textField("comment")},
+	})
+	writeSection(w, "recent activity", overview.Activities, sectionColumns{
+		{"time", overview.timeField("at")},
+		{"kind", textField("kind")},
+		{"contact", textField("contact")},
+		{"owner", textField("owner")},
+		{"subject", textField("subject")},
+	})
 }
 
 func formatBalance(o api.Balance) string {
@@ -79,7 +126,8 @@ func (overview customerOverview) writeOrders(w io.Writer) {
 			late = fmt.Sprintf("%d days", o.DaysLate)
 		}
 		r := &o.Record
-		g.Add(r.Text("number"), r.Text("order_date"), r.Text("required_date"), r.Text("shipped_date"), late, r.Text("status"), cli.MoneyFieldFormatter("total")(r), formatOrderLines(o.Lines))
+		g.Add(r.Text("number"), r.Text("order_date"), r.Text("required_date"), r.Text("shipped_date"), late,
+			r.Text("status"), cli.MoneyFieldFormatter("total")(r), formatOrderLines(o.Lines))
 	}
 	writeHeading(w, "orders", overview.Orders.More)
 	g.Render(w)

@@ -16,7 +16,8 @@ import (
 )
 
 func duplicateCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "duplicate", Short: "Manage duplicate accounts, contacts and leads"}, duplicateList(c), duplicateMerge(c), duplicateDismiss(c), duplicateUndo(c))
+	group := &cobra.Command{Use: "duplicate", Short: "Manage duplicate accounts, contacts and leads"}
+	return cli.CommandGroup(group, duplicateList(c), duplicateMerge(c), duplicateDismiss(c), duplicateUndo(c))
 }
 
 func duplicateList(c *cli.Env) *cobra.Command {
@@ -61,7 +62,10 @@ func duplicateMerge(c *cli.Env) *cobra.Command {
 	var take []string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "merge ENTITY SOURCE TARGET", Short: "Merge a record into another", Args: cli.WantArgs("ENTITY", "SOURCE", "TARGET"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use:               "merge ENTITY SOURCE TARGET",
+		Short:             "Merge a record into another",
+		Args:              cli.WantArgs("ENTITY", "SOURCE", "TARGET"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Merge record SOURCE into record TARGET, which is kept. Empty fields of TARGET are filled
 from SOURCE. Where both have a value, TARGET wins, except for the fields in --take. All
 links to SOURCE then point to TARGET, including links that other users create later.
@@ -83,7 +87,10 @@ Use "tradepost duplicate undo" to reverse a merge.`,
 func duplicateDismiss(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "dismiss ENTITY ID OTHER", Short: "Mark two records as not duplicates", Args: cli.WantArgs("ENTITY", "ID", "OTHER"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use:               "dismiss ENTITY ID OTHER",
+		Short:             "Mark two records as not duplicates",
+		Args:              cli.WantArgs("ENTITY", "ID", "OTHER"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Mark two similar records as not duplicates. No node lists the pair again unless you delete
 the dismissal record that this command creates.`,
 		Example: `  tradepost duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
@@ -127,6 +134,7 @@ func prepareDuplicateWarning(ctx context.Context, c *cli.Env, cl *client.Client,
 			return
 		}
 		existing := duplicates.Items[0].Records[0]
-		c.Note("possible duplicate of %s (%s). To merge them, run: tradepost duplicate merge %s %s %s", existing.Title, strings.Join(duplicates.Items[0].Reasons, ", "), entity, created.Item.ID, existing.ID)
+		c.Note("possible duplicate of %s (%s). To merge them, run: tradepost duplicate merge %s %s %s",
+			existing.Title, strings.Join(duplicates.Items[0].Reasons, ", "), entity, created.Item.ID, existing.ID)
 	}
 }

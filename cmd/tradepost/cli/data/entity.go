@@ -14,8 +14,13 @@ import (
 )
 
 func entityCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "entity", Short: "Manage built-in and custom entities", Long: `Manage built-in and custom entities. An entity is a type of record, such as account or
-order. Entities can be changed only on a master. Changes replicate to every branch.`},
+	group := &cobra.Command{
+		Use:   "entity",
+		Short: "Manage built-in and custom entities",
+		Long: `Manage built-in and custom entities. An entity is a type of record, such as account or
+order. Entities can be changed only on a master. Changes replicate to every branch.`,
+	}
+	return cli.CommandGroup(group,
 		entityList(c), entityShow(c), entityAdd(c), entityEdit(c), entityRetire(c), entityApply(c), entityExport(c))
 }
 
@@ -75,8 +80,12 @@ func joinLabels(labels ...optionalLabel) string {
 }
 
 func entityShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show ENTITY", Short: "Show the fields of an entity", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost schema entity show account`,
+	return &cobra.Command{
+		Use:               "show ENTITY",
+		Short:             "Show the fields of an entity",
+		Args:              cli.WantArgs("ENTITY"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost schema entity show account`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -101,9 +110,21 @@ func formatFieldProperties(f *crm.Field) string {
 	for _, o := range f.Options {
 		options = append(options, o.Value)
 	}
-	return joinLabels(optionalLabel{"retired", f.Retired}, optionalLabel{"links to " + f.Target, f.Target != ""}, optionalLabel{strings.Join(options, " | "), options != nil}, optionalLabel{"series " + f.Series, f.Series != ""},
-		optionalLabel{"percent", f.Percent}, optionalLabel{"required", f.Required}, optionalLabel{"unique", f.Unique}, optionalLabel{"ignores case", f.IgnoreCase}, optionalLabel{"default " + f.Default, f.Default != ""}, optionalLabel{"searchable", f.Search},
-		optionalLabel{"immutable", f.Immutable}, optionalLabel{"read-only", f.ReadOnly}, optionalLabel{"allows cycles", f.AllowCycles})
+	return joinLabels(
+		optionalLabel{"retired", f.Retired},
+		optionalLabel{"links to " + f.Target, f.Target != ""},
+		optionalLabel{strings.Join(options, " | "), options != nil},
+		optionalLabel{"series " + f.Series, f.Series != ""},
+		optionalLabel{"percent", f.Percent},
+		optionalLabel{"required", f.Required},
+		optionalLabel{"unique", f.Unique},
+		optionalLabel{"ignores case", f.IgnoreCase},
+		optionalLabel{"default " + f.Default, f.Default != ""},
+		optionalLabel{"searchable", f.Search},
+		optionalLabel{"immutable", f.Immutable},
+		optionalLabel{"read-only", f.ReadOnly},
+		optionalLabel{"allows cycles", f.AllowCycles},
+	)
 }
 
 func entityAdd(c *cli.Env) *cobra.Command {
@@ -138,7 +159,8 @@ and replicate to every site. Site settings get a field named site.`,
 			}
 			e.Fields = append(e.Fields, f)
 		}
-		return changeSchema(c, cmd, schemadiff.Spec{Entities: []schemadiff.Entity{e}}, dryRun, func(s *crm.Schema) error { return checkNameFree(s, args[0], "") })
+		check := func(s *crm.Schema) error { return checkNameFree(s, args[0], "") }
+		return changeSchema(c, cmd, schemadiff.Spec{Entities: []schemadiff.Entity{e}}, dryRun, check)
 	}
 	return cmd
 }
@@ -171,7 +193,9 @@ func entityEdit(c *cli.Env) *cobra.Command {
 	}
 	addEntityFlags(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return changeSchema(c, cmd, schemadiff.Spec{Entities: []schemadiff.Entity{{Name: args[0], Want: membersFromFlags(cmd)}}}, dryRun, func(s *crm.Schema) error { return checkExists(s, args[0], "") })
+		e := schemadiff.Entity{Name: args[0], Want: membersFromFlags(cmd)}
+		check := func(s *crm.Schema) error { return checkExists(s, args[0], "") }
+		return changeSchema(c, cmd, schemadiff.Spec{Entities: []schemadiff.Entity{e}}, dryRun, check)
 	}
 	return cmd
 }
@@ -179,13 +203,17 @@ func entityEdit(c *cli.Env) *cobra.Command {
 func entityRetire(c *cli.Env) *cobra.Command {
 	var dryRun, undo bool
 	cmd := &cobra.Command{
-		Use: "retire ENTITY", Short: "Retire an entity but keep its records", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use:               "retire ENTITY",
+		Short:             "Retire an entity but keep its records",
+		Args:              cli.WantArgs("ENTITY"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost schema entity retire machine
   tradepost schema entity retire machine --undo`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e := schemadiff.Entity{Name: args[0], Want: schemadiff.Members{}}
 			e.Want.Set("retired", !undo)
-			return changeSchema(c, cmd, schemadiff.Spec{Entities: []schemadiff.Entity{e}}, dryRun, func(s *crm.Schema) error { return checkExists(s, args[0], "") })
+			check := func(s *crm.Schema) error { return checkExists(s, args[0], "") }
+			return changeSchema(c, cmd, schemadiff.Spec{Entities: []schemadiff.Entity{e}}, dryRun, check)
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "reactivate a retired entity")

@@ -15,15 +15,22 @@ import (
 )
 
 func fieldCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "field", Short: "Manage the fields of an entity", Long: `Manage the fields of an entity. Use "tradepost schema entity show" to list them. Fields
-can be changed only on a master.`},
-		fieldAdd(c), fieldEdit(c), fieldRetire(c))
+	group := &cobra.Command{
+		Use:   "field",
+		Short: "Manage the fields of an entity",
+		Long: `Manage the fields of an entity. Use "tradepost schema entity show" to list them. Fields
+can be changed only on a master.`,
+	}
+	return cli.CommandGroup(group, fieldAdd(c), fieldEdit(c), fieldRetire(c))
 }
 
 func fieldAdd(c *cli.Env) *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
-		Use: "add ENTITY FIELD", Short: "Add a field to an entity", Args: cli.WantArgs("ENTITY", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use:               "add ENTITY FIELD",
+		Short:             "Add a field to an entity",
+		Args:              cli.WantArgs("ENTITY", "FIELD"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost schema field add contact birthday --kind date
   tradepost schema field add machine status --option running --option scrapped="Written off" --transition running:scrapped --default running
   tradepost schema field add machine number --auto-number-prefix MAC`,
@@ -33,7 +40,8 @@ func fieldAdd(c *cli.Env) *cobra.Command {
 	cli.CompleteFlagChoices(cmd, "kind", schemadiff.Kinds()...)
 	addFieldFlags(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return changeSchema(c, cmd, singleFieldSpec(args, membersFromFlags(cmd)), dryRun, func(s *crm.Schema) error { return checkNameFree(s, args[0], args[1]) })
+		check := func(s *crm.Schema) error { return checkNameFree(s, args[0], args[1]) }
+		return changeSchema(c, cmd, singleFieldSpec(args, membersFromFlags(cmd)), dryRun, check)
 	}
 	return cmd
 }
@@ -73,7 +81,10 @@ func fieldEdit(c *cli.Env) *cobra.Command {
 	var dryRun bool
 	var add, remove []string
 	cmd := &cobra.Command{
-		Use: "edit ENTITY FIELD", Short: "Edit a field", Args: cli.WantArgs("ENTITY", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityThenField),
+		Use:               "edit ENTITY FIELD",
+		Short:             "Edit a field",
+		Args:              cli.WantArgs("ENTITY", "FIELD"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityThenField),
 		Long: `Edit a field. Its kind cannot be changed, because existing records hold values of that
 kind. If you remove an option, existing records keep it, but it can no longer be selected.`,
 		Example: `  tradepost schema field edit contact birthday --label "Date of birth"
@@ -130,7 +141,10 @@ func parseOption(text string) crm.Option {
 func fieldRetire(c *cli.Env) *cobra.Command {
 	var dryRun, undo bool
 	cmd := &cobra.Command{
-		Use: "retire ENTITY FIELD", Short: "Retire a field but keep its values", Args: cli.WantArgs("ENTITY", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityThenField),
+		Use:               "retire ENTITY FIELD",
+		Short:             "Retire a field but keep its values",
+		Args:              cli.WantArgs("ENTITY", "FIELD"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityThenField),
 		Example: `  tradepost schema field retire contact birthday
   tradepost schema field retire contact birthday --undo`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -147,8 +161,16 @@ func fieldRetire(c *cli.Env) *cobra.Command {
 // memberByFlag maps a flag name to the JSON member of an entity or field definition that the flag sets. It
 // lists only the flags whose name differs from the member's.
 var memberByFlag = map[string]string{
-	"option": "options", "transition": "moves", "alias": "aliases", "read-only": "read_only", "ignore-case": "ignore_case", "auto-number-prefix": "series", "cascade-delete": "owned",
-	"allow-cycles": "allow_cycles", "number-format": "number_format", "number-start": "number_start",
+	"option":             "options",
+	"transition":         "moves",
+	"alias":              "aliases",
+	"read-only":          "read_only",
+	"ignore-case":        "ignore_case",
+	"auto-number-prefix": "series",
+	"cascade-delete":     "owned",
+	"allow-cycles":       "allow_cycles",
+	"number-format":      "number_format",
+	"number-start":       "number_start",
 }
 
 // membersFromFlags returns the JSON members of an entity or field definition for the flags that the user
@@ -213,7 +235,9 @@ func checkNameFree(s *crm.Schema, entity, field string) error {
 		item, retired = entity+"."+field, e.Field(field).Retired
 	}
 	if retired {
-		return &crm.Error{Code: crm.CodeExists, Item: item, Message: "the name belongs to a retired entity or field; reactivate it with `retire --undo`, or choose another name"}
+		const message = "the name belongs to a retired entity or field; " +
+			"reactivate it with `retire --undo`, or choose another name"
+		return &crm.Error{Code: crm.CodeExists, Item: item, Message: message}
 	}
 	return &crm.Error{Code: crm.CodeExists, Item: item, Message: "already exists; change it with `edit`, or choose another name"}
 }

@@ -23,9 +23,12 @@ restore file FILE".`,
 
 func fileAdd(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "add ENTITY ID PATH...", Short: "Attach files to a record", Args: cli.WantArgs("ENTITY", "ID", "PATH..."), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Long:    `Attach files to a record. An interrupted upload resumes where it stopped.`,
-		Example: "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
+		Use:               "add ENTITY ID PATH...",
+		Short:             "Attach files to a record",
+		Args:              cli.WantArgs("ENTITY", "ID", "PATH..."),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Long:              `Attach files to a record. An interrupted upload resumes where it stopped.`,
+		Example:           "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, err := c.Client()
 			if err != nil {
@@ -52,8 +55,11 @@ var fileStates = map[string]string{
 
 func fileList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list ENTITY ID", Short: "List the files of a record, newest first", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost file list order 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use:               "list ENTITY ID",
+		Short:             "List the files of a record, newest first",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost file list order 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {

@@ -22,8 +22,11 @@ type historyOutput struct {
 
 func recordHistory(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "history ENTITY ID", Short: "Show the change history of a record", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record history account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use:               "history ENTITY ID",
+		Short:             "Show the change history of a record",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record history account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		Long: `Show each change to a record with its author and the old and new values, newest first.
 Times are when the edit was made, even if the branch was offline.
 
@@ -70,7 +73,10 @@ func (output historyOutput) write(w io.Writer) {
 func recordListDeleted(c *cli.Env) *cobra.Command {
 	q := client.RecycleBinQuery{Limit: query.DefaultLimit}
 	cmd := &cobra.Command{
-		Use: "list-deleted [ENTITY]", Short: "List deleted records in the recycle bin", Args: cli.WantArgs("[ENTITY]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use:               "list-deleted [ENTITY]",
+		Short:             "List deleted records in the recycle bin",
+		Args:              cli.WantArgs("[ENTITY]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `List deleted records, newest first, with who deleted them and the date until which they
 are guaranteed to be restorable. Use "tradepost record restore" to restore one record, or
 "tradepost record mass restore" for many. Records that were deleted together are restored

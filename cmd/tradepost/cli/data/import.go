@@ -140,7 +140,8 @@ func exists(c *cli.Env, name string) bool {
 func (o *importFlags) register(cmd *cobra.Command) {
 	f, s := cmd.Flags(), &o.spec
 	f.StringArrayVar(&s.Answers, "answer", nil, `answer a question in the plan of an archive, as "ID=value" (repeatable)`)
-	f.StringArrayVar(&s.Map, "map", nil, `map a column to a field, as "Header=field", or join columns, as "First+Last=field" (repeatable, also for the same column)`)
+	f.StringArrayVar(&s.Map, "map", nil, `map a column to a field, as "Header=field", `+
+		`or join columns, as "First+Last=field" (repeatable, also for the same column)`)
 	f.StringArrayVar(&s.MapValue, "map-value", nil, `translate a cell value, as "Header:cell=value" (repeatable)`)
 	f.StringArrayVar(&s.Set, "set", nil, `set a field in every row, as "field=value" (repeatable)`)
 	f.BoolVar(&s.IgnoreUnmapped, "ignore-unmapped", false, "ignore columns that match no field")
@@ -156,7 +157,8 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.StringVar(&s.Decimals, "decimals", "", "decimal separator: point or comma (default: detect)")
 	f.StringVar(&s.Percentages, "percentages", "", "how 15% is written without a percent sign: percent for 15, or fraction for 0.15 (default: detect)")
 	f.StringVar(&s.Zone, "zone", "", "time zone for times without one, such as Europe/Oslo (default: local time zone)")
-	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "link fields, such as account, for which missing records are created, or none (default: the accounts in a Company column)")
+	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "link fields, such as account, "+
+		"for which missing records are created, or none (default: the accounts in a Company column)")
 	f.StringVar(&s.Delimiter, "delimiter", "", `column delimiter, a character or "tab" (default: detect comma, semicolon, tab or |)`)
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be imported without changing any records")
 	f.BoolVar(&o.resume, "resume", false, "resume an interrupted import")
@@ -279,9 +281,11 @@ func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importF
 	case err != nil:
 		return api.Job{}, err
 	case checksum != list[i].File.SHA256:
-		return api.Job{}, cli.UsageError("--resume", "%s has changed since the import started; import it without --resume, which does not create duplicates", name)
+		return api.Job{}, cli.UsageError("--resume",
+			"%s has changed since the import started; import it without --resume, which does not create duplicates", name)
 	case !sameSpec(list[i].Spec, o.spec):
-		return api.Job{}, cli.UsageError("--resume", "the import was started with a different entity or flags; repeat the original command, or omit --resume to start over")
+		return api.Job{}, cli.UsageError("--resume", "the import was started with a different entity or flags; "+
+			"repeat the original command, or omit --resume to start over")
 	}
 	return cl.ControlJob(ctx, list[i].ID, "resume")
 }
@@ -361,7 +365,8 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 			if job.Mass == nil && job.Undo == nil {
 				how += " or repeat the import with --resume"
 			}
-			c.Note("processed %d of %d rows; job %d continues by itself at %s; to retry now, %s", job.Counts.Rows(), rows, job.ID, job.RetryAt.Local().Format(time.TimeOnly), how)
+			c.Note("processed %d of %d rows; job %d continues by itself at %s; to retry now, %s",
+				job.Counts.Rows(), rows, job.ID, job.RetryAt.Local().Format(time.TimeOnly), how)
 			return job, job.Error.Err()
 		}
 		bar.Set(job.Counts.Rows())
@@ -384,6 +389,13 @@ func progressBar(c *cli.Env, rows int) *progressbar.ProgressBar {
 	if !c.StderrTTY {
 		return progressbar.DefaultSilent(int64(rows))
 	}
-	return progressbar.NewOptions(rows, progressbar.OptionSetWriter(c.Stderr), progressbar.OptionShowCount(), progressbar.OptionShowIts(),
-		progressbar.OptionSetItsString("rows"), progressbar.OptionSetWidth(30), progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
+	return progressbar.NewOptions(rows,
+		progressbar.OptionSetWriter(c.Stderr),
+		progressbar.OptionShowCount(),
+		progressbar.OptionShowIts(),
+		progressbar.OptionSetItsString("rows"),
+		progressbar.OptionSetWidth(30),
+		progressbar.OptionThrottle(100*time.Millisecond),
+		progressbar.OptionClearOnFinish(),
+	)
 }

@@ -36,7 +36,9 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 	counts := job.Counts
 	if job.State == api.JobStopped {
 		if !job.DryRun {
-			c.Note("processed %d of %d rows; repeat the command with --resume to continue, or run `tradepost job undo %d` to revert", counts.Rows(), totalRows(job), job.ID)
+			c.Note("processed %d of %d rows; repeat the command with --resume to continue, "+
+				"or run `tradepost job undo %d` to revert",
+				counts.Rows(), totalRows(job), job.ID)
 		}
 		if err := job.Error.Err(); err != nil {
 			return err
@@ -47,8 +49,17 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		const format = "the branch went offline after %d of %d rows, and continues when it is online; run `tradepost job show %d` then"
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "import", Message: fmt.Sprintf(format, counts.Rows(), totalRows(job), job.ID)}
 	}
-	output := ImportOutput{SchemaVersion: cli.SchemaVersion, Job: job.ID, DryRun: job.DryRun, JobCounts: counts, Seconds: job.Duration().Seconds(), Reasons: append([]api.JobReason{}, job.Reasons...), Failures: append([]api.RowProblem{}, job.Failures...)}
-	output.Reconciliation, output.Differences = job.Reconciliation, job.Skipped
+	output := ImportOutput{
+		SchemaVersion:  cli.SchemaVersion,
+		Job:            job.ID,
+		DryRun:         job.DryRun,
+		JobCounts:      counts,
+		Seconds:        job.Duration().Seconds(),
+		Reasons:        append([]api.JobReason{}, job.Reasons...),
+		Failures:       append([]api.RowProblem{}, job.Failures...),
+		Reconciliation: job.Reconciliation,
+		Differences:    job.Skipped,
+	}
 	if job.HasFailedRows && !job.DryRun {
 		output.FailedFile = failedRowsPath(name, job)
 		if err := downloadFailedRows(ctx, c, cl, job.ID, output.FailedFile); err != nil {
@@ -155,7 +166,9 @@ func writePreview(w io.Writer, rows []api.PreviewRow) {
 // writePending writes the number of rows that the masters have not confirmed yet.
 func writePending(w io.Writer, job, rows int) {
 	if rows > 0 {
-		fmt.Fprintf(w, "\npending rows (saved on this node, not yet confirmed by the masters): %d; run `tradepost job show %d` later for the outcome\n", rows, job)
+		fmt.Fprintf(w, "\npending rows (saved on this node, not yet confirmed by the masters): %d; "+
+			"run `tradepost job show %d` later for the outcome\n",
+			rows, job)
 	}
 }
 

@@ -38,7 +38,12 @@ ends.`,
 		output := jobListOutput{SchemaVersion: cli.SchemaVersion, Jobs: append([]api.Job{}, items...)}
 		return c.Print(output, output.write)
 	}
-	remove := &cobra.Command{Use: "remove JOB", Short: "Remove an inactive job and its files, but keep its records", Args: cli.WantArgs("JOB"), Example: "  tradepost job remove 7"}
+	remove := &cobra.Command{
+		Use:     "remove JOB",
+		Short:   "Remove an inactive job and its files, but keep its records",
+		Args:    cli.WantArgs("JOB"),
+		Example: "  tradepost job remove 7",
+	}
 	remove.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, id, err := parseJobArg(c, args[0])
 		if err != nil {
@@ -46,7 +51,12 @@ ends.`,
 		}
 		return cl.RemoveJob(cmd.Context(), id)
 	}
-	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the failed rows of a job as CSV, or as ZIP for an archive", Args: cli.WantArgs("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
+	failedRows := &cobra.Command{
+		Use:     "failed JOB",
+		Short:   "Print the failed rows of a job as CSV, or as ZIP for an archive",
+		Args:    cli.WantArgs("JOB"),
+		Example: "  tradepost job failed 7 > failed.csv",
+	}
 	failedRows.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, id, err := parseJobArg(c, args[0])
 		if err != nil {
@@ -155,8 +165,10 @@ func (output jobOutput) write(w io.Writer) {
 		output.writeMassUpdate(w)
 		return
 	}
-	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n", output.Counts.Created, output.Counts.Updated, output.Counts.Unchanged, output.Counts.Failed, output.Counts.Skipped)
-	writePending(w, output.ID, output.Counts.Pending)
+	counts := output.Counts
+	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n",
+		counts.Created, counts.Updated, counts.Unchanged, counts.Failed, counts.Skipped)
+	writePending(w, output.ID, counts.Pending)
 	writeReconciliation(w, output.Reconciliation, output.DryRun)
 	writeReasons(w, output.Reasons)
 	writeFailures(w, output.Failures)
@@ -172,7 +184,9 @@ func (output jobOutput) write(w io.Writer) {
 func (output jobOutput) writeMassUpdate(w io.Writer) {
 	counts, undo := output.Counts, output.Mass.Verb == api.MassUndo
 	if undo {
-		fmt.Fprintf(w, "%s reverted, %s skipped, %d failed\n", cli.FormatCount(counts.Updated, "record"), cli.FormatCount(output.Mass.SkippedValues, "value"), counts.Failed)
+		reverted := cli.FormatCount(counts.Updated, "record")
+		skipped := cli.FormatCount(output.Mass.SkippedValues, "value")
+		fmt.Fprintf(w, "%s reverted, %s skipped, %d failed\n", reverted, skipped, counts.Failed)
 	} else {
 		fmt.Fprintf(w, "%d changed, %d failed, %d skipped\n", counts.Updated, counts.Failed, counts.Skipped)
 	}

@@ -27,13 +27,18 @@ func jobQueueCommand(c *cli.Env) *cobra.Command {
 			})}
 	}
 	change := func(use, short, done string, call func(client.JobQueue, context.Context, string) error) *cobra.Command {
-		return &cobra.Command{Use: use + " ID", Short: short, Args: cli.WantArgs("ID"), Example: "  tradepost job queue " + use + " 5d0c8a1e-42b7-8c3f-9a61-0123456789ab",
+		return &cobra.Command{
+			Use:     use + " ID",
+			Short:   short,
+			Args:    cli.WantArgs("ID"),
+			Example: "  tradepost job queue " + use + " 5d0c8a1e-42b7-8c3f-9a61-0123456789ab",
 			RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 				if err := call(cl.JobQueue(), ctx, args[0]); err != nil {
 					return err
 				}
 				return cli.PrintDone(c, done, "job "+args[0])
-			})}
+			}),
+		}
 	}
 	list := &cobra.Command{Use: "list", Short: "List queued jobs, latest first", Args: cli.WantArgs(), Example: "  tradepost job queue list --state failed"}
 	kind := list.Flags().String("kind", "", "list only this kind, such as webhook, report, retention, deadlines or reencrypt")
@@ -68,7 +73,10 @@ func writeQueueStatus(w io.Writer, s api.QueueStatus) {
 }
 
 // listsQueuedJobs makes cmd print the page of jobs that list returns.
-func listsQueuedJobs(c *cli.Env, cmd *cobra.Command, list func(context.Context, *client.Client, []string, client.JobQuery) (api.QueuedJobList, error)) *cobra.Command {
+func listsQueuedJobs(
+	c *cli.Env, cmd *cobra.Command,
+	list func(context.Context, *client.Client, []string, client.JobQuery) (api.QueuedJobList, error),
+) *cobra.Command {
 	var q client.JobQuery
 	cmd.Flags().StringVar((*string)(&q.State), "state", "", "list only this state: waiting, done, failed or canceled")
 	cmd.Flags().StringVar(&q.Cursor, "cursor", "", "continue after the previous page")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -120,7 +119,10 @@ func printLeadMatches(ctx context.Context, c *cli.Env, api *client.Client, lead 
 }
 
 func (output leadConvertOutput) write(w io.Writer) {
-	for _, record := range slices.DeleteFunc([]*api.Record{output.Account, output.Contact, output.Opportunity}, func(record *api.Record) bool { return record == nil }) {
+	for _, record := range []*api.Record{output.Account, output.Contact, output.Opportunity} {
+		if record == nil {
+			continue
+		}
 		name := record.Text("name")
 		if record.Entity == "contact" {
 			name = cmp.Or(fullName(record), record.Text("email"))

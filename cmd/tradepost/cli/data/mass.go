@@ -95,7 +95,9 @@ func massVerbCommand(c *cli.Env, verb api.MassVerb) *cobra.Command {
 		if dryRun || output.Matched == 0 {
 			return c.Print(output, output.write)
 		}
-		if err := c.Confirm(fmt.Sprintf("%s %s of type %s, such as %s", strings.Fields(cmd.Use)[0], cli.FormatCount(output.Matched, "record"), m.Entity, output.exampleTitles())); err != nil {
+		verb, records := strings.Fields(cmd.Use)[0], cli.FormatCount(output.Matched, "record")
+		action := fmt.Sprintf("%s %s of type %s, such as %s", verb, records, m.Entity, output.exampleTitles())
+		if err := c.Confirm(action); err != nil {
 			return err
 		}
 		return runMassUpdate(ctx, c, cl, m)
@@ -121,7 +123,9 @@ func runMassUpdate(ctx context.Context, c *cli.Env, cl *client.Client, m api.Mas
 		c.Note("processed %d of %d records; run `tradepost job resume %d` to continue", n.Rows(), job.Mass.Matched, job.ID)
 		return cmp.Or(job.Error.Err(), error(&crm.Error{Code: crm.CodeTimeout, Op: "mass update", Message: cli.InterruptedMessage}))
 	case n.Failed > 0:
-		return &crm.Error{Code: cli.CodeRows, Op: "mass update", Message: fmt.Sprintf("%d of %d records failed; run `tradepost job failed %d` to list them", n.Failed, n.Rows(), job.ID)}
+		message := fmt.Sprintf("%d of %d records failed; run `tradepost job failed %d` to list them",
+			n.Failed, n.Rows(), job.ID)
+		return &crm.Error{Code: cli.CodeRows, Op: "mass update", Message: message}
 	}
 	return nil
 }

@@ -14,7 +14,8 @@ import (
 )
 
 func orderCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "order", Short: "Manage order shipping, invoicing and approval"}, orderShip(c), orderInvoice(c), orderListPending(c),
+	group := &cobra.Command{Use: "order", Short: "Manage order shipping, invoicing and approval"}
+	return cli.CommandGroup(group, orderShip(c), orderInvoice(c), orderListPending(c),
 		orderApprovalCommand(c, "approve", "approved", "Approve an order that exceeds its site's allocation",
 			`Approve an order that exceeds its site's stock allocation or credit limit. If there is not
 enough stock, approving it leaves too little to fill another order. Check "tradepost sales
@@ -55,7 +56,8 @@ func orderListPending(c *cli.Env) *cobra.Command {
 			}
 			items = append(items, record)
 		}
-		if err := c.Print(cli.NewListing(items), cli.RecordGrid(items, []string{"number", "site", "account", "approval", "shortfall", "approval_reason", "id"}).Render); err != nil {
+		columns := []string{"number", "site", "account", "approval", "shortfall", "approval_reason", "id"}
+		if err := c.Print(cli.NewListing(items), cli.RecordGrid(items, columns).Render); err != nil {
 			return err
 		}
 		return cli.NeedsReviewIf(detailed && len(items) > 0)
@@ -69,7 +71,13 @@ func orderListPending(c *cli.Env) *cobra.Command {
 func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra.Command {
 	var reason string
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: verb + " ORDER", Short: short, Long: long, Args: cli.WantArgs("ORDER"), Example: "  tradepost sales order " + verb + ` ORD-LISBON-000042 --reason "Next delivery arrives on Monday"`}
+	cmd := &cobra.Command{
+		Use:     verb + " ORDER",
+		Short:   short,
+		Long:    long,
+		Args:    cli.WantArgs("ORDER"),
+		Example: "  tradepost sales order " + verb + ` ORD-LISBON-000042 --reason "Next delivery arrives on Monday"`,
+	}
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to show to the salesperson")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -85,7 +85,8 @@ func loadPackage(ctx context.Context, c *cli.Env, path string) ([]byte, error) {
 
 func pluginInstall(c *cli.Env) *cobra.Command {
 	var dryRun bool
-	cmd := pluginSubcommand("install PATH", "Install or upgrade a plug-in from a project or a package", "discounts", func(cmd *cobra.Command, args []string) error {
+	const short = "Install or upgrade a plug-in from a project or a package"
+	cmd := pluginSubcommand("install PATH", short, "discounts", func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {
 			return err
@@ -163,13 +164,14 @@ func pluginList(c *cli.Env) *cobra.Command {
 }
 
 func pluginShow(c *cli.Env) *cobra.Command {
-	return pluginSubcommand("show NAME", "Show a plug-in's permissions, hooks, actions and panels", "discounts", cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+	run := cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		plugins, err := cl.Plugins().List(ctx)
 		if i := slices.IndexFunc(plugins, func(p api.Plugin) bool { return p.Name == args[0] }); i >= 0 {
 			return printPlugin(c, plugins[i])
 		}
 		return cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "no such plug-in; run `tradepost plugin list`"}))
-	}))
+	})
+	return pluginSubcommand("show NAME", "Show a plug-in's permissions, hooks, actions and panels", "discounts", run)
 }
 
 func pluginSetEnabled(c *cli.Env, verb, short string, enabled bool) *cobra.Command {
@@ -182,7 +184,7 @@ func pluginSetEnabled(c *cli.Env, verb, short string, enabled bool) *cobra.Comma
 }
 
 func pluginRemove(c *cli.Env) *cobra.Command {
-	return pluginSubcommand("remove NAME", "Remove a plug-in and keep its data", "discounts", cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+	run := cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		if err := c.Confirm("remove the plug-in " + args[0]); err != nil {
 			return err
 		}
@@ -190,24 +192,27 @@ func pluginRemove(c *cli.Env) *cobra.Command {
 			return err
 		}
 		return cli.PrintDone(c, "removed", "plug-in "+args[0])
-	}))
+	})
+	return pluginSubcommand("remove NAME", "Remove a plug-in and keep its data", "discounts", run)
 }
 
 const pluginExampleRecord = " order 01890f3e-7c5a-7d2b-8e4f-0123456789ab"
 
 func pluginRun(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := pluginSubcommand("run NAME ACTION ENTITY ID", "Run a plug-in's action on a record", "discounts apply"+pluginExampleRecord, func(cmd *cobra.Command, args []string) error {
+	run := func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.Plugins().RunAction(ctx, args[0], args[1], args[2], args[3], w)
 		})
-	})
+	}
+	const example = "discounts apply" + pluginExampleRecord
+	cmd := pluginSubcommand("run NAME ACTION ENTITY ID", "Run a plug-in's action on a record", example, run)
 	wait.Register(cmd)
 	return cmd
 }
 
 func pluginPanel(c *cli.Env) *cobra.Command {
-	return pluginSubcommand("panel NAME PANEL ENTITY ID", "Show a plug-in's panel for a record", "discounts next-tier"+pluginExampleRecord, cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+	run := cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		rows, err := cl.Plugins().Panel(ctx, args[0], args[1], args[2], args[3])
 		if err != nil {
 			return err
@@ -217,5 +222,7 @@ func pluginPanel(c *cli.Env) *cobra.Command {
 			g.Add(row.Label, row.Value)
 		}
 		return c.Print(cli.NewListing(rows), func(w io.Writer) { g.Render(w) })
-	}))
+	})
+	const example = "discounts next-tier" + pluginExampleRecord
+	return pluginSubcommand("panel NAME PANEL ENTITY ID", "Show a plug-in's panel for a record", example, run)
 }

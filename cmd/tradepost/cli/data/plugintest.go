@@ -50,7 +50,8 @@ func pluginTest(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		cluster, err := demo.New(cmd.Context(), demo.Options{Masters: 1, Sites: 1}, config.Env{InterpretPlugins: interpret, Logger: slog.New(slog.DiscardHandler)})
+		env := config.Env{InterpretPlugins: interpret, Logger: slog.New(slog.DiscardHandler)}
+		cluster, err := demo.New(cmd.Context(), demo.Options{Masters: 1, Sites: 1}, env)
 		if err != nil {
 			return err
 		}

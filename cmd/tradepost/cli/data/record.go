@@ -145,8 +145,11 @@ type recordOutput struct {
 func recordGet(c *cli.Env) *cobra.Command {
 	var fields []string
 	cmd := &cobra.Command{
-		Use: "get ENTITY ID", Short: "Show a record, its version and its open review items", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record get account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use:               "get ENTITY ID",
+		Short:             "Show a record, its version and its open review items",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record get account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 	}
 	cmd.Flags().StringSliceVar(&fields, "fields", nil, "fields to show")
 	c.CompleteFlagFromNode(cmd, "fields", cli.CompleteFieldNames)
@@ -203,7 +206,10 @@ func recordCreate(c *cli.Env) *cobra.Command {
 	var jsonFlag jsonFieldsFlag
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "create ENTITY [FIELD=VALUE...]", Short: "Create a record", Args: cli.WantArgs("ENTITY", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldAssignments(0)),
+		Use:               "create ENTITY [FIELD=VALUE...]",
+		Short:             "Create a record",
+		Args:              cli.WantArgs("ENTITY", "[FIELD=VALUE...]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldAssignments(0)),
 		Example: `  tradepost record create account name="Acme" billing_address.city=Oslo tags=a,b
   tradepost record create contact last_name=Nansen account.external_id=ACME --wait committed
   echo '{"name":"Acme"}' | tradepost record create account --json -`,
@@ -233,7 +239,10 @@ func recordUpdate(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var baseVersion string
 	cmd := &cobra.Command{
-		Use: "update ENTITY ID [FIELD=VALUE...]", Short: "Update fields of a record", Args: cli.WantArgs("ENTITY", "ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldAssignments(1)),
+		Use:               "update ENTITY ID [FIELD=VALUE...]",
+		Short:             "Update fields of a record",
+		Args:              cli.WantArgs("ENTITY", "ID", "[FIELD=VALUE...]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldAssignments(1)),
 		Long: `Update fields of a record. FIELD= clears a field.
 
 --base-version is the version of the record that your edit is based on, as shown by
@@ -272,8 +281,11 @@ func recordDelete(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var baseVersion string
 	cmd := &cobra.Command{
-		Use: "delete ENTITY ID", Short: "Delete a record and its child records", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record delete account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use:               "delete ENTITY ID",
+		Short:             "Delete a record and its child records",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record delete account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 	}
 	wait.Register(cmd)
 	cmd.Flags().StringVar(&baseVersion, "base-version", "", "record version that the edit is based on")
@@ -296,8 +308,11 @@ func recordDelete(c *cli.Env) *cobra.Command {
 func recordRestore(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "restore ENTITY ID", Short: "Restore a deleted record", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record restore account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use:               "restore ENTITY ID",
+		Short:             "Restore a deleted record",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record restore account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.Restore(ctx, args[0], args[1], w)
@@ -317,7 +332,10 @@ func (jsonFlag *jsonFieldsFlag) register(cmd *cobra.Command) {
 
 // parseFields returns the fields of an edit from args or --json. current is the record being edited, or
 // nil for a new record.
-func parseFields(ctx context.Context, c *cli.Env, cl *client.Client, jsonFlag *jsonFieldsFlag, entity string, args []string, current *api.Record) (api.Fields, error) {
+func parseFields(
+	ctx context.Context, c *cli.Env, cl *client.Client,
+	jsonFlag *jsonFieldsFlag, entity string, args []string, current *api.Record,
+) (api.Fields, error) {
 	if jsonFlag.file != "" {
 		if len(args) > 0 {
 			return nil, cli.UsageError(args[0], "pass fields as arguments or with --json, not both")

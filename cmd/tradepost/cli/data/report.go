@@ -25,7 +25,11 @@ type reportOutput struct {
 func reportCommand(c *cli.Env) *cobra.Command {
 	var reportQuery api.ReportQuery
 	cmd := &cobra.Command{
-		Use: "report ENTITY", Short: "Run and manage reports", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames), Annotations: map[string]string{cli.RunnableGroupAnnotation: ""},
+		Use:               "report ENTITY",
+		Short:             "Run and manage reports",
+		Args:              cli.WantArgs("ENTITY"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Annotations:       map[string]string{cli.RunnableGroupAnnotation: ""},
 		Long: `Group the records of an entity and aggregate them.
 
 A group is a field of the entity or of a linked record. For dates, append :day, :week,
@@ -88,7 +92,8 @@ func addReportFlags(c *cli.Env, cmd *cobra.Command, reportQuery *api.ReportQuery
 	f.StringVar(&reportQuery.Sort, "sort", "", "columns to sort by; prefix a column with - for descending order")
 	f.IntVar(&reportQuery.Limit, "limit", 0, "maximum number of rows (default: the node's limit)")
 	f.StringVar(&reportQuery.Currency, "currency", "", `convert amounts to this currency, such as EUR, "own" for the company currency, or "off"`)
-	f.StringVar(&reportQuery.RateDate, "rate-date", "", "date field that selects the exchange rate, such as due_date (default: the first date field of the record or its document)")
+	f.StringVar(&reportQuery.RateDate, "rate-date", "", "date field that selects the exchange rate, such as due_date "+
+		"(default: the first date field of the record or its document)")
 	c.CompleteFlagFromNode(cmd, "group", cli.CompleteFieldNames)
 }
 

@@ -18,7 +18,10 @@ type revealOutput struct {
 func recordReveal(c *cli.Env) *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
-		Use: "reveal ENTITY ID FIELD", Short: "Show the value of an encrypted field", Args: cli.WantArgs("ENTITY", "ID", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use:               "reveal ENTITY ID FIELD",
+		Short:             "Show the value of an encrypted field",
+		Args:              cli.WantArgs("ENTITY", "ID", "FIELD"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Decrypt and print an encrypted field of a record. Your role needs the reveal permission.
 The access and your reason are written to the audit log before the value is shown.`,
 		Example: `  tradepost record reveal contact 0197a3c4-0000-7000-8000-000000000001 national_id --reason "passport check, case 4711"`,
@@ -36,7 +39,8 @@ The access and your reason are written to the audit log before the value is show
 		if err != nil {
 			return err
 		}
-		return c.Print(revealOutput{cli.SchemaVersion, api.RevealResponse{ID: args[1], Field: args[2], Value: value}}, func(w io.Writer) { fmt.Fprintln(w, cli.Cell(value)) })
+		output := revealOutput{cli.SchemaVersion, api.RevealResponse{ID: args[1], Field: args[2], Value: value}}
+		return c.Print(output, func(w io.Writer) { fmt.Fprintln(w, cli.Cell(value)) })
 	}
 	return cmd
 }

@@ -120,8 +120,12 @@ func reviewGridWithStatus(items []api.ReviewItem) *cli.Grid {
 }
 
 func reviewShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show ID", Short: "Show a review item with its conflicting values or remedies", Args: cli.WantArgs("ID"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
-		Example: `  tradepost review show 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+	return &cobra.Command{
+		Use:               "show ID",
+		Short:             "Show a review item with its conflicting values or remedies",
+		Args:              cli.WantArgs("ID"),
+		ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
+		Example:           `  tradepost review show 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -136,7 +140,8 @@ func reviewShow(c *cli.Env) *cobra.Command {
 				return err
 			}
 			return c.Print(cli.NewDetail(item), func(w io.Writer) { writeReviewItem(w, item, nodes) })
-		}}
+		},
+	}
 }
 
 func openReviewIDs(ctx context.Context, api *client.Client, _ []string) []string {

@@ -115,8 +115,12 @@ func findRule(ctx context.Context, cl *client.Client, name string) (api.Record, 
 }
 
 func ruleShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show NAME", Short: "Show a rule", Args: cli.WantArgs("NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
-		Example: `  tradepost schema rule show "won with amount"`,
+	return &cobra.Command{
+		Use:               "show NAME",
+		Short:             "Show a rule",
+		Args:              cli.WantArgs("NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
+		Example:           `  tradepost schema rule show "won with amount"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -133,7 +137,8 @@ func ruleShow(c *cli.Env) *cobra.Command {
 					}
 				}
 			})
-		}}
+		},
+	}
 }
 
 func ruleEdit(c *cli.Env) *cobra.Command {
@@ -141,8 +146,11 @@ func ruleEdit(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var active bool
 	cmd := &cobra.Command{
-		Use: "edit NAME", Short: "Edit or deactivate a rule", Args: cli.WantArgs("NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
-		Example: `  tradepost schema rule edit "won with amount" --active=false`,
+		Use:               "edit NAME",
+		Short:             "Edit or deactivate a rule",
+		Args:              cli.WantArgs("NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
+		Example:           `  tradepost schema rule edit "won with amount" --active=false`,
 	}
 	rule.register(c, cmd)
 	cmd.Flags().BoolVar(&active, "active", true, "whether the rule is enforced")
@@ -189,7 +197,10 @@ func ruleTest(c *cli.Env) *cobra.Command {
 	var rule ruleFlags
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "test [NAME]", Short: "Test a rule against existing records", Args: cli.WantArgs("[NAME]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
+		Use:               "test [NAME]",
+		Short:             "Test a rule against existing records",
+		Args:              cli.WantArgs("[NAME]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
 		Long: `Count the records on this node that violate a rule, and show some examples. No records are
 changed.
 
@@ -211,9 +222,23 @@ rule, or both to test a change to a rule.`,
 			if err != nil {
 				return err
 			}
-			req = api.TestRuleRequest{Name: args[0], Entity: record.Text("entity"), Kind: record.Text("kind"), Field: record.Text("field"), Expression: record.Text("expression"), Message: record.Text("message")}
+			req = api.TestRuleRequest{
+				Name:       args[0],
+				Entity:     record.Text("entity"),
+				Kind:       record.Text("kind"),
+				Field:      record.Text("field"),
+				Expression: record.Text("expression"),
+				Message:    record.Text("message"),
+			}
 		}
-		for name, dest := range map[string]*string{"entity": &req.Entity, "kind": &req.Kind, "field": &req.Field, "expression": &req.Expression, "message": &req.Message} {
+		fieldsByFlag := map[string]*string{
+			"entity":     &req.Entity,
+			"kind":       &req.Kind,
+			"field":      &req.Field,
+			"expression": &req.Expression,
+			"message":    &req.Message,
+		}
+		for name, dest := range fieldsByFlag {
 			if f := cmd.Flags().Lookup(name); f.Changed {
 				*dest = f.Value.String()
 			}
@@ -236,8 +261,11 @@ rule, or both to test a change to a rule.`,
 
 func ruleApply(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "apply NAME", Short: "Recalculate a computed field for existing records", Args: cli.WantArgs("NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
-		Example: `  tradepost schema rule apply "weighted amount"`,
+		Use:               "apply NAME",
+		Short:             "Recalculate a computed field for existing records",
+		Args:              cli.WantArgs("NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
+		Example:           `  tradepost schema rule apply "weighted amount"`,
 		Long: `Recalculate a computed field for all existing records. Otherwise, each record gets the new
 value the next time it is edited. If the command is interrupted, run it again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -251,7 +279,12 @@ value the next time it is edited. If the command is interrupted, run it again.`,
 				if err != nil {
 					return err
 				}
-				total = api.ApplyRuleResult{Checked: total.Checked + page.Checked, Changed: total.Changed + page.Changed, Kept: total.Kept + page.Kept, Next: page.Next}
+				total = api.ApplyRuleResult{
+					Checked: total.Checked + page.Checked,
+					Changed: total.Changed + page.Changed,
+					Kept:    total.Kept + page.Kept,
+					Next:    page.Next,
+				}
 			}
 			return c.Print(cli.NewDetail(total), func(w io.Writer) {
 				fmt.Fprintf(w, "updated %d of %d records\n", total.Changed, total.Checked)

@@ -43,8 +43,12 @@ func reportSave(c *cli.Env) *cobra.Command {
 	var r api.SavedReport
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "save ENTITY NAME", Short: "Save a report, replacing your report of the same name", Args: cli.WantArgs("ENTITY", "NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost report save opportunity "Won by month" --group close_date:month --measure 'sum(amount)' --filter 'stage == "Closed Won"' --period close_date:last_12_months --display line --shared`,
+		Use:               "save ENTITY NAME",
+		Short:             "Save a report, replacing your report of the same name",
+		Args:              cli.WantArgs("ENTITY", "NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example: `  tradepost report save opportunity "Won by month" --group close_date:month --measure 'sum(amount)'` +
+			` --filter 'stage == "Closed Won"' --period close_date:last_12_months --display line --shared`,
 	}
 	addReportFlags(c, cmd, &reportQuery)
 	f := cmd.Flags()
@@ -54,7 +58,10 @@ func reportSave(c *cli.Env) *cobra.Command {
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Entity, r.Name = args[0], args[1]
-		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = reportQuery.Group, reportQuery.Measure, reportQuery.Filter, reportQuery.Period, reportQuery.Sort, reportQuery.Limit, reportQuery.Currency, reportQuery.RateDate
+		r.Group, r.Measure = reportQuery.Group, reportQuery.Measure
+		r.Filter, r.Period = reportQuery.Filter, reportQuery.Period
+		r.Sort, r.Limit = reportQuery.Sort, reportQuery.Limit
+		r.Currency, r.RateDate = reportQuery.Currency, reportQuery.RateDate
 		r.Having, r.Top = reportQuery.Having, reportQuery.Top
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.SaveReport(ctx, r, w)

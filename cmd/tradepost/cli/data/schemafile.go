@@ -71,7 +71,10 @@ func readSchemaSpec(c *cli.Env, name string) (schemadiff.Spec, error) {
 func entityExport(c *cli.Env) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "export [ENTITY...]", Short: "Export custom entities and fields as YAML", Args: cli.WantArgs("[ENTITY...]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Use:               "export [ENTITY...]",
+		Short:             "Export custom entities and fields as YAML",
+		Args:              cli.WantArgs("[ENTITY...]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Write this cluster's schema customizations as YAML: custom entities, and additions and
 changes to built-in entities. Use "tradepost schema entity apply" to apply the file to
 another cluster.`,

@@ -22,8 +22,11 @@ is visible only to you and to administrators, unless you save it with --shared.`
 
 func viewList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list [ENTITY]", Short: "List your views and shared views", Args: cli.WantArgs("[ENTITY]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record view list opportunity`,
+		Use:               "list [ENTITY]",
+		Short:             "List your views and shared views",
+		Args:              cli.WantArgs("[ENTITY]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record view list opportunity`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -50,8 +53,12 @@ func viewSave(c *cli.Env) *cobra.Command {
 	var v api.View
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "save ENTITY NAME", Short: "Save a view, replacing any view of the same name", Args: cli.WantArgs("ENTITY", "NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record view save opportunity "Closing soon" --filter 'probability >= 0.5' --fields name,amount,close_date --sort close_date --group stage --shared`,
+		Use:               "save ENTITY NAME",
+		Short:             "Save a view, replacing any view of the same name",
+		Args:              cli.WantArgs("ENTITY", "NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example: `  tradepost record view save opportunity "Closing soon" --filter 'probability >= 0.5'` +
+			` --fields name,amount,close_date --sort close_date --group stage --shared`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&v.Filter, "filter", "", "filter expression")
@@ -73,8 +80,11 @@ func viewSave(c *cli.Env) *cobra.Command {
 func viewRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "remove ENTITY NAME", Short: "Remove a saved view", Args: cli.WantArgs("ENTITY", "NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record view remove opportunity "Closing soon"`,
+		Use:               "remove ENTITY NAME",
+		Short:             "Remove a saved view",
+		Args:              cli.WantArgs("ENTITY", "NAME"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record view remove opportunity "Closing soon"`,
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -108,8 +118,11 @@ func findView(ctx context.Context, cl *client.Client, entity, name string) (api.
 func favoriteCommand(c *cli.Env) *cobra.Command {
 	var addWait, removeWait cli.WaitFlag
 	addCmd := &cobra.Command{
-		Use: "add ENTITY ID", Short: "Add a record to your favorites", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record favorite add account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use:               "add ENTITY ID",
+		Short:             "Add a record to your favorites",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record favorite add account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &addWait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.AddFavorite(ctx, args[0], args[1], w)
@@ -117,8 +130,11 @@ func favoriteCommand(c *cli.Env) *cobra.Command {
 		},
 	}
 	removeCmd := &cobra.Command{
-		Use: "remove ENTITY ID", Short: "Remove a record from your favorites", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record favorite remove account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use:               "remove ENTITY ID",
+		Short:             "Remove a record from your favorites",
+		Args:              cli.WantArgs("ENTITY", "ID"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record favorite remove account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &removeWait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.RemoveFavorite(ctx, args[0], args[1], w)
@@ -152,8 +168,11 @@ func favoriteCommand(c *cli.Env) *cobra.Command {
 func tagCommand(c *cli.Env) *cobra.Command {
 	var field string
 	cmd := &cobra.Command{
-		Use: "list ENTITY", Short: "List the tags in use, most frequent first", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost record tag list account`,
+		Use:               "list ENTITY",
+		Short:             "List the tags in use, most frequent first",
+		Args:              cli.WantArgs("ENTITY"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Example:           `  tradepost record tag list account`,
 		Long: `List the tags of an entity's records and how many records have each tag. To change tags,
 use "tradepost record update" or "tradepost record mass update".`,
 	}

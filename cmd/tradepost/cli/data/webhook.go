@@ -22,13 +22,14 @@ func webhookCommand(c *cli.Env) *cobra.Command {
 	add := webhookEdit(c, "add", "Create a webhook and print its secret", func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error) {
 		return w.Create(ctx, api.NewWebhook{Name: name, URL: address, Events: append([]string{}, events...)})
 	})
-	update := webhookEdit(c, "update", "Change the URL or the events of a webhook", func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error) {
+	applyFlags := func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error) {
 		change := api.WebhookChange{Events: events}
 		if address != "" {
 			change.URL = &address
 		}
 		return w.Update(ctx, name, change)
-	})
+	}
+	update := webhookEdit(c, "update", "Change the URL or the events of a webhook", applyFlags)
 	for _, cmd := range []*cobra.Command{add, update} {
 		cmd.Flags().StringVar(&address, "url", "", "URL of the receiver")
 		cmd.Flags().StringSliceVar(&events, "events", nil, eventsUsage)
@@ -111,7 +112,9 @@ func webhookList(c *cli.Env) *cobra.Command {
 func webhookReplay(c *cli.Env) *cobra.Command {
 	var in api.WebhookReplay
 	cmd := namedWebhookCommand("replay", "Send failed deliveries and delayed retries now")
-	cmd.Flags().TimeVar(&in.Since, "since", time.Time{}, []string{time.RFC3339, time.DateOnly}, "only deliveries that ended since this UTC date or RFC 3339 time")
+	layouts := []string{time.RFC3339, time.DateOnly}
+	cmd.Flags().TimeVar(&in.Since, "since", time.Time{}, layouts,
+		"only deliveries that ended since this UTC date or RFC 3339 time")
 	cmd.Flags().BoolVar(&in.All, "all", false, "also send the deliveries that succeeded")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		out, err := cl.Webhooks().Replay(ctx, args[0], in)

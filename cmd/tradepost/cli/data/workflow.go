@@ -35,14 +35,21 @@ func workflowCommand(c *cli.Env) *cobra.Command {
 		out, err := cl.Workflows().List(ctx)
 		return printUnless(err, c, cli.NewListing(out), func(w io.Writer) { writeWorkflows(w, out...) })
 	})
-	remove := workflowSubcommand(c, "remove NAME", "Remove a workflow with its versions and runs", "assign-new-leads", func(ctx context.Context, cl *client.Client, args []string) error {
+	confirmAndRemove := func(ctx context.Context, cl *client.Client, args []string) error {
 		if err := c.Confirm("remove the workflow " + args[0] + " with its versions and runs"); err != nil {
 			return err
 		}
 		return printDoneUnless(cl.Workflows().Remove(ctx, args[0]), c, "removed", "workflow "+args[0])
-	})
-	return cli.CommandGroup(&cobra.Command{Use: "workflow", Short: "Automate work on records",
-		Long: "Run steps when a record changes, a time comes or a user presses a button. Manage workflows at a master. The commands start, history, approve and reject work at every node."},
+	}
+	remove := workflowSubcommand(c, "remove NAME", "Remove a workflow with its versions and runs",
+		"assign-new-leads", confirmAndRemove)
+	group := &cobra.Command{
+		Use:   "workflow",
+		Short: "Automate work on records",
+		Long: "Run steps when a record changes, a time comes or a user presses a button. " +
+			"Manage workflows at a master. The commands start, history, approve and reject work at every node.",
+	}
+	return cli.CommandGroup(group,
 		append(workflowRunCommands(c), list, workflowTemplate(c), workflowApply(c), workflowDryRun(c), workflowExport(c), workflowVersions(c),
 			toggle("enable", "Let future changes start a workflow", client.Workflows.Enable),
 			toggle("disable", "Prevent new runs, and let started ones continue", client.Workflows.Disable), remove)...)
@@ -83,7 +90,7 @@ func writeWorkflows(w io.Writer, list ...api.Workflow) {
 }
 
 func workflowTemplate(c *cli.Env) *cobra.Command {
-	return workflowSubcommand(c, "template [NAME]", "List the built-in templates, or print one as YAML", "assign-new-leads > leads.yaml", func(ctx context.Context, cl *client.Client, args []string) error {
+	run := func(ctx context.Context, cl *client.Client, args []string) error {
 		all, err := cl.Workflows().Templates(ctx)
 		g := cli.NewGrid("name", "description")
 		g.NoTruncate = true
@@ -98,12 +105,14 @@ func workflowTemplate(c *cli.Env) *cobra.Command {
 			return cli.UsageError(args[0], "no such template; run `tradepost workflow template` to list them")
 		}
 		return printUnless(err, c, cli.NewListing(all), g.Render)
-	})
+	}
+	const short = "List the built-in templates, or print one as YAML"
+	return workflowSubcommand(c, "template [NAME]", short, "assign-new-leads > leads.yaml", run)
 }
 
 func workflowApply(c *cli.Env) *cobra.Command {
 	var disabled bool
-	cmd := workflowSubcommand(c, "apply FILE", "Create a workflow from YAML, or save its next version", "leads.yaml", func(ctx context.Context, cl *client.Client, args []string) error {
+	run := func(ctx context.Context, cl *client.Client, args []string) error {
 		text, err := cli.ReadInput(c, args[0], maxWorkflowFileBytes)
 		if err != nil {
 			return err
@@ -114,13 +123,15 @@ func workflowApply(c *cli.Env) *cobra.Command {
 		}
 		out, err := cl.Workflows().Save(ctx, in)
 		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) { writeWorkflows(w, out) })
-	})
+	}
+	const short = "Create a workflow from YAML, or save its next version"
+	cmd := workflowSubcommand(c, "apply FILE", short, "leads.yaml", run)
 	cmd.Flags().BoolVar(&disabled, "disabled", false, "save the workflow as disabled")
 	return cmd
 }
 
 func workflowDryRun(c *cli.Env) *cobra.Command {
-	return workflowSubcommand(c, "dry-run FILE ID", "Show what a definition would do to a record", "leads.yaml "+exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
+	run := func(ctx context.Context, cl *client.Client, args []string) error {
 		text, err := cli.ReadInput(c, args[0], maxWorkflowFileBytes)
 		if err != nil {
 			return err
@@ -140,7 +151,9 @@ func workflowDryRun(c *cli.Env) *cobra.Command {
 				fmt.Fprintln(w, "the record does not meet the trigger's condition, so it would not start this run")
 			}
 		}), failure)
-	})
+	}
+	const short = "Show what a definition would do to a record"
+	return workflowSubcommand(c, "dry-run FILE ID", short, "leads.yaml "+exampleID, run)
 }
 
 func stepDetails(s api.WorkflowStep) string {
@@ -153,21 +166,23 @@ func stepDetails(s api.WorkflowStep) string {
 
 func workflowExport(c *cli.Env) *cobra.Command {
 	var version int
-	cmd := workflowSubcommand(c, "export NAME", "Print a definition as YAML", "assign-new-leads > leads.yaml", func(ctx context.Context, cl *client.Client, args []string) error {
+	run := func(ctx context.Context, cl *client.Client, args []string) error {
 		out, err := cl.Workflows().Export(ctx, args[0], version)
 		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) { fmt.Fprint(w, out.YAML) })
-	})
+	}
+	cmd := workflowSubcommand(c, "export NAME", "Print a definition as YAML", "assign-new-leads > leads.yaml", run)
 	cmd.Flags().IntVar(&version, "version", 0, "print this version instead of the current one")
 	return cmd
 }
 
 func workflowVersions(c *cli.Env) *cobra.Command {
-	return workflowSubcommand(c, "versions NAME", "List the versions of a workflow", "assign-new-leads", func(ctx context.Context, cl *client.Client, args []string) error {
+	run := func(ctx context.Context, cl *client.Client, args []string) error {
 		out, err := cl.Workflows().Versions(ctx, args[0])
 		g := cli.NewGrid("version", "saved", "by")
 		for _, v := range out {
 			g.Add(v.Version, v.SavedAt.In(c.Location()).Format(time.DateTime), v.SavedBy)
 		}
 		return printUnless(err, c, cli.NewListing(out), g.Render)
-	})
+	}
+	return workflowSubcommand(c, "versions NAME", "List the versions of a workflow", "assign-new-leads", run)
 }

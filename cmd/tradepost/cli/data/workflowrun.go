@@ -24,11 +24,14 @@ func workflowRunCommands(c *cli.Env) []*cobra.Command {
 		})
 	}
 	approve := decide("approve", "Approve the request of a run", "approved")
-	approve.Flags().StringVar(&fingerprint, "fingerprint", "", "approve the values that the history showed with this fingerprint; required if they have changed")
-	start := workflowSubcommand(c, "start NAME ID", "Press a workflow's button on a record", "request-discount "+exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
+	approve.Flags().StringVar(&fingerprint, "fingerprint", "",
+		"approve the values that the history showed with this fingerprint; required if they have changed")
+	startRun := func(ctx context.Context, cl *client.Client, args []string) error {
 		return printDoneUnless(cl.WorkflowRuns().Start(ctx, args[0], args[1]), c, "requested", "workflow "+args[0])
-	})
-	history := workflowSubcommand(c, "history ENTITY ID", "List the runs and buttons of a record", "lead "+exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
+	}
+	start := workflowSubcommand(c, "start NAME ID", "Press a workflow's button on a record",
+		"request-discount "+exampleID, startRun)
+	printHistory := func(ctx context.Context, cl *client.Client, args []string) error {
 		out, err := cl.WorkflowRuns().ForRecord(ctx, args[0], args[1])
 		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
 			writeRuns(c, w, out.Runs)
@@ -39,13 +42,17 @@ func workflowRunCommands(c *cli.Env) []*cobra.Command {
 				fmt.Fprintf(w, "you can start: %s\n", b.Workflow)
 			}
 		})
-	})
-	stop := workflowSubcommand(c, "stop NAME", "Disable a workflow and stop all of its runs", "assign-new-leads", func(ctx context.Context, cl *client.Client, args []string) error {
+	}
+	history := workflowSubcommand(c, "history ENTITY ID", "List the runs and buttons of a record",
+		"lead "+exampleID, printHistory)
+	stopAll := func(ctx context.Context, cl *client.Client, args []string) error {
 		out, err := cl.Workflows().Stop(ctx, args[0])
 		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
 			fmt.Fprintf(w, "disabled %s and stopped %s\n", args[0], cli.FormatCount(out.Stopped, "run"))
 		})
-	})
+	}
+	stop := workflowSubcommand(c, "stop NAME", "Disable a workflow and stop all of its runs",
+		"assign-new-leads", stopAll)
 	stopRun := workflowSubcommand(c, "stop-run RUN", "Stop one run", exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
 		return printDoneUnless(cl.WorkflowRuns().Stop(ctx, args[0]), c, "stopped", "run "+args[0])
 	})
@@ -55,7 +62,7 @@ func workflowRunCommands(c *cli.Env) []*cobra.Command {
 
 func workflowRuns(c *cli.Env) *cobra.Command {
 	var state, cursor string
-	cmd := workflowSubcommand(c, "runs NAME", "List the runs of a workflow, latest first", "assign-new-leads --state failed", func(ctx context.Context, cl *client.Client, args []string) error {
+	list := func(ctx context.Context, cl *client.Client, args []string) error {
 		page, err := cl.WorkflowRuns().List(ctx, args[0], state, cursor)
 		output := struct {
 			SchemaVersion int `json:"schema_version"`
@@ -66,7 +73,9 @@ func workflowRuns(c *cli.Env) *cobra.Command {
 				fmt.Fprintf(w, "more runs follow; continue with --cursor %s\n", page.Next)
 			}
 		})
-	})
+	}
+	const short = "List the runs of a workflow, latest first"
+	cmd := workflowSubcommand(c, "runs NAME", short, "assign-new-leads --state failed", list)
 	cmd.Flags().StringVar(&state, "state", "", "list only this state: active, done, failed or stopped")
 	cmd.Flags().StringVar(&cursor, "cursor", "", "continue after the previous page")
 	cli.CompleteFlagChoices(cmd, "state", "active", "done", "failed", "stopped")
