@@ -53,7 +53,10 @@ func TestFiles(t *testing.T) {
 	}
 	checkGolden(t, "../prometheus/alerts.test.yaml", promtoolTestFile(t, "alerts.yaml", tests))
 	const marker = "<!-- Generated from package monitoring. Do not edit below this line. -->\n"
-	for path, generated := range map[string]string{"../../docs/operations/runbooks.md": renderRunbooks(), "../../docs/reference/metrics.md": renderCatalogTable()} {
+	for path, generated := range map[string]string{
+		"../../docs/operations/runbooks.md": renderRunbooks(),
+		"../../docs/reference/metrics.md":   renderCatalogTable(),
+	} {
 		handwritten, _, _ := strings.Cut(string(readFile(t, path)), marker)
 		checkGolden(t, path, []byte(handwritten+marker+generated))
 	}
@@ -70,8 +73,10 @@ func renderRunbooks() string {
 				continue
 			}
 			text := func(name string) string { return placeholder.ReplaceAllString(r.Annotations[name], "*$1*") }
+			severity, delay := r.Labels["severity"], cmp.Or(r.For, "0m")
+			expr := strings.TrimSuffix(r.Expr, fmt.Sprintf(holdClause, r.Alert))
 			fmt.Fprintf(&b, "\n### %s\n**%s**, after %s: %s.\n```promql\n%s\n```\n**Impact.** %s\n\n**What to do.** %s\n",
-				r.Alert, r.Labels["severity"], cmp.Or(r.For, "0m"), text("summary"), strings.TrimSuffix(r.Expr, fmt.Sprintf(holdClause, r.Alert)), text("impact"), text("description"))
+				r.Alert, severity, delay, text("summary"), expr, text("impact"), text("description"))
 		}
 	}
 	return b.String()
@@ -81,7 +86,9 @@ func renderCatalogTable() string {
 	var b strings.Builder
 	b.WriteString("\n| `tradepost_`… | type | labels | roles | description |\n|---|---|---|---|---|\n")
 	for _, m := range Catalog() {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", strings.TrimPrefix(m.Name, "tradepost_"), m.Type, strings.Join(m.Labels, ", "), strings.Join(m.Roles, ", "), m.Help)
+		name := strings.TrimPrefix(m.Name, "tradepost_")
+		labels, roles := strings.Join(m.Labels, ", "), strings.Join(m.Roles, ", ")
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", name, m.Type, labels, roles, m.Help)
 	}
 	return b.String()
 }

@@ -126,7 +126,10 @@ func (l *liveCluster) applyPlan(t *testing.T) error {
 	must(t, err)
 	rtts, err1 := clientOf(t, l.Branches()[0]).Echo(ctx)
 	fleet, err2 := cl.PlannerInput(ctx)
-	if err := errors.Join(err1, err2, branch.ProbeWAN(ctx), cl.SubmitWanMeasurements(ctx, "madrid", []wan.Train{wan.NewTrain(uint32(branch.Identity().Node), rtts)}), spec.Adopt(fleet)); err != nil {
+	probeErr := branch.ProbeWAN(ctx)
+	trains := []wan.Train{wan.NewTrain(uint32(branch.Identity().Node), rtts)}
+	submitErr := cl.SubmitWanMeasurements(ctx, "madrid", trains)
+	if err := errors.Join(err1, err2, probeErr, submitErr, spec.Adopt(fleet)); err != nil {
 		return err
 	}
 	plan, err := planfile.Make(ctx, spec, l.Network().Matrix(), time.Now())
@@ -192,8 +195,14 @@ func (l *liveCluster) testValues(t *testing.T) {
 		must(t, err)
 		return v
 	}
-	wantValues := map[string]float64{`records{entity="lead"}`: 1, `records_read_total{actor_kind="token"}`: 1, `export_rows_total{actor_kind="token"}`: 1, `authz_denied_total{rule="unauthorized"}`: 1,
-		`http_requests_total{code_class="2xx",kind="write"}`: 1, `http_requests_total{code_class="4xx",kind="read"}`: 1}
+	wantValues := map[string]float64{
+		`records{entity="lead"}`:                             1,
+		`records_read_total{actor_kind="token"}`:             1,
+		`export_rows_total{actor_kind="token"}`:              1,
+		`authz_denied_total{rule="unauthorized"}`:            1,
+		`http_requests_total{code_class="2xx",kind="write"}`: 1,
+		`http_requests_total{code_class="4xx",kind="read"}`:  1,
+	}
 	for series := range wantValues {
 		wantValues[series] += value(series)
 	}

@@ -18,14 +18,54 @@ type objective struct {
 // objectives lists the SLOs. An integer bucket bound appears as 10 or 10.0, depending on the scrape format
 // and the Prometheus version, so the matchers on the le label accept both.
 var objectives = []objective{
-	{"Availability", 0.001, `tradepost_http_requests_total{kind="read",code_class!="5xx"}`, []string{`tradepost_http_requests_total{kind="read"}`},
-		"reads fail", "Find the failing routes on the Site dashboard. Run `tradepost status` on the node to check that it is ready, and look up the errors in its log by request ID. Reads with leader consistency fail while the node is offline. If the node itself is unhealthy, redirect its clients with `tradepost node drain`."},
-	{"Latency", 0.01, `tradepost_query_duration_seconds_bucket{kind=~"point|list|search",le="0.1"}`, []string{`tradepost_query_duration_seconds_count{kind=~"point|list|search"}`},
-		"reads take over 100 ms", "Check rows scanned, CPU and memory on the Site dashboard. If many rows are scanned, a list is filtered or sorted by an unindexed field (docs/administration/customization.md). Otherwise the machine is busy, for example with an import (`tradepost job list`), or the database does not fit in memory."},
-	{"Freshness", 0.01, `tradepost_read_staleness_seconds_bucket{consistency="bounded",le=~"15(.0)?"}`, []string{`tradepost_read_staleness_seconds_count{consistency="bounded"}`, `tradepost_read_bounded_rejected_total`},
-		"bounded reads are rejected or more than 15 s stale", "Run `tradepost status` on the node to see its replication lag and its upstream. Check the WAN link to the upstream, and the upstream itself if it is a relay. If the node is healthy, a client allows more than 15 s of staleness: lower its bound, or switch it to local reads."},
-	{"Shipping", 0.01, `tradepost_outbox_ship_duration_seconds_bucket{wan="online",le=~"10(.0)?"}`, []string{`tradepost_outbox_ship_duration_seconds_count{wan="online"}`},
-		"edits take over 10 s to reach the masters while the node is online", "If one site is affected, check whether an import is saturating its link (`tradepost job list`) or the link is losing packets (WAN dashboard). If all sites are affected, check commit latency on the Masters dashboard. The panel's exemplars link to traces of slow edits."},
+	{
+		name:           "Availability",
+		errorBudget:    0.001,
+		goodSelector:   `tradepost_http_requests_total{kind="read",code_class!="5xx"}`,
+		totalSelectors: []string{`tradepost_http_requests_total{kind="read"}`},
+		symptom:        "reads fail",
+		remedy: "Find the failing routes on the Site dashboard. " +
+			"Run `tradepost status` on the node to check that it is ready, " +
+			"and look up the errors in its log by request ID. " +
+			"Reads with leader consistency fail while the node is offline. " +
+			"If the node itself is unhealthy, redirect its clients with `tradepost node drain`.",
+	},
+	{
+		name:           "Latency",
+		errorBudget:    0.01,
+		goodSelector:   `tradepost_query_duration_seconds_bucket{kind=~"point|list|search",le="0.1"}`,
+		totalSelectors: []string{`tradepost_query_duration_seconds_count{kind=~"point|list|search"}`},
+		symptom:        "reads take over 100 ms",
+		remedy: "Check rows scanned, CPU and memory on the Site dashboard. If many rows are scanned, " +
+			"a list is filtered or sorted by an unindexed field (docs/administration/customization.md). " +
+			"Otherwise the machine is busy, for example with an import (`tradepost job list`), " +
+			"or the database does not fit in memory.",
+	},
+	{
+		name:         "Freshness",
+		errorBudget:  0.01,
+		goodSelector: `tradepost_read_staleness_seconds_bucket{consistency="bounded",le=~"15(.0)?"}`,
+		totalSelectors: []string{
+			`tradepost_read_staleness_seconds_count{consistency="bounded"}`,
+			`tradepost_read_bounded_rejected_total`,
+		},
+		symptom: "bounded reads are rejected or more than 15 s stale",
+		remedy: "Run `tradepost status` on the node to see its replication lag and its upstream. " +
+			"Check the WAN link to the upstream, and the upstream itself if it is a relay. " +
+			"If the node is healthy, a client allows more than 15 s of staleness: " +
+			"lower its bound, or switch it to local reads.",
+	},
+	{
+		name:           "Shipping",
+		errorBudget:    0.01,
+		goodSelector:   `tradepost_outbox_ship_duration_seconds_bucket{wan="online",le=~"10(.0)?"}`,
+		totalSelectors: []string{`tradepost_outbox_ship_duration_seconds_count{wan="online"}`},
+		symptom:        "edits take over 10 s to reach the masters while the node is online",
+		remedy: "If one site is affected, check whether an import is saturating its link (`tradepost job list`) " +
+			"or the link is losing packets (WAN dashboard). " +
+			"If all sites are affected, check commit latency on the Masters dashboard. " +
+			"The panel's exemplars link to traces of slow edits.",
+	},
 }
 
 // An Objective is a service level objective, as a dashboard shows it.
@@ -88,9 +128,11 @@ func (o objective) recordingRules(window string) []Rule {
 		return strings.Join(terms, " + ")
 	}
 	labels := map[string]string{"slo": o.label()}
+	good, total := count(o.goodSelector), o.recordedSelector(eventCountMetricPrefix, window)
+	errorRatio := fmt.Sprintf("1 - %s / on (job, instance) (%s > 0)", good, total)
 	return []Rule{
 		{Record: eventCountMetricPrefix + window, Labels: labels, Expr: count(o.totalSelectors...)},
-		{Record: errorRatioMetricPrefix + window, Labels: labels, Expr: fmt.Sprintf("1 - %s / on (job, instance) (%s > 0)", count(o.goodSelector), o.recordedSelector(eventCountMetricPrefix, window))},
+		{Record: errorRatioMetricPrefix + window, Labels: labels, Expr: errorRatio},
 	}
 }
 
@@ -98,10 +140,15 @@ func (o objective) alert(suffix, severity, forDuration, exhaustedWithin string, 
 	var conditions []string
 	for _, b := range burns {
 		limit := fmt.Sprintf("%g * %g", b.factor, o.errorBudget)
+		longRatio := o.recordedSelector(errorRatioMetricPrefix, b.longWindow)
+		shortRatio := o.recordedSelector(errorRatioMetricPrefix, b.shortWindow)
+		events := o.recordedSelector(eventCountMetricPrefix, b.longWindow)
 		conditions = append(conditions, fmt.Sprintf("(%s > %s and %s > %s and %s > %d)",
-			o.recordedSelector(errorRatioMetricPrefix, b.longWindow), limit, o.recordedSelector(errorRatioMetricPrefix, b.shortWindow), limit, o.recordedSelector(eventCountMetricPrefix, b.longWindow), alertEventThreshold))
+			longRatio, limit, shortRatio, limit, events, alertEventThreshold))
 	}
-	return Rule{Alert: o.name + suffix, Expr: strings.Join(conditions, "\nor "), For: forDuration, Labels: map[string]string{"severity": severity}, Annotations: map[string]string{
+	expr := strings.Join(conditions, "\nor ")
+	labels := map[string]string{"severity": severity}
+	return Rule{Alert: o.name + suffix, Expr: expr, For: forDuration, Labels: labels, Annotations: map[string]string{
 		"summary":     "on {{ $labels.instance }}, {{ $value | humanizePercentage }} of " + o.symptom,
 		"impact":      fmt.Sprintf("The SLO allows %g%%. At this rate the 30-day error budget is exhausted within %s.", 100*o.errorBudget, exhaustedWithin),
 		"description": o.remedy,

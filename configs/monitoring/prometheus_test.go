@@ -36,7 +36,9 @@ func (l *liveCluster) startPrometheus(t *testing.T, feature string) (s prometheu
 	log, err := os.Create(filepath.Join(dir, "log"))
 	must(t, err)
 	defer log.Close()
-	cmd := exec.CommandContext(t.Context(), "prometheus", "--config.file", writeFile(t, filepath.Join(dir, "config.yaml"), config), "--storage.tsdb.path", filepath.Join(dir, "data"),
+	configFile := writeFile(t, filepath.Join(dir, "config.yaml"), config)
+	cmd := exec.CommandContext(t.Context(), "prometheus",
+		"--config.file", configFile, "--storage.tsdb.path", filepath.Join(dir, "data"),
 		"--web.listen-address", "127.0.0.1:0", "--enable-feature", feature, "--scrape.discovery-reload-interval", "200ms")
 	cmd.Stderr = log
 	must(t, cmd.Start())
@@ -73,11 +75,13 @@ func (l *liveCluster) testPrometheus(t *testing.T) {
 		return s.queryContains("query", fmt.Sprint("count(count_over_time(tradepost_node_info[5m])) == ", len(l.Members())), `"value"`)
 	})
 	must(t, s.queryContains("query_exemplars", "tradepost_write_visible_seconds_bucket", `"trace_id"`))
+	const waitReduced = "instance:tradepost_user_wait_at_masters_seconds:quantile15m - " +
+		"instance:tradepost_user_wait_seconds:quantile15m > 0.01"
 	eventually(t, func() error {
 		_, _, err := clientOf(t, l.Branches()[0]).Page(t.Context(), "account", client.Query{})
 		return errors.Join(err,
 			// The simulated round trip from Madrid to the nearest master takes more than 10 ms.
-			s.queryContains("query", "instance:tradepost_user_wait_at_masters_seconds:quantile15m - instance:tradepost_user_wait_seconds:quantile15m > 0.01", `"site":"madrid"`),
+			s.queryContains("query", waitReduced, `"site":"madrid"`),
 			s.queryContains("query", "histogram_quantile(0.5, tradepost_wan_rtt_seconds_bucket) > 0.01", `"value"`))
 	})
 	queries := panelQueries(t)

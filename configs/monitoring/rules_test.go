@@ -59,8 +59,12 @@ func (c ruleCase) promtoolTest(fires bool) object {
 		}
 		input = append(input, object{"series": metric + `{job="tradepost",` + labels + "}", "values": values})
 	}
-	return object{"name": name, "interval": "1m", "input_series": input, "promql_expr_test": []object{{
-		"expr": fmt.Sprintf(`count(ALERTS{alertname=%q,alertstate="firing"}) or vector(0)`, c.Alert), "eval_time": fmt.Sprint(c.At, "m"), "exp_samples": []object{{"value": want}}}}}
+	exprTest := object{
+		"expr":        fmt.Sprintf(`count(ALERTS{alertname=%q,alertstate="firing"}) or vector(0)`, c.Alert),
+		"eval_time":   fmt.Sprint(c.At, "m"),
+		"exp_samples": []object{{"value": want}},
+	}
+	return object{"name": name, "interval": "1m", "input_series": input, "promql_expr_test": []object{exprTest}}
 }
 
 func requireProgram(t *testing.T, program string) {
@@ -90,7 +94,8 @@ func TestRules_Complete(t *testing.T) {
 			continue
 		}
 		a := r.Annotations
-		if untested[r.Alert] || a["summary"] == "" || a["impact"] == "" || a["description"] == "" || !slices.Contains([]string{"page", "ticket", "security"}, r.Labels["severity"]) {
+		knownSeverity := slices.Contains([]string{"page", "ticket", "security"}, r.Labels["severity"])
+		if untested[r.Alert] || a["summary"] == "" || a["impact"] == "" || a["description"] == "" || !knownSeverity {
 			t.Errorf("alert is incomplete or duplicated: %+v", r)
 		}
 		untested[r.Alert] = true

@@ -100,7 +100,8 @@ POST /api/v1/{entity} at madrid
 // response.
 func (l *liveCluster) createTracedAccount(t *testing.T) string {
 	cl := clientOf(t, l.Branches()[0])
-	req, err := http.NewRequestWithContext(t.Context(), "POST", cl.BaseURL+"/api/v1/account", strings.NewReader(`{"name":"Traced","territory":"`+demo.KeyAccountsTerritory+`"}`))
+	account := strings.NewReader(`{"name":"Traced","territory":"` + demo.KeyAccountsTerritory + `"}`)
+	req, err := http.NewRequestWithContext(t.Context(), "POST", cl.BaseURL+"/api/v1/account", account)
 	must(t, err)
 	req.Header = http.Header{"Authorization": {"Bearer " + cl.Token}, "Content-Type": {"application/json"}}
 	resp, err := http.DefaultClient.Do(req)

@@ -12,7 +12,11 @@ import (
 // try/ test the packages.
 func TestFilesAgreeWithConstants(t *testing.T) {
 	for file, wants := range map[string][]string{
-		"tradepost.service":  {"ExecStart=" + Binary + " serve --config " + Config + "\n", "User=" + User + "\n", "StateDirectory=" + filepath.Base(Dir) + "\n"},
+		"tradepost.service": {
+			"ExecStart=" + Binary + " serve --config " + Config + "\n",
+			"User=" + User + "\n",
+			"StateDirectory=" + filepath.Base(Dir) + "\n",
+		},
 		"tradepost.sysusers": {"u " + User + " ", Dir},
 		"tradepost.yaml":     {"dir: " + Dir + "\n"},
 		"nfpm.yaml":          {"dst: " + Binary + ",", "dst: " + Config + ","},

@@ -77,7 +77,9 @@ func userWaitRow() row {
 func fleetPage() page {
 	var burnPanels []panel
 	for _, o := range monitoring.Objectives() {
-		burnPanels = append(burnPanels, chart(fmt.Sprintf("%s, %g %%", o.Name, 100-100*o.ErrorBudget), "suffix:×", labeledQuery(fmt.Sprintf("%s / %g", o.HourlyErrorRatioSelector, o.ErrorBudget), "instance").top10()))
+		title := fmt.Sprintf("%s, %g %%", o.Name, 100-100*o.ErrorBudget)
+		burnRate := fmt.Sprintf("%s / %g", o.HourlyErrorRatioSelector, o.ErrorBudget)
+		burnPanels = append(burnPanels, chart(title, "suffix:×", labeledQuery(burnRate, "instance").top10()))
 	}
 	return page{rows: []row{
 		{"", []panel{
@@ -97,7 +99,8 @@ func fleetPage() page {
 		{"Replication (top 10)", []panel{
 			chart("Replication lag", "s", labeledQuery("tradepost_replication_lag_seconds", "instance").top10()),
 			chart("Outbox depth", "short", labeledQuery("tradepost_outbox_depth", "instance").top10()),
-			chart("Time since last contact with a master", "s", labeledQuery("min by (peer_site) (tradepost_replication_peer_age_seconds)", "peer_site").top10()),
+			chart("Time since last contact with a master", "s",
+				labeledQuery("min by (peer_site) (tradepost_replication_peer_age_seconds)", "peer_site").top10()),
 		}},
 		{"Load", []panel{
 			chart("Request rate", "reqps", rate(`tradepost_http_requests_total{kind!="other"}`, "instance").top10()),
@@ -119,8 +122,12 @@ func sitePage() page {
 		}},
 		{"Requests", []panel{
 			chart("Request rate", "reqps", rate("tradepost_http_requests_total", "kind")),
-			chart("Error rate (4xx and 5xx)", "reqps", rate(`tradepost_http_request_duration_seconds_count{code_class=~"4xx|5xx"}`, "code_class", "method", "route").top10()),
-			chart("Slowest routes, p99", "s", percentile(99, `tradepost_http_request_duration_seconds_bucket{route!~"/api/v1/(changes|events)"}`, "method", "route").top10()),
+			chart("Error rate (4xx and 5xx)", "reqps",
+				rate(`tradepost_http_request_duration_seconds_count{code_class=~"4xx|5xx"}`,
+					"code_class", "method", "route").top10()),
+			chart("Slowest routes, p99", "s",
+				percentile(99, `tradepost_http_request_duration_seconds_bucket{route!~"/api/v1/(changes|events)"}`,
+					"method", "route").top10()),
 		}},
 		{"", []panel{
 			chart("Query latency, p99", "s", percentile(99, "tradepost_query_duration_seconds_bucket", "kind")),
@@ -131,7 +138,9 @@ func sitePage() page {
 		{"Writes", []panel{
 			chart("Local commit latency", "s", percentiles("tradepost_write_ack_duration_seconds_bucket")...),
 			chart("Replication latency to masters (while online)", "s", percentiles(`tradepost_outbox_ship_duration_seconds_bucket{wan="online"}`)...),
-			chart("Replication lag and outbox age", "s", maxBy("tradepost_replication_lag_seconds").withLegend("lag"), maxBy("tradepost_outbox_oldest_age_seconds").withLegend("oldest pending edit")),
+			chart("Replication lag and outbox age", "s",
+				maxBy("tradepost_replication_lag_seconds").withLegend("lag"),
+				maxBy("tradepost_outbox_oldest_age_seconds").withLegend("oldest pending edit")),
 		}},
 	}, machineRows()...)}
 }
@@ -145,7 +154,9 @@ func machineRows() []row {
 		}},
 		{"", []panel{
 			chart("CPU usage (% of one core)", "percentunit", rate("process_cpu_seconds_total", "instance")),
-			chart("Memory usage", "bytes", labeledQuery("process_resident_memory_bytes", "instance").withLegend("resident"), labeledQuery("go_memstats_heap_inuse_bytes", "instance").withLegend("heap")),
+			chart("Memory usage", "bytes",
+				labeledQuery("process_resident_memory_bytes", "instance").withLegend("resident"),
+				labeledQuery("go_memstats_heap_inuse_bytes", "instance").withLegend("heap")),
 			chart("Open file descriptors (% of limit)", "percentunit", labeledQuery("process_open_fds / process_max_fds", "instance")),
 		}},
 	}
@@ -164,8 +175,10 @@ func mastersPage() page {
 		{"Raft", []panel{
 			chart("Apply rate", "ops", maxBy("deriv(tradepost_replication_applied_index[$__rate_interval])").withLegend("applied")),
 			chart("Commit latency", "s", percentiles("tradepost_raft_commit_duration_seconds_bucket")...),
-			chart("Commit latency breakdown, p99", "s", percentile(99, "tradepost_raft_log_append_duration_seconds_bucket").withLegend("log fsync"),
-				percentile(99, "tradepost_raft_append_rpc_duration_seconds_bucket", "peer").withLegend("append RPC"), percentile(99, "tradepost_raft_fsm_apply_duration_seconds_bucket").withLegend("FSM apply")),
+			chart("Commit latency breakdown, p99", "s",
+				percentile(99, "tradepost_raft_log_append_duration_seconds_bucket").withLegend("log fsync"),
+				percentile(99, "tradepost_raft_append_rpc_duration_seconds_bucket", "peer").withLegend("append RPC"),
+				percentile(99, "tradepost_raft_fsm_apply_duration_seconds_bucket").withLegend("FSM apply")),
 		}},
 		{"", []panel{
 			chart("Current leader", "none", labeledQuery("tradepost_raft_is_leader", "instance")),
@@ -176,7 +189,9 @@ func mastersPage() page {
 		{"Feed and backups", []panel{
 			chart("Records sent", "ops", rate("tradepost_replication_items_total", "instance")),
 			chart("Rejected replica connections", "ops", rate("tradepost_replication_refused_total", "reason")),
-			chart("Backup age and recovery window", "s", labeledQuery("time() - max by (target) (tradepost_backup_last_success_timestamp_seconds > 0)", "target").withLegend("age"),
+			chart("Backup age and recovery window", "s",
+				labeledQuery("time() - max by (target) (tradepost_backup_last_success_timestamp_seconds > 0)", "target").
+					withLegend("age"),
 				maxBy("tradepost_backup_recoverable_window_seconds", "target").withLegend("recovery window")),
 		}},
 	}, machineRows()...)}
@@ -185,8 +200,12 @@ func mastersPage() page {
 func wanPage() page {
 	linkLabels := []string{"instance", "peer_site"}
 	roundTrip := func(matcher string) query {
-		return labeledQuery(perSecond("tradepost_wan_rtt_seconds_sum"+matcher, linkLabels...)+" / "+perSecond("tradepost_wan_rtt_seconds_count"+matcher, linkLabels...)+" > 0", linkLabels...).top10()
+		sum := perSecond("tradepost_wan_rtt_seconds_sum"+matcher, linkLabels...)
+		count := perSecond("tradepost_wan_rtt_seconds_count"+matcher, linkLabels...)
+		return labeledQuery(sum+" / "+count+" > 0", linkLabels...).top10()
 	}
+	// Masters update this counter only twice a minute.
+	const traffic = "sum by (instance, dir) (rate(tradepost_replication_bytes_total[5m]))"
 	return page{rows: []row{
 		{"WAN links (top 10)", []panel{
 			chart("Mean RTT between nodes", "s", roundTrip(`{proto!="browser"}`)),
@@ -194,7 +213,7 @@ func wanPage() page {
 			chart("Packet loss", "percentunit", maxBy("tradepost_wan_loss_ratio", linkLabels...).top10()),
 		}},
 		{"", []panel{
-			chart("Replication traffic", "Bps", labeledQuery("sum by (instance, dir) (rate(tradepost_replication_bytes_total[5m]))", "instance", "dir").top10()), // masters update this counter only twice a minute
+			chart("Replication traffic", "Bps", labeledQuery(traffic, "instance", "dir").top10()),
 			chart("Last probe age", "s", maxBy("tradepost_wan_probe_age_seconds", linkLabels...).top10()),
 			chart("Gossip members", "none", maxBy("tradepost_gossip_members", "state")),
 		}},
@@ -234,11 +253,14 @@ func crmActivityPage() page {
 		}},
 		{"", []panel{
 			chart("Report latency", "s", percentiles("tradepost_report_duration_seconds_bucket")...),
-			chart("Conflicts", "ops", maxBy("rate(tradepost_conflicts_total[$__rate_interval])", "entity", "rule")), // every master counts every conflict, so use max
+			// Every master counts every conflict, so use max.
+			chart("Conflicts", "ops", maxBy("rate(tradepost_conflicts_total[$__rate_interval])", "entity", "rule")),
 			chart("Rejected edits", "ops", rate("tradepost_outbox_rejected_total", "reason")),
 		}},
 		{"Access", []panel{
-			chart("Records read and exported", "rowsps", rate("tradepost_records_read_total", "actor_kind").withLegend("read"), rate("tradepost_export_rows_total", "actor_kind").withLegend("exported")),
+			chart("Records read and exported", "rowsps",
+				rate("tradepost_records_read_total", "actor_kind").withLegend("read"),
+				rate("tradepost_export_rows_total", "actor_kind").withLegend("exported")),
 			chart("Sign-ins", "ops", rate("tradepost_sign_ins_total", "method", "outcome")),
 			chart("Denied requests", "reqps", rate("tradepost_authz_denied_total", "rule"), rate("tradepost_bulk_read_blocked_total").withLegend("bulk reads")),
 			chart("Audit entries not yet reported to the masters", "short", labeledQuery("tradepost_audit_unshipped_entries", "instance").top10()),

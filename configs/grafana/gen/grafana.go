@@ -80,9 +80,11 @@ var datasource = common.DataSourceRef{Type: new("prometheus"), Uid: new("${datas
 // render returns the JSON file of a dashboard, which the SDK has validated.
 func render(d grafana.Dashboard) ([]byte, error) {
 	p, tags := pages[d.Name], []string{"tradepost"}
+	menu := dashboard.NewDashboardLinkBuilder("Tradepost").Type(dashboard.DashboardLinkTypeDashboards).
+		Tags(tags).Icon("dashboard").AsDropdown(true).KeepTime(true)
 	b := dashboard.NewDashboardBuilder("Tradepost / "+d.Title).Uid("tradepost-"+d.Name).Description(d.Description).Tags(tags).
 		Tooltip(dashboard.DashboardCursorSyncCrosshair).Refresh("1m").Time("now-3h", "now").Variables(p.variables()).
-		Link(dashboard.NewDashboardLinkBuilder("Tradepost").Type(dashboard.DashboardLinkTypeDashboards).Tags(tags).Icon("dashboard").AsDropdown(true).KeepTime(true))
+		Link(menu)
 	var id uint32
 	for _, r := range p.rows {
 		if r.title != "" {
@@ -110,7 +112,8 @@ func (p page) variables() []cog.Builder[dashboard.VariableModel] {
 		return dashboard.NewQueryVariableBuilder(label).Datasource(datasource).Query(dashboard.StringOrMap{String: &query}).
 			Refresh(dashboard.VariableRefreshOnTimeRangeChanged).Sort(dashboard.VariableSortAlphabeticalAsc)
 	}
-	list := []cog.Builder[dashboard.VariableModel]{dashboard.NewDatasourceVariableBuilder("datasource").Label("data source").Type("prometheus"), values("job", "")}
+	source := dashboard.NewDatasourceVariableBuilder("datasource").Label("data source").Type("prometheus")
+	list := []cog.Builder[dashboard.VariableModel]{source, values("job", "")}
 	if strings.Contains(p.nodeMatcher, "$site") {
 		list = append(list, values("site", `job="$job"`))
 	}
@@ -145,16 +148,20 @@ func (p panel) builder(id, width uint32) cog.Builder[dashboard.Panel] {
 			ColorMode(common.BigValueColorModeNone).GraphMode(common.BigValueGraphModeNone).TextMode(common.BigValueTextModeValue).
 			Orientation(common.VizOrientationAuto).ReduceOptions(common.NewReduceDataOptionsBuilder().Calcs([]string{"lastNotNull"}))
 		if p.thresholds != nil {
-			b.ColorMode(common.BigValueColorModeValue).Thresholds(dashboard.NewThresholdsConfigBuilder().Mode(dashboard.ThresholdsModeAbsolute).Steps(p.thresholds))
+			thresholds := dashboard.NewThresholdsConfigBuilder().Mode(dashboard.ThresholdsModeAbsolute).Steps(p.thresholds)
+			b.ColorMode(common.BigValueColorModeValue).Thresholds(thresholds)
 		}
 		return b
 	case "table":
+		options := map[string]any{"excludeByName": map[string]bool{"Time": true, "Value": true}}
 		return setCommonOptions(tablepanel.NewPanelBuilder(), p, id, width).Height(chartHeight).
-			WithTransformation(dashboard.DataTransformerConfig{Id: "organize", Options: map[string]any{"excludeByName": map[string]bool{"Time": true, "Value": true}}})
+			WithTransformation(dashboard.DataTransformerConfig{Id: "organize", Options: options})
 	}
+	legend := common.NewVizLegendOptionsBuilder().ShowLegend(true).
+		DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).Calcs([]string{})
 	return setCommonOptions(timeseries.NewPanelBuilder(), p, id, width).Height(chartHeight).FillOpacity(8).ShowPoints(common.VisibilityModeAuto).AxisSoftMin(0).
 		Tooltip(common.NewVizTooltipOptionsBuilder().Mode(common.TooltipDisplayModeMulti).Sort(common.SortOrderDescending)).
-		Legend(common.NewVizLegendOptionsBuilder().ShowLegend(true).DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).Calcs([]string{}))
+		Legend(legend)
 }
 
 func (p panel) targets() (out []cog.Builder[variants.Dataquery]) {

@@ -24,7 +24,9 @@ func TestFilesAreCurrent(t *testing.T) {
 
 func TestScoped(t *testing.T) {
 	got := scoped(`up * on (instance) group_left rate(tradepost_backup_total{wan="online"}[1m])`)
-	if got != `up{job="$job",instance=~"$instance"} * on (instance) group_left rate(tradepost_backup_total{job="$job",instance=~"$instance",wan="online"}[1m])` {
+	const want = `up{job="$job",instance=~"$instance"} * on (instance) group_left ` +
+		`rate(tradepost_backup_total{job="$job",instance=~"$instance",wan="online"}[1m])`
+	if got != want {
 		t.Errorf("scoped = %s, want job and instance matchers in each selector", got)
 	}
 }
